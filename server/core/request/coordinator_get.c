@@ -46,13 +46,11 @@ static void get_decide(struct worker *w, struct op *op, struct effects *out);
 /* Somebody has sent the whole state, or was asked for it a moment ago. */
 static bool get_has_full(const struct worker *w, const struct op *op)
 {
-    uint32_t delay = hedge_delay_ms(w, op);
-
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
 
         if (s->full && (s->phase == PHASE_DONE ||
-                        (s->phase == PHASE_ASKED && w->now_ms < s->asked_ms + delay)))
+                        (s->phase == PHASE_ASKED && !hedge_is_due(w, op, s->asked_ms))))
             return true;
     }
     return false;

@@ -13,17 +13,13 @@
 
 int read_pick(struct worker *w, const struct op *op)
 {
-    uint32_t n = op->entry.n_slots;
-    uint32_t start = n > 1 ? (uint32_t)prng_below(&w->prng, n) : 0;
     int best = -1;
 
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t s = (start + i) % n;
-
+    for (uint32_t s = 0; s < op->entry.n_slots; s++) {
         if (op->entry.slots[s].state != SLOT_READY || op->slots[s].phase != PHASE_IDLE ||
             !op_slot_reachable(w, op, s))
             continue;
-        if (best < 0 || hedge_rank(w, op, s) > hedge_rank(w, op, (uint32_t)best))
+        if (best < 0 || hedge_prefers(w, op, s, (uint32_t)best))
             best = (int)s;
     }
     return best;
@@ -119,16 +115,26 @@ void read_ask_instead(struct worker *w, struct op *op, uint32_t slot, read_ask_f
     ask(w, op, (uint32_t)other, out);
 }
 
-/* Asks others than the silent slots, or them again; returns when the next one is due. */
-static uint64_t read_resend(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out)
+/* The slot was asked, and counts as silent by then. No slot does within COORDINATOR_RESEND_MS, so
+ * most reads end before their slots' patience has to be computed. */
+static bool is_silent_by(const struct worker *w, const struct op *op, uint32_t slot, uint64_t at_ms)
 {
-    uint64_t next = op->deadline_ms;
+    const struct op_slot *s = &op->slots[slot];
 
+    return s->phase == PHASE_ASKED && s->asked_ms + COORDINATOR_RESEND_MS <= at_ms &&
+           read_silent_ms(w, op, slot) <= at_ms;
+}
+
+/* Asks others than the silent slots, or them again. Returns when the next one is due, or `next` if
+ * that is sooner. */
+static uint64_t read_resend(struct worker *w, struct op *op, uint64_t next, read_ask_fn *ask,
+                            struct effects *out)
+{
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
-        if (op->slots[i].phase == PHASE_ASKED && read_silent_ms(w, op, i) <= w->now_ms)
+        if (is_silent_by(w, op, i, w->now_ms))
             read_ask_instead(w, op, i, ask, out);
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
-        if (op->slots[i].phase == PHASE_ASKED && read_silent_ms(w, op, i) < next)
+        if (is_silent_by(w, op, i, next))
             next = read_silent_ms(w, op, i);
     return next;
 }
@@ -165,7 +171,7 @@ void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effec
 {
     uint64_t next = read_refresh(w, op);
     struct op_tally t = read_ask_more(w, op, ask, out);
-    uint64_t hedge, resend;
+    uint64_t hedge;
 
     if (t.done + t.asked + t.retry < op->need && op->stage == STAGE_BACK &&
         get_goes_without(w, op, out))
@@ -180,9 +186,7 @@ void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effec
     hedge = read_hedge_ms(w, op);
     if (t.done < op->need && hedge <= w->now_ms)
         hedge = read_hedge(w, op, ask, out);
-    resend = read_resend(w, op, ask, out);
-    next = resend < next ? resend : next;
-    op_arm(w, op, hedge < next ? hedge : next);
+    op_arm(w, op, read_resend(w, op, hedge < next ? hedge : next, ask, out));
 }
 
 void read_start(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out)

@@ -1,8 +1,9 @@
 /* hedge: which slots a read asks first, and when it asks one more.
  *
  * Order: nodes that answer before those that have been late of late, and those before suspects;
- * among equals this node's own slot, then the same zone, then the primary; then whoever a random
- * start gives, so that readers spread.
+ * among equals this node's own slot, then the same zone, then the primary; then by lot. A node's lot
+ * holds for one millisecond: the reads of a wake-up go to one node in one write, their answers come
+ * back together, and over time readers spread evenly.
  *
  * When: after the time in which the fastest slot not yet asked would almost surely have answered,
  * the recent 95th percentile of its node's answers. So it is not the slow node's own slowness that
@@ -40,13 +41,35 @@ bool hedge_take(struct worker *w)
     return true;
 }
 
-uint32_t hedge_rank(const struct worker *w, const struct op *op, uint32_t slot)
+static uint32_t rank_of(const struct worker *w, const struct op *op, uint32_t slot)
 {
     const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
     uint32_t trust = n->suspect ? 0 : w->now_ms < n->reads.slow_until_ms ? 1 : 2;
 
     return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) + 2 * n->near +
            (slot == op->entry.primary);
+}
+
+static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)
+{
+    struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
+
+    if (n->lot_ms != w->now_ms) {
+        n->lot = prng_next(&w->prng);
+        n->lot_ms = w->now_ms;
+    }
+    return n->lot;
+}
+
+bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other)
+{
+    uint32_t rank = rank_of(w, op, slot), other_rank = rank_of(w, op, other);
+    uint64_t lot;
+
+    if (rank != other_rank)
+        return rank > other_rank;
+    lot = lot_of(w, op, slot);
+    return lot > lot_of(w, op, other);
 }
 
 uint32_t hedge_delay_ms(const struct worker *w, const struct op *op)
@@ -70,6 +93,11 @@ uint32_t hedge_delay_ms(const struct worker *w, const struct op *op)
         best = ms < best ? ms : best;
     }
     return best;
+}
+
+bool hedge_is_due(const struct worker *w, const struct op *op, uint64_t asked_ms)
+{
+    return w->now_ms >= asked_ms + HEDGE_MIN_MS && w->now_ms >= asked_ms + hedge_delay_ms(w, op);
 }
 
 void hedge_late(struct worker *w, struct op *op, uint32_t slot)

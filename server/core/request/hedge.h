@@ -28,10 +28,12 @@ void hedge_earn(struct worker *w);
 /* Takes the credit for one hedge; false: too many of late. */
 bool hedge_take(struct worker *w);
 
-/* How much better it is to ask this slot than another; higher is better. */
-uint32_t hedge_rank(const struct worker *w, const struct op *op, uint32_t slot);
+/* Whether `slot` is asked before `other`. Both are reachable. */
+bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other);
 /* How long an answer is waited for before one more slot is asked; UINT32_MAX: there is none. */
 uint32_t hedge_delay_ms(const struct worker *w, const struct op *op);
+/* That delay is over for a question that was asked at asked_ms. */
+bool hedge_is_due(const struct worker *w, const struct op *op, uint64_t asked_ms);
 /* The slot has not answered for that long (told once per read). */
 void hedge_late(struct worker *w, struct op *op, uint32_t slot);
 /* Another was asked in its place: it stays silent. */

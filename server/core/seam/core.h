@@ -61,6 +61,7 @@ struct hedge_node {
     uint64_t late_since_ms;   /* the first of them */
     uint64_t slow_until_ms;   /* asked after the others until then */
     uint64_t silent_until_ms; /* has left a read without an answer not long ago */
+    uint64_t lot, lot_ms;     /* among equals the highest lot is asked; when it was drawn */
 };
 
 struct node_state {

@@ -966,6 +966,34 @@ static void test_the_same_zone_is_asked_before_another(void **state)
     }
 }
 
+/* Of four replicas the last one asked is one of two or three that are equally good. */
+static void test_reads_of_a_millisecond_ask_one_node_and_later_ones_spread(void **state)
+{
+    struct story *s = begin(&(struct story_options){.n_nodes = 4, .replicas = 4});
+    struct state v = story_state(1, "v");
+    uint32_t n_asked[4] = {0}, n_spread = 0;
+
+    for (uint32_t ms = 0; ms < 30; ms++) {
+        uint32_t asked[3];
+
+        for (uint32_t i = 0; i < 3; i++) {
+            story_get(s, 7, LEVEL_QUORUM); /* three of four: this node, and two others */
+            asked[i] = s->sent[s->n_sent - 1].node;
+            story_answer_get(s, s->sent[s->n_sent - 2].node, 0, &v);
+            story_answer_get(s, asked[i], 0, &v);
+            story_got(s, s->n_gets, 0, &v, 0);
+            assert_int_equal(asked[i], asked[0]);
+        }
+        n_asked[asked[0]]++;
+        s->lines[0] = '\0';
+        story_pass(s, 1);
+    }
+    for (uint32_t node = 1; node < 4; node++)
+        n_spread += n_asked[node] >= 5;
+    assert_in_range(n_spread, 2, 3);
+    story_end(s);
+}
+
 static void test_get_hedges_a_slow_slot(void **state)
 {
     struct story *s = warm();
@@ -1523,6 +1551,7 @@ int main(void)
         cmocka_unit_test(test_who_is_taken_for_down_is_not_asked),
         cmocka_unit_test(test_a_suspect_is_asked_last),
         cmocka_unit_test(test_the_same_zone_is_asked_before_another),
+        cmocka_unit_test(test_reads_of_a_millisecond_ask_one_node_and_later_ones_spread),
         cmocka_unit_test(test_get_hedges_a_slow_slot),
         cmocka_unit_test(test_get_hedges_after_the_recent_p95),
         cmocka_unit_test(test_a_slow_whole_answer_is_asked_whole_elsewhere),

@@ -137,6 +137,7 @@ static void a_get_takes_nothing_over_from_an_older_fence(void **state)
     struct story *s = begin();
     struct state newest = story_state(30, "newest"), middle = story_state(20, "middle"),
                  oldest = story_state(10, "oldest");
+    uint32_t last; /* n1 or n2, by lot: it is asked for the value in the place of n0 */
 
     (void)state;
     story_get(s, 7, LEVEL_QUORUM);
@@ -145,12 +146,14 @@ static void a_get_takes_nothing_over_from_an_older_fence(void **state)
     s->lines[0] = '\0';
     story_got(s, 2, -ERR_CORRUPT, NULL, 0);
     s->lines[0] = '\0';
-    story_answer_get(s, 1, 0, &middle);
-    story_answer_get(s, 2, 0, &oldest);
-    story_expect(s, "send n1 get full\n");
-    story_answer_get(s, 1, 0, &middle);
-    story_expect(s, "send n2 put state \"middle\"\ntrace REPAIR\n");
-    story_answer_put(s, 2, 0, ACK);
+    last = s->sent[s->n_sent - 1].node;
+    story_answer_get(s, 3 - last, 0, &middle);
+    story_answer_get(s, last, 0, &oldest);
+    story_expect(s, last == 2 ? "send n1 get full\n" : "send n2 get full\n");
+    story_answer_get(s, 3 - last, 0, &middle);
+    story_expect(s, last == 2 ? "send n2 put state \"middle\"\ntrace REPAIR\n"
+                              : "send n1 put state \"middle\"\ntrace REPAIR\n");
+    story_answer_put(s, last, 0, ACK);
     story_expect(s, "reply 7 found \"middle\"\nstore put 2\n"); /* beyond W, for what it is worth */
     end(s);
 }
