@@ -20,7 +20,7 @@ storage_sources = files(
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_others.c',
-  'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',
+  'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',
   'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c',
   'log/clean_mark.c', 'log/log.c', 'log/log_direct.c', 'log/log_keeper.c', 'log/log_list.c',
   'log/log_replay.c', 'log/log_segment.c', 'log/log_writer.c',

@@ -243,6 +243,8 @@ static int databases_make(struct lmdb_env *e, MDB_txn *txn)
     int rc = mdb_dbi_open(txn, "kv", MDB_CREATE, &e->kv);
 
     if (rc == 0)
+        rc = mdb_set_compare(txn, e->kv, lmdb_key_order);
+    if (rc == 0)
         rc = mdb_dbi_open(txn, "meta", MDB_CREATE, &e->meta);
     if (rc == 0)
         rc = mdb_dbi_open(txn, "zones", MDB_CREATE, &e->zones);

@@ -2,6 +2,7 @@
  * transactions. Only the files named store_lmdb* know lmdb.h:
  *
  *   store_lmdb_env.c    open, close, formats, counts
+ *   store_lmdb_order.c  compares keys
  *   store_lmdb_read.c   snapshots, get, walks, facts: on the callers' threads
  *   store_lmdb_others.c snapshots of other processes: on the apply's thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums

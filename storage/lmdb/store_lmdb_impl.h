@@ -26,6 +26,9 @@ static inline struct slice lmdb_slice(MDB_val v)
     return slice_of(v.mv_data, v.mv_size);
 }
 
+/* The order of the database "kv": below, equal to or above 0, as memcmp. */
+int lmdb_key_order(const MDB_val *a, const MDB_val *b);
+
 /* record_decode, of what lies in the data file: a large record is read with few waits. */
 int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret);
 

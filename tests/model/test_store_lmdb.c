@@ -40,6 +40,45 @@ static struct store_stats stats_of(struct rig *rig)
     return stats;
 }
 
+/* ---- order --------------------------------------------------------------------------------- */
+
+static int sign(int n)
+{
+    return (n > 0) - (n < 0);
+}
+
+/* A key of 0 to 11 bytes, in which one byte differs from the others: each number names one. */
+#define ODD_KEYS (12u * 11u * 3u)
+
+static MDB_val odd_key(unsigned number, uint8_t bytes[11])
+{
+    static const uint8_t odd[] = {0x00, 0x80, 0xff};
+
+    memset(bytes, 0x7f, 11);
+    bytes[number / 3 % 11] = odd[number % 3];
+    return (MDB_val){.mv_size = number / 33, .mv_data = bytes};
+}
+
+/* Files that were written with LMDB's own comparison, which "meta" has, must read the same. */
+static void records_are_ordered_as_lmdb_orders_them(void **state)
+{
+    uint8_t x[11], y[11];
+    struct lmdb_env *e;
+    struct rig rig;
+    MDB_txn *txn;
+
+    rig_open(&rig, RIG_LOG, RIG_MAP_BYTES);
+    e = &log_of(rig.s)->env;
+    assert_int_equal(mdb_txn_begin(e->env, NULL, MDB_RDONLY, &txn), 0);
+    for (unsigned i = 0; i < ODD_KEYS * ODD_KEYS; i++) {
+        MDB_val a = odd_key(i / ODD_KEYS, x), b = odd_key(i % ODD_KEYS, y);
+
+        assert_int_equal(sign(mdb_cmp(txn, e->kv, &a, &b)), sign(mdb_cmp(txn, e->meta, &a, &b)));
+    }
+    mdb_txn_abort(txn);
+    rig_close(&rig);
+}
+
 /* ---- snapshots ----------------------------------------------------------------------------- */
 
 /* What is reaped is seen, so each load beside a read takes another snapshot. One too many is reaped
@@ -343,6 +382,7 @@ static void a_fault_of_the_program_itself_still_kills_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(records_are_ordered_as_lmdb_orders_them),
         cmocka_unit_test(snapshots_between_two_read_ends_are_bounded),
         cmocka_unit_test(pages_are_used_again_after_read_end),
         cmocka_unit_test(a_snapshot_that_is_held_is_told),
