@@ -38,6 +38,7 @@
 #define CHUNK_BYTES ((1u << 20) - 64u) /* in all, with room for malloc's own header */
 #define WORD_BYTES 8u
 #define ALIGN_BYTES 8u
+#define CACHE_LINE_BYTES 64u
 
 struct chunk {
     struct chunk *next;
@@ -284,6 +285,14 @@ static uint32_t node_find(const struct node *x, uint32_t first, const struct pro
     return at;
 }
 
+/* A node below the root is seldom in the processor's cache. Its lines are asked for together: a
+ * binary search would wait for one after the other. */
+static void node_prefetch(const struct node *x)
+{
+    for (size_t at = 0; at < sizeof(*x); at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const uint8_t *)x + at);
+}
+
 /* The leaf where p is or belongs; path, if not NULL, gets a step per inner level, the root first.
  * The table is not empty. */
 static struct leaf *find_leaf(const struct memtable *m, const struct probe *p, struct step *path)
@@ -299,6 +308,7 @@ static struct leaf *find_leaf(const struct memtable *m, const struct probe *p, s
         if (path)
             *path++ = (struct step){.inner = inner, .at = at};
         x = inner->child[at];
+        node_prefetch(x);
     }
     return (struct leaf *)x;
 }
