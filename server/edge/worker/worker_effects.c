@@ -189,23 +189,41 @@ static size_t op_bytes(struct store_op *op)
     return len;
 }
 
+/* Room for len bytes, and a reference to the blob that has it. NULL: no memory. */
+static uint8_t *batch_bytes(struct store_batch *b, size_t len, struct blob **ret_owner)
+{
+    if (len > BATCH_SMALL_BYTES) {
+        *ret_owner = blob_new(len);
+        return *ret_owner ? (*ret_owner)->data : NULL;
+    }
+    if (!b->shared || len > b->shared->len - b->shared_len) {
+        blob_unref(b->shared);
+        b->shared = blob_new(BATCH_SHARED_BYTES);
+        b->shared_len = 0;
+    }
+    *ret_owner = blob_ref(b->shared);
+    if (!b->shared)
+        return NULL;
+    b->shared_len += len;
+    return b->shared->data + b->shared_len - len;
+}
+
 /* The operation's bytes live until it is submitted, in a blob of which it has a reference: the one
  * they came in, or a copy. 0, or why it cannot be kept. */
 static int keep_op(struct store_batch *b, struct store_op *op)
 {
     struct slice *parts[3];
     size_t n = op_parts(op, parts), len = op_bytes(op);
-    bool shared = op->owner != NULL;
+    bool owned = op->owner != NULL;
 
     for (size_t i = 0; i < n; i++)
-        shared = shared && in_blob(op->owner, *parts[i]);
+        owned = owned && in_blob(op->owner, *parts[i]);
     if (b->bytes + len > STORE_QUEUE_BYTES_MAX)
         return -ERR_OVERLOADED;
-    op->owner = shared ? blob_ref(op->owner) : blob_new(len);
-    if (!op->owner)
+    uint8_t *at = owned ? blob_ref(op->owner)->data : batch_bytes(b, len, &op->owner);
+    if (!at)
         return -ERR_NO_MEMORY;
-    uint8_t *at = op->owner->data;
-    for (size_t i = 0; i < n && !shared; i++)
+    for (size_t i = 0; i < n && !owned; i++)
         move_slice(parts[i], &at);
     b->bytes += len;
     return 0;
@@ -678,6 +696,7 @@ void worker_effects_deinit(struct worker_loop *wl)
 {
     for (uint32_t i = 0; i < wl->batch.n; i++)
         blob_unref(wl->batch.ops[i].owner);
+    blob_unref(wl->batch.shared);
     free(wl->batch.ops);
     parked_deinit(&wl->parked);
     dones_deinit(&wl->dones);

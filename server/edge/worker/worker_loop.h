@@ -28,13 +28,21 @@
 /* Connections refused for their number that may linger to read why. */
 #define REFUSED_MAX 64u
 
+/* Operations of up to BATCH_SMALL_BYTES are copied into a blob that they share, so that no put
+ * allocates by itself. One that waits for the disk keeps the whole blob: STORE_FETCH_MAX of them
+ * keep 16 MiB. */
+#define BATCH_SHARED_BYTES (16u << 10)
+#define BATCH_SMALL_BYTES 1024u
+
 /* Operations that the store has not taken yet: those of one wake-up, and what it had no room for.
  * Each has a reference to the blob with its bytes, so that they go one by one. */
 struct store_batch {
     struct store_op *ops;
     uint32_t n, cap;
-    uint32_t n_waiting; /* the first of them: the store had no room */
-    size_t bytes;       /* of the blobs; at most about STORE_QUEUE_BYTES_MAX */
+    uint32_t n_waiting;  /* the first of them: the store had no room */
+    size_t bytes;        /* of their keys and values; at most about STORE_QUEUE_BYTES_MAX */
+    struct blob *shared; /* takes the next small operation; or NULL */
+    size_t shared_len;   /* its bytes in use */
 };
 
 /* Told to stop, a worker is done only after this long without a client's request: what was sent

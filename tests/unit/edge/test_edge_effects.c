@@ -285,17 +285,41 @@ static void without_memory_to_park_it_is_read_at_once(void **state)
     struct rig *r = rig_new();
 
     fetching.says = STORE_FETCH_LATER;
-    get(r, 91);
     fail_allocations = 1; /* the copy of the key */
+    get(r, 91);
     get(r, 92);
     assert_int_equal(fetching.n_asked, 2);
-    assert_got(r, 92);
-    fetch_is_done(1);
-    assert_int_equal(worker_effects_fetched(&r->wl), 1);
-    assert_int_equal(r->wl.dones.n, 0);
+    assert_got(r, 91);
     fetch_is_done(0);
     assert_int_equal(worker_effects_fetched(&r->wl), 1);
-    assert_got(r, 91);
+    assert_int_equal(r->wl.dones.n, 0);
+    fetch_is_done(1);
+    assert_int_equal(worker_effects_fetched(&r->wl), 1);
+    assert_got(r, 92);
+    rig_free(r);
+}
+
+/* Each keeps its own bytes, also where one blob is full and the next begins. */
+static void small_puts_share_their_memory(void **state)
+{
+    struct rig *r = rig_new();
+    const struct store_batch *b = &r->wl.batch;
+    const unsigned n = 400;
+    unsigned n_blobs = 1;
+    uint8_t value[100];
+
+    for (unsigned i = 0; i < n; i++) {
+        memset(value, (int)i, sizeof(value));
+        put(r, i, slice_of(value, sizeof(value)));
+    }
+    assert_int_equal(b->n, n);
+    for (unsigned i = 0; i < n; i++) {
+        memset(value, (int)i, sizeof(value));
+        assert_true(slice_equal(b->ops[i].key.partition, slice_str("key")));
+        assert_true(slice_equal(b->ops[i].state.value, slice_of(value, sizeof(value))));
+        n_blobs += i > 0 && b->ops[i].owner != b->ops[i - 1].owner;
+    }
+    assert_int_equal(n_blobs, 3);
     rig_free(r);
 }
 
@@ -844,6 +868,7 @@ int main(void)
         cmocka_unit_test(what_would_wait_for_the_disk_is_parked),
         cmocka_unit_test(a_fact_overtakes_no_merge),
         cmocka_unit_test(without_memory_to_park_it_is_read_at_once),
+        cmocka_unit_test(small_puts_share_their_memory),
         cmocka_unit_test(too_much_that_waits_is_refused),
         cmocka_unit_test(what_was_parked_too_long_is_not_made),
         cmocka_unit_test(what_waited_too_long_for_the_store_is_not_stored),
