@@ -7,10 +7,13 @@
 #include "server/base/wheel.h"
 #include <string.h>
 
+_Static_assert(WHEEL_SLOTS == 64 * 64, "used_words has one bit for each word of used");
+
 void wheel_init(struct wheel *w, uint64_t now_ms)
 {
     w->done_ms = now_ms;
     memset(w->used, 0, sizeof w->used);
+    w->used_words = 0;
     for (uint32_t i = 0; i < WHEEL_SLOTS; i++)
         list_init(&w->slots[i]);
 }
@@ -30,6 +33,7 @@ void wheel_set(struct wheel *w, struct wheel_timer *t, uint64_t at_ms)
     t->at_ms = at_ms;
     list_append(&w->slots[slot], &t->link);
     w->used[slot / 64] |= (uint64_t)1 << (slot % 64);
+    w->used_words |= (uint64_t)1 << (slot / 64);
 }
 
 void wheel_cancel(struct wheel_timer *t)
@@ -60,7 +64,9 @@ static uint32_t next_used(struct wheel *w, uint32_t from)
     uint32_t word = from / 64;
     uint64_t bits = w->used[word] & (UINT64_MAX << (from % 64));
 
-    for (uint32_t i = 0; i <= WHEEL_SLOTS / 64; i++) {
+    for (;;) {
+        uint64_t later;
+
         for (; bits; bits &= bits - 1) {
             uint32_t slot = word * 64 + (uint32_t)__builtin_ctzll(bits);
 
@@ -68,10 +74,14 @@ static uint32_t next_used(struct wheel *w, uint32_t from)
                 return (slot + WHEEL_SLOTS - from) % WHEEL_SLOTS;
             w->used[word] &= ~(bits & -bits);
         }
-        word = (word + 1) % (WHEEL_SLOTS / 64);
+        if (!w->used[word])
+            w->used_words &= ~((uint64_t)1 << word);
+        if (!w->used_words)
+            return WHEEL_SLOTS;
+        later = w->used_words & (UINT64_MAX - 1) << word;
+        word = (uint32_t)__builtin_ctzll(later ? later : w->used_words);
         bits = w->used[word];
     }
-    return WHEEL_SLOTS;
 }
 
 void wheel_expire(struct wheel *w, uint64_t now_ms, struct list *expired)

@@ -1,8 +1,9 @@
 /* wheel: a hashed timer wheel: set and cancel in O(1), whatever the deadlines.
  *
  * One slot per millisecond, WHEEL_SLOTS of them; a timer further away than one turn stays in its
- * slot and is looked at once per turn. A bitmap of used slots makes "when is the next?" a few word
- * scans. Most timers are request deadlines that are cancelled long before they are due.
+ * slot and is looked at once per turn. A bitmap of used slots, and one word that says which of its
+ * words are not 0, answer "when is the next?" without a scan. Most timers are request deadlines
+ * that are cancelled long before they are due.
  * (Varghese and Lauck, "Hashed and hierarchical timing wheels", 1987, scheme 6.)
  *
  * Times are monotonic milliseconds. Not thread-safe.
@@ -24,6 +25,7 @@ struct wheel_timer {
 struct wheel {
     uint64_t done_ms; /* all slots up to and including this time have been looked at */
     uint64_t used[WHEEL_SLOTS / 64];
+    uint64_t used_words; /* bit i: used[i] may have a bit set */
     struct list slots[WHEEL_SLOTS];
 };
 
