@@ -558,14 +558,14 @@ bool pair_next(struct worker *w, struct session *s)
         return true;
     }
     for (size_t n = n_pairs(a); n > 0; n--) {
-        uint32_t at = a->cursor, partition = at / a->n_slots, slot = at % a->n_slots;
+        uint32_t at = a->cursor;
         struct pair *p = &a->pairs[at];
 
         a->cursor = at + 1 < n_pairs(a) ? at + 1 : 0;
-        if (!owned(w, partition))
+        if ((p->due_ms > w->now_ms && p->due_ms >= next_ms) || !owned(w, at / a->n_slots))
             continue;
         if (p->due_ms <= w->now_ms && (p->urgent || !resting)) {
-            if (pair_take(w, partition, slot, s)) {
+            if (pair_take(w, at / a->n_slots, at % a->n_slots, s)) {
                 a->more_due = true;
                 return true;
             }
