@@ -7,9 +7,10 @@ refused. What the kernel does is not in it.
 
 One node, and a cluster of three, run under callgrind with one worker each. A client sends requests
 for a few hundred keys, alone or sixteen in one write, and waits for all answers before the next.
-What nodes do anyway in that time, as gossip, is measured before, and taken off. The median of the
-rounds counts. Three nodes also ask each other again what is not answered in time, which differs
-from run to run: only what has doubled is refused there.
+
+A ping makes a node's callgrind write down its count and begin anew, so a round is counted from one
+ping to the next. Rounds are short and the median counts: what nodes do now and then anyway
+(comparing replicas, writing the data file, asking a late replica again) is in few of them.
 
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
 """
@@ -32,23 +33,21 @@ import client                                        # noqa: E402
 from harness import free_ports, wait_until           # noqa: E402
 
 RECORDED = HERE / "instructions.json"
-GROWTH_MAX = {1: 0.10, 3: 1.00}  # by number of nodes
+GROWTH_MAX = 0.10
 REPEATS = 2
 KEYS = 480
 VALUE = b"v" * 100
 DEPTHS = (1, 16)
-REQUESTS = 480      # of a round: a multiple of each depth
-ROUNDS = 5
+REQUESTS = 48  # of a round: a multiple of each depth
+ROUNDS = 41
 SETTLE_S = 6  # what was loaded is in the data file then
-IDLE_S = 0.5
 STOP_S = 60
-CONTROL_S = 60
 DEADLINE_MS = 60_000  # a node takes fifty times as long as it does without callgrind
 START_S = 120
-
-
-class Unreachable(Exception):
-    """Callgrind is asked by ptrace, which not every container allows."""
+PING_FUNCTION = "quoit__ping_result__init"  # called once for each ping, and for nothing else
+# What goes by the clock, and so would count more on a slower machine: the thread of control, and a
+# worker's search for replicas to compare.
+UNCOUNTED = ("main", "pair_next", "store_log_leaves", "antientropy_n_behind")
 
 
 class Nodes:
@@ -58,6 +57,7 @@ class Nodes:
         self.directory = pathlib.Path(directory)
         self.ports = []
         self.processes = []
+        self.clients = []
 
     def start(self, build, n):
         directory = self.directory
@@ -65,6 +65,8 @@ class Nodes:
         peers = [f"127.0.0.1:{port}" for port in self.ports[n:]]
         for i, peer in enumerate(peers):
             argv = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/out{i}",
+                    f"--dump-before={PING_FUNCTION}",
+                    *(f"--toggle-collect={name}" for name in UNCOUNTED), "--collect-atstart=yes",
                     str(build / "server/quoitd"), "--data", f"{directory}/n{i}",
                     "--name", f"n{i}", "--workers", "1", "--map-size", "256MiB",
                     "--listen", f"127.0.0.1:{self.ports[i]}", "--peer-listen", peer,
@@ -73,27 +75,25 @@ class Nodes:
             with open(self.directory / f"log{i}", "w", encoding="utf-8") as log:
                 self.processes.append(subprocess.Popen(argv, stdout=log, stderr=log))
 
-    def control(self, order):
-        for process in self.processes:
-            try:
-                subprocess.run(["callgrind_control", order, str(process.pid)], check=True,
-                               capture_output=True, timeout=CONTROL_S)
-            except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-                if process.poll() is None:
-                    raise Unreachable(str(error)) from error
-                sys.exit(f"instructions: a node has ended, with {process.returncode}")
+    def connect(self, pb):
+        self.clients = [connect(pb, port) for port in self.ports[:len(self.processes)]]
+        return self.clients[0]
 
     def counted(self):
-        """Instructions of all nodes since the counters were set to zero."""
-        before = set(self.directory.glob("out*.*"))
-        self.control("--dump")
-        totals = [re.search(r"^totals: (\d+)", path.read_text(encoding="utf-8"), re.MULTILINE)
-                  for path in set(self.directory.glob("out*.*")) - before]
-        if len(totals) != len(self.processes) or not all(totals):
+        """Instructions of all nodes since the last call."""
+        for c in self.clients:
+            c.ping()
+        totals = []
+        for path in self.directory.glob("out*.*"):
+            totals += re.findall(r"^totals: (\d+)", path.read_text(encoding="utf-8"), re.MULTILINE)
+            path.unlink()
+        if len(totals) != len(self.processes):
             sys.exit(f"instructions: {len(totals)} of {len(self.processes)} nodes were counted")
-        return sum(int(total[1]) for total in totals)
+        return sum(int(total) for total in totals)
 
     def stop(self):
+        for c in self.clients:
+            c.close()
         for process in self.processes:
             process.send_signal(signal.SIGTERM)
         for process in self.processes:
@@ -128,37 +128,25 @@ def request(c, operation, number):
     return client.frame(made.SerializeToString())
 
 
-def load(c, operation, depth, n):
-    """n requests, `depth` of them at a time. Some may be refused, if the machine is busy."""
+def load(c, operation, depth, numbers):
+    """One request for each number, `depth` of them at a time. Returns how many were refused."""
     refused = 0
-    for first in range(0, n, depth):
+    for first in numbers[::depth]:
         c.send_bytes(b"".join(request(c, operation, first + i) for i in range(depth)))
         answers = [c.receive() for _ in range(depth)]
         refused += sum(answer.HasField("error") for answer in answers)
-    if refused > n // 50:
-        sys.exit(f"instructions: {refused} of {n} requests were refused")
+    return refused
 
 
-def counted_while(nodes, work):
-    """Instructions, and seconds."""
-    nodes.control("--zero")
-    began = time.monotonic()
-    work()
-    took = time.monotonic() - began
-    return nodes.counted(), took
-
-
-def anyway(nodes):
-    """Instructions per second of nodes that nobody asks for anything."""
-    time.sleep(SETTLE_S)
-    idle = [counted_while(nodes, lambda: time.sleep(IDLE_S)) for _ in range(ROUNDS)]
-    return statistics.median(n / took for n, took in idle)
-
-
-def per_request(nodes, c, operation, depth, idle):
-    busy = [counted_while(nodes, lambda: load(c, operation, depth, REQUESTS))
-            for _ in range(ROUNDS)]
-    return round(statistics.median(n - idle * took for n, took in busy) / REQUESTS)
+def per_request(nodes, c, operation, depth):
+    counts, refused = [], 0
+    nodes.counted()
+    for first in range(0, ROUNDS * REQUESTS, REQUESTS):
+        refused += load(c, operation, depth, range(first, first + REQUESTS))
+        counts.append(nodes.counted())
+    if refused > ROUNDS * REQUESTS // 50:  # some may be, if the machine is busy
+        sys.exit(f"instructions: {refused} of {ROUNDS * REQUESTS} requests were refused")
+    return round(statistics.median(counts) / REQUESTS)
 
 
 def cases_of(n):
@@ -176,11 +164,11 @@ def measure(build, pb, n, wanted):
     found = {}
     try:
         nodes.start(build, n)
-        with connect(pb, nodes.ports[0]) as c:
-            load(c, "put", 16, KEYS)
-            idle = anyway(nodes)
-            for case, (operation, depth) in cases.items():
-                found[case] = per_request(nodes, c, operation, depth, idle)
+        c = nodes.connect(pb)
+        wait_until("all keys are stored", lambda: load(c, "put", 16, range(KEYS)) == 0, START_S)
+        time.sleep(SETTLE_S)
+        for case, (operation, depth) in cases.items():
+            found[case] = per_request(nodes, c, operation, depth)
     finally:
         nodes.stop()
         shutil.rmtree(directory)
@@ -193,10 +181,9 @@ def compare(found):
     grown = []
     for case, n in found.items():
         growth = n / recorded[case] - 1
-        most = GROWTH_MAX[3 if "3 nodes" in case else 1]
-        advice = "   fewer: keep that, with --record" if growth < -most else ""
+        advice = "   fewer: keep that, with --record" if growth < -GROWTH_MAX else ""
         print(f"{case:24} {n:>8,}   recorded {recorded[case]:>8,}   {growth:+.1%}{advice}")
-        if growth > most:
+        if growth > GROWTH_MAX:
             grown.append(case)
     return grown
 
@@ -212,11 +199,7 @@ def main():
         pb = client.load_schemas(HERE.parents[1] / "proto", scratch)
     wanted = [*cases_of(1), *cases_of(3)]
     for _ in range(1 + REPEATS):  # on a busy machine nodes ask each other more than once
-        try:
-            found = {**measure(args.build, pb, 1, wanted), **measure(args.build, pb, 3, wanted)}
-        except Unreachable as error:
-            print(f"skipped, nothing is recorded or compared: {error}")
-            return
+        found = {**measure(args.build, pb, 1, wanted), **measure(args.build, pb, 3, wanted)}
         if args.record:
             RECORDED.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
         wanted = compare(found)
