@@ -12,6 +12,8 @@
 
 #include "proto/err.h"
 #include "proto/limits.h"
+#include "proto/op_table.h"
+#include "proto/peer_table.h"
 #include "proto/slice.h"
 #include "proto/state.h"
 #include "proto/token.h"
@@ -144,21 +146,6 @@ enum wire_level {
     LEVEL_ONE = 1,
     LEVEL_QUORUM = 2,
     LEVEL_ALL = 3
-};
-
-enum wire_op {
-    OP_NONE,
-    OP_HELLO,
-    OP_PING,
-    OP_GET,
-    OP_PUT,
-    OP_DELETE,
-    OP_SCAN,
-    OP_RING,
-    OP_STATUS,
-    OP_PLAN,
-    OP_JOB,
-    OP_UPGRADE
 };
 
 enum wire_change_kind {
@@ -451,20 +438,6 @@ struct wire_upgrade_result {
     size_t n_nodes;
 };
 
-enum wire_result {
-    RESULT_NONE,
-    RESULT_HELLO,
-    RESULT_PING,
-    RESULT_GET,
-    RESULT_WRITE,
-    RESULT_SCAN,
-    RESULT_RING,
-    RESULT_STATUS,
-    RESULT_PLAN,
-    RESULT_JOB,
-    RESULT_UPGRADE
-};
-
 struct wire_response {
     uint64_t id;
     uint64_t ring_epoch;
@@ -625,40 +598,6 @@ struct wire_register {
 struct wire_ring_patch {
     uint64_t from, from_hash;
     struct slice bytes;
-};
-
-enum wire_peer_type {
-    PEER_NONE,
-    PEER_HELLO,
-    PEER_HELLO_REPLY,
-    PEER_GET,
-    PEER_GET_REPLY,
-    PEER_PUT,
-    PEER_PUT_REPLY,
-    PEER_SCAN,
-    PEER_SCAN_REPLY,
-    PEER_FORM,
-    PEER_GOSSIP,
-    PEER_COMPARE,
-    PEER_COMPARE_REPLY,
-    PEER_PULL,
-    PEER_PULL_REPLY,
-    PEER_MISSED,
-    PEER_PURGE,
-    PEER_PURGE_REPLY,
-    PEER_RING_ASK,
-    PEER_RING_REPLY,
-    PEER_RING_PATCH,
-    PEER_REGISTER_PREPARE,
-    PEER_REGISTER_PREPARE_REPLY,
-    PEER_REGISTER_ACCEPT,
-    PEER_REGISTER_ACCEPT_REPLY,
-    PEER_FILL,
-    PEER_FILL_REPLY,
-    PEER_REPORT,
-    PEER_REPORT_REPLY,
-    PEER_MARK,
-    PEER_MARK_REPLY
 };
 
 enum wire_fill_step {

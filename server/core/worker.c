@@ -9,6 +9,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
+#include "server/core/request/write_back.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -25,17 +26,6 @@ static void empty_graves(struct worker *w)
 }
 
 /* ---- messages ------------------------------------------------------------------------------ */
-
-static bool is_comparison(enum wire_peer_type type)
-{
-    return type == PEER_COMPARE_REPLY || type == PEER_PULL_REPLY;
-}
-
-static bool is_reply(enum wire_peer_type type)
-{
-    return is_comparison(type) || type == PEER_PURGE_REPLY || type == PEER_FILL_REPLY ||
-           type == PEER_GET_REPLY || type == PEER_PUT_REPLY || type == PEER_SCAN_REPLY;
-}
 
 /* Time of a peer: adopted within the guard. */
 static void adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
@@ -68,6 +58,41 @@ static void recv_missed(struct worker *w, struct addr from, const struct wire_pe
     antientropy_missed_puts(w);
 }
 
+/* A reply of another type than its owner asks for is dropped: its bytes mean something else. */
+static void recv_reply(struct worker *w, struct addr from, uint32_t node,
+                       const struct wire_peer *msg, struct blob *owner, struct effects *out)
+{
+    switch (id_owner(msg->id)) {
+    case OWNER_OP:
+        coordinator_recv_reply(w, node, msg, out);
+        break;
+    case OWNER_WRITE_BACK:
+        write_back_recv(w, msg);
+        break;
+    case OWNER_RELAY:
+        if (from.kind == ADDR_WORKER)
+            replica_relayed(w, msg, owner, out);
+        break;
+    case OWNER_COMPARISON:
+        if (msg->type == PEER_COMPARE_REPLY || msg->type == PEER_PULL_REPLY)
+            antientropy_recv_reply(w, msg, out);
+        break;
+    case OWNER_HEAL:
+        heal_recv_reply(w, msg);
+        break;
+    case OWNER_PURGE:
+        if (msg->type == PEER_PURGE_REPLY)
+            purge_recv_reply(w, msg);
+        break;
+    case OWNER_FILL:
+        if (msg->type == PEER_FILL_REPLY)
+            fill_recv_reply(w, msg);
+        break;
+    default: /* the others send no requests */
+        break;
+    }
+}
+
 static void recv_peer(struct worker *w, struct addr from, uint32_t node,
                       const struct wire_peer *msg, uint64_t waited_ms, struct blob *owner,
                       struct effects *out)
@@ -75,20 +100,10 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
     adopt_time(w, msg->hlc, out);
     if (msg->type == PEER_MISSED)
         recv_missed(w, from, msg, out);
-    else if (!is_reply(msg->type))
-        replica_recv(w, from, msg, until_ms_of(w, msg, waited_ms), owner, out);
-    else if ((msg->id & RELAY_BIT) && from.kind == ADDR_WORKER)
-        replica_relayed(w, msg, owner, out);
-    else if (msg->type == PEER_PURGE_REPLY)
-        purge_recv_reply(w, msg);
-    else if (msg->type == PEER_FILL_REPLY)
-        fill_recv_reply(w, msg);
-    else if (msg->id & HEAL_ID)
-        heal_recv_reply(w, msg);
-    else if (is_comparison(msg->type))
-        antientropy_recv_reply(w, msg, out);
+    else if (peer_table[msg->type].role == PEER_IS_REPLY)
+        recv_reply(w, from, node, msg, owner, out);
     else
-        coordinator_recv_reply(w, node, msg, out);
+        replica_recv(w, from, msg, until_ms_of(w, msg, waited_ms), owner, out);
 }
 
 /* What the unit sent to this worker itself; each message may send more. */
@@ -315,31 +330,53 @@ static void recv_ring(struct worker *w, const struct event *in)
 
 static void recv_stored(struct worker *w, const struct event *in, struct effects *out)
 {
-    if (in->u.stored.cookie == COOKIE_CLOCK)
-        clock_renewed(&w->clock, w->wall_ms, in->u.stored.error);
-    else if ((in->u.stored.cookie & FLOOR_COOKIE) == FLOOR_COOKIE)
-        floors_recv_stored(w, in);
-    else if ((in->u.stored.cookie & HEAL_COOKIE) == HEAL_COOKIE)
-        heal_recv_stored(w, in);
-    else if (in->u.stored.cookie & ANTIENTROPY_COOKIE)
-        antientropy_recv_stored(w, in);
-    else
+    switch (id_owner(in->u.stored.cookie)) {
+    case OWNER_PENDING:
         replica_stored(w, in, out);
+        break;
+    case OWNER_CLOCK:
+        clock_renewed(&w->clock, w->wall_ms, in->u.stored.error);
+        break;
+    case OWNER_COMPARISON:
+        antientropy_recv_stored(w, in);
+        break;
+    case OWNER_HEAL:
+        heal_recv_stored(w, in);
+        break;
+    case OWNER_FLOOR:
+        floors_recv_stored(w, in);
+        break;
+    case OWNER_FILL:
+        fill_recv_stored(w, in);
+        break;
+    case OWNER_TIDY:
+        tidy_recv_stored(w, in->u.stored.error);
+        break;
+    default: /* the others store nothing */
+        break;
+    }
 }
 
 static void recv_scanned(struct worker *w, const struct event *in, struct effects *out)
 {
-    if ((in->u.scanned.cookie & HEAL_COOKIE) == HEAL_COOKIE)
-        heal_recv_scanned(w, in);
-    else if (in->u.scanned.cookie & ANTIENTROPY_COOKIE)
-        antientropy_recv_scanned(w, in, out);
-    else
+    switch (id_owner(in->u.scanned.cookie)) {
+    case OWNER_PENDING:
         replica_scanned(w, in, out);
+        break;
+    case OWNER_COMPARISON:
+        antientropy_recv_scanned(w, in, out);
+        break;
+    case OWNER_HEAL:
+        heal_recv_scanned(w, in);
+        break;
+    default: /* the others do not scan */
+        break;
+    }
 }
 
 static void recv_leaves(struct worker *w, const struct event *in, struct effects *out)
 {
-    if (in->u.leaves.cookie & ANTIENTROPY_COOKIE)
+    if (id_owner(in->u.leaves.cookie) == OWNER_COMPARISON)
         antientropy_recv_leaves(w, in, out);
     else
         replica_leaves(w, in, out);
@@ -347,7 +384,7 @@ static void recv_leaves(struct worker *w, const struct event *in, struct effects
 
 static void recv_info(struct worker *w, const struct event *in)
 {
-    if ((in->u.info.cookie & FLOOR_COOKIE) == FLOOR_COOKIE)
+    if (id_owner(in->u.info.cookie) == OWNER_TIDY)
         tidy_recv_info(w, in);
     else
         purge_recv_info(w, in);

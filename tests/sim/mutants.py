@@ -76,11 +76,11 @@ MUTANTS = [
     ("a new ring forgets where a write may be", "server/core",
      "op->slots[0].maybe = op->slots[0].lost = maybe;", "op->slots[0].maybe = maybe;"),
     ("a write past its deadline was not written", "server/core",
-     "if ((op->kind == OP_PUT || op->kind == OP_DELETE) && op_tally(op).maybe)", "if (false)"),
+     "if (op_writes((enum wire_op)op->kind) && op_tally(op).maybe)", "if (false)"),
     ("never looks at the deadline", "server/core",
      "at_ms < op->deadline_ms ? at_ms : op->deadline_ms", "at_ms + 3600000"),
     ("answers to an earlier operation count", "server/core",
-     "(uint64_t)(op->generation & 0x7fffffffu) << 32 |", "(uint64_t)0 |"),
+     "(uint64_t)op->generation << 32 | place", "place"),
     ("answers to an earlier round count", "server/core",
      "(uint64_t)op->round << 24 |", "(uint64_t)0 |"),
     ("joining slots are counted", "server/core",
@@ -189,7 +189,7 @@ UNIT_MUTANTS = [
     ("a floor is said to be open before it is on disk", "server/core",
      "if (!floor_open(w, msg->replica.partition, msg->u.purge.floor, pending_cookie(w, p), out))\n"
      "            pending_refuse(w, p, ERR_NO_MEMORY, out);\n        return;",
-     "floor_open(w, msg->replica.partition, msg->u.purge.floor, FLOOR_COOKIE, out);\n"
+     "floor_open(w, msg->replica.partition, msg->u.purge.floor, OWNER_NONE, out);\n"
      "        break;"),
     ("floors are forgotten at a restart", "server/core",
      "f->opened = fact->opened;\n    f->closed = fact->closed;", ""),

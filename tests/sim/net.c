@@ -159,21 +159,6 @@ static void send_answer(struct world *w, struct node *n, uint32_t worker, uint64
 static void describe(struct world *w, const struct node *n, uint32_t worker, const struct addr *to,
                      const struct wire_peer *m)
 {
-    static const char *const types[PEER_REPORT_REPLY + 1] = {[PEER_GET] = "get",
-                                                             [PEER_GET_REPLY] = "get reply",
-                                                             [PEER_PUT] = "put",
-                                                             [PEER_PUT_REPLY] = "put reply",
-                                                             [PEER_SCAN] = "scan",
-                                                             [PEER_SCAN_REPLY] = "scan reply",
-                                                             [PEER_COMPARE] = "compare",
-                                                             [PEER_COMPARE_REPLY] = "compare reply",
-                                                             [PEER_PULL] = "pull",
-                                                             [PEER_PULL_REPLY] = "pull reply",
-                                                             [PEER_MISSED] = "missed",
-                                                             [PEER_PURGE] = "purge",
-                                                             [PEER_PURGE_REPLY] = "purge reply",
-                                                             [PEER_FILL] = "fill",
-                                                             [PEER_FILL_REPLY] = "fill reply"};
     struct version v = {0};
     int detail = m->error;
 
@@ -197,7 +182,7 @@ static void describe(struct world *w, const struct node *n, uint32_t worker, con
     sim_trace(w, "  %s.%u %s %u.%u: %s %llx slot %u.%u/%u as %llu %d %llx.%llx", n->name, worker,
               to->kind == ADDR_LINK ? "answers" : "to",
               to->kind == ADDR_LINK ? ID_FROM(to->link) : to->node,
-              to->kind == ADDR_LINK ? ID_WORKER(to->link) : to->worker, types[m->type],
+              to->kind == ADDR_LINK ? ID_WORKER(to->link) : to->worker, peer_table[m->type].name,
               (unsigned long long)m->id, m->replica.partition, m->replica.slot, m->replica.fence,
               (unsigned long long)m->replica.incarnation, detail, (unsigned long long)v.hlc,
               (unsigned long long)v.actor);

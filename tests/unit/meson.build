@@ -20,6 +20,7 @@ unit_tests = {
     'frame': proto_dep,
     'proto_memory': [proto_sample_dep, wrap_malloc_dep],
     'slice': [proto_dep, threads_dep],
+    'tables': [proto_dep, pb_dep],
     'token': [proto_dep, murmur_dep],
     'wire': proto_sample_dep,
     'wire_bad': proto_sample_dep,

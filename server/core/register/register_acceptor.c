@@ -31,17 +31,11 @@ static const struct wire_ballot *bound(const struct register_acceptor *a)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-static enum wire_peer_type reply_type(const struct register_request *q)
-{
-    return q->type == PEER_REGISTER_PREPARE ? PEER_REGISTER_PREPARE_REPLY
-                                            : PEER_REGISTER_ACCEPT_REPLY;
-}
-
 static void refuse(struct ring_register *r, const struct register_request *q)
 {
     struct wire_register reg = {.ballot = q->ballot, .promised = *bound(&r->acceptor)};
 
-    register_say(r, &q->from, reply_type(q), reg, NULL);
+    register_say(r, &q->from, peer_table[q->type].reply, reg, NULL);
 }
 
 static void answer(struct ring_register *r, const struct register_request *q)
@@ -52,7 +46,7 @@ static void answer(struct ring_register *r, const struct register_request *q)
 
     if (q->type == PEER_REGISTER_PREPARE)
         reg.accepted = a->accepted;
-    register_say(r, &q->from, reply_type(q), reg,
+    register_say(r, &q->from, peer_table[q->type].reply, reg,
                  q->type == PEER_REGISTER_PREPARE && !known ? a->value : NULL);
 }
 

@@ -35,9 +35,11 @@
 
 /* ---- pending table ------------------------------------------------------------------------- */
 
+/* The cookie of its store effects; of a relayed request, the id under which the sibling gets it. */
 uint64_t pending_cookie(const struct worker *w, const struct pending *p)
 {
-    return (uint64_t)(p->generation & 0x7fffffffu) << 32 | (uint64_t)(p - w->pendings);
+    return id_make(p->kind == PENDING_RELAY ? OWNER_RELAY : OWNER_PENDING,
+                   (uint64_t)p->generation << 32 | (uint64_t)(p - w->pendings));
 }
 
 struct pending *pending_of(struct worker *w, uint64_t cookie)
@@ -53,28 +55,6 @@ struct pending *pending_of(struct worker *w, uint64_t cookie)
 
 static enum replica_use use_of(const struct wire_peer *msg);
 
-static enum wire_peer_type reply_type(enum wire_peer_type request)
-{
-    switch (request) {
-    case PEER_GET:
-        return PEER_GET_REPLY;
-    case PEER_PUT:
-        return PEER_PUT_REPLY;
-    case PEER_SCAN:
-        return PEER_SCAN_REPLY;
-    case PEER_COMPARE:
-        return PEER_COMPARE_REPLY;
-    case PEER_PULL:
-        return PEER_PULL_REPLY;
-    case PEER_PURGE:
-        return PEER_PURGE_REPLY;
-    case PEER_FILL:
-        return PEER_FILL_REPLY;
-    default:
-        return PEER_NONE;
-    }
-}
-
 struct pending *pending_new(struct worker *w, enum pending_kind kind, struct addr from,
                             const struct wire_peer *msg)
 {
@@ -89,7 +69,7 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
         return NULL;
     }
     p->kind = (uint8_t)kind;
-    p->reply_type = reply_type(msg->type);
+    p->reply_type = peer_table[msg->type].reply;
     p->from = from;
     p->until_ms = 0;
     p->id = msg->id;
@@ -151,7 +131,7 @@ void replica_refuse(struct worker *w, struct addr from, const struct wire_peer *
 {
     struct wire_peer reply;
 
-    replica_reply_init(w, &reply, reply_type(msg->type), msg->id, &msg->replica, err);
+    replica_reply_init(w, &reply, peer_table[msg->type].reply, msg->id, &msg->replica, err);
     worker_send(w, from, &reply, NULL, out);
 }
 
@@ -167,7 +147,7 @@ void pending_refuse(struct worker *w, struct pending *p, int err, struct effects
 /* A relaying sibling keeps an entry until it hears of it. */
 static bool is_relayed(struct addr from, uint64_t id)
 {
-    return from.kind == ADDR_WORKER && (id & RELAY_BIT);
+    return from.kind == ADDR_WORKER && id_owner(id) == OWNER_RELAY;
 }
 
 /* Nobody waits for it any more. */
@@ -407,7 +387,7 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
 {
     int err = replica_check(w, &msg->replica, use_of(msg));
 
-    if (reply_type(msg->type) == PEER_NONE)
+    if (!peer_asks_slot(msg->type))
         return; /* a message of the future */
     if (until_ms && until_ms <= w->now_ms) {
         drop(w, from, msg, out);
@@ -461,7 +441,7 @@ void replica_relay(struct worker *w, struct addr from, const struct wire_peer *m
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
     }
-    copy.id = pending_cookie(w, p) | RELAY_BIT;
+    copy.id = pending_cookie(w, p);
     copy.deadline_ms = until_ms ? (uint32_t)(until_ms - w->now_ms) : 0;
     worker_send(w, to, &copy, owner, out);
 }
@@ -469,7 +449,7 @@ void replica_relay(struct worker *w, struct addr from, const struct wire_peer *m
 void replica_relayed(struct worker *w, const struct wire_peer *msg, struct blob *owner,
                      struct effects *out)
 {
-    struct pending *p = pending_of(w, msg->id & ~RELAY_BIT);
+    struct pending *p = pending_of(w, msg->id);
     struct wire_peer copy = *msg;
 
     if (!p || p->kind != PENDING_RELAY)

@@ -5,8 +5,6 @@
 
 #include "server/core/seam/core.h"
 
-/* In message ids: not an operation, but a request relayed to a sibling worker: a pending entry. */
-#define RELAY_BIT ((uint64_t)1 << 63)
 enum pending_kind {
     PENDING_FREE,
     PENDING_GET,

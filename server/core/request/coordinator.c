@@ -18,7 +18,6 @@
  */
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
-#include "server/core/request/repair.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
@@ -240,30 +239,16 @@ static void reply_ring(struct worker *w, uint64_t conn, const struct wire_reques
 void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
                               uint64_t waited_ms, struct effects *out)
 {
-    switch (req->op) {
-    case OP_HELLO:
-        reply_hello(w, conn, req, out);
-        return;
-    case OP_PING:
-        reply_ping(w, conn, req, out);
-        return;
-    case OP_RING:
-        reply_ring(w, conn, req, out);
-        return;
-    case OP_GET:
-    case OP_PUT:
-    case OP_DELETE:
-    case OP_SCAN:
+    if (op_touches_records(req->op))
         start_data(w, conn, req, waited_ms, out);
-        return;
-    case OP_STATUS: /* of more than a worker knows: the edge answers these */
-    case OP_PLAN:
-    case OP_JOB:
-    case OP_UPGRADE:
-    case OP_NONE:
-        break;
-    }
-    worker_reply_error(w, conn, req->id, ERR_UNSUPPORTED, out);
+    else if (req->op == OP_HELLO)
+        reply_hello(w, conn, req, out);
+    else if (req->op == OP_PING)
+        reply_ping(w, conn, req, out);
+    else if (req->op == OP_RING)
+        reply_ring(w, conn, req, out);
+    else /* the edge takes what control answers there, and never here */
+        worker_reply_error(w, conn, req->id, ERR_UNSUPPORTED, out);
 }
 
 /* ---- answers and reviews ------------------------------------------------------------------- */
@@ -293,7 +278,7 @@ void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_p
     struct op *op = op_of_message(w, msg, &slot);
     const struct ring_slot *s;
 
-    if (repair_recv(w, msg) || !op || !is_answer_to(op, msg->type))
+    if (!op || !is_answer_to(op, msg->type))
         return;
     s = &op->entry.slots[slot];
     if (s->node != node || msg->replica.partition != op->partition || msg->replica.slot != slot ||
@@ -374,7 +359,7 @@ void coordinator_timer(struct worker *w, struct op *op, struct effects *out)
         coordinator_review(w, op, out);
         return;
     }
-    if ((op->kind == OP_PUT || op->kind == OP_DELETE) && op_tally(op).maybe)
+    if (op_writes((enum wire_op)op->kind) && op_tally(op).maybe)
         op_reply_error(w, op, ERR_UNKNOWN_OUTCOME, out);
     else
         op_reply_error(w, op, ERR_DEADLINE, out);

@@ -11,7 +11,7 @@
  * a value only once W slots hold it: then no later quorum read can return an older one, although
  * the write that it saw may never have been acknowledged. What is written back is the state as it
  * is, under its own version: merging it anywhere is harmless. Slots beyond W get it after the
- * answer, within bounds: repair.c.
+ * answer, within bounds: write_back.c.
  *
  * A slot without space refuses to be written to. Where so many refuse that the newest state cannot
  * have been acknowledged at quorum, nor answered by a read before, all slots are asked anew, and
@@ -37,7 +37,7 @@
  * Each change of stage starts a new round, so that answers to the stage before match nothing.
  */
 #include "server/core/request/hedge.h"
-#include "server/core/request/repair.h"
+#include "server/core/request/write_back.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
 
@@ -141,7 +141,7 @@ static void get_back(struct worker *w, struct op *op, uint32_t holder, struct ef
         get_back_ask(w, op, i, out);
         written++;
     }
-    w->stats.n_repairs++;
+    w->stats.n_read_repairs++;
     worker_trace(out, TRACE_READ_REPAIR, op->partition, written);
     get_decide(w, op, out);
 }
@@ -318,7 +318,7 @@ static void get_decide(struct worker *w, struct op *op, struct effects *out)
         read_review(w, op, get_back_ask, out);
         return;
     }
-    repair_rest(w, op, out);
+    write_back_rest(w, op, out);
     get_reply(w, op, &op->state, t.done, out);
 }
 

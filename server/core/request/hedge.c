@@ -1,9 +1,9 @@
 /* hedge: which slots a read asks first, and when it asks one more.
  *
  * Order: nodes that answer before those that have been late of late, and those before suspects;
- * among equals this node's own slot, then the same zone, then the primary; then by lot. A node's lot
- * holds for one millisecond: the reads of a wake-up go to one node in one write, their answers come
- * back together, and over time readers spread evenly.
+ * among equals this node's own slot, then the same zone, then the primary; then by lot. A node's
+ * lot holds for one millisecond: the reads of a wake-up go to one node in one write, their answers
+ * come back together, and over time readers spread evenly.
  *
  * When: after the time in which the fastest slot not yet asked would almost surely have answered,
  * the recent 95th percentile of its node's answers. So it is not the slow node's own slowness that

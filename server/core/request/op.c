@@ -91,14 +91,15 @@ void op_enter(struct worker *w, struct op *op)
     }
 }
 
-/* generation (32 bits), round (8), slot (4), index (16): see core.h. Bit 63 stays clear because the
- * generation keeps only 31 bits here. */
+_Static_assert(WORKER_OPS_MAX <= 0x10000, "an index fits its bits of a message id");
+
+/* Generation (28 bits), round (8), slot (8), index (16). */
 uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slot)
 {
     uint64_t index = (uint64_t)(op - w->ops);
+    uint64_t place = (uint64_t)op->round << 24 | (uint64_t)slot << 16 | index;
 
-    return (uint64_t)(op->generation & 0x7fffffffu) << 32 | (uint64_t)op->round << 24 |
-           (uint64_t)slot << 16 | index;
+    return id_make(OWNER_OP, (uint64_t)op->generation << 32 | place);
 }
 
 struct op *op_of_message(struct worker *w, const struct wire_peer *msg, uint32_t *ret_slot)
@@ -236,7 +237,7 @@ struct op_tally op_tally(const struct op *op)
         t.maybe = t.maybe || s->maybe;
         if (op->entry.slots[i].state != SLOT_READY)
             continue; /* JOINING slots get every put, uncounted */
-        switch ((enum slot_phase)s->phase) {
+        switch ((enum op_slot_phase)s->phase) {
         case PHASE_IDLE:
             t.idle++;
             break;

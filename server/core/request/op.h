@@ -41,7 +41,7 @@
  *      |              |------refusal--> REFUSED    for good (no space, clock ...)
  *      +--node up-- DOWN <--node down--+           not reachable; a write may have arrived (maybe)
  */
-enum slot_phase {
+enum op_slot_phase {
     PHASE_IDLE,
     PHASE_ASKED,
     PHASE_DONE,
@@ -51,7 +51,7 @@ enum slot_phase {
 };
 
 struct op_slot {
-    uint8_t phase;   /* enum slot_phase */
+    uint8_t phase;   /* enum op_slot_phase */
     uint8_t outcome; /* put: enum wire_outcome once DONE */
     bool maybe;      /* put: the slot may hold this write, in some version */
     bool lost;       /* put: an earlier message went unanswered, so a refusal clears nothing */
@@ -125,11 +125,6 @@ struct op {
     uint32_t page_bytes;
     uint8_t small[OP_INLINE_BYTES];
 };
-
-static inline bool op_writes(enum wire_op kind)
-{
-    return kind == OP_PUT || kind == OP_DELETE;
-}
 
 struct op *op_new(struct worker *w);
 void op_free(struct worker *w, struct op *op);

@@ -19,6 +19,7 @@
 #include "server/base/list.h"
 #include "server/base/prng.h"
 #include "server/base/wheel.h"
+#include "server/core/seam/id.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
 #include "server/core/value/clock.h"
@@ -32,17 +33,13 @@
 #define WORKER_NODES_MAX LIMIT_NODES_MAX
 #define WORKER_GRAVES_MAX 1024u
 
-/* Write-backs that no client waits for, under way at a time, and their bytes (repair.c). Small
+/* Write-backs that no client waits for, under way at a time, and their bytes (write_back.c). Small
  * beside what clients may have in flight. */
-#define REPAIRS_MAX 32u
-#define REPAIR_BYTES_MAX (4u << 20)
+#define WRITE_BACKS_MAX 32u
+#define WRITE_BACK_BYTES_MAX (4u << 20)
 
 /* End of a free list. */
 #define OP_NONE_INDEX UINT32_MAX
-
-/* Cookie of the store effect that raises the durable bound of the clock. Those of replica.c are a
- * pending's index and generation. */
-#define COOKIE_CLOCK UINT64_MAX
 
 struct op;
 struct pending;
@@ -78,7 +75,7 @@ struct node_state {
     struct hedge_node reads;
 };
 
-struct repair {
+struct write_back {
     uint32_t number; /* of the place's uses */
     bool busy;
     uint64_t sent_ms;
@@ -134,9 +131,9 @@ struct worker {
     uint32_t graves_n;
 
     struct {
-        struct repair all[REPAIRS_MAX];
+        struct write_back all[WRITE_BACKS_MAX];
         size_t bytes;
-    } repairs;
+    } write_backs;
     struct admission reads, writes;
     uint32_t n_writes;        /* of ops_used */
     size_t write_bytes;       /* of inflight_bytes */

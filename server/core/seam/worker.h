@@ -62,7 +62,7 @@ struct worker_purge_stats {
 };
 
 struct worker_stats {
-    uint64_t n_peer_in, n_restamped, n_repairs, n_hedges, n_clock_refused, n_corrupt;
+    uint64_t n_peer_in, n_restamped, n_read_repairs, n_hedges, n_clock_refused, n_corrupt;
     uint64_t n_dropped; /* of nodes: past their deadline before they were worked on, or answered */
     uint32_t n_ops;     /* in flight now */
     size_t inflight_bytes;

@@ -10,9 +10,9 @@
  *                                                                                    |
  *                                          until all leaves are through <------------'
  *
- * A session answers for nothing: it may end anywhere, and the pair is compared again later. What it
- * says reveals its own store, so it waits at a gate until that is durable. An answer counts only if
- * both slots are still what they were when the question was asked (same fence version, same
+ * A comparison answers for nothing: it may end anywhere, and the pair is compared again later. What
+ * it says reveals its own store, so it waits at a gate until that is durable. An answer counts only
+ * if both slots are still what they were when the question was asked (same fence version, same
  * incarnations): what a slot had in an earlier life must not enter a later one by the back door.
  */
 #include "server/core/upkeep/antientropy.h"
@@ -67,23 +67,27 @@ struct store_range partition_range(const struct worker *w, uint32_t partition)
     return (struct store_range){first, first + (UINT64_MAX >> tree_partition_bits(n_partitions))};
 }
 
-/* generation, number, index of the session */
-uint64_t session_cookie(const struct worker *w, const struct session *s, uint32_t number)
+/* generation, number, index of the comparison */
+uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number)
 {
-    return ANTIENTROPY_COOKIE | (uint64_t)(s->generation & 0x3fffffffu) << 32 |
-           (uint64_t)number << 8 | (uint64_t)(s - w->antientropy->sessions);
+    uint64_t place = (uint64_t)number << 8 | (uint64_t)(s - w->antientropy->comparisons);
+
+    return id_make(OWNER_COMPARISON, (uint64_t)s->generation << 32 | place);
 }
 
-struct session *session_of_cookie(struct worker *w, uint64_t cookie, uint32_t *ret_number)
+struct comparison *comparison_of_cookie(struct worker *w, uint64_t cookie, uint32_t *ret_number)
 {
     uint32_t index = (uint32_t)cookie & 0xff;
-    struct session *s = index < ANTIENTROPY_SESSIONS ? &w->antientropy->sessions[index] : NULL;
+    struct comparison *s =
+        index < ANTIENTROPY_COMPARISONS ? &w->antientropy->comparisons[index] : NULL;
 
     *ret_number = (uint32_t)cookie >> 8;
-    return s && s->stage != SESSION_FREE && session_cookie(w, s, *ret_number) == cookie ? s : NULL;
+    return s && s->stage != COMPARISON_FREE && comparison_cookie(w, s, *ret_number) == cookie
+               ? s
+               : NULL;
 }
 
-bool session_holds(const struct worker *w, const struct session *s)
+bool comparison_holds(const struct worker *w, const struct comparison *s)
 {
     struct ring_entry e;
 
@@ -98,7 +102,7 @@ bool session_holds(const struct worker *w, const struct session *s)
 
 /* The place is taken until all that was given to the store has arrived: a purge floor may wait for
  * that. */
-static void session_free(struct worker *w, struct session *s)
+static void comparison_free(struct worker *w, struct comparison *s)
 {
     uint32_t n_merging = s->pull.n_merging;
 
@@ -108,41 +112,42 @@ static void session_free(struct worker *w, struct session *s)
     s->leaves = s->arcs_blob = NULL;
     if (n_merging > 0) {
         s->pull.n_merging = n_merging;
-        s->stage = SESSION_DRAIN;
+        s->stage = COMPARISON_DRAIN;
         return;
     }
-    s->stage = SESSION_FREE;
+    s->stage = COMPARISON_FREE;
     s->generation++;
-    w->antientropy->n_sessions--;
+    w->antientropy->n_comparisons--;
 }
 
-void session_drained(struct worker *w, struct session *s)
+void comparison_drained(struct worker *w, struct comparison *s)
 {
-    assert(s->stage == SESSION_DRAIN && s->pull.n_merging == 0);
-    session_free(w, s);
+    assert(s->stage == COMPARISON_DRAIN && s->pull.n_merging == 0);
+    comparison_free(w, s);
     floors_look(w);
 }
 
-void session_end(struct worker *w, struct session *s, enum session_end end)
+void comparison_end(struct worker *w, struct comparison *s, enum comparison_end end)
 {
     struct antientropy *a = w->antientropy;
 
     a->stats.n_compared++;
-    a->stats.n_equal += end == SESSION_EQUAL;
-    a->stats.n_failed += end == SESSION_FAILED;
+    a->stats.n_equal += end == COMPARISON_EQUAL;
+    a->stats.n_failed += end == COMPARISON_FAILED;
     pair_ended(w, s, end);
-    session_free(w, s);
+    comparison_free(w, s);
     if (a->more_due && a->look_ms > w->now_ms)
         a->look_ms = w->now_ms; /* there is room for another */
 }
 
-void session_ask(struct worker *w, struct session *s, struct wire_peer *msg, struct effects *out)
+void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *msg,
+                    struct effects *out)
 {
     struct addr to = {.kind = ADDR_NODE,
                       .node = s->node,
                       .worker = worker_owner(w, s->partition, w->nodes[s->node].n_workers)};
 
-    s->question = ++w->antientropy->n_questions;
+    s->question = id_make(OWNER_COMPARISON, ++w->antientropy->n_questions);
     s->until_ms = w->now_ms + ANTIENTROPY_ANSWER_MS;
     msg->id = s->question;
     msg->deadline_ms = ANTIENTROPY_ANSWER_MS;
@@ -158,7 +163,7 @@ void session_ask(struct worker *w, struct session *s, struct wire_peer *msg, str
 
 /* ---- descending ---------------------------------------------------------------------------- */
 
-static void ask_compare(struct worker *w, struct session *s, struct effects *out)
+static void ask_compare(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct wire_peer msg = {.type = PEER_COMPARE};
     uint32_t left = s->n_arcs - s->at;
@@ -175,41 +180,41 @@ static void ask_compare(struct worker *w, struct session *s, struct effects *out
         msg.u.compare.arcs = s->arcs + s->at;
         msg.u.compare.n_arcs = s->n_asked;
     }
-    s->stage = SESSION_COMPARE;
-    session_ask(w, s, &msg, out);
+    s->stage = COMPARISON_COMPARE;
+    comparison_ask(w, s, &msg, out);
 }
 
-void session_gate(struct worker *w, struct session *s, enum session_stage stage,
-                  struct effects *out)
+void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
+                     struct effects *out)
 {
     if (s->lsn > w->durable_lsn) {
-        s->stage = SESSION_GATE;
+        s->stage = COMPARISON_GATE;
         s->gate_stage = (uint8_t)stage;
         return;
     }
-    if (stage == SESSION_COMPARE)
+    if (stage == COMPARISON_COMPARE)
         ask_compare(w, s, out);
     else
         pull_ask(w, s, out);
 }
 
-static void start(struct worker *w, struct session *s, struct effects *out)
+static void start(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_LEAVES);
 
-    s->stage = SESSION_LEAVES;
+    s->stage = COMPARISON_LEAVES;
     s->begun_ms = w->now_ms;
-    w->antientropy->n_sessions++;
-    e->u.leaves.cookie = session_cookie(w, s, 0);
+    w->antientropy->n_comparisons++;
+    e->u.leaves.cookie = comparison_cookie(w, s, 0);
     e->u.leaves.range = partition_range(w, s->partition);
 }
 
 /* Where we lack something is known: no descent. False: it is not, or there is no memory. */
-static bool start_from_hint(struct worker *w, struct session *s, struct effects *out)
+static bool start_from_hint(struct worker *w, struct comparison *s, struct effects *out)
 {
     const struct hint *h = hint_for(w, s);
 
-    if (!h || !session_may_repair(w, s))
+    if (!h || !comparison_may_repair(w, s))
         return false;
     s->arcs_blob = blob_new(h->n * sizeof *s->arcs);
     if (!s->arcs_blob)
@@ -223,13 +228,13 @@ static bool start_from_hint(struct worker *w, struct session *s, struct effects 
 }
 
 /* All that has not been read yet: no descent. */
-static void start_reading(struct worker *w, struct session *s, struct effects *out)
+static void start_reading(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint32_t n = (uint32_t)(s->leaves->len / sizeof(uint64_t)) - s->n_read;
 
     s->arcs_blob = blob_new(n * sizeof *s->arcs);
     if (!s->arcs_blob) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     s->arcs = (uint32_t *)(void *)s->arcs_blob->data;
@@ -252,20 +257,20 @@ void antientropy_charge(struct worker *w, uint32_t cost_us)
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out)
 {
     uint32_t number;
-    struct session *s = session_of_cookie(w, in->u.leaves.cookie, &number);
+    struct comparison *s = comparison_of_cookie(w, in->u.leaves.cookie, &number);
     const struct tree_view *v;
 
     antientropy_charge(w, in->u.leaves.cost_us);
     if (!s)
         return;
-    assert(s->stage == SESSION_LEAVES);
-    if (in->u.leaves.error || !session_holds(w, s)) {
-        session_end(w, s, SESSION_FAILED);
+    assert(s->stage == COMPARISON_LEAVES);
+    if (in->u.leaves.error || !comparison_holds(w, s)) {
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     v = tree_views_put(w, s->partition, in->u.leaves.leaves, in->u.leaves.n, in->u.leaves.lsn);
     if (!v) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     s->leaves = blob_ref(v->leaves);
@@ -274,16 +279,16 @@ void antientropy_recv_leaves(struct worker *w, const struct event *in, struct ef
     if (s->reads)
         start_reading(w, s, out);
     else if (!start_from_hint(w, s, out))
-        session_gate(w, s, SESSION_COMPARE, out);
+        comparison_gate(w, s, COMPARISON_COMPARE, out);
 }
 
-static const uint64_t *own_leaves(const struct session *s)
+static const uint64_t *own_leaves(const struct comparison *s)
 {
     return (const uint64_t *)(const void *)s->leaves->data;
 }
 
 /* Notes the parts of one arc that differ. */
-static void note_parts(struct session *s, uint32_t bits, uint32_t arc, const uint32_t *theirs)
+static void note_parts(struct comparison *s, uint32_t bits, uint32_t arc, const uint32_t *theirs)
 {
     uint32_t ours[(1u << TREE_STEP_BITS) / 2], n = tree_n_parts(bits);
 
@@ -294,7 +299,7 @@ static void note_parts(struct session *s, uint32_t bits, uint32_t arc, const uin
 }
 
 /* The first answer: what of the whole differs? 0, or negative: it is no answer. */
-static int recv_root(struct worker *w, struct session *s, const struct wire_peer *msg)
+static int recv_root(struct worker *w, struct comparison *s, const struct wire_peer *msg)
 {
     uint32_t bits = tree_partition_bits(ring_wire(w->ring)->n_partitions);
     uint32_t n_leaves = tree_n_leaves(bits);
@@ -311,7 +316,7 @@ static int recv_root(struct worker *w, struct session *s, const struct wire_peer
     return 0;
 }
 
-static int recv_arcs(struct session *s, const struct wire_peer *msg)
+static int recv_arcs(struct comparison *s, const struct wire_peer *msg)
 {
     uint32_t n = tree_n_parts(s->bits) / 2;
 
@@ -323,7 +328,7 @@ static int recv_arcs(struct session *s, const struct wire_peer *msg)
     return 0;
 }
 
-static void descend(struct worker *w, struct session *s, struct effects *out)
+static void descend(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint32_t *arcs = s->arcs;
 
@@ -338,14 +343,14 @@ static void descend(struct worker *w, struct session *s, struct effects *out)
     s->bits = tree_next_bits(s->bits);
     s->whole = s->n_arcs == 0;
     if (s->whole) /* it has changed meanwhile */
-        session_end(w, s, SESSION_DIFFERED);
+        comparison_end(w, s, COMPARISON_DIFFERED);
     else if (s->bits < TREE_LEAF_BITS)
         ask_compare(w, s, out);
     else
         pull_start(w, s, out);
 }
 
-static void recv_compare_reply(struct worker *w, struct session *s, const struct wire_peer *msg,
+static void recv_compare_reply(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                                struct effects *out)
 {
     bool root = s->n_arcs == 0;
@@ -354,32 +359,33 @@ static void recv_compare_reply(struct worker *w, struct session *s, const struct
     if (msg->u.compare_reply.closed > s->closed) { /* it was closed while we were away */
         floor_close(w, s->partition, msg->u.compare_reply.closed);
         if (!floor_takes_in(w, s->partition))
-            return; /* which has ended this session */
+            return; /* which has ended this comparison */
     }
     if (root && msg->u.compare_reply.digest == s->digest) {
-        session_end(w, s, SESSION_EQUAL);
+        comparison_end(w, s, COMPARISON_EQUAL);
         return;
     }
-    if (root && (msg->u.compare_reply.later || !session_may_repair(w, s))) {
-        session_end(w, s, SESSION_DIFFERED);
+    if (root && (msg->u.compare_reply.later || !comparison_may_repair(w, s))) {
+        comparison_end(w, s, COMPARISON_DIFFERED);
         return;
     }
     r = root ? recv_root(w, s, msg) : recv_arcs(s, msg);
     if (r < 0)
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
     else
         descend(w, s, out);
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-static struct session *session_of_question(struct worker *w, const struct wire_peer *msg)
+static struct comparison *comparison_of_question(struct worker *w, const struct wire_peer *msg)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        struct session *s = &a->sessions[i];
-        enum session_stage stage = msg->type == PEER_COMPARE_REPLY ? SESSION_COMPARE : SESSION_PULL;
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        struct comparison *s = &a->comparisons[i];
+        enum comparison_stage stage =
+            msg->type == PEER_COMPARE_REPLY ? COMPARISON_COMPARE : COMPARISON_PULL;
 
         if (s->stage == stage && s->question == msg->id && msg->replica.partition == s->partition &&
             msg->replica.slot == s->slot && msg->replica.incarnation == s->incarnation &&
@@ -391,22 +397,22 @@ static struct session *session_of_question(struct worker *w, const struct wire_p
 
 void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out)
 {
-    struct session *s = session_of_question(w, msg);
+    struct comparison *s = comparison_of_question(w, msg);
 
     if (!s)
         return;
     s->damaged |= msg->error == ERR_CORRUPT;
-    if (msg->error || !session_holds(w, s))
-        session_end(w, s, SESSION_FAILED);
-    else if (s->stage == SESSION_COMPARE)
+    if (msg->error || !comparison_holds(w, s))
+        comparison_end(w, s, COMPARISON_FAILED);
+    else if (s->stage == COMPARISON_COMPARE)
         recv_compare_reply(w, s, msg, out);
     else
         pull_recv(w, s, msg, out);
 }
 
-static bool session_lives(const struct session *s)
+static bool comparison_lives(const struct comparison *s)
 {
-    return s->stage != SESSION_FREE && s->stage != SESSION_DRAIN;
+    return s->stage != COMPARISON_FREE && s->stage != COMPARISON_DRAIN;
 }
 
 void antientropy_node_gone(struct worker *w, uint32_t node)
@@ -414,27 +420,27 @@ void antientropy_node_gone(struct worker *w, uint32_t node)
     struct antientropy *a = w->antientropy;
 
     missed_look_who_is_gone(w);
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].node == node && session_lives(&a->sessions[i]))
-            session_end(w, &a->sessions[i], SESSION_FAILED);
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].node == node && comparison_lives(&a->comparisons[i]))
+            comparison_end(w, &a->comparisons[i], COMPARISON_FAILED);
 }
 
 void antientropy_freeze(struct worker *w, uint32_t partition)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].partition == partition && session_lives(&a->sessions[i]))
-            session_end(w, &a->sessions[i], SESSION_FAILED);
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].partition == partition && comparison_lives(&a->comparisons[i]))
+            comparison_end(w, &a->comparisons[i], COMPARISON_FAILED);
 }
 
 bool antientropy_is_merging(const struct worker *w, uint32_t partition)
 {
     const struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].stage != SESSION_FREE && a->sessions[i].partition == partition &&
-            a->sessions[i].pull.n_merging > 0)
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].stage != COMPARISON_FREE &&
+            a->comparisons[i].partition == partition && a->comparisons[i].pull.n_merging > 0)
             return true;
     return false;
 }
@@ -442,62 +448,62 @@ bool antientropy_is_merging(const struct worker *w, uint32_t partition)
 /* ---- what becomes runnable ----------------------------------------------------------------- */
 
 /* False: no room. */
-static bool session_drain(struct worker *w, struct session *s, struct effects *out)
+static bool comparison_drain(struct worker *w, struct comparison *s, struct effects *out)
 {
-    switch ((enum session_stage)s->stage) {
-    case SESSION_FREE:
-    case SESSION_LEAVES:
-    case SESSION_SCAN:
-    case SESSION_DRAIN:
+    switch ((enum comparison_stage)s->stage) {
+    case COMPARISON_FREE:
+    case COMPARISON_LEAVES:
+    case COMPARISON_SCAN:
+    case COMPARISON_DRAIN:
         return true;
-    case SESSION_GATE:
+    case COMPARISON_GATE:
         if (s->lsn > w->durable_lsn)
             return true;
         if (!worker_room(w, out))
             return false;
-        session_gate(w, s, (enum session_stage)s->gate_stage, out);
+        comparison_gate(w, s, (enum comparison_stage)s->gate_stage, out);
         return true;
-    case SESSION_REST:
+    case COMPARISON_REST:
         if (s->until_ms > w->now_ms)
             return true;
         if (!worker_room(w, out))
             return false;
         pull_go_on(w, s, out);
         return true;
-    case SESSION_COMPARE:
-    case SESSION_PULL:
+    case COMPARISON_COMPARE:
+    case COMPARISON_PULL:
         if (s->until_ms > w->now_ms)
             return true;
         if (!worker_room(w, out)) /* it gives up its blobs */
             return false;
         w->nodes[s->node].mute_ms = w->now_ms + ANTIENTROPY_MUTE_MS;
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return true;
-    case SESSION_MERGE:
+    case COMPARISON_MERGE:
         return pull_merge(w, s, out);
     }
     return true;
 }
 
-static struct session *free_session(struct antientropy *a)
+static struct comparison *free_comparison(struct antientropy *a)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].stage == SESSION_FREE)
-            return &a->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].stage == COMPARISON_FREE)
+            return &a->comparisons[i];
     return NULL;
 }
 
 static bool begin_due(struct worker *w, struct effects *out)
 {
     struct antientropy *a = w->antientropy;
-    struct session *s;
+    struct comparison *s;
 
-    while (a->look_ms <= w->now_ms && (s = free_session(a)) != NULL) {
+    while (a->look_ms <= w->now_ms && (s = free_comparison(a)) != NULL) {
         uint32_t generation = s->generation;
 
         if (!worker_room(w, out))
             return false;
-        *s = (struct session){.generation = generation};
+        *s = (struct comparison){.generation = generation};
         if (pair_next(w, s))
             start(w, s, out);
     }
@@ -508,9 +514,9 @@ static void end_all(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (session_lives(&a->sessions[i]))
-            session_free(w, &a->sessions[i]);
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (comparison_lives(&a->comparisons[i]))
+            comparison_free(w, &a->comparisons[i]);
 }
 
 void antientropy_forget(struct worker *w)
@@ -532,17 +538,17 @@ bool antientropy_drain(struct worker *w, struct effects *out)
 
     if (!a->pairs)
         return true;
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS && w->stopping; i++) {
-        if (!session_lives(&a->sessions[i]))
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && w->stopping; i++) {
+        if (!comparison_lives(&a->comparisons[i]))
             continue;
         if (!worker_room(w, out))
             return false;
-        session_free(w, &a->sessions[i]);
+        comparison_free(w, &a->comparisons[i]);
     }
     if (w->stopping)
         return true;
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS && a->n_sessions > 0; i++)
-        if (!session_drain(w, &a->sessions[i], out))
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && a->n_comparisons > 0; i++)
+        if (!comparison_drain(w, &a->comparisons[i], out))
             return false;
     return begin_due(w, out);
 }
@@ -554,12 +560,12 @@ uint64_t antientropy_deadline_ms(const struct worker *w)
 
     if (!a->pairs || w->stopping)
         return at_ms;
-    if (a->n_sessions < ANTIENTROPY_SESSIONS)
+    if (a->n_comparisons < ANTIENTROPY_COMPARISONS)
         at_ms = a->look_ms;
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS && a->n_sessions > 0; i++) {
-        const struct session *s = &a->sessions[i];
-        bool waits =
-            s->stage == SESSION_REST || s->stage == SESSION_COMPARE || s->stage == SESSION_PULL;
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && a->n_comparisons > 0; i++) {
+        const struct comparison *s = &a->comparisons[i];
+        bool waits = s->stage == COMPARISON_REST || s->stage == COMPARISON_COMPARE ||
+                     s->stage == COMPARISON_PULL;
 
         if (waits && s->until_ms < at_ms)
             at_ms = s->until_ms;
@@ -584,10 +590,10 @@ void antientropy_deinit(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; a && i < ANTIENTROPY_SESSIONS; i++) {
-        struct session *s = &a->sessions[i];
+    for (uint32_t i = 0; a && i < ANTIENTROPY_COMPARISONS; i++) {
+        struct comparison *s = &a->comparisons[i];
 
-        if (s->stage == SESSION_FREE)
+        if (s->stage == COMPARISON_FREE)
             continue;
         blob_unref(s->leaves);
         blob_unref(s->arcs_blob);

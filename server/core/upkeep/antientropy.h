@@ -5,10 +5,11 @@
  * higher version. Nothing is ever pushed: both sides of a difference ask. What arrives is merged as
  * state, so it does not matter what else happens to the key meanwhile.
  *
- *   antientropy.c          sessions: one comparison of a pair, from its first question to its end
+ *   antientropy.c          comparisons: one comparison of a pair, from its first question to its
+ * end
  *   antientropy_pairs.c    which pair is next, and when
  *   antientropy_missed.c   and in which order, when a node is back
- *   antientropy_pull.c     the part of a session that fetches records
+ *   antientropy_pull.c     the part of a comparison that fetches records
  *   replica_compare.c      the other side: answers to COMPARE
  *   replica_pull.c         and to PULL
  *
@@ -31,7 +32,7 @@
 #define ANTIENTROPY_REPAIRS 8u
 #define ANTIENTROPY_COPIES 40u
 #define ANTIENTROPY_FINALS 8u
-#define ANTIENTROPY_SESSIONS                                                                       \
+#define ANTIENTROPY_COMPARISONS                                                                    \
     (ANTIENTROPY_LOOKS + ANTIENTROPY_REPAIRS + ANTIENTROPY_COPIES + ANTIENTROPY_FINALS)
 /* Of these with one node. */
 #define ANTIENTROPY_NODE_LOOKS 24u
@@ -90,9 +91,6 @@
 /* Leaf vectors that are kept for the second question about the same partition, so long. */
 #define ANTIENTROPY_VIEWS 48u
 #define ANTIENTROPY_VIEW_MS 2000u
-
-/* Cookies of store effects: this bit, which a pending's never has. Never COOKIE_CLOCK. */
-#define ANTIENTROPY_COOKIE ((uint64_t)1 << 63)
 
 /* ---- the leaves of a partition, as last read ------------------------------------------------- */
 
@@ -158,18 +156,18 @@ struct missed {
 /* Of the list, so many are looked at for one that can be begun. */
 #define MISSED_LOOKS 64u
 
-/* ---- sessions -------------------------------------------------------------------------------- */
+/* ---- comparisons ----------------------------------------------------------------------------- */
 
-enum session_stage {
-    SESSION_FREE,
-    SESSION_LEAVES,  /* reads its own leaves */
-    SESSION_GATE,    /* what it is about to say is not durable yet */
-    SESSION_COMPARE, /* asked for parts */
-    SESSION_SCAN,    /* reads its own records of leaves that differ */
-    SESSION_REST,    /* has pulled more than its share; goes on at until_ms */
-    SESSION_PULL,    /* asked for records */
-    SESSION_MERGE,   /* gives them to the store */
-    SESSION_DRAIN    /* has ended; what it gave to the store has not all arrived */
+enum comparison_stage {
+    COMPARISON_FREE,
+    COMPARISON_LEAVES,  /* reads its own leaves */
+    COMPARISON_GATE,    /* what it is about to say is not durable yet */
+    COMPARISON_COMPARE, /* asked for parts */
+    COMPARISON_SCAN,    /* reads its own records of leaves that differ */
+    COMPARISON_REST,    /* has pulled more than its share; goes on at until_ms */
+    COMPARISON_PULL,    /* asked for records */
+    COMPARISON_MERGE,   /* gives them to the store */
+    COMPARISON_DRAIN    /* has ended; what it gave to the store has not all arrived */
 };
 
 /* A store key, or none. */
@@ -192,9 +190,9 @@ static inline void place_set(struct place *p, struct slice key)
         memcpy(p->key, key.data, key.len);
 }
 
-/* Where a session stands among the leaves that differ (session.arcs, by index). One question is
- * about the leaves at .. end - 1, of the first only what comes after `after`, of the last only up
- * to `until`. */
+/* Where a comparison stands among the leaves that differ (comparison.arcs, by index). One question
+ * is about the leaves at .. end - 1, of the first only what comes after `after`, of the last only
+ * up to `until`. */
 struct pull {
     uint64_t rate;      /* bytes per second, when the question began */
     uint32_t bytes_max; /* what it asks for at most, and has paid for; 0: nothing paid yet */
@@ -212,7 +210,7 @@ struct pull {
     struct blob *items; /* which lies here; NULL: not on its way */
 };
 
-struct session {
+struct comparison {
     uint8_t stage;
     uint8_t gate_stage; /* GATE: which stage asked */
     uint32_t generation;
@@ -261,8 +259,8 @@ struct antientropy {
     uint32_t full_pause_ms; /* how long the last such pause was; 0: it has taken all since */
     uint64_t n_questions;
     bool more_due; /* the last look did not go all the way round */
-    uint32_t n_sessions;
-    struct session sessions[ANTIENTROPY_SESSIONS];
+    uint32_t n_comparisons;
+    struct comparison comparisons[ANTIENTROPY_COMPARISONS];
     struct tree_views views;
     struct hint hints[ANTIENTROPY_HINTS];
     uint32_t next_hint; /* is replaced next */
@@ -297,7 +295,7 @@ void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool
 uint32_t antientropy_n_behind(const struct worker *w);
 /* There is no room for what would be fetched. */
 bool antientropy_is_full(const struct worker *w);
-/* Ends the partition's sessions: no answer to what they asked is taken any more. */
+/* Ends the partition's comparisons: no answer to what they asked is taken any more. */
 void antientropy_freeze(struct worker *w, uint32_t partition);
 /* Records of the partition that were fetched are on their way into the store. */
 bool antientropy_is_merging(const struct worker *w, uint32_t partition);
@@ -306,7 +304,7 @@ bool antientropy_is_merging(const struct worker *w, uint32_t partition);
 bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t slot);
 /* For fill.c: a comparison of the partition is under way, or ends; the node may be asked for one;
  * there is one that should begin. */
-bool antientropy_has_session(const struct worker *w, uint32_t partition);
+bool antientropy_has_comparison(const struct worker *w, uint32_t partition);
 /* sealed: so is its source. */
 bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool sealed);
 /* Slots that are being filled have taken in more than their share for now. */
@@ -325,26 +323,26 @@ uint64_t antientropy_deadline_ms(const struct worker *w);
 
 /* ---- between the parts of antientropy -------------------------------------------------------- */
 
-enum session_end {
-    SESSION_EQUAL,
-    SESSION_DIFFERED, /* and what there was to pull is pulled */
-    SESSION_FAILED
+enum comparison_end {
+    COMPARISON_EQUAL,
+    COMPARISON_DIFFERED, /* and what there was to pull is pulled */
+    COMPARISON_FAILED
 };
 
-/* antientropy.c: all sessions, views and hints. */
+/* antientropy.c: all comparisons, views and hints. */
 void antientropy_forget(struct worker *w);
 
 /* antientropy_pairs.c */
 struct pair *pair_of(struct worker *w, uint32_t partition, uint32_t slot);
-void pair_ended(struct worker *w, struct session *s, enum session_end end);
-/* The hint for the session's pair; NULL: none. */
-const struct hint *hint_for(struct worker *w, const struct session *s);
+void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end);
+/* The hint for the comparison's pair; NULL: none. */
+const struct hint *hint_for(struct worker *w, const struct comparison *s);
 void hint_drop(struct worker *w, const struct hint *h);
-/* The next due pair as a session that is not begun; false: none. */
-bool pair_next(struct worker *w, struct session *s);
-/* The session has found a difference, or knows of one. False: as many repairs are under way as may
- * be, or the store is full; it ends, and its pair is due again. */
-bool session_may_repair(struct worker *w, struct session *s);
+/* The next due pair as a comparison that is not begun; false: none. */
+bool pair_next(struct worker *w, struct comparison *s);
+/* The comparison has found a difference, or knows of one. False: as many repairs are under way as
+ * may be, or the store is full; it ends, and its pair is due again. */
+bool comparison_may_repair(struct worker *w, struct comparison *s);
 
 /* antientropy_missed.c */
 /* After every change of the ring or of who is there. */
@@ -356,30 +354,31 @@ bool missed_next(struct antientropy *a, uint32_t *at, uint64_t now_ms, uint32_t 
 void missed_forget(struct antientropy *a);
 
 /* antientropy.c */
-/* Both slots are what they were when the session began. */
-bool session_holds(const struct worker *w, const struct session *s);
+/* Both slots are what they were when the comparison began. */
+bool comparison_holds(const struct worker *w, const struct comparison *s);
 /* Asks what `stage` asks (COMPARE, PULL), once what that reveals is durable. */
-void session_gate(struct worker *w, struct session *s, enum session_stage stage,
-                  struct effects *out);
+void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
+                     struct effects *out);
 struct store_range partition_range(const struct worker *w, uint32_t partition);
-void session_end(struct worker *w, struct session *s, enum session_end end);
-/* Of a session that has ended: the last of its merges has arrived. */
-void session_drained(struct worker *w, struct session *s);
-/* number: tells one effect of the session from another. */
-uint64_t session_cookie(const struct worker *w, const struct session *s, uint32_t number);
-struct session *session_of_cookie(struct worker *w, uint64_t cookie, uint32_t *ret_number);
+void comparison_end(struct worker *w, struct comparison *s, enum comparison_end end);
+/* Of a comparison that has ended: the last of its merges has arrived. */
+void comparison_drained(struct worker *w, struct comparison *s);
+/* number: tells one effect of the comparison from another. */
+uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number);
+struct comparison *comparison_of_cookie(struct worker *w, uint64_t cookie, uint32_t *ret_number);
 /* Fills the envelope and sends it. */
-void session_ask(struct worker *w, struct session *s, struct wire_peer *msg, struct effects *out);
+void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *msg,
+                    struct effects *out);
 
 /* antientropy_pull.c: with s->arcs the leaves that differ. */
-void pull_start(struct worker *w, struct session *s, struct effects *out);
+void pull_start(struct worker *w, struct comparison *s, struct effects *out);
 /* The next question, or the end. */
-void pull_go_on(struct worker *w, struct session *s, struct effects *out);
-void pull_ask(struct worker *w, struct session *s, struct effects *out);
-void pull_recv(struct worker *w, struct session *s, const struct wire_peer *msg,
+void pull_go_on(struct worker *w, struct comparison *s, struct effects *out);
+void pull_ask(struct worker *w, struct comparison *s, struct effects *out);
+void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                struct effects *out);
 /* False: no room. */
-bool pull_merge(struct worker *w, struct session *s, struct effects *out);
-void pull_free(struct worker *w, struct session *s);
+bool pull_merge(struct worker *w, struct comparison *s, struct effects *out);
+void pull_free(struct worker *w, struct comparison *s);
 
 #endif

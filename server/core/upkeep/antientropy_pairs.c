@@ -10,7 +10,7 @@
  *              nothing to pull, up to once per round; or in ten, if so much had to be read for it
  *
  * Due times stand in one array over partitions and slots. It is walked only when something is due:
- * a lap that finds nothing notes the next time. One partition has one session at a time, so that
+ * a lap that finds nothing notes the next time. One partition has one comparison at a time, so that
  * what two others have is not fetched twice.
  */
 #include "server/core/upkeep/antientropy.h"
@@ -278,7 +278,7 @@ void antientropy_hint(struct worker *w, uint32_t partition, uint32_t slot, const
     set_due(a, p, w->now_ms);
 }
 
-const struct hint *hint_for(struct worker *w, const struct session *s)
+const struct hint *hint_for(struct worker *w, const struct comparison *s)
 {
     struct hint *h = s->filling ? NULL : hint_of(w->antientropy, s->partition, s->slot);
     const struct pair *p = pair_of(w, s->partition, s->slot);
@@ -299,9 +299,9 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
 {
     const struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].stage != SESSION_FREE && a->sessions[i].partition == partition &&
-            a->sessions[i].slot != slot)
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].stage != COMPARISON_FREE &&
+            a->comparisons[i].partition == partition && a->comparisons[i].slot != slot)
             return true;
     for (uint32_t s = 0; a->pairs && partition < a->n_partitions && s < a->n_slots; s++) {
         const struct pair *p = &a->pairs[(size_t)partition * a->n_slots + s];
@@ -315,7 +315,8 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
 /* ---- ends ---------------------------------------------------------------------------------- */
 
 /* After a comparison that was in vain, and of which nobody knows that it should not have been. */
-static uint64_t rest_ms(const struct antientropy *a, const struct pair *p, const struct session *s)
+static uint64_t rest_ms(const struct antientropy *a, const struct pair *p,
+                        const struct comparison *s)
 {
     uint64_t ms = s->n_looked * ANTIENTROPY_TIME_SHARE / ANTIENTROPY_RECORDS_PER_MS;
     uint64_t max_ms = a->round_ms * ANTIENTROPY_REST_ROUNDS;
@@ -326,7 +327,7 @@ static uint64_t rest_ms(const struct antientropy *a, const struct pair *p, const
 }
 
 /* Not all at the same time again: two that told each other "later" would do so for ever. */
-static uint64_t again_ms(struct worker *w, const struct pair *p, const struct session *s)
+static uint64_t again_ms(struct worker *w, const struct pair *p, const struct comparison *s)
 {
     uint64_t ms = (uint64_t)ANTIENTROPY_AGAIN_MS << (p->n_vain < 16 ? p->n_vain : 16);
     uint64_t least_ms = rest_ms(w->antientropy, p, s);
@@ -343,7 +344,7 @@ static void note_whole(struct pair *p)
         p->urgent = p->ours = false;
 }
 
-void pair_ended(struct worker *w, struct session *s, enum session_end end)
+void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
 {
     struct antientropy *a = w->antientropy;
     struct pair *p = pair_of(w, s->partition, s->slot);
@@ -351,13 +352,13 @@ void pair_ended(struct worker *w, struct session *s, enum session_end end)
     if (s->n_pulled > 0 && !s->failed)
         a->full_pause_ms = 0;
     if (s->filling) {
-        fill_compared(w, s, end == SESSION_EQUAL,
-                      end == SESSION_DIFFERED && s->whole && !s->young && !s->failed);
+        fill_compared(w, s, end == COMPARISON_EQUAL,
+                      end == COMPARISON_DIFFERED && s->whole && !s->young && !s->failed);
         return;
     }
     if (!p)
         return;
-    if (end == SESSION_EQUAL) {
+    if (end == COMPARISON_EQUAL) {
         set_differs(a, p, false);
         p->urgent = p->ours = false;
         p->n_vain = 0;
@@ -365,7 +366,7 @@ void pair_ended(struct worker *w, struct session *s, enum session_end end)
         set_due(a, p, w->now_ms + a->round_ms);
         return;
     }
-    if (end == SESSION_DIFFERED)
+    if (end == COMPARISON_DIFFERED)
         set_differs(a, p, true);
     if (s->whole && !s->failed && (p->urgent || p->ours))
         note_whole(p);
@@ -375,7 +376,7 @@ void pair_ended(struct worker *w, struct session *s, enum session_end end)
     }
     if (p->n_vain >= ANTIENTROPY_URGENT_TRIES) /* what could be had at once is here */
         p->urgent = false;
-    if (end == SESSION_DIFFERED && s->n_pulled > 0 && !s->young && !s->failed) {
+    if (end == COMPARISON_DIFFERED && s->n_pulled > 0 && !s->young && !s->failed) {
         p->n_vain = 0;
         set_due(a, p, w->now_ms + ANTIENTROPY_VERIFY_MS);
         return;
@@ -387,22 +388,22 @@ void pair_ended(struct worker *w, struct session *s, enum session_end end)
 
 /* ---- the next one -------------------------------------------------------------------------- */
 
-static bool has_session(const struct antientropy *a, uint32_t partition)
+static bool has_comparison(const struct antientropy *a, uint32_t partition)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (a->sessions[i].stage != SESSION_FREE && a->sessions[i].partition == partition)
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (a->comparisons[i].stage != COMPARISON_FREE && a->comparisons[i].partition == partition)
             return true;
     return false;
 }
 
-enum session_kind {
+enum comparison_kind {
     KIND_LOOK,
     KIND_REPAIR,
     KIND_COPY,
     KIND_FINAL
 };
 
-static enum session_kind kind_of(const struct session *s)
+static enum comparison_kind kind_of(const struct comparison *s)
 {
     if (s->filling)
         return s->sealed ? KIND_FINAL : KIND_COPY;
@@ -410,30 +411,32 @@ static enum session_kind kind_of(const struct session *s)
 }
 
 /* With the node, or with any (UINT32_MAX). */
-static uint32_t count_sessions(const struct antientropy *a, enum session_kind kind, uint32_t node)
+static uint32_t count_comparisons(const struct antientropy *a, enum comparison_kind kind,
+                                  uint32_t node)
 {
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        const struct session *s = &a->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        const struct comparison *s = &a->comparisons[i];
 
-        n += s->stage != SESSION_FREE && kind_of(s) == kind &&
+        n += s->stage != COMPARISON_FREE && kind_of(s) == kind &&
              (node == UINT32_MAX || s->node == node);
     }
     return n;
 }
 
-/* One node that is slow to answer does not get all the sessions. */
-static bool has_room(const struct antientropy *a, enum session_kind kind, uint32_t node)
+/* One node that is slow to answer does not get all the comparisons. */
+static bool has_room(const struct antientropy *a, enum comparison_kind kind, uint32_t node)
 {
     bool look = kind == KIND_LOOK;
 
-    return count_sessions(a, kind, UINT32_MAX) < (look ? ANTIENTROPY_LOOKS : ANTIENTROPY_REPAIRS) &&
-           count_sessions(a, kind, node) <
+    return count_comparisons(a, kind, UINT32_MAX) <
+               (look ? ANTIENTROPY_LOOKS : ANTIENTROPY_REPAIRS) &&
+           count_comparisons(a, kind, node) <
                (look ? ANTIENTROPY_NODE_LOOKS : ANTIENTROPY_NODE_REPAIRS);
 }
 
-bool session_may_repair(struct worker *w, struct session *s)
+bool comparison_may_repair(struct worker *w, struct comparison *s)
 {
     if (s->looks && !has_room(w->antientropy, KIND_REPAIR, s->node))
         return false;
@@ -443,7 +446,7 @@ bool session_may_repair(struct worker *w, struct session *s)
 
 /* Whether there is anybody to ask, and it is ours to ask. Fills in who. */
 static bool pair_enter(struct worker *w, uint32_t partition, uint32_t slot, struct pair *p,
-                       struct session *s)
+                       struct comparison *s)
 {
     struct ring_entry entry;
     int own;
@@ -473,12 +476,12 @@ static bool pair_enter(struct worker *w, uint32_t partition, uint32_t slot, stru
 
 /* A pair that is due and not to be compared from here now is looked at again in a round: when its
  * node comes back, it is urgent. */
-static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struct session *s)
+static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
     struct pair *p = pair_at(w, partition, slot);
 
-    if (has_session(a, partition) || !floor_takes_in(w, partition))
+    if (has_comparison(a, partition) || !floor_takes_in(w, partition))
         return false;
     if (!pair_enter(w, partition, slot, p, s)) {
         p->due_ms = w->now_ms + a->round_ms;
@@ -488,7 +491,7 @@ static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struc
 }
 
 /* Of those whose hints say where they differ. */
-static bool next_hinted(struct worker *w, struct session *s)
+static bool next_hinted(struct worker *w, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
 
@@ -502,7 +505,7 @@ static bool next_hinted(struct worker *w, struct session *s)
     return false;
 }
 
-static bool next_missed(struct worker *w, struct session *s)
+static bool next_missed(struct worker *w, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
     uint32_t pair;
@@ -514,9 +517,9 @@ static bool next_missed(struct worker *w, struct session *s)
     return false;
 }
 
-bool antientropy_has_session(const struct worker *w, uint32_t partition)
+bool antientropy_has_comparison(const struct worker *w, uint32_t partition)
 {
-    return has_session(w->antientropy, partition);
+    return has_comparison(w->antientropy, partition);
 }
 
 bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool sealed)
@@ -524,10 +527,10 @@ bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool seale
     const struct antientropy *a = w->antientropy;
 
     if (sealed) /* whatever it was like before: time presses */
-        return count_sessions(a, KIND_FINAL, UINT32_MAX) < ANTIENTROPY_FINALS;
+        return count_comparisons(a, KIND_FINAL, UINT32_MAX) < ANTIENTROPY_FINALS;
     return w->nodes[node].mute_ms <= w->now_ms && !antientropy_is_full(w) &&
-           count_sessions(a, KIND_COPY, UINT32_MAX) < ANTIENTROPY_COPIES &&
-           count_sessions(a, KIND_COPY, node) < ANTIENTROPY_NODE_COPIES;
+           count_comparisons(a, KIND_COPY, UINT32_MAX) < ANTIENTROPY_COPIES &&
+           count_comparisons(a, KIND_COPY, node) < ANTIENTROPY_NODE_COPIES;
 }
 
 void antientropy_look(struct worker *w)
@@ -536,19 +539,19 @@ void antientropy_look(struct worker *w)
         w->antientropy->look_ms = w->now_ms;
 }
 
-bool pair_next(struct worker *w, struct session *s)
+bool pair_next(struct worker *w, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
     uint64_t next_ms = UINT64_MAX, wait_ms;
-    bool waiting = false; /* for a session to end */
+    bool waiting = false; /* for a comparison to end */
     bool resting = a->rest_us > w->now_ms * 1000;
 
     if (fill_next(w, s)) {
         a->more_due = true;
         return true;
     }
-    if (count_sessions(a, KIND_REPAIR, UINT32_MAX) >= ANTIENTROPY_REPAIRS ||
-        count_sessions(a, KIND_LOOK, UINT32_MAX) >= ANTIENTROPY_LOOKS) {
+    if (count_comparisons(a, KIND_REPAIR, UINT32_MAX) >= ANTIENTROPY_REPAIRS ||
+        count_comparisons(a, KIND_LOOK, UINT32_MAX) >= ANTIENTROPY_LOOKS) {
         a->more_due = true; /* perhaps: when one ends */
         a->look_ms = w->now_ms + ANTIENTROPY_RETRY_MS;
         return false;
@@ -573,8 +576,8 @@ bool pair_next(struct worker *w, struct session *s)
         }
         next_ms = p->due_ms < next_ms ? p->due_ms : next_ms;
     }
-    /* Nothing now. What is due waits for a session to end, or until we may work again; what is not
-     * yet is begun together with others: wake-ups cost more than comparisons. */
+    /* Nothing now. What is due waits for a comparison to end, or until we may work again; what is
+     * not yet is begun together with others: wake-ups cost more than comparisons. */
     a->more_due = waiting;
     wait_ms = waiting || resting ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
     a->look_ms = next_ms > w->now_ms + wait_ms ? next_ms : w->now_ms + wait_ms;

@@ -29,18 +29,18 @@
 
 /* ---- leaves and tokens --------------------------------------------------------------------- */
 
-static uint64_t leaf_first(const struct worker *w, const struct session *s, uint32_t leaf)
+static uint64_t leaf_first(const struct worker *w, const struct comparison *s, uint32_t leaf)
 {
     return partition_range(w, s->partition).first + ((uint64_t)leaf << (64 - TREE_LEAF_BITS));
 }
 
-static uint64_t leaf_last(const struct worker *w, const struct session *s, uint32_t leaf)
+static uint64_t leaf_last(const struct worker *w, const struct comparison *s, uint32_t leaf)
 {
     return leaf_first(w, s, leaf) + (UINT64_MAX >> TREE_LEAF_BITS);
 }
 
 /* The index of the token's leaf among those that differ, from `from` on; n_arcs: it is none. */
-static uint32_t index_of_token(const struct worker *w, const struct session *s, uint64_t token,
+static uint32_t index_of_token(const struct worker *w, const struct comparison *s, uint64_t token,
                                uint32_t from)
 {
     uint32_t i = from;
@@ -52,7 +52,7 @@ static uint32_t index_of_token(const struct worker *w, const struct session *s, 
 
 /* ---- reading our own ----------------------------------------------------------------------- */
 
-static bool knows_nothing_of(const struct session *s, uint32_t index)
+static bool knows_nothing_of(const struct comparison *s, uint32_t index)
 {
     const uint64_t *leaves = (const uint64_t *)(const void *)s->leaves->data;
 
@@ -64,13 +64,13 @@ static bool may_take(const struct pull *p, uint32_t index, uint32_t n_arcs)
     return index < n_arcs && index - p->at < LIMIT_PULL_LEAVES;
 }
 
-static void emit_scan(struct worker *w, struct session *s, struct effects *out)
+static void emit_scan(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
     struct effect *e = worker_emit(out, EFFECT_SCAN);
 
-    s->stage = SESSION_SCAN;
-    e->u.scan.cookie = session_cookie(w, s, 0);
+    s->stage = COMPARISON_SCAN;
+    e->u.scan.cookie = comparison_cookie(w, s, 0);
     e->u.scan.range.first = leaf_first(w, s, s->arcs[p->scan_at]);
     e->u.scan.range.last = leaf_last(w, s, s->arcs[p->scan_end - 1]);
     e->u.scan.cursor = place_slice(&p->scanned);
@@ -78,7 +78,7 @@ static void emit_scan(struct worker *w, struct session *s, struct effects *out)
 }
 
 /* Neighbours are read in one go. */
-static void scan_next(struct worker *w, struct session *s, struct effects *out)
+static void scan_next(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
 
@@ -87,7 +87,7 @@ static void scan_next(struct worker *w, struct session *s, struct effects *out)
         p->scan_at++;
     if (!may_take(p, p->scan_at, s->n_arcs)) {
         p->end = p->scan_at;
-        session_gate(w, s, SESSION_PULL, out);
+        comparison_gate(w, s, COMPARISON_PULL, out);
         return;
     }
     p->scan_end = p->scan_at + 1;
@@ -97,7 +97,7 @@ static void scan_next(struct worker *w, struct session *s, struct effects *out)
     emit_scan(w, s, out);
 }
 
-static void begin_question(struct worker *w, struct session *s, struct effects *out)
+static void begin_question(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
 
@@ -108,14 +108,14 @@ static void begin_question(struct worker *w, struct session *s, struct effects *
     scan_next(w, s, out);
 }
 
-void pull_start(struct worker *w, struct session *s, struct effects *out)
+void pull_start(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
 
     s->differs = true;
     p->known_blob = blob_new(LIMIT_PULL_KNOWN * sizeof *p->known);
     if (!p->known_blob) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     p->known = (struct wire_known *)(void *)p->known_blob->data;
@@ -125,7 +125,7 @@ void pull_start(struct worker *w, struct session *s, struct effects *out)
 /* ---- pace ---------------------------------------------------------------------------------- */
 
 /* Slots that are being filled have a share of their own. */
-static uint64_t *share_of(struct worker *w, const struct session *s)
+static uint64_t *share_of(struct worker *w, const struct comparison *s)
 {
     return s->filling ? &w->antientropy->fill_us : &w->antientropy->pull_us;
 }
@@ -136,7 +136,7 @@ static bool is_ahead(const struct worker *w, uint64_t spent_us)
 }
 
 /* In microseconds: an answer of a few small records is less than one millisecond's share. */
-static void charge(struct worker *w, const struct session *s, uint64_t bytes)
+static void charge(struct worker *w, const struct comparison *s, uint64_t bytes)
 {
     uint64_t now_us = w->now_ms * 1000, *spent_us = share_of(w, s);
 
@@ -149,10 +149,10 @@ static void wake_fills(struct worker *w)
     struct antientropy *a = w->antientropy;
     uint64_t until_ms = (a->fill_us + 999) / 1000;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        struct session *s = &a->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        struct comparison *s = &a->comparisons[i];
 
-        if (s->stage == SESSION_REST && s->filling && s->until_ms > until_ms)
+        if (s->stage == COMPARISON_REST && s->filling && s->until_ms > until_ms)
             s->until_ms = until_ms;
     }
 }
@@ -162,15 +162,15 @@ bool antientropy_fills_rest(const struct worker *w)
     return is_ahead(w, w->antientropy->fill_us);
 }
 
-static bool is_copy(const struct session *s)
+static bool is_copy(const struct comparison *s)
 {
-    return s->stage != SESSION_FREE && s->filling && !s->sealed;
+    return s->stage != COMPARISON_FREE && s->filling && !s->sealed;
 }
 
 bool antientropy_has_copies(const struct worker *w)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++)
-        if (is_copy(&w->antientropy->sessions[i]))
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+        if (is_copy(&w->antientropy->comparisons[i]))
             return true;
     return false;
 }
@@ -178,12 +178,12 @@ bool antientropy_has_copies(const struct worker *w)
 /* Comparing is not: it takes next to nothing. */
 bool antientropy_is_copying(const struct worker *w)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        const struct session *s = &w->antientropy->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        const struct comparison *s = &w->antientropy->comparisons[i];
 
-        if (is_copy(s) &&
-            (s->stage == SESSION_GATE ? s->gate_stage == SESSION_PULL
-                                      : s->stage >= SESSION_SCAN && s->stage != SESSION_REST))
+        if (is_copy(s) && (s->stage == COMPARISON_GATE
+                               ? s->gate_stage == COMPARISON_PULL
+                               : s->stage >= COMPARISON_SCAN && s->stage != COMPARISON_REST))
             return true;
     }
     return false;
@@ -191,8 +191,8 @@ bool antientropy_is_copying(const struct worker *w)
 
 void antientropy_copy_on(struct worker *w, uint64_t ms)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        struct session *s = &w->antientropy->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        struct comparison *s = &w->antientropy->comparisons[i];
 
         if (is_copy(s)) /* whether it was quick is judged without that */
             s->begun_ms = s->begun_ms + ms < w->now_ms ? s->begun_ms + ms : w->now_ms;
@@ -208,7 +208,7 @@ void antientropy_share_anew(struct worker *w)
 
 /* What fills a slot is paid for before it is asked for: all that rest go on in the same moment, and
  * would together ask for many times of what may come. */
-static void pay_ahead(struct worker *w, struct session *s)
+static void pay_ahead(struct worker *w, struct comparison *s)
 {
     s->pull.rate = s->filling ? fill_bytes_per_s(w) : ANTIENTROPY_BYTES_PER_S;
     s->pull.bytes_max = s->filling && !s->sealed ? FILL_QUESTION_BYTES : 0;
@@ -216,7 +216,7 @@ static void pay_ahead(struct worker *w, struct session *s)
 }
 
 /* The answer has brought so many bytes. */
-static void settle(struct worker *w, struct session *s, uint64_t bytes)
+static void settle(struct worker *w, struct comparison *s, uint64_t bytes)
 {
     uint64_t paid = s->pull.bytes_max, *spent_us = share_of(w, s), back_us;
 
@@ -230,22 +230,22 @@ static void settle(struct worker *w, struct session *s, uint64_t bytes)
     wake_fills(w);
 }
 
-void pull_go_on(struct worker *w, struct session *s, struct effects *out)
+void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint64_t spent_us = *share_of(w, s);
 
     if (s->pull.at >= s->n_arcs) {
         s->whole = true;
-        session_end(w, s, SESSION_DIFFERED);
+        comparison_end(w, s, COMPARISON_DIFFERED);
         return;
     }
     if (s->filling && !s->sealed && fill_is_hushed(w)) {
-        s->stage = SESSION_REST;
+        s->stage = COMPARISON_REST;
         s->until_ms = w->fills->hush_until_ms;
         return;
     }
     if (!s->sealed && is_ahead(w, spent_us)) {
-        s->stage = SESSION_REST;
+        s->stage = COMPARISON_REST;
         s->until_ms = (spent_us + 999) / 1000;
         return;
     }
@@ -256,7 +256,7 @@ void pull_go_on(struct worker *w, struct session *s, struct effects *out)
 /* ---- what we have -------------------------------------------------------------------------- */
 
 /* False: the question is full; it ends with the record before. */
-static bool tell_record(struct worker *w, struct session *s, const struct wire_record *r)
+static bool tell_record(struct worker *w, struct comparison *s, const struct wire_record *r)
 {
     struct pull *p = &s->pull;
     uint64_t token = ring_token(w->ring, &r->key);
@@ -277,10 +277,10 @@ void antientropy_recv_scanned(struct worker *w, const struct event *in, struct e
 {
     const struct store_page *page = in->u.scanned.page;
     uint32_t number;
-    struct session *s = session_of_cookie(w, in->u.scanned.cookie, &number);
+    struct comparison *s = comparison_of_cookie(w, in->u.scanned.cookie, &number);
     struct pull *p;
 
-    if (!s || s->stage != SESSION_SCAN)
+    if (!s || s->stage != COMPARISON_SCAN)
         return;
     p = &s->pull;
     if (in->u.scanned.error == -ERR_CORRUPT && page && page->cursor_len > 0) {
@@ -290,14 +290,14 @@ void antientropy_recv_scanned(struct worker *w, const struct event *in, struct e
         return;
     }
     if (in->u.scanned.error) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     s->lsn = page->lsn > s->lsn ? page->lsn : s->lsn;
     s->n_looked += page->n;
     for (size_t i = 0; i < page->n; i++)
         if (!tell_record(w, s, &page->items[i])) {
-            session_gate(w, s, SESSION_PULL, out);
+            comparison_gate(w, s, COMPARISON_PULL, out);
             return;
         }
     if (page->more) {
@@ -312,7 +312,7 @@ void antientropy_recv_scanned(struct worker *w, const struct event *in, struct e
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-void pull_ask(struct worker *w, struct session *s, struct effects *out)
+void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
     struct wire_peer msg = {.type = PEER_PULL};
@@ -334,12 +334,12 @@ void pull_ask(struct worker *w, struct session *s, struct effects *out)
         s->failed = true; /* what else differs stays */
         charge(w, s, ANTIENTROPY_DELETIONS_BYTES);
     }
-    s->stage = SESSION_PULL;
-    session_ask(w, s, &msg, out);
+    s->stage = COMPARISON_PULL;
+    comparison_ask(w, s, &msg, out);
 }
 
 /* Where the next question begins. False: that is no progress. */
-static bool advance(struct worker *w, struct session *s, struct slice cursor)
+static bool advance(struct worker *w, struct comparison *s, struct slice cursor)
 {
     struct pull *p = &s->pull;
     uint32_t at;
@@ -361,7 +361,7 @@ static bool advance(struct worker *w, struct session *s, struct slice cursor)
 }
 
 /* They are of our partition, all of them: a record elsewhere would never be found again. */
-static bool records_belong(const struct worker *w, const struct session *s,
+static bool records_belong(const struct worker *w, const struct comparison *s,
                            const struct wire_record *records, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -370,7 +370,7 @@ static bool records_belong(const struct worker *w, const struct session *s,
     return true;
 }
 
-void pull_recv(struct worker *w, struct session *s, const struct wire_peer *msg,
+void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                struct effects *out)
 {
     struct pull *p = &s->pull;
@@ -378,7 +378,7 @@ void pull_recv(struct worker *w, struct session *s, const struct wire_peer *msg,
     size_t n = msg->u.pull_reply.n_records, charged = 0;
 
     if (!records_belong(w, s, records, n) || !advance(w, s, msg->u.pull_reply.cursor)) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     s->young |= msg->u.pull_reply.young;
@@ -397,24 +397,24 @@ void pull_recv(struct worker *w, struct session *s, const struct wire_peer *msg,
     }
     p->blob = records_copy(records, n, NULL, &p->records);
     if (!p->blob) {
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
     p->n_records = (uint32_t)n;
     p->n_emitted = 0;
     p->loads = s->filling && !s->sealed && charged >= w->antientropy->load_bytes;
-    s->stage = SESSION_MERGE; /* goes on in pull_merge */
+    s->stage = COMPARISON_MERGE; /* goes on in pull_merge */
 }
 
 /* ---- merging ------------------------------------------------------------------------------- */
 
-static void emit_merge(struct worker *w, struct session *s, uint32_t number, struct effects *out)
+static void emit_merge(struct worker *w, struct comparison *s, uint32_t number, struct effects *out)
 {
     const struct wire_record *r = &s->pull.records[number];
     struct effect *e = worker_emit(out, EFFECT_STORE);
 
     e->u.store = (struct store_op){.type = STORE_OP_MERGE,
-                                   .cookie = session_cookie(w, s, number),
+                                   .cookie = comparison_cookie(w, s, number),
                                    .token = ring_token(w->ring, &r->key),
                                    .key = r->key,
                                    .state = r->state,
@@ -428,7 +428,7 @@ static void emit_merge(struct worker *w, struct session *s, uint32_t number, str
 
 /* A tombstone that we have closed over, of a slot that has not yet. Where we have something older
  * all the same, which nothing but damage explains, it is needed. */
-static bool is_buried(const struct session *s, const struct wire_record *r)
+static bool is_buried(const struct comparison *s, const struct wire_record *r)
 {
     uint64_t hash;
 
@@ -442,7 +442,7 @@ static bool is_buried(const struct session *s, const struct wire_record *r)
 }
 
 /* Without memory they go one by one. */
-static void emit_load(struct worker *w, struct session *s, struct effects *out)
+static void emit_load(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
     struct store_item *items;
@@ -468,13 +468,13 @@ static void emit_load(struct worker *w, struct session *s, struct effects *out)
         return;
     }
     e = worker_emit(out, EFFECT_LOAD);
-    e->u.load.cookie = session_cookie(w, s, 0);
+    e->u.load.cookie = comparison_cookie(w, s, 0);
     e->u.load.items = items;
     e->u.load.n = n;
     p->n_merging = 1;
 }
 
-static void count_stored(struct worker *w, struct session *s, const struct wire_record *records,
+static void count_stored(struct worker *w, struct comparison *s, const struct wire_record *records,
                          size_t n)
 {
     struct worker_repair_stats *stats = &w->antientropy->stats;
@@ -490,7 +490,7 @@ bool antientropy_is_full(const struct worker *w)
     return w->antientropy->full_until_ms > w->now_ms;
 }
 
-static void recv_refusal(struct worker *w, struct session *s, int error)
+static void recv_refusal(struct worker *w, struct comparison *s, int error)
 {
     struct antientropy *a = w->antientropy;
     uint32_t twice_ms = 2 * a->full_pause_ms;
@@ -510,7 +510,7 @@ static void recv_refusal(struct worker *w, struct session *s, int error)
 
 /* A load spares what is damaged, and does not say which it was: all go again, one by one, as those
  * that heal. */
-static void recv_loaded(struct worker *w, struct session *s, int error)
+static void recv_loaded(struct worker *w, struct comparison *s, int error)
 {
     struct pull *p = &s->pull;
 
@@ -526,7 +526,7 @@ static void recv_loaded(struct worker *w, struct session *s, int error)
 }
 
 /* False: no room. */
-static bool merge_one_by_one(struct worker *w, struct session *s, struct effects *out)
+static bool merge_one_by_one(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
 
@@ -537,8 +537,8 @@ static bool merge_one_by_one(struct worker *w, struct session *s, struct effects
         }
         if (!worker_room(w, out))
             return false;
-        if (!session_holds(w, s)) { /* the slot that asked may be gone, and its range wiped */
-            session_end(w, s, SESSION_FAILED);
+        if (!comparison_holds(w, s)) { /* the slot that asked may be gone, and its range wiped */
+            comparison_end(w, s, COMPARISON_FAILED);
             return true;
         }
         for (uint32_t i = 0; i < MERGES_AT_ONCE && p->n_emitted < p->n_records &&
@@ -549,28 +549,28 @@ static bool merge_one_by_one(struct worker *w, struct session *s, struct effects
     return true;
 }
 
-bool pull_merge(struct worker *w, struct session *s, struct effects *out)
+bool pull_merge(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
 
     if (s->no_space && s->filling) {
         if (!worker_room(w, out))
             return false;
-        session_end(w, s, SESSION_FAILED);
+        comparison_end(w, s, COMPARISON_FAILED);
         return true;
     }
     if (p->loads && !p->items) {
         if (!worker_room(w, out))
             return false;
-        if (!session_holds(w, s)) {
-            session_end(w, s, SESSION_FAILED);
+        if (!comparison_holds(w, s)) {
+            comparison_end(w, s, COMPARISON_FAILED);
             return true;
         }
         emit_load(w, s, out);
     }
     if (!merge_one_by_one(w, s, out))
         return false;
-    if (s->stage != SESSION_MERGE || p->n_merging > 0)
+    if (s->stage != COMPARISON_MERGE || p->n_merging > 0)
         return true;
     if (!worker_room(w, out))
         return false;
@@ -593,15 +593,15 @@ static void heal_pulled(struct worker *w, const struct wire_record *r)
 void antientropy_recv_stored(struct worker *w, const struct event *in)
 {
     uint32_t number;
-    struct session *s = session_of_cookie(w, in->u.stored.cookie, &number);
+    struct comparison *s = comparison_of_cookie(w, in->u.stored.cookie, &number);
 
-    if (!s || (s->stage != SESSION_MERGE && s->stage != SESSION_DRAIN))
+    if (!s || (s->stage != COMPARISON_MERGE && s->stage != COMPARISON_DRAIN))
         return;
     assert(s->pull.n_merging > 0);
     s->pull.n_merging--;
-    if (s->stage == SESSION_DRAIN) {
+    if (s->stage == COMPARISON_DRAIN) {
         if (s->pull.n_merging == 0)
-            session_drained(w, s);
+            comparison_drained(w, s);
         return;
     }
     if (s->pull.items) {
@@ -617,7 +617,7 @@ void antientropy_recv_stored(struct worker *w, const struct event *in)
         heal_pulled(w, &s->pull.records[number]);
 }
 
-void pull_free(struct worker *w, struct session *s)
+void pull_free(struct worker *w, struct comparison *s)
 {
     worker_bury(w, s->pull.blob);
     worker_bury(w, s->pull.items);

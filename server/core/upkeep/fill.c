@@ -212,7 +212,7 @@ static void ask(struct worker *w, struct fill *f, enum wire_fill_step step, stru
     }
     to.node = e.slots[slot].node;
     to.worker = worker_owner(w, f->partition, w->nodes[to.node].n_workers);
-    f->question = ++w->fills->n_questions;
+    f->question = id_make(OWNER_FILL, ++w->fills->n_questions);
     msg.id = f->question;
     msg.hlc = w->clock.last;
     msg.ring_epoch = ring_epoch(w->ring);
@@ -270,9 +270,10 @@ void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
 
 /* ---- the store ----------------------------------------------------------------------------- */
 
-static uint64_t cookie_of(const struct fill *f)
+/* Names the incarnation: what was stored for one says nothing about the next. */
+static uint64_t cookie_of(uint32_t partition, uint64_t incarnation)
 {
-    return floor_cookie_of_fill(f->partition, f->incarnation);
+    return id_make(OWNER_FILL, incarnation << 32 | partition);
 }
 
 static void wipe(struct worker *w, struct fill *f, struct effects *out)
@@ -281,13 +282,13 @@ static void wipe(struct worker *w, struct fill *f, struct effects *out)
 
     f->asked = true;
     f->due_ms = FILL_NEVER_MS;
-    e->u.wipe.cookie = cookie_of(f);
+    e->u.wipe.cookie = cookie_of(f->partition, f->incarnation);
     e->u.wipe.range = partition_range(w, f->partition);
 }
 
 static void note(struct worker *w, struct fill *f, struct effects *out)
 {
-    if (!floor_note(w, f->partition, cookie_of(f), out)) {
+    if (!floor_note(w, f->partition, cookie_of(f->partition, f->incarnation), out)) {
         later(w, f, FILL_AGAIN_MS);
         return;
     }
@@ -295,11 +296,15 @@ static void note(struct worker *w, struct fill *f, struct effects *out)
     f->due_ms = f->sealed_ms ? f->sealed_ms + FILL_FINAL_MS : FILL_NEVER_MS;
 }
 
-void fill_recv_stored(struct worker *w, uint32_t partition, int error)
+void fill_recv_stored(struct worker *w, const struct event *in)
 {
+    uint32_t partition = (uint32_t)in->u.stored.cookie;
+    const struct floor *floor = floor_of(w, partition);
     struct fill *f = fill_of(w, partition);
+    int error = in->u.stored.error;
 
-    if (!f || !f->asked)
+    if (!f || !f->asked || !floor ||
+        in->u.stored.cookie != cookie_of(partition, floor->incarnation))
         return;
     if (error && is_cancelled(w)) {
         fill_enter(w, f, FILL_STAGE_STUCK);
@@ -338,12 +343,12 @@ static bool compares(const struct fill *f)
 }
 
 /* Whether a comparison may begin now; then *s says which. */
-static bool may_compare(struct worker *w, const struct fill *f, struct session *s)
+static bool may_compare(struct worker *w, const struct fill *f, struct comparison *s)
 {
     struct ring_entry e;
     uint32_t slot;
 
-    if (!compares(f) || f->compare_ms > w->now_ms || antientropy_has_session(w, f->partition) ||
+    if (!compares(f) || f->compare_ms > w->now_ms || antientropy_has_comparison(w, f->partition) ||
         !floor_takes_in(w, f->partition))
         return false;
     ring_lookup(w->ring, f->partition, &e);
@@ -366,7 +371,7 @@ static bool may_compare(struct worker *w, const struct fill *f, struct session *
     return true;
 }
 
-bool fill_next(struct worker *w, struct session *s)
+bool fill_next(struct worker *w, struct comparison *s)
 {
     struct fills *fs = w->fills;
 
@@ -399,7 +404,7 @@ static bool has_joined(const struct worker *w, const struct fill *f)
            (e.slots[f->slot].state == SLOT_JOINING ? e.n_ready : e.n_counted / 2 + 1);
 }
 
-void fill_compared(struct worker *w, const struct session *s, bool equal, bool whole)
+void fill_compared(struct worker *w, const struct comparison *s, bool equal, bool whole)
 {
     struct fill *f = fill_of(w, s->partition);
     uint32_t again_ms;
@@ -500,12 +505,12 @@ static bool is_stuck(const struct worker *w, const struct fill *f)
 /* Of an earlier stay: it would come to lie in the range after it was wiped. */
 static bool is_something_on_its_way(const struct worker *w, uint32_t partition)
 {
-    return antientropy_has_session(w, partition) || heal_is_merging(w, partition);
+    return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition);
 }
 
 static void go_on(struct worker *w, struct fill *f, struct effects *out)
 {
-    struct session s;
+    struct comparison s;
 
     if (f->asked && f->stage != FILL_STAGE_WAIT) /* in vain */
         f->asked = false;

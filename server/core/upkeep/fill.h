@@ -44,7 +44,7 @@
 #include "server/core/seam/core.h"
 #include "server/core/upkeep/antientropy.h"
 
-struct session;
+struct comparison;
 
 #define FILL_NEVER_MS UINT64_MAX
 
@@ -161,8 +161,7 @@ void fill_deinit(struct worker *w);
 int fill_recv_ring(struct worker *w);
 void fill_recv_permit(struct worker *w, const struct event *in);
 void fill_recv_reply(struct worker *w, const struct wire_peer *msg);
-/* partition: UINT32_MAX: of an incarnation that is gone. */
-void fill_recv_stored(struct worker *w, uint32_t partition, int error);
+void fill_recv_stored(struct worker *w, const struct event *in);
 /* False: no room. */
 bool fill_drain(struct worker *w, struct effects *out);
 uint64_t fill_deadline_ms(const struct worker *w);
@@ -174,10 +173,10 @@ bool fill_is_sealed(const struct worker *w, uint32_t partition);
 /* Our slot of the partition joins, and may be written to already. */
 bool fill_takes_puts(const struct worker *w, uint32_t partition);
 
-/* For antientropy: the next comparison that is wanted, as a session that is not begun; false: none.
- * And its end; whole: all that differed was fetched. */
-bool fill_next(struct worker *w, struct session *s);
-void fill_compared(struct worker *w, const struct session *s, bool equal, bool whole);
+/* For antientropy: the next comparison that is wanted, as a comparison that is not begun; false:
+ * none. And its end; whole: all that differed was fetched. */
+bool fill_next(struct worker *w, struct comparison *s);
+void fill_compared(struct worker *w, const struct comparison *s, bool equal, bool whole);
 /* Between the parts. */
 void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage);
 /* fill_pace.c: after anything has happened, and at fills.turn_ms. Seals those that wait for it when

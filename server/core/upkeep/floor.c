@@ -16,37 +16,19 @@
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/tidy.h"
 #include <assert.h>
 #include <stdlib.h>
 
 enum floor_work {
-    WORK_TIDY = 0, /* of tidy.c */
-    WORK_CLOSE = 1,
-    WORK_PURGE = 2,
-    WORK_FILL = 3 /* of fill.c */
+    WORK_CLOSE,
+    WORK_PURGE
 };
 
-#define WORK_SHIFT 32
-#define WORK_MASK ((uint64_t)3 << WORK_SHIFT)
-#define INCARNATION_SHIFT 36
-#define INCARNATION_MASK 0x1ffffffu /* up to the bits of FLOOR_COOKIE */
-
-/* Tells incarnations apart: what was written for one says nothing about the next. */
+/* Incarnation (27 bits), work (1), partition (32). What was stored for one incarnation says nothing
+ * about the next. */
 static uint64_t floor_cookie(enum floor_work work, uint32_t partition, uint64_t incarnation)
 {
-    return FLOOR_COOKIE | (incarnation & INCARNATION_MASK) << INCARNATION_SHIFT |
-           (uint64_t)work << WORK_SHIFT | partition;
-}
-
-uint64_t floor_cookie_of_fill(uint32_t partition, uint64_t incarnation)
-{
-    return floor_cookie(WORK_FILL, partition, incarnation);
-}
-
-uint64_t floor_cookie_of_tidy(uint32_t partition)
-{
-    return floor_cookie(WORK_TIDY, partition, 0);
+    return id_make(OWNER_FLOOR, incarnation << 33 | (uint64_t)work << 32 | partition);
 }
 
 /* ---- the table ----------------------------------------------------------------------------- */
@@ -311,16 +293,12 @@ void floors_recv_stored(struct worker *w, const struct event *in)
 {
     uint64_t cookie = in->u.stored.cookie;
     uint32_t partition = (uint32_t)cookie;
-    enum floor_work work = (enum floor_work)((cookie & WORK_MASK) >> WORK_SHIFT);
+    enum floor_work work = (enum floor_work)(cookie >> 32 & 1);
     struct floor *f = floor_of(w, partition);
 
     if (f && cookie != floor_cookie(work, partition, f->incarnation))
         f = NULL; /* of an incarnation that is gone */
-    if (work == WORK_TIDY)
-        tidy_recv_stored(w, in->u.stored.error);
-    else if (work == WORK_FILL)
-        fill_recv_stored(w, f ? partition : UINT32_MAX, in->u.stored.error);
-    else if (work == WORK_PURGE)
+    if (work == WORK_PURGE)
         recv_purged(w, f, in->u.stored.error);
     else if (f)
         recv_closed(w, f, in->u.stored.error);

@@ -34,9 +34,6 @@
  * was, at the turns of purge.h. */
 #define FLOOR_LOOKS 3u
 
-/* Cookies of store effects: these bits, which neither comparisons nor heals have all of. */
-#define FLOOR_COOKIE ((uint64_t)7 << 61)
-
 struct floor {
     uint64_t incarnation; /* of our slot, or of the one that we fill; 0: neither */
     uint64_t opened;      /* in force; read by the store while it takes an operation */
@@ -91,10 +88,6 @@ bool floor_open(struct worker *w, uint32_t partition, uint64_t floor, uint64_t c
                 struct effects *out);
 /* Has the fact written as it stands: EVENT_STORED with the cookie. False: no memory. */
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out);
-/* For fill.c: a cookie of its own kind; what is stored with it comes back to fill_recv_stored. */
-uint64_t floor_cookie_of_fill(uint32_t partition, uint64_t incarnation);
-/* The same for tidy.c. */
-uint64_t floor_cookie_of_tidy(uint32_t partition);
 /* Ends our own requests. False: some of what they brought is still on its way into the store. */
 bool floor_freeze(struct worker *w, uint32_t partition);
 /* All slots agree up to `floor`: closes it as soon as nothing of ours is under way. Refused if it

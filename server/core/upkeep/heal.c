@@ -35,8 +35,7 @@
 
 static uint64_t heal_cookie(const struct worker *w, const struct heal *h)
 {
-    return HEAL_COOKIE | (uint64_t)(h->generation & 0x1fffffffu) << 32 |
-           (uint64_t)(h - w->heals->list);
+    return id_make(OWNER_HEAL, (uint64_t)h->generation << 32 | (uint64_t)(h - w->heals->list));
 }
 
 static struct heal *heal_of_cookie(struct worker *w, uint64_t cookie)
@@ -227,8 +226,9 @@ void heal_recv_scanned(struct worker *w, const struct event *in)
 
 static uint64_t heal_id(const struct worker *w, const struct heal *h, uint32_t slot)
 {
-    return HEAL_ID | (uint64_t)(h->generation & 0x3fffffffu) << 16 | (uint64_t)slot << 8 |
-           (uint64_t)(h - w->heals->list);
+    uint64_t place = (uint64_t)slot << 8 | (uint64_t)(h - w->heals->list);
+
+    return id_make(OWNER_HEAL, (uint64_t)h->generation << 16 | place);
 }
 
 static void ask_slot(struct worker *w, struct heal *h, uint32_t slot, const struct key *key,

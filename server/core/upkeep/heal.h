@@ -13,11 +13,6 @@
 /* After fewer answers than are needed; then twice as long, and so on. */
 #define HEAL_AGAIN_MS 2000u
 #define HEAL_AGAIN_MAX_MS 300000u
-/* In ids of its messages, which no operation's has. (Ids of requests that are relayed to a sibling
- * have it too, but those answers come from there.) */
-#define HEAL_ID ((uint64_t)1 << 63)
-/* Cookies of its store effects: of antientropy's kind, with this bit. */
-#define HEAL_COOKIE ((uint64_t)3 << 62)
 
 enum heal_stage {
     HEAL_FREE,

@@ -23,7 +23,7 @@
 
 static uint64_t question_of(const struct purge_round *r, uint32_t slot)
 {
-    return r->question << 3 | slot;
+    return id_make(OWNER_PURGE, r->question << 3 | slot);
 }
 
 _Static_assert(LIMIT_SLOTS_MAX <= 8, "a slot's number fits into three bits of a question");

@@ -132,7 +132,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
 
     r->stage = PURGE_INFO;
     r->question = ++w->purge->n_questions;
-    e->u.info.cookie = r->question;
+    e->u.info.cookie = id_make(OWNER_PURGE, r->question);
     e->u.info.range = partition_range(w, r->partition);
     if (w->purge->n > STORE_ZONES)
         e->u.info.range =
@@ -168,7 +168,8 @@ void purge_recv_info(struct worker *w, const struct event *in)
 {
     struct purge_round *r = w->purge->rounds, *end = r + w->purge->n_rounds;
 
-    while (r < end && (r->stage != PURGE_INFO || r->question != in->u.info.cookie))
+    while (r < end &&
+           (r->stage != PURGE_INFO || id_make(OWNER_PURGE, r->question) != in->u.info.cookie))
         r++;
     if (r == end)
         return;

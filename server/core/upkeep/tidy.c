@@ -58,7 +58,7 @@ void tidy_recv_info(struct worker *w, const struct event *in)
 {
     struct tidy *t = w->tidy;
 
-    if (t->stage != TIDY_COUNT || in->u.info.cookie != floor_cookie_of_tidy(t->partition))
+    if (t->stage != TIDY_COUNT || in->u.info.cookie != id_make(OWNER_TIDY, t->partition))
         return;
     if (!in->u.info.error && in->u.info.info.n_records == 0) {
         next(w, 0);
@@ -80,7 +80,7 @@ static void count(struct worker *w, struct effects *out)
 
     w->tidy->stage = TIDY_COUNT;
     w->tidy->look_ms = UINT64_MAX;
-    e->u.info.cookie = floor_cookie_of_tidy(w->tidy->partition);
+    e->u.info.cookie = id_make(OWNER_TIDY, w->tidy->partition);
     e->u.info.range = partition_range(w, w->tidy->partition);
 }
 
@@ -95,7 +95,7 @@ static void wipe(struct worker *w, struct effects *out)
     }
     e = worker_emit(out, EFFECT_WIPE);
     w->tidy->look_ms = UINT64_MAX;
-    e->u.wipe.cookie = floor_cookie_of_tidy(w->tidy->partition);
+    e->u.wipe.cookie = id_make(OWNER_TIDY, w->tidy->partition);
     e->u.wipe.range = partition_range(w, w->tidy->partition);
 }
 

@@ -44,14 +44,14 @@ uint64_t loop_wall_ms(struct loop *l)
 
 /* ---- wake-up and flush --------------------------------------------------------------------- */
 
-void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_timer, uint64_t due_ms)
+void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms)
 {
     uint64_t now_ms = uv_now(timer->loop);
 
     if (due_ms == UINT64_MAX)
         uv_timer_stop(timer);
     else
-        uv_timer_start(timer, on_timer, due_ms > now_ms ? due_ms - now_ms : 0, 0);
+        uv_timer_start(timer, on_due, due_ms > now_ms ? due_ms - now_ms : 0, 0);
 }
 
 void loop_wake(struct loop *l)

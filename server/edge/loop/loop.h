@@ -120,7 +120,7 @@ static inline uint64_t loop_now_ms(const struct loop *l)
 }
 uint64_t loop_wall_ms(struct loop *l);
 /* At that time of loop_now_ms, at once if it is past; UINT64_MAX: never. */
-void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_timer, uint64_t due_ms);
+void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms);
 
 /* Takes what the loop's mailbox holds. */
 static inline void loop_take_letters(struct loop *l, struct list *out)

@@ -45,16 +45,9 @@ void mailbox_deinit(struct mailbox *m)
     pthread_mutex_destroy(&m->lock);
 }
 
-bool peer_is_request(const struct wire_peer *msg)
-{
-    return msg->type == PEER_GET || msg->type == PEER_PUT || msg->type == PEER_SCAN ||
-           msg->type == PEER_COMPARE || msg->type == PEER_PULL || msg->type == PEER_PURGE ||
-           msg->type == PEER_FILL;
-}
-
 static bool letter_is_request(const struct letter *l)
 {
-    return l->type == LETTER_PEER && peer_is_request(&l->u.peer.msg);
+    return l->type == LETTER_PEER && peer_asks_slot(l->u.peer.msg.type);
 }
 
 bool mailbox_post(struct mailbox *m, struct list *batch)
@@ -234,26 +227,7 @@ static void copy_peer(struct copier *c, struct wire_peer *msg)
         msg->u.purge_reply.digests = copy_array(c, msg->u.purge_reply.digests,
                                                 msg->u.purge_reply.n_digests * sizeof(uint64_t));
         break;
-    case PEER_NONE: /* no bytes, or never sent between workers */
-    case PEER_HELLO:
-    case PEER_HELLO_REPLY:
-    case PEER_PUT_REPLY:
-    case PEER_MISSED:
-    case PEER_FORM:
-    case PEER_GOSSIP:
-    case PEER_RING_ASK:
-    case PEER_RING_REPLY:
-    case PEER_RING_PATCH:
-    case PEER_REGISTER_PREPARE:
-    case PEER_REGISTER_PREPARE_REPLY:
-    case PEER_REGISTER_ACCEPT:
-    case PEER_REGISTER_ACCEPT_REPLY:
-    case PEER_FILL:
-    case PEER_FILL_REPLY:
-    case PEER_REPORT:
-    case PEER_REPORT_REPLY:
-    case PEER_MARK:
-    case PEER_MARK_REPLY:
+    default: /* no bytes outside the struct, or never sent between workers */
         break;
     }
 }

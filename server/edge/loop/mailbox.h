@@ -107,6 +107,4 @@ struct letter *letter_peer(uint32_t from, const struct wire_peer *msg, struct bl
 /* Frees the letter and what it still owns (owner, fd, unread, ring, request, counts, frame). */
 void letter_free(struct letter *letter);
 
-bool peer_is_request(const struct wire_peer *msg);
-
 #endif

@@ -116,13 +116,13 @@ static void pass_on(struct worker_loop *wl, struct letter *letter)
 
 static void begin(struct worker_loop *wl);
 
-static void on_timer(uv_timer_t *timer)
+static void on_count_timer(uv_timer_t *timer)
 {
     struct worker_loop *wl = timer->data;
     struct counts *c = &wl->counts;
 
     if (!count_slice(wl)) {
-        uv_timer_start(&c->timer, on_timer, COUNTS_PAUSE_MS, 0);
+        uv_timer_start(&c->timer, on_count_timer, COUNTS_PAUSE_MS, 0);
         return;
     }
     c->n_letters--;
@@ -137,7 +137,7 @@ static void begin(struct worker_loop *wl)
 
     c->at = 0;
     c->until_ms = loop_now_ms(&wl->loop) + COUNTS_MS_MAX / wl->node->n_workers;
-    uv_timer_start(&c->timer, on_timer, 0, 0);
+    uv_timer_start(&c->timer, on_count_timer, 0, 0);
 }
 
 void counts_ask(struct worker_loop *wl, struct letter *letter)

@@ -65,14 +65,9 @@ size_t peer_payload(const struct wire_peer *msg)
 
 void peer_refusal(const struct wire_peer *request, int error, struct wire_peer *ret)
 {
-    static const enum wire_peer_type replies[] = {
-        [PEER_GET] = PEER_GET_REPLY,   [PEER_PUT] = PEER_PUT_REPLY,
-        [PEER_SCAN] = PEER_SCAN_REPLY, [PEER_COMPARE] = PEER_COMPARE_REPLY,
-        [PEER_PULL] = PEER_PULL_REPLY, [PEER_PURGE] = PEER_PURGE_REPLY,
-        [PEER_FILL] = PEER_FILL_REPLY};
+    enum wire_peer_type reply = peer_table[request->type].reply;
 
-    *ret = (struct wire_peer){.type =
-                                  peer_is_request(request) ? replies[request->type] : request->type,
+    *ret = (struct wire_peer){.type = reply != PEER_NONE ? reply : request->type,
                               .id = request->id,
                               .hlc = request->hlc,
                               .ring_epoch = request->ring_epoch,

@@ -32,7 +32,7 @@ bool link_send(struct link *link, const struct wire_peer *msg)
     if (!conn_out(&link->conn))
         return false;
     if (conn_unsent(&link->conn) > LINK_OUT_BYTES_MAX &&
-        (peer_is_request(msg) || peer_payload(msg) > CONN_ANSWER_SMALL_BYTES)) {
+        (peer_asks_slot(msg->type) || peer_payload(msg) > CONN_ANSWER_SMALL_BYTES)) {
         log_warn(link->conn.loop->log, "a peer takes messages too slowly: some are refused",
                  "worker=%u", link->wl->index);
     } else if (link_pack(link, msg)) {
@@ -108,44 +108,10 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         conn_close(c, rc);
         return CONN_NEXT;
     }
-    switch (msg.type) {
-    case PEER_HELLO_REPLY:
+    if (msg.type == PEER_HELLO_REPLY)
         recv_hello_reply(link, &msg);
-        break;
-    case PEER_GET:
-    case PEER_GET_REPLY:
-    case PEER_PUT:
-    case PEER_PUT_REPLY:
-    case PEER_SCAN:
-    case PEER_SCAN_REPLY:
-    case PEER_COMPARE:
-    case PEER_COMPARE_REPLY:
-    case PEER_PULL:
-    case PEER_PULL_REPLY:
-    case PEER_MISSED:
-    case PEER_PURGE:
-    case PEER_PURGE_REPLY:
-    case PEER_FILL:
-    case PEER_FILL_REPLY:
+    else if (peer_table[msg.type].thread == PEER_BY_WORKER) /* others are ignored on this link */
         recv_message(link, &msg);
-        break;
-    case PEER_HELLO: /* control's business */
-    case PEER_FORM:
-    case PEER_GOSSIP:
-    case PEER_RING_ASK:
-    case PEER_RING_REPLY:
-    case PEER_RING_PATCH:
-    case PEER_REGISTER_PREPARE:
-    case PEER_REGISTER_PREPARE_REPLY:
-    case PEER_REGISTER_ACCEPT:
-    case PEER_REGISTER_ACCEPT_REPLY:
-    case PEER_REPORT:
-    case PEER_REPORT_REPLY:
-    case PEER_MARK:
-    case PEER_MARK_REPLY:
-    case PEER_NONE: /* of a future version */
-        break;
-    }
     return CONN_NEXT;
 }
 

@@ -11,7 +11,7 @@
 #define METER_BUCKETS (4u * (METER_OCTAVES - 1))
 
 /* By enum wire_op. */
-#define METER_VERBS (OP_UPGRADE + 1)
+#define METER_VERBS OP_TABLE_LINES
 
 /* How requests ended, as far as operators act differently on it. */
 enum meter_outcome {

@@ -26,7 +26,7 @@
 
 static void dial_due(struct peers *p);
 
-static void on_timer(uv_timer_t *timer)
+static void on_dial_timer(uv_timer_t *timer)
 {
     dial_due(timer->data);
 }
@@ -77,7 +77,7 @@ static void wait_again(struct peer_slot *slot)
 {
     struct worker_loop *wl = slot->peer->peers->wl;
 
-    slot->phase = SLOT_WAITING;
+    slot->phase = DIAL_WAITING;
     backoff_failed(&slot->backoff, loop_now_ms(&wl->loop), &wl->loop.prng, PEER_BACKOFF_MIN_MS,
                    PEER_BACKOFF_MAX_MS);
 }
@@ -108,11 +108,11 @@ static void arm(struct peers *p)
     for (uint32_t node = 0; node < DIRECTORY_NODES_MAX; node++) {
         struct peer *peer = p->by_node[node];
         for (uint32_t i = 0; peer && i < peer->n_workers; i++)
-            if (is_wanted(peer, i) && peer->slots[i].phase == SLOT_WAITING &&
+            if (is_wanted(peer, i) && peer->slots[i].phase == DIAL_WAITING &&
                 peer->slots[i].backoff.retry_ms < first_ms)
                 first_ms = peer->slots[i].backoff.retry_ms;
     }
-    loop_set_timer(&p->timer, on_timer, first_ms);
+    loop_set_timer(&p->timer, on_dial_timer, first_ms);
 }
 
 /* ---- dialling ------------------------------------------------------------------------------ */
@@ -121,7 +121,7 @@ static void dial(struct peer_slot *slot, const struct sockaddr *to)
 {
     struct peer *peer = slot->peer;
 
-    slot->phase = SLOT_DIALLING;
+    slot->phase = DIAL_DIALLING;
     slot->link = link_dial(peer->peers->wl, slot, peer->node, to);
     if (!slot->link)
         wait_again(slot);
@@ -133,7 +133,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t worker, const struct
     struct peer *peer = p->by_node[node];
     struct peer_slot *slot = peer ? &peer->slots[worker] : NULL;
 
-    if (!slot || slot->phase != SLOT_LOOKING_UP || p->wl->closing)
+    if (!slot || slot->phase != DIAL_LOOKING_UP || p->wl->closing)
         return;
     if (to)
         dial(slot, to);
@@ -150,7 +150,7 @@ static void slot_dial(struct peer_slot *slot)
 
     if (!directory_address(wl->node->directory, peer->node, &address))
         address = peer->address;
-    slot->phase = SLOT_LOOKING_UP;
+    slot->phase = DIAL_LOOKING_UP;
     if (lookup_start(&wl->loop.uv, &address, slot->attempt++, on_looked_up, peer->peers, peer->node,
                      slot->worker) < 0)
         wait_again(slot);
@@ -163,7 +163,7 @@ static void dial_due(struct peers *p)
     for (uint32_t node = 0; node < DIRECTORY_NODES_MAX; node++) {
         struct peer *peer = p->by_node[node];
         for (uint32_t i = 0; peer && i < peer->n_workers; i++)
-            if (is_wanted(peer, i) && peer->slots[i].phase == SLOT_WAITING &&
+            if (is_wanted(peer, i) && peer->slots[i].phase == DIAL_WAITING &&
                 peer->slots[i].backoff.retry_ms <= now_ms)
                 slot_dial(&peer->slots[i]);
     }
@@ -175,7 +175,7 @@ void peers_nudge(struct peers *p, uint32_t node)
     struct peer *peer = node < DIRECTORY_NODES_MAX ? p->by_node[node] : NULL;
 
     for (uint32_t i = 0; peer && i < LIMIT_WORKERS_MAX; i++)
-        if (peer->slots[i].phase == SLOT_WAITING && !peer->slots[i].refused) {
+        if (peer->slots[i].phase == DIAL_WAITING && !peer->slots[i].refused) {
             peer->slots[i].backoff.retry_ms = loop_now_ms(&p->wl->loop);
             peer->slots[i].backoff.ms = 0;
         }
@@ -199,7 +199,7 @@ static void give_up(struct peer_slot *slot)
 static void slot_down(struct peer_slot *slot, const char *why)
 {
     struct peer *peer = slot->peer;
-    bool was_up = slot->phase == SLOT_UP;
+    bool was_up = slot->phase == DIAL_UP;
 
     give_up(slot);
     wait_again(slot);
@@ -272,7 +272,7 @@ void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
         return;
     }
     bool news = peer->n_up == 0 || peer->n_workers != msg->u.hello.n_workers;
-    slot->phase = SLOT_UP;
+    slot->phase = DIAL_UP;
     slot->link->conn.must_ms = 0;
     slot->backoff.ms = 0;
     slot->refused = 0;
@@ -291,13 +291,13 @@ struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker)
 
     if (!peer || peer->n_up == 0)
         return NULL;
-    if (worker < peer->n_workers && peer->slots[worker].phase == SLOT_UP)
+    if (worker < peer->n_workers && peer->slots[worker].phase == DIAL_UP)
         return peer->slots[worker].link;
     /* What is passed on there is spread over those to which we have links. */
     for (uint32_t i = 0; i < peer->n_workers; i++) {
         uint32_t other = (own_number(peer) + worker % PEER_LINKS_MAX + i) % peer->n_workers;
 
-        if (peer->slots[other].phase == SLOT_UP)
+        if (peer->slots[other].phase == DIAL_UP)
             return peer->slots[other].link;
     }
     return NULL;
@@ -330,7 +330,7 @@ static struct peer *peer_add(struct peers *p, uint32_t node, const struct wire_m
     peer->id = m->id;
     peer->n_workers = 1;
     for (uint32_t i = 0; i < LIMIT_WORKERS_MAX; i++)
-        peer->slots[i] = (struct peer_slot){.peer = peer, .worker = i, .phase = SLOT_WAITING};
+        peer->slots[i] = (struct peer_slot){.peer = peer, .worker = i, .phase = DIAL_WAITING};
     p->by_node[node] = peer;
     note_missed(p, node);
     return peer;

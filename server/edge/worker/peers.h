@@ -21,18 +21,18 @@ struct ring;
 /* Connecting and hello together. */
 #define PEER_HELLO_MS 3000u
 
-enum slot_phase {
-    SLOT_WAITING = 1, /* dialled when backoff.retry_ms comes */
-    SLOT_LOOKING_UP,  /* the address is a name */
-    SLOT_DIALLING,    /* until the hello is answered */
-    SLOT_UP
+enum dial_phase {
+    DIAL_WAITING = 1, /* dialled when backoff.retry_ms comes */
+    DIAL_LOOKING_UP,  /* the address is a name */
+    DIAL_DIALLING,    /* until the hello is answered */
+    DIAL_UP
 };
 
 /* One link to one worker of a node. */
 struct peer_slot {
     struct peer *peer;
     uint32_t worker;
-    enum slot_phase phase;
+    enum dial_phase phase;
     struct link *link;
     struct backoff backoff;
     unsigned attempt;

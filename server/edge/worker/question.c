@@ -17,12 +17,12 @@
 
 static bool has_body(enum wire_op op)
 {
-    return op == OP_PLAN || op == OP_JOB || op == OP_UPGRADE;
+    return op_table[op].handler == OP_BY_ADMIN;
 }
 
 bool question_is(const struct worker_loop *wl, enum wire_op op)
 {
-    return op == OP_STATUS || has_body(op) || (op == OP_RING && !wl->ring);
+    return op_table[op].handler != OP_BY_WORKER || (op == OP_RING && !wl->ring);
 }
 
 /* ---- workers ------------------------------------------------------------------------------- */

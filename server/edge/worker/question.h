@@ -12,7 +12,7 @@ struct worker_loop;
  * often, and the status of a large ring takes control a millisecond. */
 #define QUESTIONS_MAX 64u
 
-/* Whether it is one: OP_STATUS, OP_PLAN, OP_JOB, OP_UPGRADE; OP_RING while the worker has none. */
+/* Whether control answers the operation: by op_table.h, and OP_RING while the worker has none. */
 bool question_is(const struct worker_loop *wl, enum wire_op op);
 /* A client asks; body is the request as it came. */
 void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_request *req,

@@ -96,7 +96,7 @@ static struct letter *sibling_letter(struct worker_loop *wl, uint32_t to,
     if (payload <= CONN_ANSWER_SMALL_BYTES) /* bounded by the number of requests */
         return letter_peer(wl->index, msg, owner);
     if (atomic_load(on_the_way) > MAILBOX_PAYLOAD_MAX) {
-        if (peer_is_request(msg))
+        if (peer_asks_slot(msg->type))
             return NULL;
         peer_refusal(msg, ERR_OVERLOADED, &refusal);
         return letter_peer(wl->index, &refusal, NULL);
@@ -119,7 +119,7 @@ static void send_sibling(struct worker_loop *wl, const struct effect *e)
     if (letter) {
         letter->u.peer.sent_ms = loop_now_ms(&wl->loop);
         list_append(&wl->outboxes[to], &letter->link);
-    } else if (peer_is_request(&e->u.send.msg)) { /* as if its mailbox were full */
+    } else if (peer_asks_slot(e->u.send.msg.type)) { /* as if its mailbox were full */
         dones_refuse(&wl->dones, &e->u.send.to, 0, &e->u.send.msg);
     } /* else like a lost message: its deadline ends it */
 }
@@ -142,7 +142,7 @@ static void run_send(struct worker_loop *wl, const struct effect *e)
     case ADDR_SELF:
         assert(to->kind != ADDR_SELF); /* the core does that inside a step */
     }
-    if (!link || link_send(link, &e->u.send.msg) || !peer_is_request(&e->u.send.msg))
+    if (!link || link_send(link, &e->u.send.msg) || !peer_asks_slot(e->u.send.msg.type))
         return;
     struct addr from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
     dones_refuse(&wl->dones, &from, link->node, &e->u.send.msg);

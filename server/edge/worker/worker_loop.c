@@ -111,7 +111,7 @@ static void tell_repairs(struct worker_loop *wl)
     wl->repairs_told_ms = now_ms;
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_core_timer(uv_timer_t *timer)
 {
     struct worker_loop *wl = timer->data;
     struct event tick = {.type = EVENT_TICK};
@@ -127,7 +127,7 @@ static void arm_timer(struct worker_loop *wl)
     if (due_ms == wl->armed_ms || wl->closing)
         return;
     wl->armed_ms = due_ms;
-    loop_set_timer(&wl->timer, on_timer, due_ms);
+    loop_set_timer(&wl->timer, on_core_timer, due_ms);
 }
 
 /* ---- woken by other threads ---------------------------------------------------------------- */
@@ -249,7 +249,7 @@ static void look_at_core(const struct worker *core, struct meters *m)
     meter_set(&m->peer_requests, stats.n_peer_in);
     meter_set(&m->peer_dropped, stats.n_dropped);
     meter_set(&m->restamped, stats.n_restamped);
-    meter_set(&m->repairs, stats.n_repairs);
+    meter_set(&m->repairs, stats.n_read_repairs);
     meter_set(&m->hedges, stats.n_hedges);
     meter_set(&m->clock_refused, stats.n_clock_refused);
     meter_set(&m->corrupt, stats.n_corrupt);

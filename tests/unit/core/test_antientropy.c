@@ -514,9 +514,9 @@ static enum cluster_fate write_to_queue(struct cluster *c, uint32_t from, uint32
         cluster_write_record(c, to, key, 0, slice_str("new"), false);
         ++*n_asked;
     }
-    for (uint32_t i = 0; msg->type == PEER_PULL && i < ANTIENTROPY_SESSIONS; i++)
-        if (c->workers[from]->antientropy->sessions[i].partition == partition)
-            c->workers[from]->antientropy->sessions[i].n_looked *= 1000;
+    for (uint32_t i = 0; msg->type == PEER_PULL && i < ANTIENTROPY_COMPARISONS; i++)
+        if (c->workers[from]->antientropy->comparisons[i].partition == partition)
+            c->workers[from]->antientropy->comparisons[i].n_looked *= 1000;
     return CLUSTER_CARRY;
 }
 
@@ -573,7 +573,7 @@ static void many_small_records_come_no_faster(void **state)
             cluster_write_key(c, i, k, 60000, "v");
     cluster_start(c);
     cluster_pass(c, 100);
-    /* A question of each session is under way when the share is used up. */
+    /* A question of each comparison is under way when the share is used up. */
     assert_in_range(pulled_by(c, 2), 100, 100 * per_ms + ANTIENTROPY_REPAIRS * n / 64);
     cluster_pass(c, 1000);
     assert_int_equal(pulled_by(c, 2), n);
@@ -592,11 +592,11 @@ static enum cluster_fate note_most(struct cluster *c, uint32_t from, uint32_t to
     struct most *most = c->ctx;
     uint32_t n_looks = 0, n_repairs = 0;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_SESSIONS; i++) {
-        const struct session *s = &a->sessions[i];
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        const struct comparison *s = &a->comparisons[i];
 
-        n_looks += s->stage != SESSION_FREE && s->looks;
-        n_repairs += s->stage != SESSION_FREE && !s->looks;
+        n_looks += s->stage != COMPARISON_FREE && s->looks;
+        n_repairs += s->stage != COMPARISON_FREE && !s->looks;
     }
     most->looks = n_looks > most->looks ? n_looks : most->looks;
     most->repairs = n_repairs > most->repairs ? n_repairs : most->repairs;
@@ -673,14 +673,14 @@ static void questions_that_time_out_wait_for_room(void **state)
 
     c->cut[0] = true;
     cluster_start(c);
-    n = w->antientropy->n_sessions;
+    n = w->antientropy->n_comparisons;
     assert_true(n > 0);
     w->now_ms = c->now_ms + ANTIENTROPY_ANSWER_MS;
     out.n = 0;
     graves_n = w->graves_n;
     w->graves_n = WORKER_GRAVES_MAX;
     assert_false(antientropy_drain(w, &out));
-    assert_int_equal(w->antientropy->n_sessions, n);
+    assert_int_equal(w->antientropy->n_comparisons, n);
     w->graves_n = graves_n;
     assert_true(antientropy_drain(w, &out));
     assert_int_equal(w->antientropy->stats.n_failed, n);
@@ -969,7 +969,7 @@ static void split_partitions(struct cluster *c, uint32_t node, enum effect_type 
 {
     struct split *split = c->ctx;
 
-    if (type != split->at || (cookie & ANTIENTROPY_COOKIE))
+    if (type != split->at || id_owner(cookie) != OWNER_PENDING)
         return;
     split->at = 0;
     c->options.n_partitions = 256;

@@ -1,7 +1,7 @@
 /* test_coordinator: stories of single requests, told by their effects (story.h). */
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
-#include "server/core/request/repair.h"
+#include "server/core/request/write_back.h"
 #include "tests/unit/core/story.h"
 #include "tests/unit/test.h"
 
@@ -760,12 +760,12 @@ static void test_repairs_under_way_are_bounded(void **state)
     struct wire_peer last = {0};
     uint32_t last_node = 0, n_left = 0;
 
-    for (uint32_t i = 0; i < REPAIRS_MAX + 3; i++) {
+    for (uint32_t i = 0; i < WRITE_BACKS_MAX + 3; i++) {
         uint32_t asked = disagree(s, i);
 
         story_answer_put(s, asked, 0, ACK);
         n_left += strstr(s->lines, "send n") == NULL;
-        if (i + 1 == REPAIRS_MAX) {
+        if (i + 1 == WRITE_BACKS_MAX) {
             last = s->sent[s->n_sent - 1].msg;
             last_node = s->sent[s->n_sent - 1].node;
         }
@@ -781,7 +781,7 @@ static void test_repairs_under_way_are_bounded(void **state)
         story_answer_put(s, disagree(s, i), 0, ACK);
         assert_int_equal(strstr(s->lines, "send n") != NULL, i == 0);
     }
-    story_pass(s, REPAIR_PATIENCE_MS); /* the others are given up */
+    story_pass(s, WRITE_BACK_PATIENCE_MS); /* the others are given up */
     s->lines[0] = '\0';
     story_answer_put(s, disagree(s, 9), 0, ACK);
     assert_non_null(strstr(s->lines, "send n"));

@@ -1,0 +1,58 @@
+/* The tables of operations and of peer messages agree with themselves and with the schema. */
+#include "tests/unit/test.h"
+
+#include "proto/op_table.h"
+#include "proto/peer_table.h"
+#include "quoit.pb-c.h"
+
+#include <string.h>
+
+#define PEER_TYPE(name, thread, role, reply) PEER_##name,
+static const enum wire_peer_type peer_types[] = {PEER_TABLE(PEER_TYPE)};
+#define N_PEER_TYPES (sizeof(peer_types) / sizeof(peer_types[0]))
+
+static void each_reply_answers_one_request_of_its_thread(void **state)
+{
+    unsigned n_requests[N_PEER_TYPES] = {0};
+
+    for (size_t i = 0; i < N_PEER_TYPES; i++) {
+        const struct peer_line *line = &peer_table[peer_types[i]];
+
+        assert_int_equal(line->reply != PEER_NONE, line->role == PEER_IS_REQUEST);
+        if (line->reply == PEER_NONE)
+            continue;
+        assert_int_equal(peer_table[line->reply].thread, line->thread);
+        n_requests[line->reply]++;
+    }
+    for (size_t i = 0; i < N_PEER_TYPES; i++)
+        assert_int_equal(n_requests[i], peer_table[i].role == PEER_IS_REPLY);
+}
+
+/* So the labels of metrics are as lasting as the protocol. */
+static void operations_are_those_of_the_schema_by_name(void **state)
+{
+    const ProtobufCMessageDescriptor *request = &quoit__request__descriptor;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < request->n_fields; i++) {
+        unsigned n_lines = 0;
+
+        if (!(request->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
+            continue;
+        for (unsigned op = OP_NONE + 1; op < OP_TABLE_LINES; op++)
+            n_lines += strcmp(op_table[op].label, request->fields[i].name) == 0;
+        assert_int_equal(n_lines, 1);
+        n++;
+    }
+    assert_int_equal(n, OP_TABLE_LINES - 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_reply_answers_one_request_of_its_thread),
+        cmocka_unit_test(operations_are_those_of_the_schema_by_name),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
