@@ -105,7 +105,7 @@ THIRD_PARTY = {
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
     "cmocka.h": r"tests/.*",
 }
-GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_descriptor\.c)")
+GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_(descriptor|tables)\.c)")
 
 # What a pure room must not even know.
 PURE = re.compile(r"proto|server/(base|core)(/.*)?")
