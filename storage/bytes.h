@@ -1,4 +1,4 @@
-/* bytes: numbers as bytes, for everything that is written to disk. n is 1 .. 8. */
+/* bytes: integers of n bytes (1 .. 8) in little- or big-endian order, for all formats on disk. */
 #ifndef QUOIT_STORAGE_BYTES_H
 #define QUOIT_STORAGE_BYTES_H
 
@@ -34,7 +34,7 @@ static inline uint64_t bytes_get_be(const uint8_t *in, unsigned n)
     return value;
 }
 
-/* A token as the first bytes of a store key: shorter than any key, so below all of the token's. */
+/* Encodes a token as the prefix of a store key. The prefix sorts below every key of that token. */
 static inline void bytes_put_token(uint8_t out[8], uint64_t token)
 {
     bytes_put_be(out, token, 8);

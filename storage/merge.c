@@ -1,15 +1,16 @@
-/* merge: see merge.h for what it decides.
+/* merge: given two versions of a record, keeps the newer one (merge_states).
  *
- * The digest is XXH3 (64 bits) over an encoding of its own, not over the record on disk: replicas
- * with different engines or record formats must agree on it.
+ * The rest of the file computes a record's digest: XXH3 (64 bits) over the encoding below. It is
+ * not the encoding on disk, because replicas with different engines or record formats must agree on
+ * the digest.
  *
- *   bucket u32 | partition length u16 | sort length u16 | kind u8 | deleted u8 | hlc u64 | actor
- * u64 | value length u32 | partition key | sort key | value          (numbers little-endian)
+ *   bucket u32 | partition length u16 | sort length u16 | kind u8 | deleted u8 | hlc u64
+ *   | actor u64 | value length u32 | partition key | sort key | value     (numbers little-endian)
  *
- * The lengths stand in front, so no two states share an encoding. Small records are hashed from one
- * buffer on the stack; larger ones in pieces, which gives the same number without copying the
- * value. The state for that is the library's: its size is not promised to programs, so it cannot be
- * on the stack.
+ * The lengths come first, so no two states share an encoding. A small record is hashed from one
+ * buffer on the stack. A larger one is hashed in pieces, which gives the same digest without
+ * copying the value. The hash state for that is on the heap, because xxHash does not promise its
+ * size.
  */
 #include "storage/merge.h"
 #include "storage/bytes.h"
@@ -19,7 +20,7 @@
 
 #define ENCODED_HEADER_BYTES 30u
 #define ENCODED_AT_ONCE_BYTES 2048u
-/* What an unlucky hash of 0 becomes: 0 means absent. */
+/* Replaces a hash that happens to be 0, because a digest of 0 means absent. */
 #define DIGEST_FOR_ZERO 0x9e3779b97f4a7c15ull
 
 enum wire_outcome merge_states(const struct state *old, const struct state *new)
@@ -79,7 +80,9 @@ static uint64_t digest_in_pieces(const uint8_t *header, const struct key *key, s
     XXH3_state_t *hash = XXH3_createState();
     uint64_t digest;
 
-    if (!hash) /* some 600 bytes. A wrong digest would be believed; after a crash nothing is lost */
+    /* No memory for some 600 bytes: abort. A crash loses nothing; a wrong digest would be
+     * believed. */
+    if (!hash)
         abort();
     XXH3_64bits_reset(hash);
     XXH3_64bits_update(hash, header, ENCODED_HEADER_BYTES);

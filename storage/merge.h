@@ -1,11 +1,12 @@
-/* merge: old state + new state -> the state to keep. The only place where that is decided.
+/* merge: given two versions of a record, decides which one to keep: the newer one.
  *
- * Pure. For last-writer-wins records the newer version wins; equal versions are the same write (see
- * proto/version.h) and change nothing. Idempotent, commutative, associative:
- * tests/unit/storage/test_merge.c tries all orders.
+ * This is the only place where that is decided. A `struct state` is one version of a record: its
+ * value or its deletion, and its version number. Equal version numbers mean the same write
+ * (proto/version.h), so the merge changes nothing. Merging is pure, idempotent, commutative and
+ * associative; tests/unit/storage/test_merge.c tries all orders.
  *
- * The tree delta of a merge is state_digest(old) ^ state_digest(new), 0 for an absent state: the
- * hash of a range of keys is the XOR over its records, so it follows every change in O(1).
+ * Replicas compare records by the digest that is defined here. The hash of a key range is the XOR
+ * of its records' digests, so a merge updates it in O(1), by merge_digest(old) ^ merge_digest(new).
  */
 #ifndef QUOIT_STORAGE_MERGE_H
 #define QUOIT_STORAGE_MERGE_H
@@ -13,21 +14,25 @@
 #include "proto/state.h"
 #include "proto/wire.h"
 
-/* What happens when `new` meets `old` (either may be STATE_NONE; `new` normally is not):
- * OUTCOME_STORED (keep new), OUTCOME_DUPLICATE or OUTCOME_SUPERSEDED (keep old). */
+/* Compares the incoming state `new` with the stored state `old`. Either may be STATE_NONE (absent).
+ * Returns OUTCOME_STORED: keep new; OUTCOME_DUPLICATE: same version, or new is absent, keep old;
+ * OUTCOME_SUPERSEDED: old is newer, keep old. */
 enum wire_outcome merge_states(const struct state *old, const struct state *new);
 
-/* The same with a purge floor, which may be NULL: what would be stored with a clock at or below it
- * is not: OUTCOME_SUPERSEDED_FLOOR. *ret: the version that the outcome tells of (store_done). */
+/* merge_states with a purge floor (NULL: none), the clock up to which tombstones may have been
+ * removed. If `new` would be stored but its clock is at or below the floor, the outcome is
+ * OUTCOME_SUPERSEDED_FLOOR. *ret is the version to report in store_done: that of the state that is
+ * kept, or {*floor, 0}. */
 enum wire_outcome merge_above(const struct state *old, const struct state *new,
                               const uint64_t *floor, struct version *ret);
 
-/* Hash of a record: key, kind, deletion, version and value. 0 for STATE_NONE, never 0 otherwise.
- * Equal digests are taken for equal states. Not keyed: an honest replica's answer, not a defence.
- */
+/* Hash of a record's key, kind, deleted flag, version and value. 0 for STATE_NONE, never 0
+ * otherwise. Equal digests are taken to mean equal states. The hash is not keyed: it is no defence
+ * against a dishonest replica. */
 uint64_t merge_digest(const struct key *key, const struct state *state);
 
-/* Names a key in lists of what replicas have: equal hashes in one leaf are taken for one key. */
+/* Hash of a key alone, which stands for the key in the lists that replicas exchange. Equal hashes
+ * within one leaf of the hash tree are taken to mean the same key. */
 uint64_t merge_key_hash(const struct key *key);
 
 #endif

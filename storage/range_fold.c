@@ -2,7 +2,7 @@
  *
  * A leaf is the XOR of the digests of its records, so the order of the walk does not matter, and
  * two replicas with the same records have the same leaves whatever engine holds them. max_version
- * is the newest version of any record, tombstones included: what a blind put must be above.
+ * is the newest version of any record, tombstones included: a put above it needs no lookup.
  */
 #include "storage/range_fold.h"
 

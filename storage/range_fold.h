@@ -1,5 +1,4 @@
-/* range_fold: counts and tree leaves of a range, added up record by record. Pure.
- */
+/* range_fold: adds up the counts and hash tree leaves of a token range, record by record. Pure. */
 #ifndef QUOIT_STORAGE_RANGE_FOLD_H
 #define QUOIT_STORAGE_RANGE_FOLD_H
 
@@ -8,7 +7,7 @@
 struct range_fold {
     struct store_info info;
     uint64_t first_leaf;
-    uint64_t *leaves; /* the caller's, one per leaf of the range; NULL: not wanted */
+    uint64_t *leaves; /* the caller's array, one per leaf of the range; NULL: not wanted */
 };
 
 static inline uint64_t range_leaf(uint64_t token)
@@ -16,9 +15,9 @@ static inline uint64_t range_leaf(uint64_t token)
     return token >> (64 - STORE_LEAF_BITS);
 }
 
-/* leaves is cleared. */
+/* Zeroes `leaves`, unless it is NULL. */
 void range_fold_init(struct range_fold *f, struct store_range range, uint64_t *leaves);
-/* A record of the range, and the LSN that it reveals. */
+/* Adds a record of the range. lsn: must be durable before the result is shown to anybody. */
 void range_fold_add(struct range_fold *f, uint64_t token, const struct key *key,
                     const struct state *state, uint64_t lsn);
 static inline void range_fold_reveal(struct range_fold *f, uint64_t lsn)

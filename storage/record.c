@@ -1,9 +1,9 @@
 /* record: bytes on disk. The layout is drawn in record.h.
  *
- * Everything read here may be damaged: lengths are checked before the bytes they promise are
- * touched, and the checksum is computed before any field is believed. The order matters for the
- * verdict too: a flip in the format byte fails the checksum and reads as corrupt, while a newer
- * format, which must keep the checksum where it is, reads as newer.
+ * Any byte read here may be damaged. So lengths are checked before the bytes they cover are
+ * touched, and the checksum is verified before any field is used. That order also decides the
+ * error: a flipped format byte fails the checksum and reads as corrupt, while a newer format keeps
+ * the checksum in its place and reads as newer.
  *
  * Deliberately not done: no compression, no padding, no length field (the store knows the length).
  */
@@ -25,7 +25,7 @@ static uint32_t crc_more(uint32_t crc, const uint8_t *data, size_t len)
     return len ? crc32_iscsi((unsigned char *)(uintptr_t)data, (int)len, crc) : crc;
 }
 
-/* name (or key), header with the checksum's bytes zero, value. */
+/* CRC-32C over the name (or key), the header with its checksum field zeroed, and the value. */
 static uint32_t checksum(struct slice name, const uint8_t *header, size_t header_len,
                          struct slice value)
 {

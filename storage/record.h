@@ -1,4 +1,4 @@
-/* record: a state as bytes on disk, and store keys.
+/* record: the on-disk encoding of records, store keys and facts.
  *
  *   record   offset 0  u8   format, 1
  *                   1  u8   kind (enum state_kind)
@@ -22,9 +22,9 @@
  *                   4  u32  CRC-32C over the name, this header with these 4 bytes zero, the value
  *                   8  ...  value; facts are kept by name, apart from the records
  *
- * The checksum covers the key, so a record that turns up under another key is corrupt as well. The
- * first and the second four bytes keep their meaning in every later format: only what passes its
- * checksum can claim to be newer, a flipped bit cannot.
+ * The checksum covers the key, so a record found under another key is corrupt too. The first eight
+ * bytes (format and checksum) keep their meaning in every later format. A record counts as a newer
+ * format only if its checksum is valid, so a flipped bit cannot pass for one.
  */
 #ifndef QUOIT_STORAGE_RECORD_H
 #define QUOIT_STORAGE_RECORD_H
@@ -50,13 +50,13 @@ void record_header_encode(struct slice store_key, const struct state *state,
  * borrows from record. */
 int record_decode(struct slice store_key, struct slice record, struct state *ret);
 
-/* Whether a record says of itself that it is a tombstone with a clock of at most so much. Its
- * checksum is not looked at, nor is its value: for whoever looks for them among many. */
+/* True if the record's header says that it is a tombstone with a clock of at most hlc_max. Reads
+ * neither checksum nor value: a cheap filter for a walk over many records. */
 bool record_claims_tombstone(struct slice record, uint64_t hlc_max);
 
 #define FACT_HEADER_BYTES 8u
 
-/* The same for a small fact. */
+/* Like record_header_encode and record_decode, for a fact. */
 void fact_header_encode(struct slice name, struct slice value, uint8_t out[FACT_HEADER_BYTES]);
 int fact_decode(struct slice name, struct slice fact, struct slice *ret_value);
 

@@ -1,5 +1,5 @@
-/* scan_page: filling the page of a scan (store.h). The model does it in its own words, to be
- * compared with. */
+/* scan_page: fills one page of a scan (store.h). The model store does not use this file, so that
+ * tests compare two implementations. */
 #ifndef QUOIT_STORAGE_SCAN_PAGE_H
 #define QUOIT_STORAGE_SCAN_PAGE_H
 
@@ -8,17 +8,17 @@
 struct scan_page {
     struct store_page *page;
     size_t bytes_max;
-    struct slice last; /* store key of the last record on it */
+    struct slice last; /* store key of the page's last record */
 };
 
-/* Empties the page, which reveals lsn even if it stays so. */
+/* Empties the page and sets page->lsn to lsn, which holds even if no record is added. */
 void scan_page_begin(struct scan_page *p, struct store_page *page, size_t bytes_max, uint64_t lsn);
-/* False: the page has ended, with this record or before it. */
+/* Adds a record if it fits. False: the page is full, with or without this record. */
 bool scan_page_add(struct scan_page *p, struct slice store_key, const struct key *key,
                    const struct state *state, uint64_t lsn);
-/* Sets the cursor. r: what the walk said after the last record, negative if it failed at `failed`
- * (which may be empty). Returns what the scan says: what failed begins the next page, if there is
- * anything on this one. */
+/* Sets the cursor and returns the scan's result. r is the walk's last result: negative if the walk
+ * failed at the key `failed` (which may be empty). A page that holds records is returned as a
+ * success, and the next page begins with the failure. */
 int scan_page_end(struct scan_page *p, int r, struct slice failed);
 
 #endif

@@ -1,6 +1,6 @@
-/* scrub_box: where the outcome of a slice waits for `scrubbed`, in engines that make the slice at
- * once. Zeroed: empty. Any threads: whoever has filled it owns it until the asker has emptied it.
- */
+/* scrub_box: holds the result of a scrub slice until `scrubbed` takes it, for engines that scrub
+ * synchronously. A zeroed box is empty. Any thread may claim the box; it stays claimed until the
+ * requesting queue has emptied it. */
 #ifndef QUOIT_STORAGE_SCRUB_BOX_H
 #define QUOIT_STORAGE_SCRUB_BOX_H
 
@@ -20,7 +20,7 @@ struct scrub_box {
     struct store_scrub out;
 };
 
-/* True: the caller fills box->out, then scrub_box_filled. */
+/* True: the box is claimed; the caller fills box->out, then calls scrub_box_filled. */
 static inline bool scrub_box_claim(struct scrub_box *box, uint32_t queue)
 {
     int empty = SCRUB_BOX_EMPTY;

@@ -32,7 +32,7 @@ bool scrub_fold_is_full(const struct scrub_fold *f)
     return f->bytes > 0 && (f->bytes >= f->bytes_max || f->out->n_named == STORE_SCRUB_BAD_MAX);
 }
 
-/* All leaves before this one have been counted. */
+/* Compares all leaves below `before`, which are completely counted, with the summary. */
 static void close_leaves(struct scrub_fold *f, uint32_t before)
 {
     for (; f->at.leaf < before; f->at.leaf++) {
@@ -43,7 +43,7 @@ static void close_leaves(struct scrub_fold *f, uint32_t before)
     }
 }
 
-/* Of what is damaged or out of order: whether it is new. */
+/* Counts a damaged or misplaced entry. False: an earlier slice has reported it. */
 static bool pass_behind(struct scrub_fold *f, struct slice store_key)
 {
     f->at.n_behind++;
@@ -57,7 +57,7 @@ static bool pass_behind(struct scrub_fold *f, struct slice store_key)
 
 void scrub_fold_misplaced(struct scrub_fold *f, struct slice store_key, bool damaged)
 {
-    f->at.differs = true; /* reads may miss it, or others because of it */
+    f->at.differs = true; /* reads may miss this entry or its neighbours */
     f->out->n_bad += pass_behind(f, store_key) && damaged;
 }
 
@@ -81,7 +81,8 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
 {
     uint32_t leaf = (uint32_t)(range_leaf(token) % ZONE_LEAVES);
 
-    if (zone_of(token) != f->at.zone || leaf < f->at.leaf) { /* not in the order of the place */
+    /* Out of order for the scrub's position. */
+    if (zone_of(token) != f->at.zone || leaf < f->at.leaf) {
         scrub_fold_misplaced(f, store_key, false);
         return;
     }
@@ -120,9 +121,9 @@ bool scrub_fold_end(struct scrub_fold *f, bool zone_has_ended)
     out->n_bytes = f->counted.n_bytes;
     if (!zone_has_ended) {
         f->at.leaf_told = f->told ? f->told->leaves[f->at.leaf] : 0;
-        if (!f->sure) /* says something that no summary will */
+        if (!f->sure) /* make the next slice's comparison with the summary fail */
             f->at.leaf_told = ~f->at.leaf_told;
-        if (f->at.after_len == 0) { /* nothing whole yet */
+        if (f->at.after_len == 0) { /* no intact record yet */
             f->at.after_len = 8;
             bytes_put_token(f->at.after, zone_range(f->at.zone).first);
         }

@@ -1,35 +1,36 @@
-/* store: what a storage engine promises, as a struct of functions.
+/* store: the interface of a storage engine, as a struct of functions.
  *
- * A store holds records (a state per key, merged, never overwritten blindly) and a few small
- * durable facts. It speaks LSNs: every accepted operation gets a log sequence number from one
- * growing counter, and `durable` says up to which one a power cut can take nothing back. No caller
- * knows whether there are transactions behind it.
+ * A store holds records (one state per key, always merged by version) and a few small durable facts
+ * (named values). Every accepted operation gets a log sequence number (LSN) from one growing
+ * counter. `durable` is the LSN up to which all operations survive a power cut. A read *reveals* an
+ * LSN if its result depends on that operation. Callers never see transactions.
  *
  *   submit(ops) ------> lsn             operations of one queue take effect in the order submitted
  *        ...            notify(queue)   something to reap, or durable has moved
  *   reap(queue) ------> dones           each operation's outcome, only once it is durable
- *   get/scan    ------> state + lsn     may show what is not durable yet: whoever tells the world
- *                                       must wait until durable >= lsn
+ *   get/scan    ------> state + lsn     may show what is not durable yet: the caller must wait
+ *                                       until durable >= lsn before it passes the result on
  *
  * Queues: one per worker, plus one for control (index n_workers). All calls of one queue come from
- * one thread; different queues need no locking by the caller. Reads of a queue see all that the
- * same queue has reaped. Bytes that a read returns are borrowed until read_end of that queue, which
- * also gives back the snapshot (call it at the end of each wake-up; a pinned snapshot costs disk).
+ * one thread; different queues need no locking by the caller. A queue's reads see everything that
+ * the queue has reaped. Bytes that a read returns are borrowed until that queue's read_end, which
+ * also releases the snapshot. Call read_end at the end of each wake-up: a pinned snapshot costs
+ * disk.
  *
- * Failures: -ERR_NO_SPACE for operations that need room (see SPACE below), -ERR_CORRUPT for a
- * record that fails its checksum (never served, never taken for absent), -ERR_NO_MEMORY, -ERR_FULL
- * (queue bound reached: take it later). A failed write or sync that leaves the disk's content
- * unknown is fatal: the store marks its directory SUSPECT, calls config.fatal (which must not
- * return to it and normally ends the process) and acknowledges nothing more.
+ * Failures: -ERR_NO_SPACE (see SPACE below), -ERR_CORRUPT for a record that fails its checksum (it
+ * is never served and never treated as absent), -ERR_NO_MEMORY, -ERR_FULL (a queue limit is
+ * reached: retry later). A failed write or sync that leaves the disk's content unknown is fatal:
+ * the store marks its directory SUSPECT, calls config.fatal (which must not return to the store and
+ * normally ends the process) and acknowledges nothing more.
  *
- * SPACE: past STORE_SPACE_PERCENT of the map, or with less than min(15 %, 4 GiB) of the file system
- * free, puts are refused; deletes and small facts may use the rest, and half of it what a read
- * needs to have stored (an engine may refuse that as well). store_log, whose data file does not
- * shrink, counts what is free in there, too. A put that would store nothing (DUPLICATE, SUPERSEDED)
- * is answered as ever: it takes no room.
+ * SPACE: puts are refused when more than STORE_SPACE_PERCENT of the map is used, or less than
+ * min(15 %, 4 GiB) of the file system is free. Deletes and facts may use the rest. Puts marked
+ * `needed` may use half of the rest, though an engine may refuse them too. store_log's data file
+ * does not shrink, so its free pages count as free space. A put that stores nothing (DUPLICATE,
+ * SUPERSEDED) takes no space and is answered as usual.
  *
- * Engines: store_log (a node's), store_mem (the simulator's disk, the oracle of the tests). Of
- * store_log's queues only the owner of a token touches its records.
+ * Engines: store_log (a node's), store_mem (the simulator's disk and the tests' oracle). In
+ * store_log only the queue that owns a token may touch that token's records.
  */
 #ifndef QUOIT_STORAGE_STORE_H
 #define QUOIT_STORAGE_STORE_H
@@ -42,42 +43,43 @@
 
 #define STORE_SPACE_PERCENT 85u
 
-/* Leaves of the hash tree: the top 20 bits of the token. Absolute: independent of partitions. */
+/* Token bits that select a leaf of the hash tree: the top 20, whatever the number of partitions. */
 #define STORE_LEAF_BITS TREE_LEAF_BITS
 
-/* Operations that one queue may have submitted and not reaped, and their bytes. */
+/* Most operations, and most bytes, that one queue may have submitted and not reaped. */
 #define STORE_QUEUE_OPS_MAX 65536u
 #define STORE_QUEUE_BYTES_MAX (128u << 20)
 
-/* Operations in one submit. */
+/* Most operations in one submit. */
 #define STORE_SUBMIT_MAX 4096u
 
 /* A cursor is a store key (storage/record.h), opaque to callers. */
 #define STORE_CURSOR_BYTES_MAX (14u + LIMIT_KEY_BYTES)
 
-/* Writes the cursor that stands after this record to out[STORE_CURSOR_BYTES_MAX]; returns its
- * length. For whoever cuts a page short. (record.c) */
+/* Writes the cursor that continues after this record to out[STORE_CURSOR_BYTES_MAX] and returns its
+ * length. For callers that cut a page short. (record.c) */
 size_t store_cursor_encode(uint64_t token, const struct key *key, uint8_t *out);
-/* The record that a cursor names; slices borrow from it. 0; -ERR_CORRUPT: it is none, so of a
- * record on disk the key itself is damaged, and nobody can tell whose it was. (record.c) */
+/* Decodes the token and key that a cursor names; the key borrows from the cursor. 0, or
+ * -ERR_CORRUPT: not a valid cursor. For a record on disk that means that the key itself is damaged
+ * and the true key is unknown. (record.c) */
 int store_cursor_decode(struct slice cursor, uint64_t *ret_token, struct key *ret);
 
-/* The token of the key that a cursor names. Of what is no cursor: any. */
+/* The token of the key that a cursor names; arbitrary for an invalid cursor. */
 uint64_t store_cursor_token(struct slice cursor);
 
-/* Reads that one queue may have announced (fetch) and not been told of: some tens of milliseconds
- * of a disk's time. They are served in turn, those that are refused beyond are not; many more would
- * only be read for clients that have asked again meanwhile. */
+/* Most deferred reads (fetch) that one queue may have outstanding: some tens of milliseconds of
+ * disk time. They are served in order, and further reads are refused. A longer backlog would only
+ * be read for clients that have retried meanwhile. */
 #define STORE_FETCH_MAX 1024u
 
 enum store_fetch {
-    STORE_FETCH_NOW,   /* make it now; that is no promise that it does not wait */
-    STORE_FETCH_LATER, /* it would wait: `fetched` tells when it will not */
-    STORE_FETCH_FULL   /* it would wait, and so do too many others: refuse it as overloaded */
+    STORE_FETCH_NOW,   /* read now; the read may still wait for the disk */
+    STORE_FETCH_LATER, /* the read would wait: `fetched` reports when it will not */
+    STORE_FETCH_FULL   /* the read would wait and the backlog is full: refuse as overloaded */
 };
 
-/* Formats of a store's directory. 2 is that of the released version, which knew no levels; then
- * each level of a cluster has one: 2 + the level. */
+/* Formats of a store's directory. The released version, which knew no cluster levels, wrote format
+ * 2. Level N has format 2 + N. */
 #define STORE_FORMAT_RELEASED 2u
 #define STORE_FORMAT_FIRST (STORE_FORMAT_RELEASED + LEVEL_FIRST)
 
@@ -87,10 +89,10 @@ static inline uint32_t store_format_max(void)
     return STORE_FORMAT_RELEASED + level_max();
 }
 
-/* Of a sentence that says why something on disk cannot be opened or marked. */
+/* Size of the buffer for a message that says why a store cannot be opened or marked. */
 #define STORE_WHY_BYTES 512
 
-/* Longest name of a small fact. */
+/* Longest name of a fact, in bytes. */
 #define STORE_META_NAME_MAX 32u
 
 enum store_op_type {
@@ -102,21 +104,23 @@ enum store_op_type {
 struct store_op {
     enum store_op_type type;
     uint64_t cookie;    /* the caller's; comes back in store_done */
-    uint64_t until_ms;  /* the caller's: when it is too late; 0: never. Engines do not look */
+    uint64_t until_ms;  /* the caller's deadline; 0: none. Engines ignore it */
     uint64_t token;     /* MERGE */
     struct key key;     /* MERGE */
     struct state state; /* MERGE */
-    struct blob *owner; /* MERGE: NULL (the store copies key and value during submit), or the blob
-                           in which they lie (the store may take a reference instead) */
-    /* MERGE: put the state in the place of a record that fails its checksum, as if there were none;
-     * what is whole is merged as ever. Only for whoever has merged the state from a majority of the
-     * other replicas: what the damaged record said is known to nobody else any more. */
+    /* MERGE: the blob that holds key and value, which the store may reference; or NULL: the store
+     * copies them during submit. */
+    struct blob *owner;
+    /* MERGE: if the stored record fails its checksum, replace it as if it were absent; an intact
+     * record is merged as usual. Set this only for a state merged from a majority of the other
+     * replicas, because the damaged record's content is lost. */
     bool heal;
-    /* MERGE: a read fails without it. It may use half of the room that puts leave to deletes. */
+    /* MERGE: a read fails unless this is stored. May use half of the space kept for deletes. */
     bool needed;
-    /* MERGE: not NULL: a purge floor (a clock, as of a version), read during submit. What would be
-     * stored at or below it is not: SUPERSEDED_FLOOR, version {*floor, 0}. What is there at that
-     * version or newer is told as ever. */
+    /* MERGE: a purge floor (a version's clock), read during submit, or NULL. A state at or below
+     * the floor is not stored: the outcome is SUPERSEDED_FLOOR with version {*floor, 0}. If the
+     * same or a newer version is stored already, the outcome is DUPLICATE or SUPERSEDED as
+     * usual. */
     const uint64_t *floor;
     uint64_t clock;     /* CLOCK: milliseconds since 1970 */
     struct slice name;  /* META */
@@ -125,12 +129,12 @@ struct store_op {
 
 struct store_done {
     uint64_t cookie;
-    int error;                 /* 0, or negative: nothing was stored */
-    enum wire_outcome outcome; /* MERGE: STORED, DUPLICATE, SUPERSEDED (version: by which),
-                                  SUPERSEDED_FLOOR */
+    int error; /* 0, or negative: nothing was stored */
+    /* MERGE: STORED, DUPLICATE, SUPERSEDED (`version` is the winner's) or SUPERSEDED_FLOOR. */
+    enum wire_outcome outcome;
     struct version version;
-    uint64_t missing_bytes; /* -ERR_NO_SPACE: that must become free for it; 0: nobody can tell */
-    uint64_t lsn;           /* what it reveals; durable when reaped */
+    uint64_t missing_bytes; /* with -ERR_NO_SPACE: bytes that must become free; 0: unknown */
+    uint64_t lsn;           /* the LSN that the outcome reveals; durable when reaped */
 };
 
 /* Tokens first .. last, both included. */
@@ -153,75 +157,77 @@ struct store_page {
     uint64_t lsn; /* out: highest that the page reveals */
     bool more;    /* out: the range may go on after the last item */
     uint8_t cursor[STORE_CURSOR_BYTES_MAX];
-    size_t cursor_len; /* out: store key of the last item, to go on after; 0 if none */
+    size_t cursor_len; /* out: length of the last item's store key, in cursor; 0: none */
 };
 
 struct store_info {
     uint64_t n_records; /* tombstones included */
     uint64_t n_tombstones;
     uint64_t n_bytes;           /* keys and values */
-    struct version max_version; /* none is higher; an engine may remember those that are gone */
-    uint64_t lsn; /* what it reveals: to be told to nobody before that is durable; 0: it is */
+    struct version max_version; /* upper bound; may be that of a record that is gone */
+    uint64_t lsn; /* must be durable before these figures are passed on; 0: they are durable */
 };
 
 struct store_stats {
-    uint64_t map_bytes, used_bytes; /* of the map: limit, pages in use (free list not counted) */
-    uint64_t free_bytes;            /* of the data file: pages to be used again */
-    uint64_t snapshot_age; /* commits since the oldest snapshot that is read: each keeps the pages
-                              free that it replaced; 0: none is behind */
+    uint64_t map_bytes, used_bytes; /* size of the map; its pages in use, without free ones */
+    uint64_t free_bytes;            /* pages of the data file that are free for reuse */
+    /* Commits since the oldest open snapshot, which keeps the pages they replaced from being
+     * reused; 0: no snapshot is behind. */
+    uint64_t snapshot_age;
     uint64_t fs_free_bytes, fs_bytes;
-    uint64_t room_bytes;      /* that puts may still bring, on map and disk; 0: they are refused */
-    uint64_t missing_bytes;   /* puts are refused until so many become free, by deletes or on the
-                               disk. 0: they are not, or nobody can tell, as with a quota */
-    uint64_t n_records;       /* an engine may count twice what is on its way to disk */
-    uint64_t n_in_memory;     /* of these: this queue's, on their way to the data file */
-    uint64_t in_memory_bytes; /* that all of those may take there */
+    uint64_t room_bytes; /* space left for puts, in map and on disk; 0: puts are refused */
+    /* Bytes that must become free, by deletes or on the disk, before puts are accepted again; 0:
+     * puts are accepted, or the amount is unknown, as with a quota. */
+    uint64_t missing_bytes;
+    uint64_t n_records;       /* records on their way to disk may count twice */
+    uint64_t n_in_memory;     /* of n_records: this queue's that are not in the data file yet */
+    uint64_t in_memory_bytes; /* space that such records of all queues may take in the data file */
     uint64_t n_tombstones;    /* deleted records in the data file; of store_log only */
     uint64_t n_syncs, n_ops;  /* since start */
     uint64_t n_purged;        /* since start: tombstones removed by purge */
     uint64_t n_fetched;       /* since start: reads that were announced and deferred */
     uint64_t durable;
-    bool space_low; /* puts are refused, or some were a moment ago, */
-    bool map_low;   /* for want of room in the map, not on a disk */
+    bool space_low; /* puts are refused, or some were a moment ago */
+    bool map_low;   /* the cause of space_low is the map, not a disk */
 };
 
 /* ---- scrub: what lies on disk is read again, a slice at a time ---- */
 
-/* The ring in so many equal parts, which a scrub goes through one after the other. */
+/* Zones: equal parts of the ring, which a scrub goes through one after the other. */
 #define STORE_ZONES 1024u
-/* Bytes that one slice may be asked to read: while it does, it pins a snapshot. */
+/* Most bytes that one slice may be asked to read, because a slice pins a snapshot. */
 #define STORE_SCRUB_BYTES_MAX (8u << 20)
-/* Bad records of one slice, which ends with the last of them: so that each is named. */
+/* Most bad records in one slice. The slice ends at this count, so that each one is named. */
 #define STORE_SCRUB_BAD_MAX 16u
 
-/* Where a scrub stands. Zeroed: at the beginning of the ring; nothing but `zone` set: at the
- * beginning of that part. The rest is the engine's. */
+/* Position of a scrub. Zeroed: the start of the ring. Only `zone` set: the start of that zone. The
+ * other fields are private to the engine. */
 struct store_scrub_place {
     uint32_t zone;
-    bool differs; /* a leaf of the zone, behind this place, is not that of its records */
-    /* The leaf in the middle of which it stands: number in the zone, what the summary said of it,
-     * what was counted. */
+    bool differs; /* a leaf of the zone before this position does not match its records */
+    /* The partly counted leaf: its index in the zone, its digest in the summary, and the digest of
+     * the records counted. */
     uint32_t leaf;
     uint64_t leaf_told, leaf_counted;
     size_t after_len;                      /* 0: at the beginning of the zone */
-    uint8_t after[STORE_CURSOR_BYTES_MAX]; /* the last whole record, */
-    uint32_t n_behind;                     /* and how many others directly behind it */
+    uint8_t after[STORE_CURSOR_BYTES_MAX]; /* store key of the last intact record */
+    uint32_t n_behind; /* damaged or misplaced entries passed directly after that record */
 };
 
-/* What a slice has found. */
+/* Result of one slice. */
 struct store_scrub {
-    struct store_scrub_place next; /* to go on with */
-    uint32_t zone;                 /* looked at, or a part of it */
-    /* 0; -ERR_CORRUPT: pages in the zone cannot be read, the rest of it is left out, or records in
-     * it stand in no order, so that reads may miss them (-ERR_FORMAT: a newer version wrote it);
-     * others, as -ERR_NO_SPACE: `next` is the beginning of the same zone, to be tried again later.
-     */
+    struct store_scrub_place next; /* where the next slice begins */
+    uint32_t zone;                 /* the zone that was read, wholly or in part */
+    /* 0, or negative. -ERR_CORRUPT: pages of the zone are unreadable and the rest of the zone is
+     * skipped, or its records are out of order, so that reads may miss them. -ERR_FORMAT: a newer
+     * version wrote the zone. Others, such as -ERR_NO_SPACE: `next` is the start of the same zone;
+     * retry later. */
     int error;
-    uint64_t n_records, n_bytes; /* read; of keys and values */
-    bool remade; /* the zone's summary was not that of its records, and was made anew */
-    /* Records that fail their checksum, n_named of them by their cursor: to be decoded and healed,
-     * or too damaged for that (-ERR_CORRUPT). The others stand where no such key can stand: there
-     * is nothing to heal. */
+    uint64_t n_records, n_bytes; /* records read; bytes of their keys and values */
+    bool remade;                 /* the zone's summary did not match its records and was rebuilt */
+    /* Records that fail their checksum. `bad` holds the cursors of n_named of them: decode each and
+     * heal its key, unless decoding gives -ERR_CORRUPT. The others lie where their key cannot
+     * belong, so there is nothing to heal. */
     uint64_t n_bad;
     size_t n_named;
     struct store_scrub_bad {
@@ -240,13 +246,15 @@ struct store_config {
     /* Records belong to the queues of the first n_owners workers, by token_worker(token, n_owners);
      * 0: to all of them. See store_log.h: not every engine cares. */
     uint32_t n_owners;
-    /* Called from the store's threads, or from inside a call of any queue: this queue has something
-     * to reap, durable has moved, or what was FULL is worth trying again. Must only wake it up. */
+    /* Called from the store's threads, or from inside a call of any queue, when this queue has
+     * outcomes to reap, durable has moved, or a call that was refused as FULL may be retried. Must
+     * do no more than wake the queue's thread. */
     void (*notify)(void *ctx, uint32_t queue);
-    /* The disk's content is unknown, or the store is damaged. `sentence` says what and what to do.
-     */
+    /* The disk's content is unknown, or the store is damaged. `sentence` says what happened and
+     * what to do. */
     void (*fatal)(void *ctx, const char *sentence);
-    /* From the store's threads, or NULL: what it lives with, but whoever runs it should know. */
+    /* A problem that the store survives but the operator should know of. Called from the store's
+     * threads. May be NULL. */
     void (*warn)(void *ctx, const char *sentence);
     void *ctx;
 };
@@ -254,101 +262,107 @@ struct store_config {
 struct store;
 
 struct store_ops {
-    /* Takes all n operations or none, 1 <= n <= STORE_SUBMIT_MAX. 0 and *ret_lsn = the last one's
-     * LSN; -ERR_FULL, -ERR_NO_MEMORY, -ERR_IO after a fatal failure, or the typed refusal of a key,
-     * name or value beyond its limit. -ERR_NO_SPACE, and -ERR_CORRUPT when the record to merge with
-     * fails its checksum (an engine that knows the new version to be higher may store it) and the
-     * operation does not heal, are told per operation in its store_done.
+    /* Takes all n operations or none, 1 <= n <= STORE_SUBMIT_MAX. Returns 0 and the last
+     * operation's LSN in *ret_lsn; -ERR_FULL; -ERR_NO_MEMORY; -ERR_IO after a fatal failure; or the
+     * error for a key, name or value beyond its limit.
      *
-     * Whoever hears -ERR_FULL waits for notify (which may have come already, if not all was
-     * reaped); after the reap that follows the same submit is worth trying again, or a smaller one
-     * if it has more than one operation: one of any legal size is not refused for ever. */
+     * Two errors are reported per operation, in its store_done: -ERR_NO_SPACE, and -ERR_CORRUPT if
+     * the stored record fails its checksum and `heal` is not set. (An engine that knows the new
+     * version to be higher may store it instead.)
+     *
+     * After -ERR_FULL, wait for notify (which may have come already, if outcomes are left to reap),
+     * reap, then retry the same submit, or a smaller one if it has several operations. A single
+     * operation of legal size is never refused for ever. */
     int (*submit)(struct store *s, uint32_t queue, const struct store_op *ops, size_t n,
                   uint64_t *ret_lsn);
-    /* Takes up to max outcomes that are durable, in LSN order (but loads, whenever they are done).
-     * Returns how many. */
+    /* Takes up to max durable outcomes and returns their number. They come in LSN order, except
+     * that a load's outcome comes whenever the load is done. */
     size_t (*reap)(struct store *s, uint32_t queue, struct store_done *out, size_t max);
-    /* Any thread. */
+    /* The LSN up to which all operations are durable. Any thread. */
     uint64_t (*durable)(struct store *s);
 
-    /* 0 with ret->kind STATE_NONE when absent; -ERR_CORRUPT, -ERR_IO. *ret_lsn: 0 when all that it
-     * shows is known to be durable. */
+    /* Reads one key. 0 (ret->kind is STATE_NONE if the key is absent), -ERR_CORRUPT, -ERR_IO.
+     * *ret_lsn must be durable before the result is passed on; 0: the result is durable. */
     int (*get)(struct store *s, uint32_t queue, uint64_t token, const struct key *key,
                struct state *ret, uint64_t *ret_lsn);
     /* Records of the range in key order, after `cursor` (empty: from the start), tombstones
      * included, until page->cap records or bytes_max bytes (at least one record). -ERR_CORRUPT for
-     * a bad record: page->cursor then names it, so that the caller can step over (and decode it,
-     * to have it healed); cursor_len 0: what comes next cannot be told. */
+     * a bad record: page->cursor then names that record, so that the caller can skip it or have it
+     * healed. If cursor_len is 0 instead, the next key is unknown. */
     int (*scan)(struct store *s, uint32_t queue, struct store_range range, struct slice cursor,
                 size_t bytes_max, struct store_page *page);
     void (*read_end)(struct store *s, uint32_t queue);
 
-    /* Announces a get of the key, or (put not NULL) a merge of that version with it. LATER: others
-     * wait for the disk instead, and `fetched` tells the cookie after a notify: then make it,
-     * without asking again. Both functions are NULL in an engine that asks nobody to wait. */
+    /* Asks whether a get of the key, or a merge of version *put (if not NULL), would wait for the
+     * disk. On STORE_FETCH_LATER another thread does the waiting, and `fetched` returns the cookie
+     * after a notify; then do the get or merge without asking again. fetch and fetched are NULL in
+     * an engine that never defers reads. */
     enum store_fetch (*fetch)(struct store *s, uint32_t queue, uint64_t cookie, uint64_t token,
                               const struct key *key, const struct version *put);
-    /* Returns how many. In any order. */
+    /* Takes up to max cookies of finished fetches, in any order, and returns their number. */
     size_t (*fetched)(struct store *s, uint32_t queue, uint64_t *cookies, size_t max);
 
-    /* Small facts, as last made durable. Appends to out; 0, -ERR_IO, or 1 when never set. */
+    /* Appends a fact's last durable value to out. 0, -ERR_IO, or 1 if the fact was never set. */
     int (*meta_get)(struct store *s, uint32_t queue, struct slice name, struct buf *out);
     /* The clock bound as last made durable; 0 if never set. */
     uint64_t (*clock_bound)(struct store *s);
 
-    /* Bulk: merges items sorted by store key in as few transactions as sensible, or deletes a
-     * range for good (no tombstones). Reported by reap like an operation. Bytes are copied; a load
-     * of more than STORE_QUEUE_BYTES_MAX is -ERR_BAD_REQUEST. A damaged record that a load meets
-     * stays as it is, and the outcome of the whole is -ERR_CORRUPT. */
+    /* Bulk operations, each with one outcome for reap. load merges items, which are sorted by store
+     * key, in few transactions. It copies the bytes; more than STORE_QUEUE_BYTES_MAX is
+     * -ERR_BAD_REQUEST. If it meets a damaged record, that record stays and the load's outcome is
+     * -ERR_CORRUPT. wipe deletes a range for good, without tombstones. */
     int (*load)(struct store *s, uint32_t queue, uint64_t cookie, const struct store_item *items,
                 size_t n);
     int (*wipe)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range);
 
-    /* Removes for good, from disk, the tombstones of the range (whole leaves) whose version's clock
-     * is at or below the floor; what others than this queue still have in memory may stay for
-     * another time.
-     * In slices, so that others' operations do not wait for it. Reported by reap like an operation,
-     * when it has reached the disk; one at a time per queue, -ERR_FULL while another is under way.
-     * Only once the floor is durable: a purge is in no log, and the caller asks again after a start
-     * that came before the outcome. Tombstones may come back by a crash, never what they hid. */
+    /* Removes from disk the tombstones of the range (whole leaves) whose clock is at or below the
+     * floor. Tombstones that other queues still hold in memory may stay until a later purge. Works
+     * in slices, so that other operations do not wait. The outcome can be reaped when the purge is
+     * on disk. One purge at a time per queue: -ERR_FULL while another is under way.
+     *
+     * Call this only when the floor is durable. A purge is not logged, so after a restart before
+     * the outcome the caller asks again. A crash may bring tombstones back, but never the values
+     * that they hid. */
     int (*purge)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
                  uint64_t floor);
 
-    /* Counts of a range, and its leaves (XOR of merge_digest per leaf; ret has one u64 per leaf
-     * from the leaf of range.first to that of range.last) with what they reveal, as in store_info.
-     * May read the whole range. A record that fails its checksum counts nothing, at the latest when
-     * a scrub has met it: leaves tell that a record is missing, and only reading it why. */
+    /* vnode_info returns the counts of a range. leaves returns its hash tree leaves (XOR of
+     * merge_digest): one u64 for each leaf from that of range.first to that of range.last, and in
+     * *ret_lsn an LSN as in store_info. Both may read the whole range. A record that fails its
+     * checksum is left out, at the latest once a scrub has met it. So the leaves show that a record
+     * is missing, and only a read shows why. */
     int (*vnode_info)(struct store *s, uint32_t queue, struct store_range range,
                       struct store_info *ret);
     int (*leaves)(struct store *s, uint32_t queue, struct store_range range, uint64_t *ret,
                   uint64_t *ret_lsn);
 
-    /* Reads the next records on disk from there on, some of one zone, about bytes_max bytes of them
-     * (at most STORE_SCRUB_BYTES_MAX, at least one record), and compares them with their checksums
-     * and with the zone's summary, all of one moment. A summary that disagrees is made anew before
-     * that is told. On a thread of the store's own where reading may wait: `scrubbed` then has the
-     * outcome after a notify. One slice at a time: -ERR_FULL while another is under way or not
-     * taken; -ERR_NO_MEMORY; 0. What is not on disk yet is not looked at; how fast a store is gone
-     * through is the caller's. */
+    /* Starts one slice of a scrub at `from`. It reads about bytes_max bytes of one zone's records
+     * (at most STORE_SCRUB_BYTES_MAX, at least one record) and checks them against their checksums
+     * and the zone's summary, all in one snapshot. A wrong summary is rebuilt before the result is
+     * reported. Records that are not on disk yet are not checked.
+     *
+     * If reading may wait, a thread of the store does it; `scrubbed` has the result after a notify.
+     * The caller sets the pace. Returns 0; -ERR_NO_MEMORY; -ERR_FULL while another slice is under
+     * way or its result has not been taken. */
     int (*scrub)(struct store *s, uint32_t queue, const struct store_scrub_place *from,
                  size_t bytes_max);
     /* True: *ret is the outcome of the slice that this queue asked for. */
     bool (*scrubbed)(struct store *s, uint32_t queue, struct store_scrub *ret);
 
-    /* How the cluster makes tokens of keys, as soon as that is known; it never changes. From then
-     * on a record that fails its checksum under a key that is not of its token is nobody's: it
-     * cannot be healed, for whose it was is not known. Reads go past it, and it is removed, so that
-     * leaves tell that a record is missing. One thread; NULL in an engine that names it like
-     * others. */
+    /* Tells the store how the cluster computes tokens from keys; call it as soon as that is known.
+     * It never changes. From then on, a record that fails its checksum and whose token does not
+     * match its key is a *stray*. A stray cannot be healed, because its true key is unknown. Reads
+     * skip it and the store removes it, so that the leaves show a missing record. One thread only.
+     * NULL in an engine that reports strays like other damaged records. */
     void (*know_tokens)(struct store *s, const struct token_space *space);
 
-    /* Marks the directory: from now on no program opens it that does not know this format. Returns
-     * when the mark is durable, so it waits for the disk; any thread, until close. A format that is
-     * not above the present mark changes nothing. -ERR_FORMAT: this build does not know the format;
-     * -ERR_NO_SPACE, -ERR_NO_MEMORY: the mark is as before, and it may be tried again; -ERR_IO: the
-     * store has failed. Each with a sentence in why[STORE_WHY_BYTES]. */
+    /* Marks the directory with a format: programs that do not know the format then refuse to open
+     * it. Blocks until the mark is durable; any thread, until close. A format at or below the
+     * present mark changes nothing. Errors, each with a message in why[STORE_WHY_BYTES]:
+     * -ERR_FORMAT: this build does not know the format; -ERR_NO_SPACE, -ERR_NO_MEMORY: the mark is
+     * unchanged, and the call may be retried; -ERR_IO: the store has failed. */
     int (*mark)(struct store *s, uint32_t format, char *why);
-    /* The present mark. Any thread. */
+    /* The format that the directory is marked with. Any thread. */
     uint32_t (*format)(struct store *s);
 
     int (*stats)(struct store *s, uint32_t queue, struct store_stats *ret);

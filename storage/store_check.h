@@ -1,10 +1,10 @@
-/* store_check: what every engine refuses before it takes an operation. Pure. */
+/* store_check: the checks that every engine makes before it accepts an operation. Pure. */
 #ifndef QUOIT_STORAGE_STORE_CHECK_H
 #define QUOIT_STORAGE_STORE_CHECK_H
 
 #include "storage/store.h"
 
-/* 0, or the refusal of what should not have come this far: -ERR_KEY_TOO_LARGE, -ERR_KEY_EMPTY,
+/* 0, or an error that the caller should have caught earlier: -ERR_KEY_TOO_LARGE, -ERR_KEY_EMPTY,
  * -ERR_VALUE_TOO_LARGE, -ERR_BAD_REQUEST. */
 int store_check_op(const struct store_op *op);
 int store_check_record(const struct key *key, const struct state *state);

@@ -1,4 +1,4 @@
-/* zone: counts and leaves that follow every change of a record, and their bytes.
+/* zone: updates a zone's summary when a record changes, and encodes it.
  *
  *   offset 0  u8   format, 1
  *          1  u8   0, 0, 0
@@ -8,13 +8,13 @@
  *         48  u64  wiped             56  ...  8 bytes of 0
  *         64  u64  leaves, one for each 2^20th part of the ring in the zone     all little-endian
  *
- * The number is under the checksum: a zone that turns up under another number is corrupt. As with
- * records, the first and the second four bytes keep their meaning in every later format, and only
- * what passes its checksum can claim to be newer.
+ * The checksum covers the zone's number, so a summary found under another number is corrupt. As
+ * with records, the first eight bytes keep their meaning in every later format, and a summary
+ * counts as a newer format only if its checksum is valid.
  *
- * Counts wrap when they are told to forget what they never had. That is not looked at here: whoever
- * reads the old record and the zone in one transaction cannot do it, and who suspects a zone folds
- * its records again (range_fold).
+ * Counts wrap if a record is subtracted that was never added. That is not checked here: it cannot
+ * happen to a caller that reads the old record and the summary in one transaction. A caller that
+ * distrusts a summary recounts the records (range_fold).
  */
 #include "storage/zone.h"
 

@@ -1,4 +1,4 @@
-/* zone: what the data file says about a part of the ring: counts, highest version, leaves.
+/* zone: the summary of one part of the ring in the data file: counts, highest version, leaves.
  *
  * The token space is cut into ZONES equal arcs, whatever the ring's number of partitions is: a
  * partition is some zones, or a part of one. A zone's summary is one value on disk, changed in the
@@ -19,7 +19,7 @@ _Static_assert(ZONES == STORE_ZONES, "a scrub goes through zones");
 
 struct zone {
     struct store_info info;
-    uint64_t wiped; /* highest number of a wipe that is done here: replay does not repeat it */
+    uint64_t wiped; /* number of the last wipe completed here; replay does not repeat it */
     uint64_t leaves[ZONE_LEAVES];
 };
 
@@ -28,10 +28,11 @@ static inline uint32_t zone_of(uint64_t token)
     return (uint32_t)(token >> (64 - ZONE_BITS));
 }
 
-/* First and last token of it. */
+/* First and last token of a zone. */
 struct store_range zone_range(uint32_t zone);
 
-/* The record of the key goes from old to new (either may be STATE_NONE). max_version only grows. */
+/* Updates the summary for a record that changes from old to new (either may be STATE_NONE).
+ * max_version only grows. */
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new);
 
@@ -39,7 +40,7 @@ void zone_change(struct zone *z, uint64_t token, const struct key *key, const st
 void zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES]);
 /* 0, -ERR_CORRUPT, -ERR_FORMAT. */
 int zone_decode(struct slice bytes, uint32_t number, struct zone *ret);
-/* The same, without the leaves (checksum looked at). */
+/* Like zone_decode, checksum included, but does not return the leaves. */
 int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret,
                      uint64_t *ret_wiped);
 

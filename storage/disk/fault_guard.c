@@ -5,18 +5,17 @@
  * place of the map, most of which has no file behind it. Faults inside the map's addresses mean
  * "the file is damaged" and nothing else.
  *
- * A damaged page can also make LMDB itself stumble: a flipped flag has it follow a pointer that is
- * not there, a wrong length spoils the copy of a page that it is about to write and with it the
- * heap. Such a fault has any address, so the thread says when it is inside LMDB
- * (fault_guard_enter), and a fault there, or an abort by the allocator, is taken for damage as
- * well. It might be a bug, and the sentence says so.
+ * A damaged page can also crash LMDB itself: a flipped flag makes it follow an invalid pointer, or
+ * a wrong length corrupts its copy of a page and with it the heap. Such a fault can have any
+ * address. So a thread sets a flag while it is inside LMDB (fault_guard_enter), and a fault or an
+ * allocator abort at that time also counts as damage. It might be a bug, and the message says so.
  *
  * Either way the process says what is wrong and exits with 1. There is no way to go on: the fault
  * came in the middle of someone else's function. Any other fault is a bug: the handler that was
  * there before is put back and the instruction runs again, so that a debugger, a sanitizer or the
  * kernel's default sees it as it was.
  *
- * The range and the sentences are prepared at installation; the handler only compares, writes,
+ * The range and the messages are prepared at installation; the handler only compares, writes,
  * exits. This is the one place of the folder with global mutable state: a signal handler has no
  * argument.
  */
@@ -33,7 +32,7 @@
 
 #define SENTENCE_BYTES 1024
 #define PATH_BYTES 4096
-#define LINE_BYTES (4 * PATH_BYTES + 128) /* a line end in the path takes four */
+#define LINE_BYTES (4 * PATH_BYTES + 128) /* a newline in the path takes four bytes */
 
 static const int guarded[] = {SIGBUS, SIGSEGV, SIGFPE, SIGABRT};
 #define N_GUARDED (sizeof(guarded) / sizeof(guarded[0]))
@@ -72,7 +71,7 @@ static void on_fault(int sig, siginfo_t *info, void *context)
         raise(sig);
 }
 
-/* False: no line of /proc/self/maps is of the file. */
+/* The address range at which the file is mapped. False: /proc/self/maps does not list it. */
 static bool find_mapping(int fd, uintptr_t *ret_first, uintptr_t *ret_last)
 {
     uintptr_t first = UINTPTR_MAX, last = 0;

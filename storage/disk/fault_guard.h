@@ -1,4 +1,5 @@
-/* fault_guard: a damaged file behind a memory map ends in a sentence, not in a core dump. */
+/* fault_guard: turns a fault in a damaged memory-mapped file into a message and exit status 1,
+ * instead of a core dump. */
 #ifndef QUOIT_STORAGE_FAULT_GUARD_H
 #define QUOIT_STORAGE_FAULT_GUARD_H
 
@@ -17,8 +18,8 @@ static inline void fault_guard_leave(void)
     fault_guard_inside = false;
 }
 
-/* Watches every mapping of the open file fd; `path` is its name for the sentence. Process-wide, one
- * file. False if the mapping was not found or the handlers could not be installed. */
+/* Guards every mapping of the open file fd; `path` names the file in the message. Process-wide, for
+ * one file. False if the mapping was not found or the handlers could not be installed. */
 bool fault_guard_install(int fd, const char *path);
 /* Puts back the handlers that were there before. */
 void fault_guard_remove(void);

@@ -1,15 +1,13 @@
-/* fs_kind: file systems on which a file is not simply a place to write to.
+/* fs_kind: file systems that need special care.
  *
- * A store counts on this: what has its blocks can be written again on a full disk. The log lives by
- * that, and so does LMDB's lock.mdb, a map in memory that is written: without a block for it the
- * process gets a signal.
+ * A store relies on being able to overwrite allocated blocks on a full disk. The log needs that,
+ * and so does LMDB's lock.mdb, which is written through a memory map: without a block for the write
+ * the process gets a signal.
  *
- *   btrfs       copies at each write, so a write of old data needs room. Not in files that are made
- *               in a directory with the attribute "no copy on write" (chattr +C): new directories
- *               get it
- *   XFS         `cp` makes a copy that shares the blocks (a reflink), until one of the two is
- *               written: which needs room. The files that must not need any are given blocks of
- *               their own again
+ *   btrfs       copies on write, so overwriting needs space. Files made in a directory with the
+ *               attribute "no copy on write" (chattr +C) are exempt: new directories get it
+ *   XFS         `cp` makes a copy that shares blocks (a reflink), and writing to either file then
+ *               needs space. Files that must never need space are given their own blocks again
  *   network     locks and maps of two machines do not agree: lmdb.h says not to use it there
  */
 #include "storage/disk/fs_kind.h"
@@ -60,7 +58,7 @@ void fs_kind_prepare(int dir_fd)
     if (magic_of(dir_fd) != BTRFS_SUPER_MAGIC || ioctl(dir_fd, FS_IOC_GETFLAGS, &flags) != 0)
         return;
     flags |= FS_NOCOW_FL;
-    (void)ioctl(dir_fd, FS_IOC_SETFLAGS, &flags); /* a warning tells if it has not helped */
+    (void)ioctl(dir_fd, FS_IOC_SETFLAGS, &flags); /* on failure fs_kind_warning reports it */
 }
 
 static bool is_copied_on_write(int fd, unsigned magic)
@@ -99,5 +97,5 @@ bool fs_kind_unshare(int fd)
     if (magic_of(fd) != XFS_SUPER_MAGIC || fstat(fd, &st) != 0 || st.st_size == 0)
         return true;
     return fallocate(fd, FALLOC_FL_UNSHARE_RANGE, 0, st.st_size) == 0 ||
-           (errno != ENOSPC && errno != EDQUOT); /* it was made without reflinks */
+           (errno != ENOSPC && errno != EDQUOT); /* other errors: a file system without reflinks */
 }

@@ -1,8 +1,8 @@
 /* map_line: see map_line.h.
  *
- * A file is told by its path. Device and inode would be the obvious way, but btrfs, and overlayfs
- * before Linux 6.8, show others here than stat does. Both paths are of the same making: that of a
- * file that was renamed or removed meanwhile has changed in both places.
+ * A file is identified by its path, not by device and inode: for those, btrfs and overlayfs before
+ * Linux 6.8 show other values here than stat does. The kernel builds this path and the descriptor's
+ * in the same way, so a rename or removal changes both alike.
  */
 #include "storage/disk/map_line.h"
 

@@ -1,4 +1,4 @@
-/* map_line: a line of /proc/self/maps. Pure.
+/* map_line: parses a line of /proc/self/maps. Pure.
  *
  *   7f0000000000-7f1000000000 r--s 00000000 00:2f 257    /var/lib/quoit/store/data.mdb
  *   first        last + 1                   device, inode; path, a line end in it written as \012
@@ -15,7 +15,7 @@ struct map_line {
 };
 
 bool map_line_parse(const char *line, struct map_line *ret);
-/* Whether the line's path is this one, as readlink tells it of a descriptor. */
+/* True if the line names `path`, given as readlink returns it for a descriptor. */
 bool map_line_is_of(const struct map_line *m, const char *path);
 
 #endif

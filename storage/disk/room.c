@@ -1,35 +1,38 @@
-/* room: how much puts may still bring.
+/* room: the space left for puts.
  *
- * Room is what is free on the file system and, together with it, what the data file has free: the
- * file never shrinks, so a store that was full and is emptied has most of its room there. Puts
- * leave a part of it:
+ * Room is the free space of the file system plus the free pages of the data file. The file never
+ * shrinks, so a store that was full and has been emptied has most of its room there. Puts must
+ * leave a margin:
  *
  *   map                         |================= puts =================| 85 %: deletes |
  *   file system, and pages of   |========== puts ==========| min(15 %, 4 GiB): deletes, facts |
  *   the data file without use
  *
- * Some pages without use are held for a while, by snapshots and by the last transactions; and where
- * they are scattered a large value finds no place among them, so that the file grows all the same.
- * So a quarter of what puts leave must be free on the file system itself, however much the file
- * has. Where others have taken that, the file gives back what it does not use.
+ * Snapshots and the last transactions hold some free pages for a while. And a large value does not
+ * fit among scattered free pages, so the file may grow all the same. Therefore a quarter of the
+ * margin must be free on the file system itself, however many free pages the file has. If other
+ * programs have taken that space, the data file gives back unused pages.
  *
- * The log needs two segments, and is faster with more. It may have a part of what is there for
- * puts, so it shrinks while the disk fills: a segment is given back some seconds after it was asked
- * for, when all its records are in the data file, and a fast import must not be refused before.
+ * The log needs two segments and is faster with more. The surplus is limited to a fraction of the
+ * room for puts, so the log shrinks early while the disk fills. Giving back a segment takes some
+ * seconds, until all its records are in the data file, and a fast import must not be refused
+ * meanwhile.
  *
- * What a read needs to have stored may use half of what puts leave: reads go on for long, and
+ * Puts that a read needs may use half of the margin: reads keep working for a long time, and
  * deletes have the other half.
  */
 #include "storage/disk/room.h"
 
 #include "storage/store.h"
 
-/* Of what puts leave: free on the file system even where the data file has room. */
+/* 1/LEAST_PART of the margin must be free on the file system, even if the data file has room. */
 #define LEAST_PART 4u
-/* Free in the data file, and not to be had yet: LMDB keeps what the last two transactions have
- * replaced, and those of a node write 8 MB at most. Of little that is free it is half. */
+/* Free bytes of the data file that count as not yet reusable: LMDB keeps the pages that the last
+ * two transactions replaced, and a node's transaction writes at most 8 MB. If little is free, half
+ * of it counts as held. */
 #define HELD_BYTES (16u << 20)
-/* What the file gives back makes so many times what must be free: it is not asked again soon. */
+/* The data file gives back enough to reach this multiple of the required free space, so that it is
+ * not asked again soon. */
 #define GIVE_FACTOR 2u
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -57,7 +60,7 @@ uint64_t room_reserve_bytes(uint64_t fs_bytes)
     return min_u64(fs_bytes / ROOM_RESERVE_PART, ROOM_RESERVE_BYTES_MAX);
 }
 
-/* Free bytes, here and there, and those of them that are not for puts. */
+/* Free bytes in total and on the file system alone, each with the margin that puts must leave. */
 struct share {
     uint64_t all, all_kept;
     uint64_t on_fs, on_fs_kept;
@@ -75,7 +78,7 @@ static struct share share_of(const struct room_look *look)
                           .on_fs_kept = kept / LEAST_PART + reserve};
 }
 
-/* Free bytes that are exactly those to be kept are room, for the smallest of puts. */
+/* Free bytes above the margin, plus one: at exactly the margin the smallest put is accepted. */
 static uint64_t room_in(uint64_t free_bytes, uint64_t kept)
 {
     return above(free_bytes + 1, kept);
@@ -98,7 +101,7 @@ struct room room_of(const struct room_look *look)
     struct share s;
     uint64_t of_disk, half;
 
-    /* A file system that cannot be asked is no reason to refuse: the write itself will tell. */
+    /* Unknown file system usage is no reason to refuse puts: a write will fail if it is full. */
     if (look->fs_bytes == 0)
         return r;
     s = share_of(look);

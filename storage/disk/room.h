@@ -1,39 +1,38 @@
-/* room: how much puts may still bring, from what map and file system tell. Pure arithmetic; see
- * room.c.
- */
+/* room: computes the space left for puts from the usage of map and file system. Pure. See
+ * room.c. */
 #ifndef QUOIT_STORAGE_ROOM_H
 #define QUOIT_STORAGE_ROOM_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Free bytes that puts leave to deletes: this part of the file system, and no more than that. */
+/* Free space kept for deletes: a percentage of the file system, up to a maximum in bytes. */
 #define ROOM_KEPT_PERCENT 15u
 #define ROOM_KEPT_BYTES_MAX (4ull << 30)
-/* What the log may have more than it needs: this part of what that and puts have together. */
+/* The log's surplus segments may take 1/ROOM_LOG_PART of the space that they and puts share. */
 #define ROOM_LOG_PART 4u
-/* Size of the reserve file: this part of the file system, and no more than that. */
+/* Size of the reserve file: 1/ROOM_RESERVE_PART of the file system, up to a maximum in bytes. */
 #define ROOM_RESERVE_PART 16u
 #define ROOM_RESERVE_BYTES_MAX (64ull << 20)
 
 struct room_look {
     uint64_t map_bytes, used_bytes; /* of the map */
-    uint64_t reusable_bytes;        /* of the data file, on disk: pages without use */
-    uint64_t fs_bytes;              /* 0: the file system cannot be asked */
+    uint64_t reusable_bytes;        /* unused pages of the data file that occupy disk blocks */
+    uint64_t fs_bytes;              /* 0: the file system's size is unknown */
     uint64_t fs_free_bytes;
-    uint64_t log_surplus_bytes; /* of the file system: what the log has more than it needs */
+    uint64_t log_surplus_bytes; /* log segments beyond the minimum, on this file system */
     bool has_reserve;           /* the reserve file is there */
 };
 
 struct room {
-    uint64_t puts;    /* bytes that puts may still bring; 0: they are refused */
-    uint64_t needed;  /* the same of what a read needs to have stored */
-    uint64_t missing; /* bytes that must become free before puts are taken again; 0: they are */
+    uint64_t puts;    /* bytes left for puts; 0: puts are refused */
+    uint64_t needed;  /* bytes left for puts that a read needs (store_op.needed) */
+    uint64_t missing; /* bytes that must become free before puts are accepted again; 0: none */
     bool of_map;      /* the map has less room than the file system */
-    /* Bytes of the file system that the log may take for more segments than it needs; negative: it
-     * is to give so many back. */
+    /* Bytes of the file system that the log may take for more surplus segments. Negative: bytes
+     * that the log must give back. */
     int64_t log_spare;
-    /* Bytes without use that the data file is to give back to the file system. */
+    /* Bytes of unused pages that the data file should give back to the file system. */
     uint64_t file_gives;
 };
 

@@ -9,9 +9,9 @@
  * system has room for it and for puts. A file system that cannot allocate ahead (EOPNOTSUPP) has no
  * reserve: the margin alone has to do.
  *
- * room.c says how much is left. Puts wait in memory before they are in the data file, so the room
- * is told as a total that all puts together may reach, with what is in the file already: a record
- * counts once, whenever somebody compares the two.
+ * room.c computes the space left. Puts wait in memory before they reach the data file, so the room
+ * is published as a limit on the running total of all puts, including those in the file already. A
+ * record then counts exactly once, whenever total and limit are compared.
  *
  * Free means what an unprivileged process may use, the same number df shows.
  */
@@ -96,7 +96,7 @@ int space_of_fs(const struct space *s, uint64_t *ret_bytes, uint64_t *ret_free)
     return 0;
 }
 
-/* True: it is held. */
+/* Re-creates the reserve file if that is due and there is space. True: the reserve is held. */
 static bool reserve_refresh(struct space *s, uint64_t fs_bytes, uint64_t *fs_free)
 {
     uint64_t bytes = room_reserve_bytes(fs_bytes), now = space_now_ms();

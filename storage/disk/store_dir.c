@@ -13,12 +13,12 @@
  *                                      itself
  *   another N         any              another version wrote it: refused
  *
- * N is the format, of those that this build knows.
+ * N is the format, one of those that this build knows.
  *
- * Each change of STORE is a new file renamed into place, the file and the directory synced, so it
- * is one or the other after a power cut; and the directory's entry of the data file is durable with
- * it, which LMDB does not care for. The new file, STORE.tmp, is made again at once: the next change
- * then finds its room there, also on a disk that is full.
+ * Each change of STORE writes a new file, renames it into place, and syncs file and directory, so a
+ * power cut leaves the old or the new content. That sync also makes the data file's directory entry
+ * durable, which LMDB does not do. STORE.tmp is re-created at once, so that the next change has its
+ * space even on a full disk.
  */
 #include "storage/disk/store_dir.h"
 
@@ -50,7 +50,7 @@ static int explain_errno(char why[STORE_DIR_WHY_BYTES], const char *what)
     return e == EMFILE || e == ENFILE || e == ENOMEM ? -ERR_NO_MEMORY : -ERR_IO;
 }
 
-/* In the room that is there already, if it is. False: errno says why not. */
+/* Writes STORE.tmp, reusing its block if the file exists. False: see errno. */
 static bool write_next(int dir_fd, const char *text)
 {
     int fd = openat(dir_fd, NEXT_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), error;
@@ -58,7 +58,7 @@ static bool write_next(int dir_fd, const char *text)
 
     if (fd < 0)
         return false;
-    errno = ENOSPC; /* which a short write does not say */
+    errno = ENOSPC; /* a short write does not set errno */
     ok = write(fd, text, strlen(text)) == (ssize_t)strlen(text) &&
          ftruncate(fd, (off_t)strlen(text)) == 0 && fsync(fd) == 0;
     error = errno;
@@ -74,7 +74,7 @@ static bool write_file(int dir_fd, const char *text)
         return false;
     if (fsync(dir_fd) == 0)
         return true;
-    errno = EIO; /* whatever it was: which of the two is on disk is not known */
+    errno = EIO; /* whatever the error: old or new STORE may be on disk */
     return false;
 }
 
@@ -165,7 +165,7 @@ int store_dir_mark(const char *dir, uint32_t format, char why[STORE_DIR_WHY_BYTE
         return explain_errno(why, "open the directory");
     snprintf(text, sizeof(text), TEXT_READY "%u\n", format);
     if (write_file(fd, text))
-        write_next(fd, text); /* room for the next change; without it that may still find some */
+        write_next(fd, text); /* reserves space for the next change; failure is harmless */
     else
         r = explain_errno(why, "write " STORE_DIR_NAME);
     close(fd);

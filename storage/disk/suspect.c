@@ -24,7 +24,7 @@ bool suspect_mark(const char *dir, const char *sentence)
     bool ok;
     int fd;
 
-    errno = EIO; /* what a write that comes back short does not set */
+    errno = EIO; /* a short write does not set errno */
     if (!suspect_path(dir, path))
         return false;
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

@@ -1,14 +1,14 @@
-/* cold: whether reads of the data file may be made on a thread that must not wait.
+/* cold: decides whether a worker may read the data file itself, or would wait for the disk.
  *
  *        2 faults in one wake-up, or > 2 % of the last 1000 reads
  *   warm ---------------------------------------------------------> cold
  *        <---------------------------------------------------------
  *        1 in 64 is tried nevertheless: <= 0.5 % of the last 256 of those
  *
- * A read that meets a page which is not in memory stops its thread, and with it everybody that the
- * thread serves, for a read of the disk (60 us to milliseconds). Nothing tells beforehand whether
- * it will, so the thread's count of major page faults tells afterwards. A few faults in large
- * wake-ups may take it back and forth; both are right then. Pure: no clock, no I/O.
+ * A read of a page that is not in memory blocks its thread, and every client of that thread, for
+ * one disk read (60 us to milliseconds). That cannot be predicted, so the thread's count of major
+ * page faults is checked afterwards. A few faults in large wake-ups may flip the state back and
+ * forth; either state is acceptable then. Pure: no clock, no I/O.
  */
 #ifndef QUOIT_STORAGE_COLD_H
 #define QUOIT_STORAGE_COLD_H
@@ -29,10 +29,10 @@ struct cold {
     uint32_t turn;
 };
 
-/* The next read is to be handed to a thread that may wait. */
+/* True if the next read should be handed to a thread that may wait. */
 bool cold_defers(struct cold *c);
-/* After a wake-up with reads: how many of them the thread made that it did not hand over before,
- * and the major page faults of all. */
+/* Call after a wake-up with reads. n_reads: reads that the thread made without handing them over
+ * first. n_faults: major page faults of all its reads. */
 void cold_note(struct cold *c, uint32_t n_reads, uint64_t n_faults);
 
 #endif

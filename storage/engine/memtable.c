@@ -7,10 +7,11 @@
  *                        entry: version, lsn, value -> behind the key, or into a blob; key
  *
  * A node is searched by the word, the first eight bytes of the key as a number: no entry is touched
- * unless words are equal. They are for records of one partition, so the rest of the key decides in
- * a run of equal words. An inner node knows the least entry of a child from the day the child was
- * made; at index 0 nobody looks, because keys below all others go to the leftmost child too. A
- * separator whose record was written again still has the right key, because entries stay.
+ * unless words are equal. Words are equal for records with the same partition key, so the rest of
+ * the key decides in a run of equal words. An inner node keeps the entry that was a child's least
+ * when the child was made; index 0 is never compared, because keys below all others go to the
+ * leftmost child too. A separator whose record was written again still has the right key, because
+ * entries stay.
  *
  * Splits: an inner node in the middle, so all but the root are half full at least. A leaf that is
  * being filled in ascending order (the insertion before went just in front of this one) is cut at
@@ -63,7 +64,7 @@ struct inner {
     struct node *child[NODE_WIDTH];
 };
 
-/* A reference to give back. */
+/* A blob reference, dropped when the table is freed. */
 struct ref {
     struct ref *next;
     struct blob *blob;
@@ -79,7 +80,7 @@ struct memtable {
     struct ref *refs;
 };
 
-/* What is looked for. */
+/* A search key, split into its first word and the rest. */
 struct probe {
     uint64_t word;
     struct slice rest;
@@ -120,7 +121,7 @@ static struct chunk *chunk_new(size_t n)
     return c;
 }
 
-/* Within what was reserved. */
+/* Allocates n bytes of reserved memory. */
 static void *take(struct memtable *m, size_t n)
 {
     struct chunk *c = m->current;
@@ -212,8 +213,8 @@ void memtable_free(struct memtable *m)
 
 /* ---- search ------------------------------------------------------------------------------- */
 
-/* The word of bytes that are too short is filled up with zeros: no key of the table is as short, so
- * where words are equal such bytes are a prefix, and below. */
+/* A key shorter than a word is padded with zeros. No key in the table is that short, so with equal
+ * words the short key is a prefix and sorts first. */
 static struct probe probe_of(struct slice key)
 {
     uint8_t head[WORD_BYTES] = {0};
@@ -339,7 +340,7 @@ static struct leaf *leaf_new(struct memtable *m, struct leaf *next)
     return leaf;
 }
 
-/* Moves what stands from `keep` on to the end of the empty node `to`. */
+/* Moves the entries from index `keep` on into the empty node `to`. */
 static void node_move(struct node *x, uint32_t keep, struct node *to)
 {
     to->n = x->n - keep;
@@ -348,7 +349,7 @@ static void node_move(struct node *x, uint32_t keep, struct node *to)
     memcpy(to->entry, x->entry + keep, to->n * sizeof(*x->entry));
 }
 
-/* There is room. */
+/* The node must not be full. */
 static void node_insert(struct node *x, uint32_t at, uint64_t word,
                         const struct memtable_entry *entry)
 {

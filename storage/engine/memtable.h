@@ -1,9 +1,9 @@
 /* memtable: recent records in memory, in the order of store keys (storage/record.h).
  *
  * A B+tree with wide nodes over entries in an arena. One thread writes and reads it while it is
- * active; frozen (nobody writes any more) it may be read by any number of threads without a lock,
- * once it was handed to them with a barrier. Entries are never moved or freed before the whole
- * table is, so what a reader was lent stays good although its key is written again.
+ * active; once it is frozen (no more writes) and handed over with a barrier, any number of threads
+ * may read it without a lock. Entries are never moved or freed before the whole table is, so a
+ * borrowed entry stays valid even if its key is written again.
  *
  * Keys are whole store keys: 14 .. STORE_KEY_BYTES_MAX bytes, the first eight the token.
  */
@@ -12,8 +12,8 @@
 
 #include "proto/state.h"
 
-/* Values of at least this many bytes that lie in a blob are referenced, smaller ones copied: a
- * reference to a small value would keep a whole receive buffer alive. */
+/* Least size of a value that is referenced in its blob instead of copied. A reference to a small
+ * value would keep a whole receive buffer alive. */
 #define MEMTABLE_REF_BYTES_MIN 4096u
 
 struct memtable;
@@ -21,7 +21,7 @@ struct memtable;
 /* One record, immutable. */
 struct memtable_entry {
     struct version version;
-    uint64_t lsn; /* which made it */
+    uint64_t lsn; /* of the operation that made the entry */
     const uint8_t *value;
     uint32_t value_len;
     uint16_t key_len;
@@ -30,7 +30,7 @@ struct memtable_entry {
     uint8_t key[]; /* the store key; a copied value lies behind it */
 };
 
-/* Where a walk stands; entry NULL: past the end. Ends when the table is written. */
+/* Position of a walk; entry NULL: past the end. A write to the table invalidates it. */
 struct memtable_iter {
     const struct memtable_entry *entry;
     const void *leaf;
@@ -38,7 +38,7 @@ struct memtable_iter {
 };
 
 struct memtable *memtable_new(void); /* or NULL */
-/* Entries, and the references to blobs that they hold. Accepts NULL. */
+/* Frees the entries and drops their blob references. Accepts NULL. */
 void memtable_free(struct memtable *m);
 
 /* Makes sure that `n` puts with `bytes` of keys and copied values in all will find memory. 0, or
@@ -50,8 +50,8 @@ int memtable_reserve(struct memtable *m, size_t n, size_t bytes);
 const struct memtable_entry *memtable_put(struct memtable *m, struct slice store_key,
                                           const struct state *state, uint64_t lsn,
                                           struct blob *owner);
-/* The same, copied, unless the key has this version or a higher one: then NULL, and nothing is
- * done. */
+/* Like memtable_put, always copying. Returns NULL and changes nothing if the key has this version
+ * or a higher one. */
 const struct memtable_entry *memtable_put_newer(struct memtable *m, struct slice store_key,
                                                 const struct state *state, uint64_t lsn);
 const struct memtable_entry *memtable_get(const struct memtable *m, struct slice store_key);
@@ -61,7 +61,8 @@ void memtable_seek(const struct memtable *m, struct slice from, struct memtable_
 void memtable_next(struct memtable_iter *it);
 
 size_t memtable_count(const struct memtable *m);
-/* What it costs: its arena as far as used, superseded entries included, and referenced values. */
+/* Memory used: the filled part of the arena, superseded entries included, plus referenced
+ * values. */
 size_t memtable_bytes(const struct memtable *m);
 
 static inline struct slice memtable_key(const struct memtable_entry *e)

@@ -6,21 +6,20 @@
  *                                        ^ the pass is here
  *
  * A pass writes pages all over the data file, and each sync of the log, which clients wait for,
- * waits behind them. Written as fast as the disk can, one table would make all clients slow for
- * seconds, and then leave the disk idle until the next is full. So it only keeps ahead of the puts:
- * with room to spare it writes little at a time and rests in between for many times as long; with
- * less room it writes more at a time and rests less, up to all that the disk gives. So a pass takes
- * as long as the next table needs to fill, or some ten times what the disk needs, whichever is
- * less.
+ * queues behind those writes. At full speed one table would slow all clients for seconds, and then
+ * leave the disk idle until the next table is full. So a pass only keeps ahead of the puts. With
+ * memory to spare it writes small transactions and pauses for many times their duration; with less
+ * memory it writes more and pauses less, up to the disk's full speed. A pass thus takes as long as
+ * the next table needs to fill, or about ten times what the disk needs, whichever is less.
  */
 #include "storage/engine/pace.h"
 
-/* Of a transaction, when puts are about to stop: 4 MB. With twice as many one put in a hundred
- * waits for longer than 5 ms. */
+/* Most pages in a transaction (4 MB), used when puts are about to stop. With twice as many, one put
+ * in a hundred waits longer than 5 ms. */
 #define PAGES_MAX 1000u
-/* A rest is so many times ease as long as what came before. */
+/* A pause lasts REST_FACTOR * ease times as long as the transaction before it. */
 #define REST_FACTOR 2u
-/* Whatever held that up, puts may come at full speed meanwhile. */
+/* Longest pause, however slow the transaction was: puts may arrive at full speed meanwhile. */
 #define REST_MS_MAX 1000u
 
 uint64_t pace_table_bytes(uint64_t part_bytes)

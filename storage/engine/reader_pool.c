@@ -1,5 +1,5 @@
-/* reader_pool: see the picture in reader_pool.h. Bounded by its callers: each queue asks for no
- * more than it may have waiting. */
+/* reader_pool: see the picture in reader_pool.h. The pool has no limit of its own: each queue
+ * limits its outstanding reads (STORE_FETCH_MAX). */
 #include "storage/engine/reader_pool.h"
 
 #include <stdatomic.h>
@@ -77,7 +77,7 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
-/* Under the lock. As many as can be made at the first time; if none can, that is tried again. */
+/* Under the lock. Starts as many threads as possible, once; retried only if none could start. */
 static bool start_threads(struct reader_pool *p)
 {
     while (!p->started && p->n_threads < READER_POOL_THREADS) {

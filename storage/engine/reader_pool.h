@@ -4,10 +4,9 @@
  *         ^                                                                        |
  *         +----------------------------- reap(cookies) <--------------------------+
  *
- * What a thread reads is thrown away. The point is that its pages are in memory afterwards: whoever
- * asked then makes the read itself, with all the rules of reading, and no result has to be checked
- * against what was written meanwhile. A read made twice costs 2 us; the disk it waited for, 60 and
- * more.
+ * A pool thread discards what it reads; the point is that the pages are in memory afterwards. The
+ * requester then does the read itself, so no result has to be checked against writes made
+ * meanwhile. The second read costs 2 us; waiting for the disk costs 60 us or more.
  *
  * Threads begin with the first ask and sleep while there is none.
  */
@@ -18,7 +17,7 @@
 
 #include "proto/slice.h"
 
-/* A disk's queue: with 8 reads under way it gives most of what it has. */
+/* Number of threads: a disk gives most of its throughput with 8 reads in flight. */
 #define READER_POOL_THREADS 8u
 
 struct reader_request;
@@ -49,9 +48,9 @@ struct reader_pool {
 int reader_pool_init(struct reader_pool *p);
 /* Ends the threads; what was not reaped is forgotten. */
 void reader_pool_deinit(struct reader_pool *p);
-/* Any thread. The key is copied. False: not taken (no memory, no threads). */
+/* Queues a read of the key, which is copied. Any thread. False: no memory or no threads. */
 bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, struct slice key);
-/* The queue's thread. Up to max cookies of asks whose pages have been brought in, in any order. */
+/* Takes up to max cookies of finished reads, in any order. The queue's thread only. */
 size_t reader_pool_reap(struct reader_pool *p, uint32_t queue, uint64_t *cookies, size_t max);
 
 #endif

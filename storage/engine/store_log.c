@@ -7,10 +7,10 @@
  *                              +------ released up to what LMDB holds <--------------+
  *   get, scan, sums: active, frozen, snapshot of LMDB (owner's thread)
  *
- * The log makes an operation durable; LMDB, written later and in key order, makes it cheap: one
- * sync for all that came together, and pages dirtied once for many records. What a crash leaves
- * behind is LMDB as of some finished slice and the log since the last finished pass; merging by
- * version makes replaying idempotent.
+ * The log makes an operation durable, with one sync for all that arrive together. LMDB is written
+ * later and in key order, so that each page is dirtied once for many records. A crash leaves LMDB
+ * as of some finished slice, and the log since the last finished pass; merging by version makes the
+ * replay idempotent.
  *
  * Closing brings everything to disk, so that the next start has nothing to replay.
  */
@@ -162,7 +162,7 @@ static void store_free(struct store_log *s)
     free(s);
 }
 
-/* The next start need not search the log; without the mark it does. */
+/* Writes the CLEAN mark if the whole log is applied, so that the next start need not search it. */
 static void say_clean(struct store_log *s)
 {
     struct log_place last = log_last(s->log);
@@ -313,7 +313,7 @@ static uint64_t choose_sizes(struct store_log *s, const struct store_log_options
                : log_bytes_for(o->tables_bytes ? o->tables_bytes : tables_bytes_max(s));
 }
 
-/* Its entry in the directory above must be as durable as what will be in it. */
+/* Syncs the parent of dir: the directory's own entry must be as durable as its content. */
 static int sync_parent(const char *dir)
 {
     char parent[4096 + sizeof("/..")];

@@ -4,35 +4,36 @@
 
 #include "storage/lmdb/store_lmdb.h"
 
-/* Memory of all memtables of a node, active and frozen: a quarter of the data file, within these
- * and a sixteenth of the memory that the node may use. */
+/* Bounds of the memory for all memtables of a node, active and frozen. The budget is a quarter of
+ * the data file, at most a sixteenth of the memory that the node may use, and within these
+ * bounds. */
 #define STORE_LOG_TABLES_BYTES_MIN (32ull << 20)
 #define STORE_LOG_TABLES_BYTES_MAX (512ull << 20)
-/* The log may hold so many times what the tables hold (a lone small put takes a whole block of it),
- * and at least so much. */
+/* Largest size of the log: this factor times the tables' budget (a lone small put takes a whole log
+ * block), but at least STORE_LOG_BYTES_MIN. */
 #define STORE_LOG_BYTES_FACTOR 4u
 #define STORE_LOG_BYTES_MIN (512ull << 20)
 
 struct store_log_options {
     struct store_lmdb_options lmdb;
     const char *log_dir;   /* made if need be; NULL: "log" in the store's directory */
-    uint64_t tables_bytes; /* 0: chosen as above */
-    uint64_t memory_bytes; /* that the node may use; 0: all of the machine's */
+    uint64_t tables_bytes; /* memory for all memtables; 0: chosen as above */
+    uint64_t memory_bytes; /* memory that the node may use; 0: all of the machine's */
     /* For tests: small segments, a small log, passes of many slices. 0: the default. */
     uint32_t segment_bytes;
     uint64_t log_bytes_max;
     uint32_t slice_records;
-    /* A store that was stopped and has no log any more is refused, with -ERR_CORRUPT, instead of
-     * being given a new one. */
+    /* If the log of a cleanly stopped store is gone, fail with -ERR_CORRUPT instead of beginning a
+     * new log. */
     bool needs_log;
 };
 
 /* 0 and *ret; -ERR_IO, -ERR_CORRUPT, -ERR_FORMAT, -ERR_SUSPECT, -ERR_NO_SPACE, -ERR_NO_MEMORY with
  * a sentence in why[STORE_WHY_BYTES]. The directory is not locked here: the caller holds its lock.
  *
- * Operations on records, reads, loads and wipes of a token belong to the queue of its worker
- * (token_worker); ranges must lie within the tokens of one. With no workers everything belongs to
- * control's queue. */
+ * Merges, reads, loads and wipes of a token must use the queue of the token's worker
+ * (token_worker); a range must lie within one worker's tokens. With no workers everything belongs
+ * to control's queue. */
 int store_log_open(const struct store_config *config, const struct store_log_options *options,
                    struct store **ret, char *why);
 /* See lmdb_env_guard_faults. */

@@ -13,13 +13,13 @@
  * released up to a sequence number that the last transaction of a pass has made durable together
  * with the records.
  *
- * A disk without room stops a pass, not the store: puts are refused (space), the slices are tried
- * again with less and less, the reserve is given up, and then the pass waits for room. Everything
- * acknowledged is in the log meanwhile.
+ * A full disk stops a pass, not the store. Puts are refused, the slice is retried with fewer
+ * records, then the reserve file is given up, and then the pass waits for space. Meanwhile the log
+ * holds everything that was acknowledged.
  *
- * A pass is begun once. If a store is closed in the middle of one, closing goes on from where it
- * stands: to begin again would repeat wipes over records that came after them, and those may be on
- * disk only, when their owner has given the memory back.
+ * A pass is never restarted. If the store is closed in the middle of one, closing continues it. A
+ * restart would repeat wipes over records that came after them, and those records may exist on disk
+ * only, once their owner has freed the memory.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -31,11 +31,11 @@
 #include "storage/disk/thread.h"
 
 #define APPLY_TICK_MS 1000u
-/* A table that got nothing for so many ticks goes to disk: reads then pay nothing for it. */
+/* Ticks without a write after which a table goes to disk, so that reads need not search it. */
 #define APPLY_IDLE_TICKS 5u
-/* A pass that rests looks so often whether it still may. */
+/* Interval at which a pausing pass checks whether it may still pause. */
 #define PASS_LOOK_MS 10u
-/* On a disk that is nearly full: fewer pages have to find room at once. */
+/* Records per slice on a nearly full disk, so that fewer pages must find space at once. */
 #define SLICE_RECORDS_FEW 64u
 
 /* ---- handing over -------------------------------------------------------------------------- */
@@ -104,7 +104,7 @@ void apply_give_remake(struct store_log *s, uint32_t zone)
     pthread_mutex_unlock(&s->apply.lock);
 }
 
-/* Others are met again. */
+/* Only the last zone is remembered; reads will meet the strays of other zones again. */
 void apply_give_stray(struct store_log *s, uint32_t zone)
 {
     atomic_store_explicit(&s->apply.stray_zone, zone, memory_order_relaxed);
@@ -133,7 +133,7 @@ void notify_held_up(struct store_log *s)
 
 /* ---- waiting ------------------------------------------------------------------------------- */
 
-/* Under the lock: until signalled, or so much time has passed. */
+/* Under the lock: waits until signalled, at most `ms`. */
 static void wait_ms(struct apply *a, uint64_t ms)
 {
     uint64_t until_ms = space_now_ms() + ms;
@@ -212,7 +212,7 @@ static bool load_is_due(const struct store_log *s, const struct load *load)
     return load->after_lsn <= s->apply.lsn_applied[load->queue];
 }
 
-/* All that may be done now join those at hand. Under the lock. */
+/* Moves all loads that are due to apply.loading. Under the lock. */
 static void loads_take(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -233,7 +233,7 @@ static void loads_take(struct store_log *s)
     a->loads_tail = at;
 }
 
-/* Gives back those at hand that have come to their end. */
+/* Hands finished loads back to their queues. */
 static void loads_finish(struct store_log *s)
 {
     struct load **at = &s->apply.loading, *load;
@@ -248,9 +248,9 @@ static void loads_finish(struct store_log *s)
     }
 }
 
-/* One transaction of the loads at hand: many small ones share its sync. A disk without room ends
- * the first of them: it may be tried again, and must not take what is kept for deletes. Negative:
- * the store has failed. */
+/* Runs one transaction of the current loads, so that many small ones share a sync. On a full disk
+ * the first load fails: its caller may retry, and it must not take the space kept for deletes.
+ * Negative: the store has failed. */
 static int run_loads(struct store_log *s)
 {
     struct load *first = s->apply.loading;
@@ -269,8 +269,8 @@ static int run_loads(struct store_log *s)
     return 0;
 }
 
-/* Between two transactions of a pass: whoever fills a slot would wait long for a whole table. Those
- * that must come after a wipe of the pass are not due before its end. */
+/* Runs loads between two transactions of a pass, so that filling a slot need not wait for a whole
+ * table. Loads that must follow a wipe of this pass are not due until the pass ends. */
 static int loads_between(struct store_log *s)
 {
     pthread_mutex_lock(&s->apply.lock);
@@ -279,7 +279,7 @@ static int loads_between(struct store_log *s)
     return s->apply.loading ? run_loads(s) : 0;
 }
 
-/* When the thread has ended and all tables are on disk: no wipe is left that they wait for. */
+/* Writes the remaining loads at close. All tables are on disk, so no load waits for a wipe. */
 static void rest_of_loads(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -295,7 +295,7 @@ static void rest_of_loads(struct store_log *s)
         r = run_loads(s);
 }
 
-/* While a pass waits for room: who loads hears that there is none, instead of waiting with it. */
+/* Fails loads with -ERR_NO_SPACE while a pass waits for space, so that they do not wait too. */
 static void loads_refuse(struct store_log *s)
 {
     pthread_mutex_lock(&s->apply.lock);
@@ -323,7 +323,7 @@ static bool wait_for_room(struct store_log *s)
     stopping = a->stopping;
     pthread_mutex_unlock(&a->lock);
     apply_look_at_space(s);   /* makes the reserve again */
-    space_ran_out(&s->space); /* a quota is seen by nobody: only what is written tells */
+    space_ran_out(&s->space); /* a quota is invisible: only a successful write proves space */
     return !stopping && !atomic_load(&s->failed);
 }
 
@@ -338,7 +338,7 @@ static int run_slice(struct store_log *s, slice_fn *slice, void *what)
         if (r <= 0)
             break;
         space_ran_out(&s->space);
-        notify_held_up(s); /* to be told so */
+        notify_held_up(s); /* so that they get -ERR_NO_SPACE */
         if (max > SLICE_RECORDS_FEW)
             max = SLICE_RECORDS_FEW;
         else if ((r != COMMIT_FULL || !space_release_reserve(&s->space)) && !wait_for_room(s))
@@ -354,9 +354,9 @@ static int pass_slice(struct store_log *s, void *what, size_t records_max,
     return slice_apply(s, what, records_max, why);
 }
 
-/* How much of the tables' memory is given back, in parts of PACE_WHOLE. Of the range where the
- * pass stands nothing is yet; it is told ahead, so that puts need not wait for the end of a range,
- * but never more than an even range's share: all may lie in one. */
+/* The share of the tables' memory that is freed, 0 .. PACE_WHOLE. Progress in the current range
+ * counts in advance, so that puts need not wait for the range's end. That advance is capped at an
+ * average range's size, because all entries may lie in one range. */
 static uint32_t pass_progress(const struct pass *pass)
 {
     uint32_t at = pass->zone / TABLE_RANGE_ZONES;
@@ -384,12 +384,12 @@ static void publish_progress(struct store_log *s, const struct pass *pass)
             continue;
         atomic_store(&s->parts[q].progress, progress);
         if (atomic_exchange(&s->parts[q].n_ranges_applied, n_ranges) < n_ranges)
-            s->config.notify(s->config.ctx, q); /* gives them back, even if it is idle */
+            s->config.notify(s->config.ctx, q); /* so that even an idle owner frees them */
     }
     notify_held_up(s);
 }
 
-/* Everything is on disk: the log may forget it, the owners may drop their tables. */
+/* Ends a finished pass: releases the log, and lets the owners drop their tables. */
 static void pass_end(struct store_log *s, struct pass *pass)
 {
     store_log_resize(s);
@@ -418,7 +418,7 @@ static bool room_is_filling(const struct store_log *s)
     return atomic_load(&s->space.low) || store_log_fills_room(s);
 }
 
-/* Handed over and not taken yet. Under the lock. */
+/* True if a frozen table is handed over and not taken yet. Under the lock. */
 static bool has_tables(const struct store_log *s)
 {
     for (uint32_t q = 0; q < s->n_parts; q++)
@@ -427,7 +427,7 @@ static bool has_tables(const struct store_log *s)
     return false;
 }
 
-/* One that must come after a wipe of the pass, or of a later one. Under the lock. */
+/* True if a load waits for a wipe of this pass or a later one. Under the lock. */
 static bool has_load_behind(const struct store_log *s)
 {
     const struct load *load = s->apply.loads;
@@ -437,9 +437,9 @@ static bool has_load_behind(const struct store_log *s)
     return load != NULL;
 }
 
-/* Somebody waits for its end. So do the puts of a part whose own table is frozen and not taken yet:
- * it gets no memory back before that. Loads that are due do not, or whoever fills a slot would have
- * all passes hurry. */
+/* True if something waits for the pass to end. That includes the puts of a part whose frozen table
+ * is not taken yet, because it gets no memory back before. Loads that are due do not count, or
+ * filling a slot would make every pass hurry. */
 static bool pass_is_awaited(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -451,7 +451,7 @@ static bool pass_is_awaited(struct store_log *s)
     return awaited || purge_awaits_pass(s) || log_is_filling(s) || room_is_filling(s);
 }
 
-/* How far it is ahead of the puts, as in pace.h. */
+/* How far the pass is ahead of the puts: the ease of pace.h. */
 static uint32_t pass_ease(struct store_log *s)
 {
     uint64_t part_max = atomic_load(&s->part_bytes_max);
@@ -472,7 +472,7 @@ static uint32_t pass_ease(struct store_log *s)
     return ease;
 }
 
-/* Since it was asked last, or right now. */
+/* True if any queue has written since the last call, or waits for the log now. */
 static bool anybody_writes(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -490,7 +490,7 @@ static bool anybody_writes(struct store_log *s)
     return waits;
 }
 
-/* The disk is for those who wait for the log, as long as there are any. */
+/* Pauses the pass for up to `ms` to leave the disk to the log, but only while there are writers. */
 static int pass_rest(struct store_log *s, uint64_t ms)
 {
     struct apply *a = &s->apply;
@@ -533,8 +533,8 @@ static void pass_begin(struct store_log *s)
     }
 }
 
-/* From where the pass stands. 0: to its end; COMMIT_FULL: the store is being closed and there is no
- * room; negative: it has failed. */
+/* Continues the pass. 0: finished; COMMIT_FULL: the store is closing and there is no space;
+ * negative: the store has failed. */
 static int pass_run(struct store_log *s)
 {
     struct pass *pass = &s->apply.pass;
@@ -555,7 +555,7 @@ static int pass_run(struct store_log *s)
     return r;
 }
 
-/* The tables that were taken, and facts. As pass_run. */
+/* Runs a pass over the tables taken and the facts. Returns as pass_run. */
 static int apply_taken(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -614,8 +614,8 @@ static int remake_slice(struct store_log *s, void *what, size_t records_max,
     return slice_remake(s, m->zone, &m->error, why);
 }
 
-/* On a disk without room it is given up, and asked for again some other time. Negative: the store
- * has failed. */
+/* Rebuilds a zone's summary. On a full disk it gives up, and the scrub asks again later. Negative:
+ * the store has failed. */
 static int run_remake(struct store_log *s, uint32_t zone)
 {
     struct remake m = {.zone = zone};
@@ -629,7 +629,8 @@ static int run_remake(struct store_log *s, uint32_t zone)
     return 0;
 }
 
-/* At a tick: one that cannot be removed is met again and again. Negative: the store has failed. */
+/* Removes a reported stray. Runs only at ticks, because reads report a stray that cannot be removed
+ * again and again. Negative: the store has failed. */
 static int remove_stray(struct store_log *s)
 {
     struct remake m = {.zone = atomic_exchange(&s->apply.stray_zone, ZONES)};
@@ -640,7 +641,7 @@ static int remove_stray(struct store_log *s)
 
 /* ---- the thread ---------------------------------------------------------------------------- */
 
-/* Asks the owners of tables that stand idle, or all when log or disk fill, to hand them over. */
+/* Asks owners to freeze their tables: idle ones, or all when the log or the disk is filling. */
 static void look_at_parts(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -660,7 +661,7 @@ static void look_at_parts(struct store_log *s)
     }
 }
 
-/* Facts alone: written when they are old enough, or the log wants room. */
+/* True if facts need a pass of their own: they have waited APPLY_IDLE_TICKS, or the log fills. */
 static bool facts_are_due(struct store_log *s)
 {
     struct apply *a = &s->apply;
@@ -694,7 +695,7 @@ static bool has_load(const struct store_log *s)
     return load || s->apply.loading;
 }
 
-/* When the store is closed nobody waits for it any more. */
+/* A rebuild is dropped at close, because the scrub no longer waits for it. */
 static bool has_remake(const struct apply *a)
 {
     return a->remake < ZONES && !a->stopping;
@@ -709,7 +710,7 @@ static int work(struct store_log *s, bool tick, bool purge)
     int r = 0;
 
     loads_take(s);
-    /* In turn: none waits for more than one of another. A remake, which is rare, is first. */
+    /* Purges, tables and loads take turns. A summary rebuild, which is rare, goes first. */
     purge = purge && remake == ZONES && (!a->purged_last || !(has_tables(s) || a->loading));
     tables = remake == ZONES && !purge && has_tables(s) && (!a->loading || a->loaded_last) &&
              take_tables(s);
@@ -744,7 +745,8 @@ static void *apply_main(void *arg)
     uint64_t tick_ms = space_now_ms() + APPLY_TICK_MS;
     int r = 0;
 
-    thread_is_bulk(); /* whoever answers clients, or decides about rings, waits for milliseconds */
+    /* Threads that answer clients or decide about rings must not be preempted for milliseconds. */
+    thread_is_bulk();
     pthread_mutex_lock(&a->lock);
     while (r >= 0) {
         bool tick = space_now_ms() >= tick_ms;

@@ -1,15 +1,15 @@
-/* store_log_cold: reads that would wait for the disk are announced, and made when they will not.
+/* store_log_cold: defers reads that would wait for the disk until their pages are in memory.
  *
- * An owner asks with fetch before it reads: while its reads are cold (cold.h) and nothing in its
- * tables answers, a thread of the pool reads the record first. What is read and decided afterwards
- * is decided by the owner as ever, so cold and warm differ in nothing but time.
+ * An owner calls fetch before it reads. If its reads are cold (cold.h) and its tables do not have
+ * the key, a pool thread reads the record first. The owner then reads and decides as usual, so cold
+ * and warm reads differ only in timing.
  *
- * Reads of ranges are not announced: they go on in key order, a page's worth at a time, and their
- * faults are not counted.
+ * Range reads are not deferred: they proceed in key order, a page at a time, and their faults are
+ * not counted.
  *
- * Counting costs 0.2 us. So a wake-up is counted once, at its end, as long as nothing has happened;
- * after a fault, which may have been made by anything since the last time, the next wake-ups are
- * counted from their first read on, and only those are believed.
+ * Reading the fault counter costs 0.2 us, so normally it is read once per wake-up, at the end. A
+ * fault seen that way may have any cause. So after one, the counter is also read before the first
+ * read of each of the next wake-ups, and only those exact counts are used.
  */
 #include <sys/resource.h>
 
@@ -26,7 +26,7 @@ static void read_ahead(void *ctx, uint32_t reader, struct slice store_key)
 
     if (lmdb_snapshot_next(&s->env, queue) != 0)
         return;
-    lmdb_env_get(&s->env, queue, store_key, &unused); /* damage is met again by who asked */
+    lmdb_env_get(&s->env, queue, store_key, &unused); /* the requester meets any error again */
     lmdb_snapshots_end(&s->env, queue);
 }
 

@@ -1,16 +1,17 @@
 /* store_log_facts: small facts and the clock bound, on their way from the log to disk.
  *
- * Each fact written since the start stays in memory: its newest value that is durable, and those
- * behind it that are not yet. So reading a fact needs no snapshot of the right moment, and the
- * apply may write all that are dirty in one transaction of its own choosing. The clock bound is a
- * fact like the others, except that it never falls. There are some dozens of them per node;
- * FACTS_MAX keeps a mistake from growing without end.
+ * Each fact written since the start stays in memory: its newest durable value, and later values
+ * that are not durable yet. So reading a fact needs no matching snapshot, and the apply thread may
+ * write all dirty facts in any one transaction. The clock bound is a fact like the others, except
+ * that it never falls. A node has some dozens of facts; FACTS_MAX stops a bug from adding them
+ * without end.
  *
- * The log takes a fact and it is set here under one lock. So facts are set in the order of their
- * LSNs, whatever queue they come from, and who has read `durable` before it takes the lock finds
- * every fact up to there: the apply cannot take for written what it has not seen.
+ * A fact is appended to the log and set here under one lock. So facts are set in LSN order,
+ * whatever queue they come from, and a thread that reads `durable` before it takes the lock finds
+ * every fact up to that LSN. The apply thread therefore never counts a fact as written that it has
+ * not seen.
  *
- * That lock is held for a few assignments, or for the apply's few insertions.
+ * That lock is held for a few assignments, or for the apply thread's few insertions.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -55,7 +56,7 @@ static struct fact *find(struct facts *f, struct slice name)
     return NULL;
 }
 
-/* What a newer durable value has replaced is forgotten. */
+/* Frees the values that a newer durable value has replaced. */
 static void settle(struct fact *fact, uint64_t durable)
 {
     struct fact_value *v;
@@ -141,7 +142,7 @@ int facts_prepare(struct store_log *s, const struct store_op *op, struct fact_va
     return 0;
 }
 
-/* The clock bound never falls: a lower one says again what was said before it. */
+/* The clock bound never falls: a lower value is replaced by the highest earlier one. */
 static void raise_clock(struct store_log *s, const struct fact *fact, struct fact_value *value)
 {
     uint64_t clock = number_of(blob_slice(value->bytes)), before = s->env.clock;

@@ -1,20 +1,21 @@
-/* store_log_impl: what its files share.
+/* store_log_impl: the types and functions that the engine's files share.
  *
  *   store_log.c          open, close, stats, the table of functions
  *   store_log_submit.c   submit, reap, wipe, load; freezing and dropping tables (owner's thread)
- *   store_log_load.c     what a load brings
+ *   store_log_load.c     copies the items of a load
  *   store_log_read.c     get, scan, sums (owner's thread)
  *   store_log_cold.c     reads that would wait for the disk
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
- *   store_log_slice.c    one transaction of it
- *   store_log_purge.c    tombstones below a floor: asking, when it may be done, telling
+ *   store_log_slice.c    one transaction of the apply thread
+ *   store_log_purge.c    removes tombstones at or below a floor
  *   store_log_scrub.c    the scrub thread: records on disk against their summaries
  *   store_log_mark.c     the format for which the directory is marked (any thread)
- *   store_log_recover.c  what the log of the last process holds
+ *   store_log_recover.c  replays the log of the previous process
  *
- * A *part* is what one worker owns: its tables. The queue of the worker is its only writer and
- * reader, but for a frozen table, which nobody writes and the apply reads as well.
+ * A *part* is the tables of one worker, its *owner*. Only the owner's queue writes and reads them,
+ * except that the apply thread also reads a frozen table, which is immutable. A *pass* writes
+ * frozen tables to LMDB; a *slice* is one transaction. "On disk" means in the data file.
  */
 #ifndef QUOIT_STORAGE_STORE_LOG_IMPL_H
 #define QUOIT_STORAGE_STORE_LOG_IMPL_H
@@ -37,53 +38,54 @@
 #define META_NAME_APPLIED "s:applied"
 #define META_NAME_PLACE "s:place"
 
-/* The zone's summary was damaged when the store was opened. */
+/* In zone_wiped: the zone's summary was damaged when the store was opened. */
 #define WIPE_UNKNOWN UINT64_MAX
 
 /* "No record": above every LSN. */
 #define LSN_NONE UINT64_MAX
 
-/* Before the first time that a thread's page faults were counted. */
+/* In part.n_faults: the thread's page faults have not been counted yet. */
 #define FAULTS_UNKNOWN UINT64_MAX
 
-/* Wipes that one table remembers; then it is frozen first. */
+/* Most wipes in one table; further wipes wait until the table is frozen. */
 #define TABLE_WIPES_MAX 4096u
-/* A table is cut into so many ranges of tokens, whose memory is given back one by one. A multiple
- * of zones each. */
+/* A table is split into TABLE_RANGES token ranges, whose memory is freed one by one. Each range is
+ * a whole number of zones. */
 #define TABLE_RANGE_BITS 4u
 #define TABLE_RANGES (1u << TABLE_RANGE_BITS)
 #define TABLE_RANGE_ZONES (ZONES / TABLE_RANGES)
-/* Names of facts: some per node, never per key. */
+/* Most distinct facts. A node has some dozens, never one per key. */
 #define FACTS_MAX 4096u
 
-/* A wiped range within one zone: entries of this table that are older are as good as gone. */
+/* A wiped range within one zone. It hides the table's entries with a lower LSN. */
 struct table_wipe {
     struct store_range range;
     uint64_t lsn;
-    uint64_t number; /* of the wipe: zones remember the highest that is done */
-    /* Of the same zone, without those that a newer one covers: places in the table's wipes + 1;
-     * 0: there is none. */
+    uint64_t number; /* of the wipe; a zone's summary records the highest one done */
+    /* Links between the zone's wipes, as index in table.wipes + 1; 0: none. Wipes that a newer one
+     * covers are unlinked. */
     uint32_t older, newer;
-    bool done; /* on disk as well (only after a restart): what is not here is looked up there */
+    /* Applied on disk already (only after a restart), so it does not hide the data file. */
+    bool done;
 };
 
 struct table {
-    struct table *next; /* retired: the one before */
-    /* By token; NULL: given back. A frozen table's are looked at by the apply as well, but only
-     * from where it stands. */
+    struct table *next; /* next in the list of retired tables */
+    /* One memtable per token range; NULL: freed. The apply thread reads a frozen table's ranges
+     * too, but only from its position on. */
     struct memtable *ranges[TABLE_RANGES];
-    uint32_t
-        n_given_back;    /* the owner's: ranges below are on disk, and nobody asks for them here */
-    size_t n_bytes;      /* of memory, without what was given back */
-    size_t frozen_bytes; /* when it was frozen */
+    /* Owner only: the first n_given_back ranges are on disk and no longer looked up here. */
+    uint32_t n_given_back;
+    size_t n_bytes;           /* memory in use, without freed ranges */
+    size_t frozen_bytes;      /* n_bytes when the table was frozen */
     struct table_wipe *wipes; /* in the order of their LSNs */
     size_t n_wipes, cap_wipes;
     struct {
         uint32_t oldest, newest; /* as in table_wipe */
     } wipes_of[ZONES];
     uint64_t lsn_last;
-    uint64_t disk_bytes;       /* what its entries may take on disk */
-    uint64_t oldest_tombstone; /* clock of the oldest that was put in; UINT64_MAX: none was */
+    uint64_t disk_bytes;       /* estimate of the entries' size on disk */
+    uint64_t oldest_tombstone; /* clock of the oldest tombstone put in; UINT64_MAX: none */
 };
 
 /* A walk over a table in key order; entry NULL: past the end. */
@@ -99,16 +101,16 @@ struct load_item {
     struct state state;
 };
 
-/* Work for the apply that does not go through the log: sorted items, or nothing but an outcome.
- * Freed with free. */
+/* A load: sorted items, possibly none, that the apply thread writes without the log. One
+ * allocation; release it with free. */
 struct load {
     struct load *next;
     uint32_t queue;
     uint64_t cookie;
-    size_t bytes; /* what it takes of memory */
+    size_t bytes; /* memory that the load takes */
     size_t next_item;
-    size_t tried_item;  /* as next_item, once the transaction is on disk */
-    bool met_damage;    /* in that transaction */
+    size_t tried_item;  /* becomes next_item when the current transaction commits */
+    bool met_damage;    /* the current transaction met a damaged record */
     uint64_t after_lsn; /* wipes up to here must be on disk first */
     int error;
     size_t n;
@@ -117,11 +119,11 @@ struct load {
 
 enum purge_state {
     PURGE_FREE,
-    PURGE_ASKED, /* the apply has it */
+    PURGE_ASKED, /* owned by the apply thread */
     PURGE_DONE   /* to be reaped */
 };
 
-/* Where a purge stands. */
+/* Position of a purge. */
 struct purge_place {
     uint32_t zone;
     struct lmdb_purge walk; /* of the zone */
@@ -129,11 +131,11 @@ struct purge_place {
 
 /* A purge that a queue has asked for. */
 struct purge {
-    _Atomic uint32_t state; /* enum purge_state: whose the rest is */
+    _Atomic uint32_t state; /* enum purge_state; decides which thread owns the other fields */
     uint64_t cookie;
     struct store_range range;
     uint64_t floor;
-    uint64_t after_lsn; /* the asker's entries up to here must be on disk first */
+    uint64_t after_lsn; /* the requester's entries up to this LSN must be on disk first */
     int error;
     struct purge_place at;
 };
@@ -141,37 +143,38 @@ struct purge {
 struct part {
     /* the owner's thread only */
     struct table *active, *frozen; /* frozen may be NULL */
-    struct table *retired;         /* on disk, but their bytes may be lent out: a list */
-    uint64_t loaded_lsn;           /* entries up to here may be older than what a load brought */
+    struct table *retired; /* list of tables that are on disk, but whose bytes may be lent out */
+    uint64_t loaded_lsn;   /* entries up to this LSN may be older than loaded records */
     uint32_t n_loading;
-    bool read; /* slices may be lent out */
-    /* Of this wake-up: looks into the data file, and those among them that were tried although it
-     * is cold. */
+    bool read; /* a read is open: slices may be lent out */
+    /* In this wake-up: reads of the data file, and how many of them were trial reads while cold. */
     uint32_t n_disk_reads, n_tried;
-    uint64_t n_faults; /* of the thread, when they were counted last */
-    uint32_t watched;  /* wake-ups to come whose faults are counted from their first read on */
+    uint64_t n_faults; /* the thread's major page faults at the last count */
+    uint32_t watched;  /* coming wake-ups whose faults are counted from their first read on */
     struct cold cold;
     uint32_t n_fetching;
-    /* Outcomes in the order of their LSNs, a ring; and what each holds of the queue's bytes. */
+    /* Ring buffer of outcomes in LSN order, and the bytes that each counts in bytes_out. */
     struct store_done *dones;
     size_t *done_bytes;
     size_t cap_dones, dones_at, n_dones;
-    size_t bytes_out;             /* loads included */
-    struct memtable_entry **made; /* scratch of a submit */
+    size_t bytes_out;             /* bytes submitted and not reaped, loads included */
+    struct memtable_entry **made; /* scratch: the entries that one submit has made */
     /* shared */
-    _Atomic uint64_t active_first, frozen_first; /* bounds below the first LSN not applied */
-    _Atomic uint64_t active_last;                /* of the newest entry: is it idle? */
-    _Atomic uint64_t bytes;             /* that all it ever put into its tables may need on disk */
-    _Atomic uint64_t active_bytes;      /* of the active table, in memory */
-    _Atomic uint32_t progress;          /* 0 .. PACE_WHOLE: as pass_progress */
-    _Atomic uint32_t n_ranges_applied;  /* of the frozen table: on disk, may be given back */
+    /* Lower bound of each table's first unapplied LSN. */
+    _Atomic uint64_t active_first, frozen_first;
+    _Atomic uint64_t active_last; /* LSN of the newest entry; shows whether the part is idle */
+    _Atomic uint64_t bytes; /* estimated size on disk of everything ever put into its tables */
+    _Atomic uint64_t active_bytes; /* of the active table, in memory */
+    _Atomic uint32_t progress;     /* 0 .. PACE_WHOLE: as pass_progress */
+    /* Ranges of the frozen table that are on disk and may be freed. */
+    _Atomic uint32_t n_ranges_applied;
     atomic_bool applied;                /* the frozen table is on disk: may be dropped */
-    atomic_bool wants_freeze;           /* asked for by the apply */
-    atomic_bool held_up;                /* was refused as FULL: to be notified */
-    pthread_mutex_t lock;               /* of loaded, and of zone_raised of its zones */
-    struct load *loaded, **loaded_tail; /* done, to be reaped */
+    atomic_bool wants_freeze;           /* the owner should freeze its active table */
+    atomic_bool held_up;                /* the queue was refused as FULL and must be notified */
+    pthread_mutex_t lock;               /* guards `loaded`, and zone_raised for the part's zones */
+    struct load *loaded, **loaded_tail; /* finished loads, to be reaped */
     atomic_bool has_loaded;
-    atomic_bool has_raised; /* zone_raised says something new of its zones; under lock */
+    atomic_bool has_raised; /* zone_raised has changed for one of its zones; set under lock */
     struct purge purge;
 } __attribute__((aligned(64)));
 
@@ -184,36 +187,38 @@ struct fact_value {
 struct fact {
     uint8_t name[META_NAME_BYTES_MAX];
     size_t name_len;
-    struct fact_value *value; /* the newest that is durable, then those that are not; by LSN */
-    bool dirty;               /* there is one that is not on disk */
+    /* List by LSN: the newest durable value, then those not yet durable. */
+    struct fact_value *value;
+    bool dirty; /* has a value that is not in the data file */
 };
 
 struct facts {
     pthread_mutex_t lock;
     struct fact *fact; /* [n], in no order */
     size_t n, cap;
-    _Atomic uint64_t first; /* like a part's active_first */
+    _Atomic uint64_t first; /* lower bound of the first LSN that is not in the data file */
 };
 
-/* How far a pass is: after each transaction of it, what is on disk. */
+/* Position of a pass: what is on disk after its last transaction. */
 struct pass {
     struct table **tables; /* [n_parts], NULL where there is none */
     uint32_t zone;
-    uint32_t wipe;                      /* the zone's last one that is done: its place + 1, or 0 */
+    uint32_t wipe;                      /* the zone's last applied wipe: its index + 1, or 0 */
     uint8_t after[STORE_KEY_BYTES_MAX]; /* entries of the zone up to this key are applied */
     size_t after_len;
     struct {
         uint64_t bytes, n_entries;
-    } ranges[TABLE_RANGES];             /* of all tables together, as frozen */
-    uint64_t n_applied;                 /* entries of the range where it stands */
-    uint64_t seq_of[LIMIT_WORKERS_MAX]; /* of each owner's table: the log's last group for it */
+    } ranges[TABLE_RANGES];             /* totals over all tables, as frozen */
+    uint64_t n_applied;                 /* entries applied in the current range */
+    uint64_t seq_of[LIMIT_WORKERS_MAX]; /* per owner: the last log group that its table covers */
     struct pass_place place;            /* of all passes: kept from one to the next */
-    uint64_t written;        /* of parts' `bytes`: on disk, by this pass and all before */
-    uint64_t written_at_end; /* of this one */
-    size_t pages_max;        /* of its next transaction */
+    /* Share of the parts' `bytes` that this and all earlier passes have written. */
+    uint64_t written;
+    uint64_t written_at_end; /* `written` when this pass has finished */
+    size_t pages_max;        /* page limit of the next transaction */
     bool finished;           /* tables, facts and applied_seq are on disk */
-    uint64_t durable;        /* finished: as of the last transaction */
-    uint64_t seq;            /* the log is applied up to here */
+    uint64_t durable;        /* if finished: the durable LSN at the last transaction */
+    uint64_t seq;            /* the log is applied up to this group */
 };
 
 struct apply {
@@ -222,35 +227,35 @@ struct apply {
     pthread_mutex_t lock;
     pthread_cond_t more;
     /* under lock */
-    struct table **frozen; /* [n_parts]: handed over, not taken yet */
+    struct table **frozen; /* [n_parts]: tables handed over and not taken yet */
     struct load *loads, **loads_tail;
-    struct load *loading; /* those at hand, a list; the thread's own */
-    bool loaded_last;     /* its last work was a slice of loads */
-    bool purged_last;     /* or of a purge */
+    struct load *loading; /* list of the loads being written; apply thread only */
+    bool loaded_last;     /* the last work was a slice of loads */
+    bool purged_last;     /* the last work was a slice of a purge */
     uint32_t purge_queue; /* whose purge comes next */
-    uint64_t purge_ms;    /* not before */
-    uint64_t others_ms;   /* the same: who else reads the data file? */
-    uint64_t give_ms;     /* the same: the data file is asked for pages without use */
+    uint64_t purge_ms;    /* earliest time of the next purge slice */
+    uint64_t others_ms;   /* earliest time of the next lmdb_look_at_others */
+    uint64_t give_ms;     /* earliest time of the next lmdb_give_back */
     bool stopping, kicked;
-    uint32_t remake;             /* a zone whose summary is to be made anew, or ZONES */
-    _Atomic uint32_t stray_zone; /* where a read has met a record that is nobody's, or ZONES */
-    _Atomic uint64_t wait_lsn;   /* to be woken when this is durable */
+    uint32_t remake;             /* a zone whose summary must be rebuilt, or ZONES */
+    _Atomic uint32_t stray_zone; /* a zone in which a read has met a stray, or ZONES */
+    _Atomic uint64_t wait_lsn;   /* wake the thread when this LSN is durable */
     /* the thread's own */
-    struct table **taken;      /* [n_parts]: of the pass */
-    struct pass pass;          /* the one at hand */
-    bool passing;              /* there is one */
-    uint64_t *lsn_applied;     /* [n_parts]: of the last table that is on disk */
+    struct table **taken;      /* [n_parts]: the tables of the current pass */
+    struct pass pass;          /* the current or last pass */
+    bool passing;              /* a pass is under way */
+    uint64_t *lsn_applied;     /* [n_parts]: last LSN of the last table written to disk */
     uint64_t *lsn_seen;        /* [n_parts]: active_last at the last tick */
     uint32_t *ticks_unchanged; /* [n_parts] */
     uint32_t facts_ticks;
-    uint64_t rest_seen;   /* of all queues, when a pass rested last */
-    uint64_t seq_applied; /* as the last pass left it on disk */
+    uint64_t rest_seen;   /* sum of all parts' active_last when a pass last paused */
+    uint64_t seq_applied; /* the last pass's `seq`, as on disk */
     struct zone *zone;    /* scratch */
 };
 
 enum scrub_state {
     SCRUB_IDLE,
-    SCRUB_ASKED, /* the thread has it */
+    SCRUB_ASKED, /* owned by the scrub thread */
     SCRUB_DONE   /* to be taken by `scrubbed` */
 };
 
@@ -261,12 +266,12 @@ struct scrubber {
     /* under lock */
     bool started, stopping;
     enum scrub_state state;
-    uint32_t queue; /* that has asked */
+    uint32_t queue; /* the requesting queue */
     struct store_scrub_place from;
     size_t bytes_max;
-    bool remaking; /* the apply has not answered yet */
+    bool remaking; /* waits for the apply thread to rebuild a summary */
     int remake_error;
-    struct store_scrub out; /* DONE; before that the thread's own */
+    struct store_scrub out; /* the result, in SCRUB_DONE; before that the thread's own */
     /* the thread's own */
     struct zone told;
 };
@@ -283,30 +288,31 @@ struct store_log {
     struct reader_pool pool;
     struct part *parts; /* [n_parts], one per queue */
     uint32_t n_parts, n_owners;
-    struct version *zone_max;    /* [ZONES]: each its owner's; never falls; by zone_saw */
-    struct version *zone_raised; /* [ZONES]: zone_max is to be as high; under their part's lock */
-    uint32_t *zone_loading;      /* [ZONES]: each its owner's: records of loads not reaped */
-    uint64_t *zone_wiped;        /* [ZONES]: the apply's, as in the summaries; WIPE_UNKNOWN */
+    /* [ZONES], owner only: highest version seen (zone_saw); never falls. */
+    struct version *zone_max;
+    struct version *zone_raised; /* [ZONES], under the part's lock: raise zone_max to this */
+    uint32_t *zone_loading;      /* [ZONES], owner only: records in loads not yet reaped */
+    uint64_t *zone_wiped; /* [ZONES], apply thread only: each summary's `wiped`, or WIPE_UNKNOWN */
     _Atomic uint64_t *zone_tombstones; /* [ZONES], any thread: deleted records in the data file */
-    /* [ZONES], each written by its owner: what the log holds of the zone up to this LSN may be
-     * older than what is on disk, and must not be seen there again: no tombstone goes before that
-     * is settled. LSN_NONE: a load is under way. */
+    /* [ZONES], written by the owner. The zone's log records up to this LSN may be older than the
+     * data file's, so no tombstone is purged until they can no longer be applied or replayed.
+     * LSN_NONE: a load is under way. */
     _Atomic uint64_t *zone_unsettled;
-    _Atomic uint64_t wipe_number; /* last one given out */
+    _Atomic uint64_t wipe_number; /* number of the last wipe */
     bool log_bytes_fixed;
-    bool log_shares_disk;            /* its directory is on the file system of the data file */
-    uint64_t memory_bytes;           /* that the node may use */
-    uint64_t tables_bytes;           /* as asked for; 0: by the size of the data */
-    _Atomic uint64_t part_bytes_max; /* of one part's tables */
-    _Atomic uint64_t log_bytes_max;  /* beyond three quarters of it tables go to disk early */
+    bool log_shares_disk;            /* the log is on the same file system as the data file */
+    uint64_t memory_bytes;           /* memory that the node may use */
+    uint64_t tables_bytes;           /* from the options; 0: follows the size of the data */
+    _Atomic uint64_t part_bytes_max; /* memory budget for one part's tables */
+    _Atomic uint64_t log_bytes_max;  /* at three quarters of this, tables are written early */
     size_t slice_records;
-    uint64_t log_id, applied_seq; /* as found */
+    uint64_t log_id, applied_seq; /* as read from the data file at open */
     char *dir;
     atomic_bool failed;
-    pthread_mutex_t mark_lock; /* of env.dir_format and env.fact_format */
-    _Atomic uint32_t format;   /* the lower of the two */
+    pthread_mutex_t mark_lock; /* guards env.dir_format and env.fact_format */
+    _Atomic uint32_t format;   /* the lower of those two formats */
     _Atomic uint64_t n_ops, n_fetched, n_purged;
-    _Atomic uint64_t refused_ms; /* when a put was refused for room last; 0: never */
+    _Atomic uint64_t refused_ms; /* when a put was last refused for lack of space; 0: never */
 };
 
 static inline struct store_log *log_of(struct store *s)
@@ -314,8 +320,8 @@ static inline struct store_log *log_of(struct store *s)
     return (struct store_log *)s;
 }
 
-/* Its owner has met the version in the zone. From then on its highest is above {0, 0}: where it is
- * not, there has never been anything, neither in tables nor on disk nor on the way there. */
+/* Owner: raises zone_max to this version, and in any case above {0, 0}. So {0, 0} means that the
+ * zone has never had a record, in tables, on disk or on the way there. */
 static inline void zone_saw(struct store_log *s, uint32_t zone, struct version version)
 {
     struct version least = {0, 1};
@@ -333,49 +339,51 @@ static inline uint32_t part_of(const struct store_log *s, uint64_t token)
 }
 
 /* ---- store_log.c */
-/* Any thread; once: SUSPECT mark, config.fatal. */
+/* Fails the store: marks it SUSPECT and calls config.fatal, once. Any thread. */
 void store_log_fail(struct store_log *s, const char *sentence);
-/* The same, because a write or sync of the disk has failed: why says which. (store_log_apply.c) */
+/* store_log_fail for a failed write or sync, which `why` describes. (store_log_apply.c) */
 void store_log_fail_disk(struct store_log *s, const char *why);
-/* How much memory and log the data deserve: at the beginning, and as it grows. */
+/* Sets the budgets of tables and log from the size of the data: at open, and as the data grows. */
 void store_log_resize(struct store_log *s);
 
 /* ---- store_log_space.c: any thread */
-/* Bytes on disk that all puts since the start may need, written or not: space.room is the limit. */
+/* Estimated size on disk of all puts since the start, written or not. space.room is its limit. */
 uint64_t store_log_put_bytes(const struct store_log *s);
-/* Those of them that are not written yet. */
+/* The share of store_log_put_bytes that is not written yet. */
 uint64_t store_log_waiting(const struct store_log *s);
-/* Puts would soon be refused for that, though much of it may replace what is there: only when it is
- * written out does it show how much room it takes. */
+/* True if unwritten puts may take half of the room left. Many may only replace records, but that
+ * shows only when they are written. */
 bool store_log_fills_room(const struct store_log *s);
-/* Bytes that grow find room now. needed: without them a read fails. */
+/* True if a put of `bytes` is accepted now. needed: as in store_op. */
 bool store_log_has_room(const struct store_log *s, size_t bytes, bool needed);
-/* The log cannot grow, but goes round as soon as its records are in the data file, which has room
- * for them. What does not grow has room there as long as passes find it. */
+/* For a log that cannot grow: true if a pass will free log space, because the log can cycle and the
+ * data file has room. For operations that add no data (!grows), the data file has room unless a
+ * write has just run out of space. */
 bool store_log_pass_makes_room(struct store_log *s, bool grows);
-/* What must become free before bytes that grow find room, with all that waits in the tables. */
+/* Bytes that must become free before a put of `bytes` fits, counting all that waits in tables. */
 uint64_t store_log_missing(const struct store_log *s, size_t bytes);
-/* in_memory_bytes, room_bytes, missing_bytes, space_low, map_low. */
+/* Sets in_memory_bytes, room_bytes, missing_bytes, space_low and map_low. */
 void store_log_space_stats(const struct store_log *s, struct store_stats *ret);
-/* Apply thread: looks at map and file system, and shares them with the log. */
+/* Apply thread: measures map and file system, and tells the log its share of the disk. */
 void apply_look_at_space(struct store_log *s);
 
 /* ---- tables: store_log_table.c */
 struct table *table_new(void); /* or NULL */
 void table_free(struct table *t);
-/* What a record may take on disk: pages that are not full, or pages of its own. */
+/* Estimated size of a record on disk, allowing for partly filled pages and overflow pages. */
 uint64_t table_disk_bytes(size_t key_len, size_t value_len);
-/* Owner: an entry was put into the active table. */
+/* Owner: accounts for an entry that was put into the active table. */
 void part_count_entry(struct part *p, size_t key_len, size_t value_len);
 bool table_is_empty(const struct table *t);
 size_t table_count(const struct table *t);
-/* For n[i] puts with bytes[i] of keys and values into range i. 0, -ERR_NO_MEMORY. */
+/* Memory to reserve with table_reserve (0 or -ERR_NO_MEMORY): n[i] puts with bytes[i] of keys and
+ * values in range i. */
 struct table_need {
     size_t n[TABLE_RANGES], bytes[TABLE_RANGES];
 };
 void table_need_add(struct table_need *need, uint64_t token, size_t bytes);
 int table_reserve(struct table *t, const struct table_need *need);
-/* Within what was reserved: as memtable_put. */
+/* Like memtable_put; the memory must have been reserved. */
 const struct memtable_entry *table_put(struct table *t, struct slice store_key,
                                        const struct state *state, uint64_t lsn, struct blob *owner);
 /* As memtable_put_newer: wipes are not looked at. */
@@ -384,28 +392,29 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
 const struct memtable_entry *table_get(const struct table *t, struct slice store_key);
 void table_seek(const struct table *t, struct slice from, struct table_iter *ret);
 void table_next(struct table_iter *it);
-/* Owner, of a frozen table, while none of its bytes are lent out: ranges below n are on disk, and
- * so are the wipes there. */
+/* Owner: frees the first n ranges of a frozen table. Their entries and wipes must be on disk, and
+ * no bytes of the table may be lent out. */
 void table_give_back(struct table *t, uint32_t n);
-/* Owner: the token's range was given back, entries and wipes: look behind the table. */
+/* Owner: true if the token's range was freed. Its entries and wipes are in the data file. */
 static inline bool table_is_behind(const struct table *t, uint64_t token)
 {
     return token >> (64 - TABLE_RANGE_BITS) < t->n_given_back;
 }
-/* Entries of the token up to this LSN are wiped; 0: none. *ret_done: what is not in this table may
- * be looked up behind it. */
+/* The LSN of the newest wipe that covers the token; 0: none. *ret_done: no wipe hides older tables
+ * or the data file, so a key that is not in this table may be looked up there. */
 uint64_t table_wiped(const struct table *t, uint64_t token, bool *ret_done);
-/* The last token up to which all from this one on are covered by a wipe that is not on disk yet;
- * the token itself if it is not. */
+/* The last token of the run from `token` on that an unapplied wipe covers; `token` itself if no
+ * such wipe covers it. */
 uint64_t table_wiped_until(const struct table *t, uint64_t token);
-/* 1: *ret is its entry. 0: not here, look further. 2: wiped here, there is nothing behind. */
+/* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
+ * tables and the data file do not count. */
 int table_find(const struct table *t, uint64_t token, struct slice store_key,
                const struct memtable_entry **ret);
-/* Room for one wipe of the range: then the next table_wipe does not fail. 0, -ERR_NO_MEMORY. */
+/* Reserves memory, so that the next table_wipe of the range cannot fail. 0, -ERR_NO_MEMORY. */
 int table_reserve_wipe(struct table *t, struct store_range range);
-/* Splits the range by zones. -ERR_NO_MEMORY: nothing added. */
+/* Adds a wipe, split by zones. -ERR_NO_MEMORY: nothing was added. */
 int table_wipe(struct table *t, struct store_range range, uint64_t lsn, uint64_t number, bool done);
-/* The zone's oldest wipe behind that place (+ 1; 0: of all) that is not on disk, or NULL. */
+/* The zone's oldest unapplied wipe after `place` (an index + 1; 0: from the start), or NULL. */
 const struct table_wipe *table_next_wipe(const struct table *t, uint32_t zone, uint32_t place);
 /* The LSN of the newest wipe in the range's zones; 0: there is none. */
 uint64_t table_last_wipe(const struct table *t, struct store_range range);
@@ -417,21 +426,23 @@ size_t store_log_reap(struct store *store, uint32_t queue, struct store_done *ou
 int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
                    const struct store_item *items, size_t n);
 int store_log_wipe(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range);
-/* Owner: drops what is applied, freezes what should be. */
+/* Owner: frees applied tables and ranges, and freezes the active table if that is due. */
 void part_chores(struct store_log *s, uint32_t queue);
 void part_free_retired(struct part *p);
 
 /* ---- store_log_load.c */
-/* Copies the items. 0, -ERR_NO_MEMORY, or the refusal of what should not have come this far. */
+/* Copies the items into a new load. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST if the load is too large,
+ * or an error of store_check_record. */
 int load_new(const struct store_item *items, size_t n, struct load **ret);
 void loads_free(struct load *list);
 
 /* ---- store_log_read.c */
-/* From now on slices may be lent out: no table is dropped before part_end. */
+/* Opens a read: slices may be lent out, and no table is freed before part_end. */
 void part_begin(struct store_log *s, uint32_t queue);
 void part_end(struct store_log *s, uint32_t queue);
-/* The merged state of a key as its owner sees it. *ret_lsn: of the entry, 0 if from disk. If what
- * is on disk is damaged and counts, -ERR_CORRUPT, and *ret is what the tables know. */
+/* The merged state of a key as its owner sees it. *ret_lsn: the table entry's LSN, 0 if the state
+ * is from disk. -ERR_CORRUPT if the record on disk is needed and damaged; *ret is then the state in
+ * the tables. */
 int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key,
               struct state *ret, uint64_t *ret_lsn);
 /* Whether a read of the key looks into the data file. */
@@ -449,9 +460,10 @@ int store_log_leaves(struct store *store, uint32_t queue, struct store_range ran
 
 /* ---- store_log_cold.c */
 int store_log_cold_init(struct store_log *s); /* undone by reader_pool_deinit */
-/* Before a get, or the look of a merge, that goes to the data file. */
+/* Call before a get, or a merge's lookup, reads the data file. */
 void part_count_read(struct part *p);
-/* At the end of a wake-up, or of a submit outside of one: did its reads wait for the disk? */
+/* Call at the end of a wake-up, or of a submit outside of one: notes whether its reads waited for
+ * the disk. */
 void part_note_reads(struct part *p);
 /* Around reads whose faults are not to be counted. */
 uint64_t part_faults_begin(void);
@@ -465,23 +477,24 @@ int facts_init(struct facts *f);
 void facts_deinit(struct facts *f);
 /* A fact's or the clock's name as it is in the meta database. */
 struct slice facts_name(const struct store_op *op, uint8_t out[META_NAME_BYTES_MAX]);
-/* Before facts_append: the value, and a place for it. 0, -ERR_NO_MEMORY. */
+/* Allocates a fact's value and its entry, for facts_append. 0, -ERR_NO_MEMORY. */
 int facts_prepare(struct store_log *s, const struct store_op *op, struct fact_value **ret);
-/* log_append, and sets the facts among the operations: values[i] of ops[i], which it takes, or
- * NULL. */
+/* Calls log_append and sets the facts among the operations. values[i] is the value for ops[i], or
+ * NULL; the function takes ownership of the values. */
 uint64_t facts_append(struct store_log *s, struct log_list *list, uint32_t queue,
                       const struct store_op *ops, size_t n, struct fact_value **values);
 void fact_value_free(struct fact_value *v);
-/* As found in the log: durable. */
+/* Sets a fact that was replayed from the log, and so is durable. */
 int facts_replay(struct store_log *s, struct slice name, struct slice value, uint64_t lsn);
-/* Appends what is known in memory to be durable: 0; 1: not known here, look on disk. */
+/* Appends the fact's durable value from memory to out. 0; 1: not in memory, look on disk. */
 int facts_get(struct store_log *s, struct slice name, struct buf *out);
 uint64_t store_log_clock_bound(struct store *store);
-/* In the apply's transaction: all that are durable up to there and not on disk. rc. */
+/* Writes to the transaction all facts up to the LSN `durable` that are not on disk. Returns an LMDB
+ * code. */
 int facts_write(struct store_log *s, struct lmdb_txn *t, uint64_t durable);
-/* A bound below the first LSN that facts_write did not write. */
+/* A lower bound of the first LSN that facts_write did not write. */
 uint64_t facts_first_after(struct store_log *s, uint64_t durable);
-/* That transaction is on disk. */
+/* Call when the transaction of facts_write has committed. */
 void facts_written(struct store_log *s, uint64_t durable);
 
 /* ---- store_log_apply.c */
@@ -490,75 +503,75 @@ void facts_written(struct store_log *s, uint64_t durable);
 int apply_init(struct store_log *s);
 void apply_deinit(struct store_log *s);
 int apply_start(struct store_log *s);
-/* Queues must not be used any more: what is in tables and log goes to disk. */
+/* Ends the apply thread; apply_rest then writes what is left. Queues must not be used any more. */
 void apply_stop(struct store_log *s);
 /* Wakes the thread. */
 void apply_kick(struct store_log *s);
-/* The log has come so far. */
+/* Wakes the thread if it waits for an LSN up to `lsn`, which has become durable. */
 void apply_durable(struct store_log *s, uint64_t lsn);
-/* Who closes the store, when the threads have ended: all that is left, tables, then loads. 0;
- * COMMIT_FULL: there is no room; negative: the store has failed. */
+/* At close, after the threads have ended: writes all remaining tables, then the loads. 0;
+ * COMMIT_FULL: no space; negative: the store has failed. */
 int apply_rest(struct store_log *s);
 /* Owner: hands the part's frozen table over. */
 void apply_give(struct store_log *s, uint32_t queue, struct table *frozen);
 void apply_give_load(struct store_log *s, struct load *load);
-/* Makes a zone's summary anew; scrubber_remade tells when. One at a time. */
+/* Asks for a zone's summary to be rebuilt; scrubber_remade reports the result. One at a time. */
 void apply_give_remake(struct store_log *s, uint32_t zone);
-/* Any thread: a damaged record that is nobody's stands there; soon it will not. */
+/* Reports a stray in the zone, for the apply thread to remove soon. Any thread. */
 void apply_give_stray(struct store_log *s, uint32_t zone);
-/* What a disk without room, or none at all, makes of a transaction: COMMIT_OK, COMMIT_FULL,
- * COMMIT_NO_MEMORY; negative: the store has failed. Apply thread. */
+/* apply_try_slice runs one transaction on the apply thread. Returns COMMIT_OK, COMMIT_FULL or
+ * COMMIT_NO_MEMORY; on any other error it fails the store and returns a negative code. */
 typedef int slice_fn(struct store_log *s, void *what, size_t records_max,
                      char why[COMMIT_WHY_BYTES]);
 int apply_try_slice(struct store_log *s, slice_fn *slice, void *what, size_t records_max);
-/* Tables ought to be on disk soon, for the log to forget them. Any thread. */
+/* True if tables should be written soon to free log space. Any thread. */
 bool log_is_filling(const struct store_log *s);
-/* To queues that were refused as FULL. Any thread. */
+/* Notifies the queues that were refused as FULL. Any thread. */
 void notify_held_up(struct store_log *s);
 
-/* ---- store_log_slice.c: transactions of the apply. All return enum commit_result, or negative
- * with why: the store is beyond repair. */
+/* ---- store_log_slice.c: transactions of the apply thread. All return enum commit_result, or a
+ * negative error with a message in why if the store cannot continue. */
 
-/* One synced transaction from where the pass is. */
+/* Runs the next transaction of a pass, synced. */
 int slice_apply(struct store_log *s, struct pass *pass, size_t records_max,
                 char why[COMMIT_WHY_BYTES]);
-/* One transaction of a list of loads, as many of them as it holds. */
+/* Writes as much of a list of loads as fits one transaction. */
 int slice_load(struct store_log *s, struct load *loads, size_t records_max,
                char why[COMMIT_WHY_BYTES]);
-/* One transaction of a purge, which does not begin with a zone that is not settled. */
+/* Runs one transaction of a purge. Stops before a zone that is not settled (purge_is_settled). */
 int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
                 char why[COMMIT_WHY_BYTES]);
-/* A zone's summary anew from the records. *ret_error -ERR_CORRUPT: they cannot be walked, and
- * nothing is changed. */
+/* Rebuilds a zone's summary from its records. *ret_error is -ERR_CORRUPT if the records cannot be
+ * walked (then nothing is changed) or stay out of order. */
 int slice_remake(struct store_log *s, uint32_t number, int *ret_error, char why[COMMIT_WHY_BYTES]);
 
 /* ---- store_log_purge.c */
 int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range,
                     uint64_t floor);
-/* Owner: the outcome, if there is one and max allows. */
+/* Owner: takes the outcome of a finished purge, if max allows. Returns 0 or 1. */
 size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *out, size_t max);
-/* Owner: an outcome waits for the end of what is lent out. */
+/* Owner: true if a purge has finished and its outcome is not reaped yet. */
 bool part_has_purged(const struct part *p);
-/* May tombstones of the zone go from disk? *ret_seq: then what its records stand in, up to
- * this group of the log, is on disk, and the transaction must say so; 0: that need not be said. */
+/* True if the zone's tombstones may be purged. The zone's records are then on disk up to the log
+ * group *ret_seq, and the purge's transaction must record that; 0: nothing to record. */
 bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq);
-/* Apply, at each tick: owners are asked for what a purge waits for. */
+/* Apply thread, at each tick: asks owners to freeze the tables that a purge waits for. */
 void purge_ask_owners(struct store_log *s);
-/* Apply: whether there is a slice to be made now; else *ret_wait_ms, if there will be one sooner
- * than that, is lowered. */
+/* Apply thread: true if a purge slice is due now. Otherwise lowers *ret_wait_ms if one is due
+ * sooner than that. */
 bool purge_is_due(struct store_log *s, uint64_t *ret_wait_ms);
-/* Apply: whether one cannot go on before the pass at hand has ended; loads may be in its way too,
- * and then that is no use. */
+/* Apply thread: true if a purge may be waiting for the current pass. A purge that also waits for a
+ * load does not count, because finishing the pass would not help it. */
 bool purge_awaits_pass(struct store_log *s);
-/* Apply: one slice. Negative: the store has failed. */
+/* Apply thread: runs one purge slice. Negative: the store has failed. */
 int purge_run(struct store_log *s);
 
 /* ---- store_log_scrub.c */
 void scrubber_init(struct store_log *s);
-/* Before the apply ends. */
+/* Ends the scrub thread. Call before apply_stop. */
 void scrubber_stop(struct store_log *s);
 void scrubber_deinit(struct store_log *s);
-/* The apply's answer. */
+/* Called by the apply thread with the result of apply_give_remake. */
 void scrubber_remade(struct store_log *s, int error);
 int store_log_scrub(struct store *store, uint32_t queue, const struct store_scrub_place *from,
                     size_t bytes_max);
@@ -567,8 +580,8 @@ bool store_log_scrubbed(struct store *store, uint32_t queue, struct store_scrub 
 /* ---- store_log_mark.c */
 int store_log_mark(struct store *store, uint32_t format, char *why);
 uint32_t store_log_format(struct store *store);
-/* When the data file has been opened: raises the lower of the two places to the higher one. Without
- * room it stays as it is, for whoever marks the directory next. */
+/* After the data file is opened: if STORE and s:format differ, raises the lower one. On a full disk
+ * both stay as they are until the next store_log_mark. */
 int store_log_mend_mark(struct store_log *s, char *why);
 
 /* ---- store_log_recover.c */

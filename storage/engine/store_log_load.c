@@ -1,4 +1,4 @@
-/* store_log_load: what a load brings, copied: one allocation, from the call to its outcome. */
+/* store_log_load: copies the items of a load into one allocation, which lives until its outcome. */
 #include <stdlib.h>
 
 #include "storage/engine/store_log_impl.h"

@@ -1,6 +1,6 @@
 /* store_log_mark: the format for which a directory is marked.
  *
- * The mark stands in two places, so that a copy without one of them is refused as well: the file
+ * The mark is kept in two places, so that a copy without one of them is refused as well: the file
  * STORE, which is looked at before anything is opened, and the fact s:format in the data file.
  *
  *   raise    STORE := N   ->   s:format := N          each durable before the next
@@ -8,8 +8,8 @@
  *   no room for s:format:  STORE := what it was       in the room that STORE.tmp keeps
  *
  * The mark counts as raised when both say so. The caller's thread writes to the data file itself,
- * between two transactions of the apply: a whole pass may take minutes. On a full disk the reserve
- * file (space.c) is given up.
+ * between two transactions of the apply thread, because a whole pass may take minutes. On a full
+ * disk the reserve file (space.c) is given up.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -41,14 +41,14 @@ static int put_fact(struct store_log *s, uint32_t format, char why[COMMIT_WHY_BY
 {
     int r = try_fact(s, format, why);
 
-    if (r == COMMIT_FULL) { /* the repeat also tells a disk that fails: store_lmdb_txn.c */
+    if (r == COMMIT_FULL) { /* the retry also detects a failing disk: store_lmdb_txn.c */
         space_release_reserve(&s->space);
         r = try_fact(s, format, why);
     }
     return r == COMMIT_FULL ? -ERR_NO_SPACE : r == COMMIT_NO_MEMORY ? -ERR_NO_MEMORY : r;
 }
 
-/* After any other error nobody knows what the disk holds. */
+/* After any other error the disk's content is unknown. */
 static bool may_be_repeated(int r)
 {
     return r == 0 || r == -ERR_NO_SPACE || r == -ERR_NO_MEMORY;

@@ -1,15 +1,15 @@
-/* store_log_purge: tombstones at or below a floor go from disk.
+/* store_log_purge: removes tombstones at or below a floor from the data file.
  *
  *   asker --purge--> [asked] --> apply: a slice at a time, between passes and loads
  *   asker <--reap--- [done]  <-----'  its zones are gone through
  *            notify
  *
- * Nothing is logged: the floor is, by the caller, before it asks. A slice deletes tombstones and
- * changes the summary of their zone in one transaction, so a crash finds each of them whole or
- * gone. A zone without tombstones is skipped by its summary.
+ * A purge is not logged; the caller logs the floor before it asks. A slice deletes tombstones and
+ * updates their zone's summary in one transaction, so after a crash each tombstone is intact or
+ * gone. A zone whose summary shows no tombstones is skipped.
  *
- * What a tombstone hid must not come back. On disk its key has one record; what else may be known
- * of the key is in tables, and in the log, which fills tables again after a crash:
+ * A value that a tombstone hid must not come back. On disk a key has one record. Other states of
+ * the key may be in the tables, and in the log, which refills the tables after a crash:
  *
  *   newer than the tombstone   the usual case: it was put on top of it, and stays
  *   the tombstone itself       applied already, still in the log: a crash brings it back, to be
@@ -19,40 +19,39 @@
  *                              the tables may be older than what is on disk, and so may all that
  *                              was replayed at a start: there may have been loads
  *
- * So a zone in which the last case is not settled (`zone_unsettled`, an LSN) is purged only when
- * its owner's entries up to there are on disk, where they have lost against the tombstone, and when
- * no replay can bring them back: they stand in groups of the log that are behind (pass_place), and
- * the transaction that purges makes that durable. The log tells it of whole segments only, so
- * while puts come one on the other this may be as long as it takes to fill one; tables are frozen
- * early meanwhile, so that a moment without puts is enough. A zone into which nothing was loaded
- * since a clean start has nothing to settle, however much comes into others: a node that is filled
- * loads for hours, and goes on purging what it has already.
+ * A zone in which the last case is possible is *unsettled* up to an LSN (`zone_unsettled`). It is
+ * purged only when two conditions hold. First, its owner's entries up to that LSN are on disk,
+ * where they have lost against the tombstone. Second, no replay can restore them: their log groups
+ * count as applied (pass_place), which the purging transaction makes durable. The log tracks LSNs
+ * per segment only, so under continuous puts this may take until a segment is full. Tables are
+ * frozen early meanwhile, so that a moment without puts is enough. A zone with no load since a
+ * clean start is settled, whatever other zones receive: a node that is being filled loads for
+ * hours, and keeps purging the data that it already has.
  *
- * A purge takes along what its asker has in memory: under steady puts a table may stay there for
- * very long, and its tombstones with it. If one of them is old enough to go, the table is frozen,
- * and the purge waits until it is on disk. The next table's tombstones are younger than that, so
- * however many ranges are purged one after the other, a table is frozen once in the time that a
- * tombstone is kept.
+ * A purge includes the tombstones that its requester has in memory, because under steady puts a
+ * table may stay there for very long. If one of them is old enough to go, the table is frozen and
+ * the purge waits until it is on disk. The next table's tombstones are younger, so however many
+ * ranges are purged in a row, a table is frozen only once per tombstone lifetime.
  *
- * Pace: a slice is bounded by what it reads and by the pages that it dirties, and then the purge
- * rests for as long as the slice took, so at least half of the disk's time is others'. Not while
- * puts are refused for want of room: they wait for what it gives back.
+ * Pace: a slice is limited in records read and pages dirtied. The purge then pauses for as long as
+ * the slice took, which leaves at least half of the disk's time to others. It does not pause while
+ * puts are refused for lack of space, because they wait for the space that it frees.
  */
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 
-/* A slice that waited for much of a cold disk is not made up for. */
+/* Longest pause after a slice, however long the slice waited for a cold disk. */
 #define PURGE_REST_MS_MAX 1000u
-/* Records of a slice where a whole one has found no room: few pages need little at once. */
+/* Records per slice after a full-sized slice found no space: fewer pages need less at once. */
 #define PURGE_RECORDS_FEW 64u
 
 /* ---- when it may be done -------------------------------------------------------------------- */
 
-/* All of the part up to this LSN is durable, and on disk: a bound. */
+/* An LSN up to which all of the part's operations are durable and on disk. */
 static uint64_t part_applied(struct store_log *s, const struct part *p)
 {
-    uint64_t lsn = log_durable(s->log), first; /* first of all: what comes later is higher */
+    uint64_t lsn = log_durable(s->log), first; /* read first: later operations get higher LSNs */
 
     first = atomic_load(&p->active_first);
     lsn = first <= lsn ? first - 1 : lsn;
@@ -69,14 +68,14 @@ bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq)
     if (unsettled == 0)
         return true;
     applied = part_applied(s, p);
-    if (applied < unsettled) /* as is any LSN, while there is a load */
+    if (applied < unsettled) /* always true during a load (LSN_NONE) */
         return false;
     *ret_seq = log_seq_of(s->log, applied);
     return log_is_behind(s->log, unsettled, *ret_seq);
 }
 
-/* The owner is to freeze its active table: whatever is in there, nothing of the part is in memory
- * alone for a moment, and the log may be behind up to its end. */
+/* True if the owner should freeze its active table to settle the zone. Then for a moment the part
+ * has nothing in memory alone, and the whole log may count as applied. */
 static bool wants_freeze(struct store_log *s, uint32_t zone)
 {
     const struct part *p = &s->parts[part_of(s, zone_range(zone).first)];
@@ -88,7 +87,8 @@ static bool wants_freeze(struct store_log *s, uint32_t zone)
 
 /* ---- the asker's thread -------------------------------------------------------------------- */
 
-/* The last entry of the table that holds a tombstone which is to go; 0: none does. */
+/* The last LSN of the newest table with a tombstone at or below the floor; 0: none. Asks for a
+ * freeze if that is the active table. */
 static uint64_t last_to_wait_for(struct part *p, uint64_t floor)
 {
     if (p->active->oldest_tombstone <= floor) {
@@ -117,7 +117,8 @@ int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct
     purge->at = (struct purge_place){.zone = zone_of(range.first)};
     atomic_store(&purge->state, PURGE_ASKED);
     if (part_of(s, range.first) == queue && wants_freeze(s, zone_of(range.first)))
-        atomic_store(&s->parts[queue].wants_freeze, true); /* at once, as it is the owner's */
+        /* The requester is the owner: freeze at once. */
+        atomic_store(&s->parts[queue].wants_freeze, true);
     part_chores(s, queue);
     apply_kick(s);
     return 0;
@@ -134,7 +135,7 @@ size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *o
 
     if (max == 0 || !part_has_purged(p))
         return 0;
-    /* What is reaped will be seen. */
+    /* Reads after the reap must see the purge, so they need a new snapshot. */
     if (lmdb_snapshot_open(&s->env, queue) && lmdb_snapshot_next(&s->env, queue) < 0)
         return 0;
     *out = (struct store_done){
@@ -143,7 +144,7 @@ size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *o
     return 1;
 }
 
-/* ---- the apply's thread -------------------------------------------------------------------- */
+/* ---- the apply thread ---------------------------------------------------------------------- */
 
 static bool is_asked(const struct part *p)
 {
@@ -183,7 +184,7 @@ bool purge_awaits_pass(struct store_log *s)
     return false;
 }
 
-/* The next queue whose purge can go on, from `from` on; n_parts: none. */
+/* The first queue, starting at `from`, whose purge can continue; n_parts: none. */
 static uint32_t next_queue(struct store_log *s, uint32_t from)
 {
     for (uint32_t i = 0; i < s->n_parts; i++) {

@@ -1,15 +1,15 @@
-/* store_log_read: what an owner sees: its active table, its frozen table, the snapshot on disk.
+/* store_log_read: get, scan and sums over an owner's active table, frozen table and snapshot.
  *
- * The first of the three that knows a key has its newest state, for each is written only after the
- * one before it was looked at. There is one exception: a load goes to disk past the tables, so
- * while one is under way, and for entries that are older than its end, both are looked at and the
- * newer version wins. What a wipe in the tables covers is not looked up on disk at all: it may be
- * there still.
+ * The first of the three that has a key has its newest state, because a put is compared with the
+ * older sources before it is stored. The exception is a load, which bypasses the tables. During a
+ * load, and for entries older than its end, both table and disk are read and the newer version
+ * wins. A range that a wipe in the tables covers is not looked up on disk, where its records may
+ * still exist.
  *
- * The snapshot is taken once per wake-up, after the tables that the apply has finished were
- * dropped: a frozen table and a snapshot that shows its records may stand side by side, the other
- * way round a key would vanish for a moment. Reads of the disk reveal nothing that is not durable;
- * an entry of a table reveals its LSN, and so does a wipe that leaves nothing to see.
+ * The snapshot is taken once per wake-up, after applied tables have been dropped. A frozen table
+ * may coexist with a snapshot that shows its records; in the opposite order a key would vanish for
+ * a moment. Everything read from disk is durable. A table entry reveals its LSN, and so does a wipe
+ * that hides a key.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -30,7 +30,7 @@ void part_begin(struct store_log *s, uint32_t queue)
     p->read = true;
 }
 
-/* A snapshot, if there is none. */
+/* Opens a snapshot unless the queue has one. */
 static int part_look(struct store_log *s, uint32_t queue)
 {
     part_begin(s, queue);
@@ -43,7 +43,7 @@ void part_end(struct store_log *s, uint32_t queue)
     lmdb_snapshots_end(&s->env, queue);
     s->parts[queue].read = false;
     part_free_retired(&s->parts[queue]);
-    /* Could not be reaped while so much was lent. */
+    /* These outcomes could not be reaped while the queue held all its snapshots. */
     if (atomic_load(&s->parts[queue].has_loaded) || part_has_purged(&s->parts[queue]))
         s->config.notify(s->config.ctx, queue);
     part_chores(s, queue);
@@ -124,7 +124,7 @@ bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct
     return tables_find(p, token, store_key, &e) != 1 || must_look_twice(p, e->lsn);
 }
 
-/* 0: it is durable already. */
+/* `lsn`, or 0 if it is durable already. */
 static uint64_t lsn_to_wait_for(const struct store_log *s, uint64_t lsn)
 {
     return lsn && lsn > log_durable(s->log) ? lsn : 0;
@@ -154,7 +154,7 @@ struct merge_walk {
     const struct table *table[2];
     struct table_iter it[2];
     struct lmdb_walk disk;
-    int disk_r; /* what the walk on disk said: 0 a record, 1 the end, negative */
+    int disk_r; /* last result of the disk walk: 0 a record, 1 the end, negative */
     /* the current record */
     struct slice store_key;
     uint64_t token;
@@ -163,7 +163,7 @@ struct merge_walk {
     uint64_t lsn;
 };
 
-/* An entry beyond the range is as good as none. */
+/* The current entry of table i; NULL if it is beyond the range. */
 static const struct memtable_entry *entry_at(const struct merge_walk *w, int i)
 {
     const struct memtable_entry *e = w->table[i] ? w->it[i].entry : NULL;
@@ -231,7 +231,7 @@ static bool least_key(const struct merge_walk *w, struct slice *ret)
     return any;
 }
 
-/* The merged state of the key at which some of the sources stand. 0, or what the disk said. */
+/* Merges the sources' states of the current key. 0, or the disk walk's error. */
 static int walk_merge(struct merge_walk *w)
 {
     struct part *p = &w->s->parts[w->queue];
@@ -255,7 +255,7 @@ static int walk_merge(struct merge_walk *w)
     return 0;
 }
 
-/* What a wipe in the tables covers may be there still: the walk on disk goes around it. */
+/* Moves the disk walk past ranges that a wipe in the tables covers but has not deleted yet. */
 static void skip_wiped(struct merge_walk *w)
 {
     const struct part *p = &w->s->parts[w->queue];
@@ -299,7 +299,7 @@ static int walk_next(struct merge_walk *w)
         w->store_key = (struct slice){0};
         skip_wiped(w);
         if (w->disk_r < 0 && w->disk.store_key.len == 0)
-            return w->disk_r; /* what comes next on disk cannot be told */
+            return w->disk_r; /* the next key on disk is unknown */
         if (!least_key(w, &w->store_key))
             return w->disk_r < 0 ? w->disk_r : 1;
         r = walk_merge(w);
@@ -322,7 +322,7 @@ static int page_fill(struct scan_page *fill, struct merge_walk *w)
     return scan_page_end(fill, r, w->store_key);
 }
 
-/* Of the wipes of the range that are in the tables and not durable, the last one's LSN; 0: none. */
+/* The LSN of the newest wipe in the tables that overlaps the range and is not durable; 0: none. */
 static uint64_t range_wiped(const struct store_log *s, const struct part *p,
                             struct store_range range)
 {
@@ -380,7 +380,7 @@ static int fold_range(struct store_log *s, uint32_t queue, struct store_range ra
         return r;
     r = walk_next(&w);
     for (; r == 0 || (r == -ERR_CORRUPT && w.store_key.len > 0); r = walk_next(&w)) {
-        if (r == 0) /* what is damaged counts nothing, as in a summary that is made anew */
+        if (r == 0) /* damaged records are left out, as in a rebuilt summary */
             range_fold_add(f, w.token, &w.key, &w.state, w.lsn);
         walk_step(&w);
     }
@@ -388,7 +388,7 @@ static int fold_range(struct store_log *s, uint32_t queue, struct store_range ra
     return r < 0 ? r : 0;
 }
 
-/* What the entries of the tables change about a zone as it is on disk. */
+/* Updates *z, a zone's summary from disk, with the entries of the tables. */
 static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, struct zone *z,
                         uint64_t *ret_lsn)
 {
@@ -413,7 +413,7 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
             if (token > range.last)
                 break;
             if (i == 1 && table_get(p->active, store_key))
-                continue; /* told already */
+                continue; /* counted with the active table */
             r = lmdb_env_get(&s->env, queue, store_key, &old);
             if (r == 0)
                 r = part_find(s, queue, token, store_key, &now, &lsn);
@@ -457,7 +457,7 @@ static void fold_zone(struct range_fold *f, uint32_t number, const struct zone *
         f->leaves[first + i] ^= z->leaves[i];
 }
 
-/* A wipe in the tables that concerns the zone: its summary tells nothing. */
+/* True if a wipe in the tables touches the zone, which makes its summary useless. */
 static bool zone_is_wiped(const struct part *p, struct store_range zone)
 {
     return table_last_wipe(p->active, zone) || (p->frozen && table_last_wipe(p->frozen, zone));
@@ -485,7 +485,7 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
         r = zone_sum(s, queue, n, z, &lsn);
         if (r == 0)
             fold_zone(f, n, z, lsn);
-        else if (r == -ERR_CORRUPT) /* the summary, or a record: the walk tells */
+        else if (r == -ERR_CORRUPT) /* the summary or a record is damaged: walk instead */
             r = fold_range(s, queue, zone, f);
     }
     free(z);
@@ -494,8 +494,8 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
     return r;
 }
 
-/* The highest version that its zones have ever seen: a bound. Of a zone whose summary was damaged
- * nothing is known but what is there. */
+/* Raises *max to the highest version that the range's zones have ever seen. Zones whose summary was
+ * damaged are skipped: only their records are known. */
 static void raise_to_zones(const struct store_log *s, struct store_range range, struct version *max)
 {
     for (uint32_t n = zone_of(range.first); n <= zone_of(range.last); n++)

@@ -1,16 +1,15 @@
-/* store_log_recover: what the last process left in the log.
+/* store_log_recover: replays the log of the previous process into the tables.
  *
- * Every record after the applied sequence number goes into the tables again, merged by version, as
- * it did the first time; that some of them are on disk already does no harm, for the apply decides
- * by version too, and reads look at both until then. What passes had behind them (pass_place)
- * is left where it is, on disk: its memory had been given to others. A wipe hides the entries
- * before it, whether it is done on disk or not; one that is done (its number is in the zone's
- * summary) does not hide what the disk holds, for that came later. The number of workers may have
- * changed: tables are chosen by token.
+ * Every record after the applied sequence number is merged into the tables again, by version. Some
+ * may be on disk already. That is harmless: the apply thread merges by version too, and until then
+ * reads look at both. Records that passes had written (pass_place) are skipped, because their
+ * memory had been reused. A wipe hides the table entries before it. A wipe that is done (its number
+ * is in the zone's summary) does not hide the data file, whose records came later. Tables are
+ * chosen by token, because the number of workers may have changed.
  *
  * The log's id is written into the data file before anything is appended, so a log and a data file
  * that do not belong together are refused. A new log counts its groups from 1 on: the same
- * transaction forgets what was applied of another one.
+ * transaction resets the applied positions of the old log.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -21,8 +20,7 @@
 #include "storage/disk/fault_guard.h"
 #include "storage/log/clean_mark.h"
 
-/* Whether it goes into the table or not, the disk may hold something newer: a load, which the log
- * knows nothing of. */
+/* Notes a replayed record. The disk may hold a newer state from a load, which is not in the log. */
 static void note_record(struct store_log *s, uint32_t zone, uint64_t lsn)
 {
     struct part *p = &s->parts[part_of(s, zone_range(zone).first)];
@@ -92,7 +90,7 @@ static int replay_wipe(struct store_log *s, uint64_t lsn, struct slice payload)
         struct part *p = &s->parts[part_of(s, zone.first)];
 
         if (s->zone_wiped[z] == WIPE_UNKNOWN)
-            return -ERR_CORRUPT; /* once more, it might take what was loaded since */
+            return -ERR_CORRUPT; /* repeating the wipe might delete records loaded since */
         zone.first = zone.first > range.first ? zone.first : range.first;
         zone.last = zone.last < range.last ? zone.last : range.last;
         r = table_wipe(p->active, zone, lsn, number, number <= s->zone_wiped[z]);
@@ -147,8 +145,8 @@ static int read_place(struct store_log *s)
     return r == 0 ? pass_place_decode(value, &s->apply.pass.place) : r < 0 ? r : 0;
 }
 
-/* A summary that cannot be read is made anew when its zone is written next; until then nothing in
- * it is taken for new. */
+/* A damaged summary is rebuilt when its zone is next written. Until then every put in the zone
+ * looks up the old record. */
 static int read_zone(struct store_log *s, uint32_t number)
 {
     struct store_info info;
@@ -226,7 +224,7 @@ static int write_new_log(struct store_log *s, uint64_t id)
     return lmdb_err(rc);
 }
 
-/* Right for a backup without its log, wrong for a device that was not mounted in time. */
+/* An empty log directory is fine for a backup without its log, but may be an unmounted device. */
 static void warn_of_new_log(struct store_log *s, const char *dir)
 {
     char sentence[STORE_WHY_BYTES];

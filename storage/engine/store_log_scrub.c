@@ -1,18 +1,18 @@
-/* store_log_scrub: reads again what is on disk, on a thread of its own.
+/* store_log_scrub: the scrub thread, which re-reads the data file and checks it.
  *
  *   asker --scrub--> [asked] --> thread: snapshot, records of a zone against its summary
  *                                  |                 | the zone has ended and they disagree
- *   asker <--scrubbed-- [done] <---+<-- scrubber_remade <-- apply: summary anew, in a transaction
+ *   asker <--scrubbed-- [done] <---+<-- scrubber_remade <-- apply: rebuilds it, in a transaction
  *            notify
  *
- * A thread of its own, because a slice reads what nobody has read for long: it waits for the disk,
- * and neither an owner nor the apply may wait with it. It opens a snapshot for each slice and looks
- * at nothing else, so it needs no word with owners: tables, loads half done and wipes that are not
- * applied are not in the snapshot, or are in it with the summary that fits them.
+ * The scrub has its own thread because it reads cold data, and neither an owner nor the apply
+ * thread may wait for that. Each slice reads one snapshot and nothing else, so it needs no
+ * coordination with owners: tables, half-done loads and unapplied wipes are either not in the
+ * snapshot, or in it with a matching summary.
  *
- * Only the apply writes summaries. It folds the zone's records as they are in its own transaction;
- * what the snapshot showed is only the reason to. By then the scrub has just read these records, so
- * they are in memory and the apply does not wait for the disk either.
+ * Only the apply thread writes summaries. It recounts the zone's records in its own transaction;
+ * the scrub's finding is only the trigger. The scrub has just read these records, so they are in
+ * memory and the apply thread does not wait for the disk.
  *
  * The thread begins with the first slice that is asked for, and sleeps between them.
  */
@@ -36,7 +36,7 @@ void scrubber_deinit(struct store_log *s)
     pthread_mutex_destroy(&s->scrubber.lock);
 }
 
-/* ---- the apply's part ---------------------------------------------------------------------- */
+/* ---- the apply thread ---------------------------------------------------------------------- */
 
 void scrubber_remade(struct store_log *s, int error)
 {
@@ -49,7 +49,7 @@ void scrubber_remade(struct store_log *s, int error)
     pthread_mutex_unlock(&c->lock);
 }
 
-/* 0; why not; 1: the store is being closed. */
+/* Has the apply thread rebuild the summary, and waits. 0; an error; 1: the store is closing. */
 static int have_remade(struct store_log *s, uint32_t zone)
 {
     struct scrubber *c = &s->scrubber;
@@ -88,7 +88,8 @@ static int read_told(struct store_log *s, uint32_t zone)
     return r == -ERR_CORRUPT ? 1 : r;
 }
 
-/* *ret_disagrees: the zone has ended, and its summary is to be made anew. 0 or negative. */
+/* Runs one slice. *ret_disagrees: the zone has ended and its summary must be rebuilt. 0 or
+ * negative. */
 static int run_slice(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
                      struct store_scrub *out, bool *ret_disagrees)
 {
@@ -175,7 +176,7 @@ void scrubber_stop(struct store_log *s)
 
 /* ---- callers ------------------------------------------------------------------------------- */
 
-/* Under the lock. */
+/* Starts the thread unless it runs. Under the lock. */
 static int start(struct store_log *s)
 {
     struct scrubber *c = &s->scrubber;

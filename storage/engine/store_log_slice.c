@@ -1,22 +1,22 @@
-/* store_log_slice: one transaction of the apply.
+/* store_log_slice: one transaction of the apply thread.
  *
- * A slice covers a contiguous range of keys, so it dirties few pages for many records, and holds
- * the summaries of the zones it touches: records, counts and leaves are of one moment at every
- * crash point. It decides by version like everybody else (what the log replays may be on disk
- * already) and reads the old record from the page that it rewrites anyway.
+ * A slice covers a contiguous range of keys, so it dirties few pages for many records. It also
+ * writes the summaries of the zones that it touches, so records, counts and leaves agree after any
+ * crash. It merges by version (a replayed record may be on disk already), and reads the old record
+ * from the page that it rewrites anyway.
  *
  * A zone's wipes come first, oldest first, then those of its entries that are newer than them. A
  * wipe's number is written into the summary by the transaction that deletes its last record: after
  * a crash it is done once more from the start, or known to be done.
  *
- * A slice ends after so many records or dirty pages. Those are estimated by watching where the
- * bytes of consecutive records go: a long transaction makes the log's syncs wait behind its own.
- * Pages of large values that are replaced count as well: the digest needs all of the old one, which
- * may have to come from the disk.
+ * A slice is limited in records and in dirty pages, because the log's syncs wait behind a long
+ * transaction. Dirty pages are estimated from the addresses of consecutive records. The pages of
+ * large values that are replaced count too: the digest needs the whole old value, which may have to
+ * be read from disk.
  *
- * An old record or a summary that fails its checksum is not a reason to stop: what replaces it is
- * known to be newer, or heals it (store.h), and the zone is then counted anew. Of the records of a
- * load that is not known, so it leaves damaged ones where they are and says so.
+ * An old record or summary that fails its checksum does not stop a slice. The new record is known
+ * to be newer, or is a heal (store.h), and the zone is then recounted. A load's records are not
+ * known to be newer, so a load leaves damaged records in place and reports an error.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -24,13 +24,14 @@
 #include "storage/disk/fault_guard.h"
 #include "storage/merge.h"
 
-/* Of a purge, which is in no hurry. */
+/* Most pages that a purge slice dirties; a purge is in no hurry. */
 #define PURGE_PAGES_MAX 500u
-/* Of a load: 8 MB. Neighbours fill whole pages, which lie side by side and are soon written. */
+/* Most pages that a load slice dirties: 8 MB. Sorted records fill adjacent pages, which are quick
+ * to write. */
 #define LOAD_PAGES_MAX 2000u
-/* What looking at a zone's summary costs a purge, as records. */
+/* Cost of reading one zone's summary in a purge, counted as this many records. */
 #define PURGE_ZONE_RECORDS 64u
-/* Misplaced records that one transaction removes: the zone is read again after each. */
+/* Most misplaced records removed per transaction, because each removal re-reads the zone. */
 #define SLICE_REMOVED_MAX 64u
 
 struct slice_run {
@@ -39,13 +40,13 @@ struct slice_run {
     struct zone *zone;
     uint32_t number; /* of the zone */
     bool recount;    /* its summary is not to be trusted */
-    bool spares;     /* a damaged record is left as it is, and noted */
+    bool spares;     /* leave damaged records in place and set met_damage */
     bool fences;     /* pages are to become full: lmdb_txn_fence */
     bool met_damage;
-    bool unsure; /* records of the zone stand in no order, and which are at fault is open */
+    bool unsure; /* the zone has records out of order, and the faulty ones are unknown */
     size_t n, n_max, pages_max;
     size_t n_purged;
-    unsigned n_removed; /* misplaced records */
+    unsigned n_removed; /* misplaced records removed */
 };
 
 static bool run_is_full(const struct slice_run *run)
@@ -55,7 +56,7 @@ static bool run_is_full(const struct slice_run *run)
 
 /* ---- zones (all return LMDB codes) --------------------------------------------------------- */
 
-/* Adds up what is whole, until an entry was removed that led searches astray. */
+/* Adds the zone's intact records to its summary. Stops early after removing a misplaced entry. */
 static int count_until_removed(struct slice_run *run, bool *ret_removed)
 {
     struct lmdb_sift sift;
@@ -78,7 +79,7 @@ static int count_until_removed(struct slice_run *run, bool *ret_removed)
     return rc == LMDB_SIFT_END ? 0 : rc;
 }
 
-/* Summary from the records, without the damaged ones. Keeps what only the summary knows. */
+/* Rebuilds the summary from the intact records. Keeps max_version and wiped. */
 static int zone_recount(struct slice_run *run)
 {
     struct zone *z = run->zone;
@@ -108,7 +109,7 @@ static int zone_begin(struct slice_run *run, uint32_t number)
     if (rc == 0 && bytes.data && zone_decode(bytes, number, run->zone) < 0) {
         memset(run->zone, 0, sizeof(*run->zone));
         run->recount = true;
-        /* Of a zone that was damaged from the start no wipe is left to be done. */
+        /* A zone whose summary was damaged at open has no pending wipes. */
         if (run->s->zone_wiped[number] != WIPE_UNKNOWN)
             run->zone->wiped = run->s->zone_wiped[number];
     }
@@ -123,7 +124,7 @@ static int zone_end(struct slice_run *run)
     if (rc != 0)
         return rc;
     zone_encode(run->zone, run->number, bytes);
-    /* Should the transaction fail, it is told right when the zone is written next. */
+    /* If the transaction fails, this count is corrected when the zone is next written. */
     atomic_store_explicit(&run->s->zone_tombstones[run->number], run->zone->info.n_tombstones,
                           memory_order_relaxed);
     run->txn.n_pages += 1 + ZONE_BYTES / 4096;
@@ -167,8 +168,9 @@ static int wipe_whole(struct slice_run *run, const struct lmdb_record *rec)
     return lmdb_txn_delete(&run->txn);
 }
 
-/* Of what a search would miss, or is damaged, the first that lies in the range, or beside it and is
- * nobody's. Damaged ones that cannot be removed without harm stay. *ret_more: there was one. */
+/* Deletes the first entry that searches miss or that is damaged, if it is in the range or is a
+ * stray next to it. Damaged entries that cannot be removed safely stay. *ret_more: one was
+ * found. */
 static int wipe_hidden(struct slice_run *run, struct store_range range, bool *ret_more)
 {
     struct lmdb_record rec;
@@ -189,12 +191,13 @@ static int wipe_hidden(struct slice_run *run, struct store_range range, bool *re
         if (rec.error == 0 || !(inside || rec.order == LMDB_MISPLACED))
             continue;
         run->recount = true;
-        if (rec.error == -ERR_FORMAT) { /* whole, whatever it says */
+        if (rec.error == -ERR_FORMAT) { /* intact, only of a newer format */
             *ret_more = true;
             return lmdb_txn_delete(&run->txn);
         }
         rc = lmdb_txn_remove(&run->txn, ret_more);
-        if (rc == 0 && !*ret_more && run->txn.touched) { /* another transaction knows better */
+        /* Retry in a fresh transaction, which can judge better. */
+        if (rc == 0 && !*ret_more && run->txn.touched) {
             run->n = run->n_max;
             *ret_more = true;
         }
@@ -204,8 +207,8 @@ static int wipe_hidden(struct slice_run *run, struct store_range range, bool *re
     return rc == LMDB_SIFT_END ? 0 : rc;
 }
 
-/* By searches, as long as they find whole records. *ret_more: the slice is full and there may be
- * more. */
+/* Deletes the range's records: by searches while those find intact ones, then by wipe_hidden.
+ * *ret_more: the slice is full and records may remain. */
 static int wipe_records(struct slice_run *run, struct store_range range, bool *ret_more)
 {
     struct lmdb_record rec;
@@ -291,7 +294,7 @@ static void pass_to_zone(struct pass *pass, uint32_t zone)
     bytes_put_token(pass->after, first);
 }
 
-/* Nothing of the table lies in the zone (or no more). */
+/* True if the table has nothing left to apply in the pass's zone. */
 static bool zone_is_quiet(const struct table *t, const struct pass *pass)
 {
     struct table_iter it;
@@ -319,8 +322,8 @@ static int apply_zone(struct slice_run *run, const struct table *t, struct pass 
     return rc == 0 ? zone_end(run) : rc;
 }
 
-/* What a crash need not replay: everything that is durable and, in each part, on disk. durable is
- * read first: what the log takes later has a higher LSN. */
+/* The LSN up to which a crash needs no replay: all operations are durable and, in every part, on
+ * disk. `durable` is read first, because later operations get higher LSNs. */
 static uint64_t applied_lsn(struct store_log *s, const struct pass *pass)
 {
     uint64_t lsn = pass->durable, first;
@@ -346,11 +349,11 @@ static int finish_pass(struct slice_run *run, struct pass *pass)
     if (rc == 0)
         rc = lmdb_txn_number_put(&run->txn, META_NAME_APPLIED, pass->seq);
     pass->finished = rc == 0;
-    pass->written = pass->written_at_end; /* with what was replaced while it was in memory */
+    pass->written = pass->written_at_end; /* includes entries that were replaced in memory */
     return rc;
 }
 
-/* A replay goes around what passes have behind them. */
+/* Writes s:place, so that a replay skips what passes have written. */
 static int put_place(struct slice_run *run, const struct pass_place *place)
 {
     uint8_t bytes[PASS_PLACE_BYTES];
@@ -359,7 +362,7 @@ static int put_place(struct slice_run *run, const struct pass_place *place)
                              pass_place_encode(place, bytes));
 }
 
-/* Nothing of the table is left to be done in the zone. */
+/* Records that the zone is completely applied, and moves to the next. */
 static void end_zone(struct pass *pass, uint32_t part)
 {
     pass_place_raise(&pass->place, pass->zone, pass->seq_of[part]);
@@ -428,7 +431,7 @@ static int purge_records(struct slice_run *run, struct lmdb_purge *walk)
     return 0;
 }
 
-/* A zone that has no tombstone, by its summary, is not read. */
+/* False if the zone's summary shows no tombstone; the zone is then not read. */
 static bool zone_has_tombstones(struct slice bytes, uint32_t number)
 {
     struct store_info info;
@@ -483,7 +486,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
 
 /* ---- transactions -------------------------------------------------------------------------- */
 
-/* Ends the transaction: rc is what filling it said. */
+/* Commits the transaction if rc, the result of filling it, is 0; otherwise aborts it. */
 static int run_end(struct slice_run *run, int rc, char why[COMMIT_WHY_BYTES])
 {
     if (rc == 0)
@@ -523,7 +526,7 @@ int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
     if (rc == 0)
         rc = purge_zones(&run, purge, &at, &place);
     if (r == COMMIT_OK && rc == 0 && run.n_purged == 0)
-        lmdb_txn_abort(&run.txn); /* nothing is written for having looked */
+        lmdb_txn_abort(&run.txn); /* nothing was purged, so nothing is written */
     else if (r == COMMIT_OK)
         r = run_end(&run, rc, why);
     fault_guard_leave();
@@ -536,7 +539,7 @@ int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
     return COMMIT_OK;
 }
 
-/* The last item of a load is in the zone that begins now. */
+/* Sets a fence if the load's last item is in the zone that begins now. */
 static int load_fence(struct slice_run *run, const struct load *load, struct lmdb_fence *ret)
 {
     struct slice last = load->items[load->n - 1].key;
@@ -567,7 +570,7 @@ static int load_items(struct slice_run *run, struct load *load)
         struct key key;
 
         if (store_key_decode(item->key, &token, &key) < 0)
-            continue; /* made by us a moment ago */
+            continue; /* cannot happen: load_new encoded the key */
         if (open && zone_of(token) != run->number) {
             rc = load_zone_end(run, &fence);
             open = false;
@@ -597,7 +600,8 @@ static int load_all(struct slice_run *run, struct load *loads)
     return rc;
 }
 
-/* One transaction. *ret_lost: nothing was done, and without fences it can be. */
+/* Runs one transaction of loads. *ret_lost: a fence was lost and nothing was written; retry without
+ * fences. */
 static int try_load(struct store_log *s, struct load *loads, size_t records_max, bool fences,
                     bool *ret_lost, char why[COMMIT_WHY_BYTES])
 {
@@ -636,10 +640,10 @@ int slice_load(struct store_log *s, struct load *loads, size_t records_max,
     return r;
 }
 
-/* ---- a summary made anew ------------------------------------------------------------------- */
+/* ---- rebuilding a summary ------------------------------------------------------------------ */
 
-/* Newest versions of a zone that are above what its summary knew come from elsewhere: its owner is
- * told, lest it take what is older for new. */
+/* Tells the owner that a rebuilt summary has a higher max_version than the old one, so that the
+ * owner does not store an older version without a lookup. */
 static void tell_owner(struct store_log *s, uint32_t number, struct version max)
 {
     struct part *p = &s->parts[part_of(s, zone_range(number).first)];
@@ -678,6 +682,6 @@ int slice_remake(struct store_log *s, uint32_t number, int *ret_error, char why[
     fault_guard_leave();
     if (r == COMMIT_OK && version_compare(run.zone->info.max_version, before) > 0)
         tell_owner(s, number, run.zone->info.max_version);
-    /* Given up for damage, the store is no worse than before; what else was in the way counts. */
+    /* A rebuild that damage stopped leaves the store no worse than before; other errors count. */
     return lmdb_err(rc) == -ERR_CORRUPT ? COMMIT_OK : r;
 }

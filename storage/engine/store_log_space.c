@@ -6,19 +6,20 @@
  * All are bytes on disk, counted since the start: `put` grows with each put, `written` follows when
  * it is in the data file, and a look at map and file system moves `room`.
  *
- * What is in the tables is counted as if each record took new pages, though some replace what is
- * there, and many share a page: only in the data file does it show how much room they take.
+ * The estimate assumes that each record in the tables takes new space, though some replace records
+ * and many share a page. The true size shows only in the data file.
  */
 #include "storage/engine/store_log_impl.h"
 
-/* The size of a put from which on it must fit into the room that is left. Smaller ones need no
- * look: what is kept for deletes has room for the last of them. */
+/* Least size of a put that must itself fit into the room left. A smaller put only needs some room:
+ * the margin kept for deletes absorbs the last one. */
 #define SPACE_LARGE_BYTES (1u << 20)
-/* Who asks every few seconds hears that puts are refused, though not all are. */
+/* Time for which stats report space_low after a refused put, so that a poll every few seconds sees
+ * it even if only some puts are refused. */
 #define REFUSED_TOLD_MS 10000u
-/* Between two looks at who else reads the data file. */
+/* Interval between checks for other processes that read the data file. */
 #define OTHERS_MS 1000u
-/* A data file that had fewer pages to give back than were wanted is asked again after this. */
+/* Pause before the data file is asked again, after it gave back fewer pages than wanted. */
 #define GIVE_AGAIN_MS 30000u
 
 /* ---- any thread ---------------------------------------------------------------------------- */
@@ -34,7 +35,8 @@ uint64_t store_log_put_bytes(const struct store_log *s)
 
 uint64_t store_log_waiting(const struct store_log *s)
 {
-    uint64_t written = atomic_load(&s->space.written); /* first: it follows what was put */
+    /* Read first: it never exceeds the bytes put. */
+    uint64_t written = atomic_load(&s->space.written);
 
     return store_log_put_bytes(s) - written;
 }
@@ -77,7 +79,8 @@ uint64_t store_log_missing(const struct store_log *s, size_t bytes)
            (put > room ? put - room : 0);
 }
 
-/* Large ones are refused before small ones, and the log may be on a full disk of its own. */
+/* True if space is low or a put was refused recently: large puts are refused before small ones, and
+ * the log may be on a full disk of its own. */
 static bool refuses_puts(const struct store_log *s)
 {
     uint64_t refused_ms = atomic_load_explicit(&s->refused_ms, memory_order_relaxed);
@@ -86,7 +89,7 @@ static bool refuses_puts(const struct store_log *s)
            (refused_ms && space_now_ms() - refused_ms < REFUSED_TOLD_MS);
 }
 
-/* A log without room refuses first, as long as the data file has some. */
+/* True if the map is the cause. While the data file has room, a log without space is the cause. */
 static bool map_refuses_puts(const struct store_log *s)
 {
     return refuses_puts(s) && atomic_load_explicit(&s->space.of_map, memory_order_relaxed) &&
@@ -126,8 +129,8 @@ static struct room refresh(struct store_log *s)
     return space_refresh(&s->space, &use);
 }
 
-/* True: the file system has more than before. Where free pages are scattered all are gone through
- * for little. */
+/* Gives unused pages back to the file system; true if it freed any. Attempts are spaced out,
+ * because scattered free pages are all searched for little gain. */
 static bool give_back(struct store_log *s, uint64_t bytes)
 {
     uint64_t now_ms = space_now_ms(), given;

@@ -6,22 +6,23 @@
  *                                                          v
  *   log_append: LSNs for all of the submit ----> dones (in LSN order) --durable--> reap
  *
- * A version above everything its zone has ever seen needs no look at what is there: the usual case
- * costs one insertion. zone_max is the owner's alone; a load raises it before any of its records
- * can be seen. What is at or below its purge floor is then refused as blindly: it would be stored.
+ * A version above all that its zone has ever seen needs no lookup (a *blind* put), so the usual
+ * case costs one insertion. Only the owner uses zone_max, and a load raises it before any loaded
+ * record is visible. A blind put at or below its purge floor is refused without a lookup too, since
+ * it would otherwise be stored.
  *
- * What is not stored has an LSN as well and waits for it: it may have been decided by an entry that
- * is not durable yet, and such an entry has a lower LSN.
+ * An operation that stores nothing also gets an LSN and waits for it, because its outcome may
+ * depend on an entry that is not durable yet. Such an entry has a lower LSN.
  *
- * Order matters in three places. `active_first` is set before the log takes the first entry of a
- * table: the apply, which reads `durable` first, never takes for applied what it has not seen. The
- * log admits before anything is changed: what it has admitted it will write. And a refusal as FULL
- * sets held_up before it looks, so that no notify is missed.
+ * Order matters in three places. `active_first` is set before the log takes a table's first entry,
+ * so the apply thread, which reads `durable` first, never counts an unseen entry as applied. The
+ * log admits a submit before anything is changed, because it writes whatever it has admitted. And
+ * held_up is set before the checks that may refuse as FULL, so that no notify is missed.
  *
- * Pacing: a table may take nearly all of the budget. The memory of a frozen one is given back range
- * by range as the apply goes, and the active one may have so much: beyond it puts are refused as
- * FULL. So a queue of puts slows down to the pace of the disk instead of stopping when both tables
- * are full. Only where nearly all of a table lies in one range it does stop until that is on disk.
+ * Pacing: a table may take nearly all of the budget. A frozen table's memory is freed range by
+ * range as it is applied, and the active table may grow by the amount freed; beyond that, puts are
+ * refused as FULL. So puts slow down to the pace of the disk instead of stopping when both tables
+ * are full. They stop only if nearly all of a table lies in one range, until that range is on disk.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -50,17 +51,17 @@ void part_free_retired(struct part *p)
     }
     p->retired = NULL;
     if (idle)
-        malloc_trim(0); /* nothing is being written: the memory of tables goes back */
+        malloc_trim(0); /* idle: return the tables' memory to the system */
 }
 
-/* What reads will see from now on must be on disk: a snapshot from before the apply's last message
- * does not show it. The older one stays for what is lent out. */
+/* Makes later reads see all that the apply thread has reported as on disk, by replacing an open
+ * snapshot with a new one. The old one stays open for borrowed bytes. False: that failed. */
 static bool snapshot_is_new(struct store_log *s, uint32_t queue)
 {
     return !lmdb_snapshot_open(&s->env, queue) || lmdb_snapshot_next(&s->env, queue) == 0;
 }
 
-/* Ranges that the apply has behind it, while nothing is lent out. */
+/* Frees the frozen table's applied ranges, unless bytes are lent out. */
 static void give_back_ranges(struct store_log *s, uint32_t queue)
 {
     struct part *p = &s->parts[queue];
@@ -68,7 +69,7 @@ static void give_back_ranges(struct store_log *s, uint32_t queue)
 
     if (!p->frozen || p->read || n <= p->frozen->n_given_back)
         return;
-    assert(!lmdb_snapshot_open(&s->env, queue)); /* the next one shows what is given back */
+    assert(!lmdb_snapshot_open(&s->env, queue)); /* the next snapshot shows the freed ranges */
     table_give_back(p->frozen, n);
 }
 
@@ -87,7 +88,8 @@ static void drop_applied(struct store_log *s, uint32_t queue)
     if (!p->read)
         part_free_retired(p);
     publish_active_bytes(p);
-    if (atomic_load(&p->held_up)) /* there is room, and the apply has told already */
+    /* There is room now, and the apply thread will not notify again. */
+    if (atomic_load(&p->held_up))
         s->config.notify(s->config.ctx, queue);
 }
 
@@ -98,7 +100,7 @@ static bool should_freeze(struct store_log *s, const struct part *p)
     return atomic_load(&p->wants_freeze) || p->active->n_wipes >= TABLE_WIPES_MAX / 2 ||
            p->active->n_bytes >= pace_table_bytes(atomic_load(&s->part_bytes_max)) ||
            log_is_filling(s) ||
-           /* Where there is none at all it is for deletes, which may come by the second. */
+           /* With no room at all only deletes come; the apply thread's tick freezes those. */
            (!atomic_load(&s->space.low) && store_log_fills_room(s));
 }
 
@@ -113,13 +115,14 @@ static void freeze(struct store_log *s, uint32_t queue)
     p->frozen = p->active;
     p->active = fresh;
     p->frozen->frozen_bytes = p->frozen->n_bytes;
-    /* In this order: whoever reads them the other way round misses nothing. */
+    /* In this order, so that a thread that reads active_first and then frozen_first misses
+     * nothing. */
     atomic_store(&p->frozen_first, atomic_load(&p->active_first));
     atomic_store(&p->active_first, LSN_NONE);
     apply_give(s, queue, p->frozen);
 }
 
-/* What a summary that was made anew has found above all that its zone was known to have seen. */
+/* Raises zone_max where a rebuilt summary has found a higher version. */
 static void take_raised(struct store_log *s, uint32_t queue)
 {
     struct part *p = &s->parts[queue];
@@ -146,9 +149,9 @@ void part_chores(struct store_log *s, uint32_t queue)
         freeze(s, queue);
 }
 
-/* May the active table take more? What the frozen one leaves it may take at once; the rest up to
- * where it is frozen itself comes as memory is given back. It takes no more than its part of that,
- * so all tables together stay within the budget, and what the progress tells ahead. */
+/* True if the active table may grow. It may use at once the budget that the frozen table leaves,
+ * and the rest, up to its own freezing size, as the pass frees memory. So all tables together stay
+ * within the budget, plus the advance that pass_progress grants. */
 static bool pace_allows(const struct store_log *s, const struct part *p)
 {
     uint32_t progress = atomic_load(&p->applied) ? PACE_WHOLE : atomic_load(&p->progress);
@@ -159,7 +162,7 @@ static bool pace_allows(const struct store_log *s, const struct part *p)
 
 /* ---- admission ----------------------------------------------------------------------------- */
 
-/* What the log needs for it, at most. */
+/* Most log bytes that the operation needs. */
 static size_t op_bytes(const struct store_op *op)
 {
     switch (op->type) {
@@ -194,9 +197,9 @@ struct submit {
     struct part *p;
     uint32_t queue;
     struct log_list *list;
-    bool no_space;   /* what grows is refused, */
-    bool no_needed;  /* and even that without which a read fails */
-    bool refuse_all; /* there is not even room for the rest */
+    bool no_space;   /* puts that add data are refused */
+    bool no_needed;  /* so are puts marked `needed` */
+    bool refuse_all; /* so are deletes and facts */
     size_t n_made;
     struct fact_value **facts; /* per operation, or NULL if there are none */
 };
@@ -213,7 +216,7 @@ static bool queue_is_full(const struct part *p, size_t n, size_t bytes)
     return p->n_dones > 0 && (n > STORE_QUEUE_OPS_MAX - p->n_dones || bytes_are_too_many(p, bytes));
 }
 
-/* Room for all of it. 0, -ERR_FULL, -ERR_NO_MEMORY. */
+/* Reserves table memory and log space for the whole submit. 0, -ERR_FULL, -ERR_NO_MEMORY. */
 static int admit(struct submit *m, const struct store_op *ops, size_t n)
 {
     size_t bytes = 0, growing = 0;
@@ -230,7 +233,7 @@ static int admit(struct submit *m, const struct store_op *ops, size_t n)
     }
     grows = growing > 0;
     atomic_store(&m->p->held_up, true);
-    /* Without room there is no pace to keep: the answer is no, and deletes must get through. */
+    /* Without space puts are refused, not paced, so that deletes get through. */
     m->no_space = !store_log_has_room(m->s, growing, false);
     m->no_needed = m->no_space && !(needed && store_log_has_room(m->s, growing, true));
     if (queue_is_full(m->p, n, bytes) || (grows && !m->no_needed && !pace_allows(m->s, m->p)))
@@ -242,7 +245,7 @@ static int admit(struct submit *m, const struct store_op *ops, size_t n)
     if (r == -ERR_NO_SPACE && store_log_pass_makes_room(m->s, true))
         return -ERR_FULL;
     if (r == -ERR_NO_SPACE && grows) {
-        m->no_space = m->no_needed = true; /* deletes and facts among them go on */
+        m->no_space = m->no_needed = true; /* deletes and facts in the submit go on */
         r = log_admit(m->s->log, m->list, bytes, true);
     }
     if (r == -ERR_NO_SPACE && store_log_pass_makes_room(m->s, false))
@@ -300,9 +303,10 @@ static void submit_merge(struct submit *m, const struct store_op *op, struct sto
     m->p->made[m->n_made] = NULL;
     if (version_compare(op->state.version, m->s->zone_max[zone_of(op->token)]) <= 0) {
         done->error = part_find(m->s, m->queue, op->token, store_key, &old, &lsn);
-        /* A page that cannot be read, which costs the snapshot, could not be written either. */
+        /* No heal if the page itself is unreadable (the snapshot is then broken): it could not be
+         * written either. */
         if (done->error == -ERR_CORRUPT && op->heal && lmdb_snapshot_open(&m->s->env, m->queue))
-            done->error = 0; /* old is what the tables know */
+            done->error = 0; /* `old` is the state in the tables */
         if (done->error < 0)
             return;
     }
@@ -446,7 +450,7 @@ static void submit_all(struct submit *m, const struct store_op *ops, size_t n, u
     *ret_lsn = lsn + n - 1;
 }
 
-/* What is needed before anything is admitted. */
+/* Checks the operations and allocates what is needed before admission. */
 static int submit_begin(struct submit *m, const struct store_op *ops, size_t n)
 {
     bool facts;
@@ -491,7 +495,7 @@ int store_log_submit(struct store *store, uint32_t queue, const struct store_op 
 
 /* ---- reap ---------------------------------------------------------------------------------- */
 
-/* The first loads that are on disk, as a list. */
+/* Takes up to max finished loads, as a list. */
 static struct load *loads_take(struct part *p, size_t max)
 {
     struct load *first, **end = &first;
@@ -524,8 +528,8 @@ static void loads_put_back(struct part *p, struct load *loads)
     pthread_mutex_unlock(&p->lock);
 }
 
-/* What was taken will be seen: the table with the wipe that it waited for goes first, and the
- * snapshot is from after it. */
+/* Makes finished loads visible to reads: drops the applied table with the wipe that they waited
+ * for, then takes a new snapshot. False: not possible now. */
 static bool loads_are_seen(struct store_log *s, uint32_t queue)
 {
     struct part *p = &s->parts[queue];
@@ -534,7 +538,7 @@ static bool loads_are_seen(struct store_log *s, uint32_t queue)
     return !(p->frozen && atomic_load(&p->applied)) && snapshot_is_new(s, queue);
 }
 
-/* Loads that are on disk. Entries older than their end may be older than what they brought. */
+/* Reaps finished loads. Table entries made up to now may be older than the loaded records. */
 static size_t reap_loads(struct store_log *s, struct part *p, struct store_done *out, size_t max)
 {
     struct load *loads, *next;
@@ -547,7 +551,8 @@ static size_t reap_loads(struct store_log *s, struct part *p, struct store_done 
         loads_put_back(p, loads);
         return 0;
     }
-    /* Those of tables that are on disk and gone, too: the log may still hold them. */
+    /* This covers entries of tables that are dropped already, because the log may still hold
+     * them. */
     p->loaded_lsn = atomic_load_explicit(&p->active_last, memory_order_relaxed);
     for (; loads; loads = next) {
         next = loads->next;
@@ -590,7 +595,8 @@ size_t store_log_reap(struct store *store, uint32_t queue, struct store_done *ou
 
 /* ---- load and wipe ------------------------------------------------------------------------- */
 
-/* The last wipe of the table in a zone of the items: none may be on disk before it; 0: none. */
+/* The LSN of the table's last wipe in any zone of the items, which must be applied before the load;
+ * 0: none. */
 static uint64_t wipe_before(const struct table *t, const struct store_item *items, size_t n)
 {
     uint64_t lsn = 0;
@@ -641,8 +647,9 @@ int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
     return 0;
 }
 
-/* There has never been anything in its zones: nothing is to be wiped, and nothing that the log
- * still holds can come back. So it is where a node joins, which wipes all that it is to get. */
+/* True if the range's zones have never held a record: there is nothing to wipe, and nothing in the
+ * log can come back. This is the case on a joining node, which wipes every range that it will
+ * receive. */
 static bool is_untouched(const struct store_log *s, struct store_range range)
 {
     struct version none = {0};
@@ -653,7 +660,7 @@ static bool is_untouched(const struct store_log *s, struct store_range range)
     return true;
 }
 
-/* A load goes to disk past the log: a wipe behind it must not come before it. */
+/* True if a load is under way in the range. Loads bypass the log, so a wipe could overtake one. */
 static bool is_loading(const struct store_log *s, struct store_range range)
 {
     uint32_t z = zone_of(range.first);
@@ -663,7 +670,7 @@ static bool is_loading(const struct store_log *s, struct store_range range)
     return s->zone_loading[z] > 0;
 }
 
-/* An operation with one outcome, which comes when the log holds the list. */
+/* Appends the list as one operation, whose outcome is ready when the list is durable. */
 static uint64_t append_one(struct submit *m, uint64_t cookie)
 {
     struct store_done *done = done_add(m->p, cookie, 0);
@@ -671,7 +678,7 @@ static uint64_t append_one(struct submit *m, uint64_t cookie)
     return done->lsn = log_append(m->s->log, m->list, m->queue, 1);
 }
 
-/* Its record, its place over the active table, its outcome. */
+/* Logs a wipe, adds it to the active table, and queues its outcome. */
 static int wipe(struct submit *m, uint64_t cookie, struct store_range range)
 {
     uint64_t number = atomic_fetch_add(&m->s->wipe_number, 1) + 1, lsn;

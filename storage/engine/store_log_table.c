@@ -1,15 +1,15 @@
 /* store_log_table: a memtable and the wipes that lie over it.
  *
- * A wipe is not a deletion of entries: it is remembered with its LSN, and entries older than that
- * are not seen any more. So a wipe costs nothing where it happens, bytes lent out stay good, and
- * the apply finds both in their order. Wipes are kept per zone, because zones remember on disk
- * which of them are done, and because a node that joins wipes one partition after the other: a
- * look asks the wipes of its zone, however many there are.
+ * A wipe deletes no entries. It is stored with its LSN and hides older entries. So a wipe is cheap,
+ * borrowed bytes stay valid, and the apply thread finds wipes and entries in their order. Wipes are
+ * kept per zone for two reasons: each zone's summary records which wipes are done, and a joining
+ * node wipes one partition after the other, so a lookup should check only the wipes of its own
+ * zone.
  *
- * A table has a memtable for each sixteenth of the ring, one behind the other in key order. The
- * apply walks a frozen table in that order, and what it has behind it is given back at once: the
- * memory is the next table's. So a table may take nearly all of the budget before it is frozen, and
- * the fuller it is, the more of its records share a page on disk, which is what a put costs there.
+ * A table has one memtable for each sixteenth of the ring. The apply thread walks a frozen table in
+ * key order, and each finished sixteenth is freed at once for the next table. So a table may take
+ * nearly all of the budget before it is frozen. The fuller the table, the more of its records share
+ * a page on disk, and pages written are the cost of a put.
  */
 #include "storage/engine/store_log_impl.h"
 
@@ -49,7 +49,7 @@ static uint32_t range_of(uint64_t token)
     return (uint32_t)(token >> (64 - TABLE_RANGE_BITS));
 }
 
-/* Of a store key: the token is big-endian. */
+/* The range of a store key, from the first byte of its big-endian token. */
 static uint32_t range_of_key(struct slice store_key)
 {
     return store_key.len ? store_key.data[0] >> (8 - TABLE_RANGE_BITS) : 0;
@@ -119,7 +119,7 @@ const struct memtable_entry *table_get(const struct table *t, struct slice store
     return m ? memtable_get(m, store_key) : NULL;
 }
 
-/* On to the first entry of a range from this one on. */
+/* If the current range has ended, moves to the first entry of a later range. */
 static void skip_to_entry(struct table_iter *it)
 {
     while (!it->it.entry && ++it->range < TABLE_RANGES)
@@ -277,8 +277,8 @@ static void forget_wipe(struct table *t, uint32_t zone, const struct table_wipe 
     *(w->older ? &t->wipes[w->older - 1].newer : &t->wipes_of[zone].oldest) = w->newer;
 }
 
-/* The newest of its zone. What it covers need not be asked any more, nor be done on disk: a zone
- * that is wiped again and again has one wipe to look at. */
+/* Adds the zone's newest wipe and unlinks the wipes that it covers, which need neither lookup nor
+ * applying. A zone that is wiped again and again thus has one wipe. */
 static void add_wipe(struct table *t, struct table_wipe new)
 {
     uint32_t zone = zone_of(new.range.first), place = (uint32_t)t->n_wipes + 1;

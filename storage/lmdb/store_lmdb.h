@@ -1,4 +1,4 @@
-/* store_lmdb: how the data file of a store is opened. */
+/* store_lmdb: options for opening the data file of a store. */
 #ifndef QUOIT_STORAGE_STORE_LMDB_H
 #define QUOIT_STORAGE_STORE_LMDB_H
 
@@ -8,12 +8,12 @@
 #define STORE_LMDB_MAP_MIN (4ull << 20)
 
 struct store_lmdb_options {
-    const char *dir; /* exists; the environment's files are made in it */
-    /* The largest the data can grow to; 0 = default. Fixed while open; one too small for the data
-     * that is there already is raised. */
+    const char *dir; /* must exist; LMDB's files are made in it */
+    /* Largest size of the data; 0: default. Fixed while the store is open. A value too small for
+     * the existing data is raised. */
     uint64_t map_bytes;
-    /* Open although the directory is marked SUSPECT (see README.md: what may be lost), and take the
-     * mark away. An operator's decision, for one start. */
+    /* Open a directory that is marked SUSPECT, and remove the mark. An operator's decision, for one
+     * start; storage/README.md says what may be lost. */
     bool accept_suspect;
 };
 

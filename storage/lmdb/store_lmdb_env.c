@@ -1,9 +1,9 @@
 /* store_lmdb_env: opening the environment, and what it is made of.
  *
- * Opening makes sure of three things before anything is served: that the directory is one to be
- * trusted (no SUSPECT mark, STORE says that the data file belongs there, no newer format), that
- * what an earlier process left in the page cache is on disk (one sync: otherwise a read could show
- * what a power cut then takes back), and that no dead reader pins pages.
+ * Before anything is served, opening makes sure of three things. The directory can be trusted: no
+ * SUSPECT mark, STORE says that the data file belongs there, no newer format. Pages that an earlier
+ * process left in the page cache are synced, or a read could show data that a power cut then loses.
+ * And no dead reader pins pages.
  *
  * Never: WRITEMAP (a stray write corrupts, a full disk is SIGBUS), NOSYNC, resizing the map.
  */
@@ -59,7 +59,7 @@ struct slice lmdb_fact_name(struct slice name, uint8_t out[META_NAME_BYTES_MAX])
     return slice_of(out, META_PREFIX_BYTES + name.len);
 }
 
-/* LMDB found its own pages in a state that cannot be, and would abort. */
+/* Called by LMDB when an assertion about its pages fails, before it would abort. */
 static void on_assert(MDB_env *env, const char *text)
 {
     struct lmdb_env *e = mdb_env_get_userctx(env);
@@ -133,8 +133,8 @@ static int explain_mdb(char *why, const char *dir, const char *step, int rc)
     return r;
 }
 
-/* A disk that fails before the store is open leaves the same doubt as later. A full one does not:
- * opening writes only while the store is being created, which is begun again. */
+/* Like explain_mdb, and marks the directory SUSPECT after EIO, as a failure after open would. A
+ * full disk needs no mark: open writes only while creating the store, and creation starts over. */
 static int explain_disk(char *why, const char *dir, const char *step, int rc)
 {
     char sentence[STORE_WHY_BYTES];
@@ -149,9 +149,9 @@ static int explain_disk(char *why, const char *dir, const char *step, int rc)
 
 /* ---- opening ------------------------------------------------------------------------------- */
 
-/* Whoever has copied the directory by `cp` may have made lock.mdb share its blocks, and LMDB writes
- * to it through a map: a full disk would end the process. Before LMDB opens it: to close a file
- * gives up all locks that the process has on it. */
+/* A copy by `cp` may share blocks with lock.mdb. LMDB writes that file through a map, so a full
+ * disk would end the process. Must run before LMDB opens the file, because closing a file drops all
+ * of the process's locks on it. */
 static void unshare_lock(const char *dir)
 {
     char path[4096];
@@ -166,7 +166,7 @@ static void unshare_lock(const char *dir)
     close(fd);
 }
 
-/* The map takes addresses, not memory; they are limited all the same. */
+/* The map needs address space, not memory, but that can be limited too. */
 static int explain_map(char *why, const char *dir, uint64_t map_bytes)
 {
     snprintf(why, STORE_WHY_BYTES,
@@ -228,7 +228,7 @@ static int check_format(struct lmdb_env *e, struct lmdb_txn *t, char *why)
     if (r == 0)
         r = fact_get_u64(e, t->txn, META_NAME_CLOCK, &e->clock);
     if (r == -ERR_FORMAT)
-        found = UINT64_MAX; /* facts of a kind yet to come */
+        found = UINT64_MAX; /* a fact in a newer format */
     else if (r < 0)
         return explain(why, r, e->dir, "its own facts cannot be read: the data file is damaged");
     if (found && (found < STORE_FORMAT_RELEASED || found > store_format_max()))

@@ -1,13 +1,13 @@
-/* store_lmdb_holes: pages without use go back to the file system.
+/* store_lmdb_holes: gives unused pages of the data file back to the file system.
  *
- * LMDB's file never shrinks. Where others have taken what was free on the disk, that is room which
- * nobody can use, not even the store: large values, the log and the reserve need some outside of
- * the file. So holes are made in it: the file keeps its length, and a hole takes blocks again when
- * LMDB writes there.
+ * LMDB's file never shrinks. If other programs fill the disk, the file's unused pages are of little
+ * help even to the store: large values, the log and the reserve need space outside the file. So
+ * holes are punched into the file. It keeps its length, and a hole gets blocks again when LMDB
+ * writes there.
  *
- * Which pages may go is for LMDB to say: in a write transaction it is asked for pages, as for a
- * large value. What it gives out it would write over, whatever any reader or a crash may need; so
- * they may as well be lost. Then the transaction is dropped, and nothing has happened but that.
+ * LMDB decides which pages are safe to drop: a write transaction allocates pages as for a large
+ * value. LMDB would overwrite these pages, so no reader and no crash recovery needs them. The pages
+ * are punched out, and the transaction is aborted.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
@@ -17,7 +17,7 @@
 #include "storage/bytes.h"
 #include "storage/disk/fault_guard.h"
 
-/* Asked for at a time; where no such run is left, a shorter one, down to the least. */
+/* Largest and smallest run of pages to allocate. The size is halved when no such run is left. */
 #define RUN_BYTES_MAX (1u << 20)
 #define RUN_BYTES_MIN (64u << 10)
 /* A page begins with its number, 8 bytes of the machine's order; its content is behind a header. */
@@ -30,7 +30,7 @@ struct holes {
     unsigned n_runs;
 };
 
-/* A run of pages that LMDB would write to. MDB_MAP_FULL: there is none of that length. */
+/* Allocates a run of free pages. MDB_MAP_FULL: there is no run of that length. */
 static int take_run(struct holes *h, size_t bytes, uint64_t *ret_offset)
 {
     char name[32];

@@ -11,9 +11,9 @@
 
 struct reader {
     MDB_txn *txn[SNAPSHOTS_MAX];
-    unsigned n_txn, n_open;  /* made; in use since the last end: the last of those is current */
+    unsigned n_txn, n_open;  /* transactions made; those open, of which the last is current */
     bool broken;             /* the current one met a damaged page: LMDB refuses its further use */
-    _Atomic uint64_t oldest; /* any thread: the commit that its oldest snapshot shows; 0: none */
+    _Atomic uint64_t oldest; /* any thread: commit number of its oldest snapshot; 0: none */
 } __attribute__((aligned(64)));
 
 static inline MDB_val lmdb_val(struct slice s)
@@ -29,10 +29,10 @@ static inline struct slice lmdb_slice(MDB_val v)
 /* The order of the database "kv": below, equal to or above 0, as memcmp. */
 int lmdb_key_order(const MDB_val *a, const MDB_val *b);
 
-/* record_decode, of what lies in the data file: a large record is read with few waits. */
+/* record_decode for a record in the data file: reads a large one ahead, to wait less often. */
 int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret);
 
-/* Of any transaction. 0, 1 when never set, -ERR_x. */
+/* Reads a fact in any transaction. 0, 1 if it was never set, -ERR_x. */
 int lmdb_fact_get(struct lmdb_env *e, MDB_txn *txn, struct slice name, struct slice *ret);
 /* The same for a zone's summary. */
 int lmdb_zone_get(struct lmdb_env *e, MDB_txn *txn, uint32_t number, struct slice *ret);
@@ -40,7 +40,7 @@ int lmdb_zone_get(struct lmdb_env *e, MDB_txn *txn, uint32_t number, struct slic
 /* The queue's newest snapshot. */
 MDB_txn *lmdb_snapshot_txn(struct lmdb_env *e, uint32_t queue);
 
-/* After a commit: what the file has come to. */
+/* Updates file_bytes and newest. Call after a commit. */
 void lmdb_note_file(struct lmdb_env *e);
 
 int lmdb_readers_init(struct lmdb_env *e);

@@ -1,8 +1,8 @@
 /* store_lmdb_others: snapshots that other processes hold, as mdb_copy and mdb_stat do.
  *
- * Each keeps the writer from the pages that were replaced since, so the file grows. One that is at
- * work is told in stats. One that was killed is still in LMDB's table of readers, and would hold
- * its snapshot for ever: LMDB forgets it when it is asked to look who is alive.
+ * A snapshot keeps the writer from reusing pages replaced since it was taken, so the file grows. A
+ * live reader's snapshot shows in stats. A killed reader stays in LMDB's reader table and would
+ * hold its snapshot for ever, so LMDB is asked to clear dead readers.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 

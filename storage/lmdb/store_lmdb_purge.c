@@ -1,11 +1,10 @@
 /* store_lmdb_purge: a walk over a range, in a write transaction, that looks for tombstones.
  *
- * It asks each record what it is by its header, and believes it only once its checksum holds: so
- * values are not read, and what is damaged stays, for a scrub to name.
+ * It recognises tombstones by their headers and verifies the checksum of those alone. So values are
+ * not read, and damaged records stay for a scrub to report.
  *
- * After a delete it seeks, as wipes do (store_lmdb_txn.c). `after` only rises: should a damaged key
- * break the order, the walk leaves out what it cannot find its way to, and comes to an end all the
- * same.
+ * After each delete it seeks again, as wipes do (store_lmdb_txn.c). `after` only rises: if a
+ * damaged key breaks the order, the walk skips the records that it cannot reach, and still ends.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
@@ -47,7 +46,7 @@ static void note_place(struct lmdb_purge *p, struct slice store_key)
     p->after_len = store_key.len;
 }
 
-/* The page that a delete will dirty, unless the last one did. */
+/* Counts the page that a delete will dirty, unless the last delete dirtied it. */
 static void count_page(struct lmdb_txn *t, const uint8_t *where)
 {
     if (!t->where || where - t->where >= PAGE_BYTES || t->where - where >= PAGE_BYTES)

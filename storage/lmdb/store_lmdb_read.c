@@ -6,9 +6,9 @@
  * LMDB shows a transaction to readers only after its meta page is on disk, so whatever is read is
  * durable.
  *
- * Nothing read is believed: lengths, order of keys and checksums are looked at first. What LMDB
- * itself trips over (a page that cannot be) is -ERR_CORRUPT and costs the snapshot; a page that is
- * not there at all is fault_guard's business.
+ * Lengths, key order and checksums are verified before anything is returned. A page that LMDB
+ * itself rejects is -ERR_CORRUPT and makes the snapshot unusable; a page that is missing from the
+ * file is handled by fault_guard.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
@@ -21,14 +21,14 @@
 
 #include "storage/disk/fault_guard.h"
 
-/* From this size on. Below it the call costs as much as it saves. */
+/* Least record size for read-ahead. Below it the call costs as much as it saves. */
 #define AHEAD_FROM_BYTES (16u << 10)
-/* The system reads no more ahead for one call than it would by itself, which is this by default. */
+/* Bytes per madvise call: the kernel's default read-ahead, and its limit for one call. */
 #define AHEAD_STEP_BYTES (128u << 10)
 
-/* The map is not read ahead, for most records are small and lie anywhere. Of a large one each page
- * would be waited for alone. Its first page is left out: whoever waits for one that is on its way
- * already has no major fault, by which cold data is noticed (cold.h). */
+/* The map has no read-ahead, because most records are small and scattered; a large record would
+ * wait for each page in turn. The first page is left out on purpose: waiting for a page that is
+ * being read already is no major fault, and major faults are how cold data is detected (cold.h). */
 static void read_ahead(struct slice bytes)
 {
     uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), at = (uintptr_t)bytes.data;
@@ -172,9 +172,9 @@ int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct sl
     return r;
 }
 
-/* Damage in an index page can make LMDB hand out keys in no order; a key that is not above the one
- * before ends the walk, so that no caller goes in circles. 0: a record. 1: the range has ended.
- * -ERR_CORRUPT: w->store_key names a bad record, or is empty. -ERR_IO, ... */
+/* Decodes the cursor's entry, with the results of lmdb_walk_first. A damaged index page can make
+ * LMDB return keys out of order; a key that is not above the previous one ends the walk, so that no
+ * caller loops. */
 static int walk_look(struct lmdb_walk *w, int rc, MDB_val k, MDB_val v)
 {
     uint8_t last[8];
@@ -195,8 +195,7 @@ static int walk_look(struct lmdb_walk *w, int rc, MDB_val k, MDB_val v)
     return lmdb_record_decode(w->store_key, lmdb_slice(v), &w->state);
 }
 
-/* Damaged, and its key too: that says nothing of the order of others, or of the end of the range.
- */
+/* True for a stray. Its key says nothing about the order of others or the end of the range. */
 static bool is_nobodys(const struct lmdb_walk *w, MDB_val k, MDB_val v)
 {
     struct state state;
@@ -205,7 +204,7 @@ static bool is_nobodys(const struct lmdb_walk *w, MDB_val k, MDB_val v)
            lmdb_record_decode(lmdb_slice(k), lmdb_slice(v), &state) == -ERR_CORRUPT;
 }
 
-/* As walk_look, past what is nobody's. */
+/* Like walk_look, but skips strays. */
 static int walk_past_strays(struct lmdb_walk *w, int rc, MDB_val k, MDB_val v)
 {
     struct slice before = w->previous;

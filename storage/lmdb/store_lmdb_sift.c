@@ -1,28 +1,30 @@
-/* store_lmdb_sift: a walk that trusts nothing but checksums, for whoever looks for damage.
+/* store_lmdb_sift: a walk that trusts nothing but checksums, for finding damage.
  *
  * Other walks follow the order of keys and stop where it is broken. A sift goes from entry to entry
  * as they stand in the pages, which one damaged key among them does not disturb:
  *
  *   a  b  [x]  c  d        x was a key between b and c, and a bit of it has flipped
  *
- * x may be above d, below a or beyond the range. It fails its checksum, which covers the key, so it
- * is told as damaged; c and d are told as ever. Only an entry whose checksum holds is believed to
- * be beyond the range, and so to be the end of it, or below it: from where a search leads the sift
- * steps back to such a one before it begins.
+ * x may now be above d, below a or beyond the range. It fails its checksum, which covers the key,
+ * so it is reported as damaged; c and d are reported as usual. Only an intact entry can prove that
+ * the range has ended, or has not begun yet. So after its first search the sift steps back to an
+ * intact entry below the range.
  *
- * Damage that keeps the order hides nobody: all searches for others go past it as before. What
- * breaks it (x above c, or not above b) leads searches astray, so that whole neighbours read as
- * absent and may be put a second time. So each entry is told with its order, which the whole ones
- * on either side decide; those after a damaged one are looked at ahead. If it is alone between two
- * that are in order, its key is not the one that it was put under: MISPLACED, nobody loses by its
- * removal. Of more than one side by side, or where whole ones are in no order, nobody can tell
- * which is at fault: UNSURE. But once it is known how tokens are made of keys, a damaged key is
- * told by its token, wherever it stands: MISPLACED.
+ * A damaged key that keeps the order hides no other record. One that breaks it (x above c, or not
+ * above b) misleads searches, so that intact neighbours read as absent and may be put a second
+ * time. So each entry is reported with its order, judged by the intact entries on both sides; for
+ * that the sift looks ahead past damaged entries.
  *
- * Of two ranges that a damaged entry stands between, one is told of it: that of its key if it is in
- * order, else that of the whole entry before it.
+ *   MISPLACED   one damaged entry, out of order, between two intact ones that are in order: its
+ *               key is not the one it was put under, so removing it loses nothing. Also any stray
+ *               (key and token do not match), wherever it is, once the token function is known
+ *   UNSURE      several damaged entries in a row, or intact ones out of order: the faulty entry
+ *               cannot be identified
  *
- * What it cannot: find entries in pages that no index page leads to.
+ * A damaged entry between two ranges is reported to one of them: the range of its key if it is in
+ * order, else the range of the intact entry before it.
+ *
+ * A sift cannot find entries in pages that no index page leads to.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
@@ -30,10 +32,10 @@
 #include "storage/record.h"
 #include "storage/scrub_fold.h"
 
-/* Damaged entries in a row of which a whole one is looked for: some pages of them. */
+/* Most damaged entries in a row that the look-ahead passes to find an intact one: a few pages. */
 #define SIFT_RUN_MAX 1024u
-/* What LMDB keeps in front of a key in a leaf page; instead of a value that has pages of its own;
- * in front of that on these pages. The same in each of its data files, of 64 bits. */
+/* LMDB's layout, the same in all its 64-bit data files: the header before a key in a leaf page, the
+ * page number that stands in for an overflow value, and the header of an overflow page. */
 #define NODE_HEADER_BYTES 8u
 #define PAGE_NUMBER_BYTES 8u
 #define PAGE_HEADER_BYTES 16u
@@ -86,7 +88,7 @@ static void decode(MDB_val k, MDB_val v, struct lmdb_record *ret)
         ret->error = lmdb_record_decode(ret->store_key, lmdb_slice(v), &ret->state);
 }
 
-/* A newer format keeps the checksum where it is, and this one holds. */
+/* True if the checksum is valid, which includes records of a newer format. */
 static bool is_whole(const struct lmdb_record *rec)
 {
     return rec->error != -ERR_CORRUPT;
@@ -111,7 +113,7 @@ static struct slice top_of(const struct lmdb_sift *w)
 
 /* ---- where it begins ----------------------------------------------------------------------- */
 
-/* A search may lead too far: back to a whole entry that is not behind the beginning. */
+/* A search may land too far: steps back to an intact entry at or below the start. */
 static int step_back(struct lmdb_sift *w, MDB_val *k, MDB_val *v)
 {
     struct lmdb_record rec;
@@ -143,7 +145,7 @@ static int step(struct lmdb_sift *w, MDB_val *k, MDB_val *v)
 
 /* ---- damaged ones -------------------------------------------------------------------------- */
 
-/* How many there are side by side from here on, and the whole one behind them; then back. */
+/* Counts the run of damaged entries from here, notes the intact key after it, and moves back. */
 static int look_ahead(struct lmdb_sift *w)
 {
     struct lmdb_record rec;
@@ -173,7 +175,7 @@ static int look_ahead(struct lmdb_sift *w)
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-/* Whether it stands between its whole neighbours, and above the damaged one before it. */
+/* True if the key lies between its intact neighbours and above the previous damaged key. */
 static bool is_between(const struct lmdb_sift *w, struct slice store_key)
 {
     struct slice next = slice_of(w->next, w->next_len);
@@ -183,7 +185,7 @@ static bool is_between(const struct lmdb_sift *w, struct slice store_key)
            (next.len == 0 || slice_compare(store_key, next) < 0);
 }
 
-/* Whether what is out of order here is to be told to this range: behind where it begins. */
+/* True if an out-of-order entry at this position is reported to this range. */
 static bool is_told_of_strays(const struct lmdb_sift *w)
 {
     if (w->top_len == 0)
@@ -191,7 +193,7 @@ static bool is_told_of_strays(const struct lmdb_sift *w)
     return w->strays || slice_compare(top_of(w), slice_of(w->from, w->from_len)) >= 0;
 }
 
-/* How it stands, and whether that is to be told to this range. */
+/* Sets rec->order. True if the entry is reported to this range. */
 static bool judge(struct lmdb_sift *w, struct lmdb_record *rec)
 {
     struct slice next = slice_of(w->next, w->next_len);
@@ -207,7 +209,7 @@ static bool judge(struct lmdb_sift *w, struct lmdb_record *rec)
     return is_told_of_strays(w);
 }
 
-/* The next damaged entry: whether it is to be told. *ret_end: as good as the end of the range. */
+/* Handles a damaged entry. *ret_tell: report it. *ret_end: treat it as the end of the range. */
 static int meet_damaged(struct lmdb_sift *w, struct lmdb_record *rec, bool *ret_tell, bool *ret_end)
 {
     MDB_val k, v;
@@ -215,7 +217,7 @@ static int meet_damaged(struct lmdb_sift *w, struct lmdb_record *rec, bool *ret_
 
     if (w->run_left == 0) {
         rc = look_ahead(w);
-        if (rc == 0) /* looking has moved what was lent */
+        if (rc == 0) /* the look-ahead has invalidated the borrowed slices */
             rc = mdb_cursor_get(w->cursor, &k, &v, MDB_GET_CURRENT);
         if (rc != 0)
             return rc;
@@ -232,7 +234,7 @@ static int meet_damaged(struct lmdb_sift *w, struct lmdb_record *rec, bool *ret_
 
 /* ---- the walk ------------------------------------------------------------------------------ */
 
-/* A whole entry: whether it is to be told. */
+/* Handles an intact entry. True: report it. */
 static bool meet_whole(struct lmdb_sift *w, struct lmdb_record *rec, bool *ret_end)
 {
     w->run_left = 0;
@@ -274,8 +276,8 @@ int lmdb_sift_next(struct lmdb_sift *w, struct lmdb_record *ret)
 struct spot {
     const uint8_t *start, *end;
     ptrdiff_t page_bytes;
-    bool clear; /* of its neighbours */
-    bool below; /* one of them, so it is not the last in its page */
+    bool clear; /* overlaps no neighbour */
+    bool below; /* lies below a neighbour, so it is not the last in its page */
 };
 
 static void look_at_neighbour(struct spot *s, const MDB_val *key)
@@ -286,7 +288,8 @@ static void look_at_neighbour(struct spot *s, const MDB_val *key)
     s->clear = s->clear && (other < s->start || other >= s->end);
 }
 
-/* At all on one side of it that may be of its page; then back. rc */
+/* Checks all neighbours on one side that may share the entry's page, then moves back. Returns an
+ * LMDB code. */
 static int look_aside(MDB_cursor *cursor, MDB_cursor_op there, MDB_cursor_op back, struct spot *s)
 {
     unsigned n = 0;
@@ -307,7 +310,7 @@ static int look_aside(MDB_cursor *cursor, MDB_cursor_op there, MDB_cursor_op bac
     return rc;
 }
 
-/* Whether a value that is not behind its key is on pages of its own, as many as it needs. */
+/* For a value that does not follow its key: true if it has the right number of overflow pages. */
 static bool is_on_own_pages(const MDB_val *value, size_t page_bytes)
 {
     const uint8_t *page = (const uint8_t *)value->mv_data - PAGE_HEADER_BYTES;
@@ -320,9 +323,9 @@ static bool is_on_own_pages(const MDB_val *value, size_t page_bytes)
            n == (PAGE_HEADER_BYTES + value->mv_size + page_bytes - 1) / page_bytes;
 }
 
-/* LMDB closes the gap that an entry leaves by what its header says of its length, and gives back
- * the pages that the header names: one that may be damaged must lie in its page, clear of all
- * others, and so must its pages. */
+/* *ret: whether the current entry can be deleted safely. LMDB closes the gap by the length in the
+ * entry's header, and frees the overflow pages that the header names. So a damaged entry must lie
+ * within its page and overlap no other, and its overflow pages must be valid. */
 static int is_sound(struct lmdb_txn *t, bool *ret)
 {
     struct spot s = {.clear = true};
@@ -342,7 +345,7 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     rc = look_aside(t->kv, MDB_NEXT, MDB_PREV, &s);
     if (rc == 0)
         rc = look_aside(t->kv, MDB_PREV, MDB_NEXT, &s);
-    /* Where its page ends is known as long as that is one of the file's. */
+    /* The end of the page is known only while the page is in the map, not a dirty copy. */
     if (!s.below)
         s.clear = s.clear && !t->touched &&
                   (uintptr_t)s.start / st.ms_psize == (uintptr_t)(s.end - 1) / st.ms_psize;

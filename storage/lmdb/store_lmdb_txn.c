@@ -1,6 +1,6 @@
-/* store_lmdb_txn: one write transaction, on the apply's thread. The one exception is a number that
- * is put alone (lmdb_env_number_put): LMDB has one writer at a time, so it comes between two of the
- * apply's, and leaves the counts to them.
+/* store_lmdb_txn: one write transaction, on the apply thread. The exception is lmdb_env_number_put,
+ * from any thread: LMDB has one writer at a time, so it runs between two transactions of the apply
+ * thread, and it does not update the counts.
  *
  * Records are encoded straight into the page that LMDB hands out (MDB_RESERVE).
  *
@@ -8,11 +8,11 @@
  * failure of that last write makes LMDB refuse every later transaction (MDB_PANIC), which is how a
  * repeated attempt tells it from a full disk.
  *
- * LMDB writes many pages with one call. Where a disk or a quota ends, the kernel takes what fits
- * and reports no error, which LMDB calls EIO. A disk that fails does report one, and so does a
- * failed sync: if errno says nothing, it was a short write, for want of room. Should it have been
- * anything else, the repeat is told: a transaction that did not commit is forgotten, and the next
- * one writes all its pages anew.
+ * LMDB writes many pages with one call. At the end of a disk or quota the kernel writes what fits
+ * and reports no error, which LMDB turns into EIO. A failing disk or a failed sync does set errno,
+ * so EIO without errno is taken as a short write for lack of space. If the cause was something
+ * else, the retry reports it: an uncommitted transaction is forgotten, and the next one writes all
+ * its pages anew.
  *
  * A wipe seeks again after each delete: LMDB 0.9.24 has had bugs in going on with a cursor that
  * deleted.
@@ -92,7 +92,7 @@ void lmdb_file_stats(const struct lmdb_env *e, struct store_stats *ret)
 {
     uint64_t file_bytes = atomic_load_explicit(&e->file_bytes, memory_order_relaxed);
 
-    /* The two were stored one after the other. */
+    /* The two counters are not updated together, so used_bytes may be the larger. */
     ret->free_bytes = file_bytes > ret->used_bytes ? file_bytes - ret->used_bytes : 0;
     ret->snapshot_age = lmdb_snapshot_age(e);
 }

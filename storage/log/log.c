@@ -11,9 +11,9 @@
  *                        +----------- all its groups are released <------------------+
  *
  * The head is never freed, so the last durable group is not overwritten before the next one, in
- * another segment, is durable: whatever is released, recovery finds a group at or above the
- * sequence that the store remembers, or knows that something is missing. So it takes two segments
- * to go round, and a new log is given both at once: later the disk may be full.
+ * another segment, is durable. So recovery always finds a group at or above the sequence number
+ * that the store has recorded, or knows that something is missing. The log therefore needs two
+ * segments to cycle, and a new log gets both at once, because the disk may be full later.
  *
  * Neither appenders nor the log thread wait for the keeper: what was admitted fits (log_room.c).
  * After a failed write or sync nothing is tried again: the kernel may have dropped what it could
@@ -63,7 +63,7 @@ static uint64_t room_total(const struct log *l, uint64_t atom)
     return room_without(l, atom, NULL);
 }
 
-/* What must be left for it. */
+/* Free log space that admitting a list of `bytes` requires. */
 static uint64_t room_needed(const struct log *l, size_t bytes, bool reserve)
 {
     return log_room_charge(&l->room, bytes) + (reserve ? 0 : l->room.limits.reserve_bytes);
@@ -158,7 +158,7 @@ void log_wake_keeper(struct log *l)
         pthread_cond_signal(&l->work);
 }
 
-/* The first ones are written into first, so that the last ones can be removed. */
+/* Keeps the free list sorted: low numbers are reused first, so that high ones can be removed. */
 void log_free_segment(struct log *l, struct log_segment *s)
 {
     struct log_segment **at = &l->free;
@@ -307,7 +307,8 @@ uint64_t log_append(struct log *l, struct log_list *list, uint32_t queue, uint64
     l->log_waits = false; /* one signal is enough */
     pthread_mutex_unlock(&l->lock);
     if (waits)
-        pthread_cond_signal(&l->more); /* not before: it would wake up to wait for the lock */
+        /* After unlocking, or the thread would wake to wait for the lock. */
+        pthread_cond_signal(&l->more);
     return first;
 }
 
@@ -467,7 +468,7 @@ static int open_dir(struct log *l, char why[LOG_WHY_BYTES])
     return 0;
 }
 
-/* What is ready when the first appender comes. */
+/* Makes sure that the log has a head before the first append. */
 static int make_first_segment(struct log *l, char why[LOG_WHY_BYTES])
 {
     struct log_segment *s;

@@ -1,11 +1,11 @@
-/* log_direct: one call instead of two, and no work for the page cache.
+/* log_direct: writes and syncs a group in one system call, bypassing the page cache.
  *
  *   records, header, zeroes --copied--> buffer --pwritev, O_DIRECT | O_DSYNC--> disk
  *
  * A write through the page cache copies as well, then marks pages, finds them again for the sync,
  * and keeps them in memory although nobody reads them: a lone put took 5 % longer that way and 7 %
- * more of a processor. A disk that can tell a single write to be durable is not asked to empty its
- * cache either.
+ * more of a processor. And a disk that can make a single write durable need not flush its whole
+ * cache.
  *
  * Not every group can go this way: one record may be larger than the buffer, and a file system may
  * have no direct writes, or want larger blocks than ours (it says EINVAL, at once or at the first
@@ -48,9 +48,9 @@ void log_direct_deinit(struct log_direct *d)
     d->buffer = NULL;
 }
 
-/* False: not now, or never. The very file that is open already, whatever has become of its name.
- * Not by openat: ThreadSanitizer does not know that, and takes the descriptor for one that another
- * thread has just closed. */
+/* Opens the segment for direct writes. False: not possible now, or (d->refused) ever. Goes through
+ * /proc/self/fd to get the same file even if it was renamed. Avoids openat, which ThreadSanitizer
+ * does not intercept: it would take the descriptor for one that another thread has just closed. */
 static bool take_hold(struct log_direct *d, const struct log_segment *s)
 {
     char path[32];
@@ -67,7 +67,7 @@ static bool take_hold(struct log_direct *d, const struct log_segment *s)
     return d->fd >= 0;
 }
 
-/* The bytes copied; 0: they do not fit. */
+/* Copies the iovecs into the buffer. Returns their length, or 0 if they do not fit. */
 static size_t gather(struct log_direct *d, const struct iovec *iov, size_t n_iov)
 {
     size_t len = 0;
@@ -98,7 +98,7 @@ int log_direct_write(struct log_direct *d, const struct log_segment *s, const st
     if (n < 0 && errno != EINVAL)
         return log_segment_explain(s, offset, "write and sync", strerror(errno), why);
     d->refused = n < 0;
-    /* Only a part, whatever the reason: that counts for nothing, and the other way writes and syncs
-     * all of it. */
+    /* A short write, for any reason, returns 0: log_segment_write then writes and syncs the whole
+     * group. */
     return n == (ssize_t)all.iov_len;
 }

@@ -1,11 +1,10 @@
 /* log_group: bytes of the log. The layout is drawn in log_group.h.
  *
- * What is recognised here decides what a node remembers, so the order is: magic and id (cheap, and
- * wrong for nearly every block looked at), then the length against what there is, then the checksum
- * over everything, and only then the rest. The id makes the search safe: recovery looks for groups
- * at every block, also in the middle of what clients wrote, and a client does not know the id. Even
- * a copy of a part of this very log that someone stored as a value is harmless: the groups in it
- * are older than the one that holds it.
+ * Decoding decides which data a node recovers, so it checks in this order: magic and log id (cheap,
+ * and wrong for nearly every block), the length against the bytes available, the checksum, and only
+ * then the rest. The id makes the search safe: recovery looks for groups at every block, also
+ * inside clients' values, and a client does not know the id. Even a copy of this very log stored as
+ * a value is harmless: its groups are older than the group that holds it.
  *
  * The padding is not covered: it is zero by construction and read by nobody.
  */

@@ -18,8 +18,8 @@
  *                   8  ...      payload; the next record follows without a gap
  *
  * Numbers are little-endian. Magic, format, CRC, log id, sequence and length keep their places and
- * meaning in every later format: only what passes its checksum can claim to be newer, a flipped bit
- * cannot. A group begins at a multiple of 4 KiB of its file.
+ * meaning in every later format: a group counts as a newer format only if its checksum is valid, so
+ * a flipped bit cannot pass for one. A group begins at a multiple of 4 KiB of its file.
  */
 #ifndef QUOIT_STORAGE_LOG_GROUP_H
 #define QUOIT_STORAGE_LOG_GROUP_H
@@ -38,24 +38,25 @@ struct log_group {
     uint32_t count, length;
 };
 
-/* What a group of so many bytes of records takes on disk. */
+/* Size on disk of a group with `length` bytes of records: header and padding included. */
 uint64_t log_group_disk_bytes(uint64_t length);
 
-/* The header, checksum included, in front of the records. */
+/* Writes the header, checksum included, that precedes these records. */
 void log_group_encode(const struct log_group *g, const struct iovec *records, size_t n_records,
                       uint8_t out[LOG_GROUP_HEADER_BYTES]);
 void log_record_encode(uint8_t type, uint32_t len, uint8_t out[LOG_RECORD_HEADER_BYTES]);
 
-/* Whether whole bytes begin with a whole group of the log (log_id 0: of any), of whatever format,
- * as its checksum says. *ret only then. Nothing of bytes is believed before it was bounded. */
+/* True, with *ret set, if `bytes` begins with a complete group of this log (log_id 0: of any log)
+ * with a valid checksum, in any format. Lengths are checked against `bytes` before use. */
 bool log_group_decode(struct slice bytes, uint64_t log_id, struct log_group *ret);
-/* Whether bytes begin with the header of a group of the log, whole or not; *ret_seq as it says.
- * Nothing is checked: good for suspecting that a group is there, not for believing what it says. */
+/* True if `bytes` begins with a group header of this log; *ret_seq is the header's sequence number.
+ * The checksum is not verified, so the result is only a hint that a group may be there. */
 bool log_group_claims(struct slice bytes, uint64_t log_id, uint64_t *ret_seq);
-/* Something that may once have been a group begins here. */
+/* True if `bytes` begins with a group's magic. */
 bool log_group_has_magic(struct slice bytes);
 
-/* The record at *at of a group's records, and moves *at behind it. 1; 0: no more; -ERR_CORRUPT. */
+/* Reads the record at offset *at of a group's records and advances *at. 1: a record; 0: no more;
+ * -ERR_CORRUPT. */
 int log_record_next(struct slice records, size_t *at, uint8_t *ret_type, struct slice *ret_payload);
 
 #endif

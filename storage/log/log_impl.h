@@ -13,11 +13,11 @@
 
 /* ---- lists (log_list.c) ---- */
 
-/* Copied bytes of a list. */
+/* Size of a chunk, the buffer for a list's copied bytes. */
 #define LOG_CHUNK_BYTES (32u << 10)
-/* Vectors of one write; a piece has fewer (see log_list.c), with room for header and padding. */
+/* Most iovecs in one write. A piece has fewer (log_list.c), leaving room for header and padding. */
 #define LOG_GROUP_IOVS 1024u
-/* Lists kept for reuse. */
+/* Most lists kept for reuse. */
 #define LOG_SPARES_MAX 64u
 
 struct log_chunk {
@@ -43,21 +43,21 @@ struct log_list {
     struct log_piece *pieces;
     size_t n_pieces, cap_pieces;
     size_t bytes;
-    size_t admitted; /* charged */
-    /* appended */
+    size_t admitted; /* bytes reserved by log_admit */
+    /* set by log_append */
     uint32_t queue;
     uint64_t lsn_last;
-    size_t n_placed; /* pieces */
+    size_t n_placed; /* pieces that are in a group already */
 };
 
 struct log_list *log_list_make(const struct log_room *room);
-/* Drops its references and all but a little memory. */
+/* Empties the list, drops its blob references and frees all but a little of its memory. */
 void log_list_clear(struct log_list *list);
 void log_list_destroy(struct log_list *list);
 
 /* ---- the log ---- */
 
-/* The group in the making. Log thread only. */
+/* The group that is being built and written. Log thread only. */
 struct log_round {
     struct log_group group;
     struct iovec iov[LOG_GROUP_IOVS];
@@ -65,10 +65,11 @@ struct log_round {
     uint8_t header[LOG_GROUP_HEADER_BYTES];
     struct log_segment *segment;
     uint64_t offset, disk_bytes;
-    struct log_list *done; /* lists of which nothing is left */
+    struct log_list *done; /* lists whose last piece is placed */
     struct log_list **done_tail;
-    uint64_t lsn;     /* durable after this round */
-    uint64_t lsn_max; /* of what has a record in the group: the whole of a list cut in pieces */
+    uint64_t lsn; /* durable after this round */
+    /* Highest LSN of any list with a record in the group, even a partly placed list. */
+    uint64_t lsn_max;
     bool touched[LOG_QUEUES_MAX];
 };
 
@@ -84,8 +85,8 @@ struct log {
     struct log_list *pending, **pending_tail;
     struct log_list *spares;
     size_t n_spares;
-    uint64_t lsn_last; /* given out */
-    uint64_t seq_last; /* written, or being written */
+    uint64_t lsn_last; /* last LSN assigned */
+    uint64_t seq_last; /* last group written, or being written */
     uint64_t seq_released;
     struct log_room room;
     struct log_segment **segments; /* by number, ascending */
@@ -96,16 +97,16 @@ struct log {
     struct log_place last; /* the last durable group */
     _Atomic uint64_t used_bytes;
     struct log_segment *free; /* by number */
-    /* The smallest list that was refused, if any. */
+    /* The smallest request that log_admit refused, if any. */
     bool wanted, wanted_reserve;
     size_t wanted_bytes;
     int wanted_error;
-    int64_t spare_bytes;  /* as log_share said, without what was made or removed since */
-    atomic_bool no_space; /* the keeper's last attempt found none */
-    bool try_again;       /* something was released since */
+    int64_t spare_bytes;  /* from log_share, adjusted for segments made or removed since */
+    atomic_bool no_space; /* the keeper's last attempt to make a segment found no space */
+    bool try_again;       /* log_release was called since that attempt */
     bool log_waits;       /* the log thread sleeps */
     bool keeper_waits;
-    time_t unshare_s; /* the keeper's, monotonic: when it looks at all segments next */
+    time_t unshare_s; /* keeper only: monotonic time of the next fs_kind_unshare round */
     bool started;
 
     struct log_round round;
@@ -116,41 +117,42 @@ struct log {
     pthread_t log_thread, keeper_thread;
 };
 
-/* With the lock held. */
+/* True if a list of `bytes` can be admitted. The functions from here to log_wake_keeper need the
+ * lock, unless no thread runs yet. */
 bool log_fits(const struct log *l, size_t bytes, bool reserve);
-/* Or before the threads: what log_used_bytes tells from now on. It is asked at every wake-up. */
+/* Updates the value of log_used_bytes, which is cached because every wake-up reads it. */
 void log_publish_used(struct log *l);
-/* The keeper ought to make a segment, and may, if the disk has room. */
+/* True if the keeper should make a segment and the log's limits allow one. */
 bool log_wants_segment(const struct log *l);
-/* The last segment is to be removed, and may be. */
+/* True if the last segment is surplus and can be removed now. */
 bool log_drops_segment(const struct log *l);
-/* The head is to be removed, and what was admitted fits without the rest of it. */
+/* True if the head is the surplus last segment, and all admitted lists fit without it. */
 bool log_leaves_head(const struct log *l);
-/* Takes the last segment out of the log, which is free; the caller's. */
+/* Takes the last segment, which must be free, out of the log. The caller then owns it. */
 struct log_segment *log_take_last(struct log *l);
 void log_free_segment(struct log *l, struct log_segment *s);
-/* Takes a segment that was made; free. 0 or -ERR_NO_MEMORY. */
+/* Adds a segment to the log as a free one. 0 or -ERR_NO_MEMORY. */
 int log_add_segment(struct log *l, struct log_segment *s);
 uint64_t log_segment_bytes_next(const struct log *l);
-/* Who was refused shall look again: the caller calls on_room once it has let go of the lock. */
+/* True if refused appenders should retry. The caller then calls on_room after unlocking. */
 bool log_room_is_news(struct log *l);
 void log_wake_keeper(struct log *l);
 
-/* Nothing is made durable any more; on_fatal, once. Without the lock. */
+/* Stops making anything durable and calls on_fatal, once. Call without the lock. */
 void log_fail(struct log *l, const char *why);
 
-/* Keeps a few of the lists for later. Without the lock. */
+/* Keeps up to LOG_SPARES_MAX lists for reuse and frees the rest. Call without the lock. */
 void log_recycle_lists(struct log *l, struct log_list *lists);
 
 /* log_writer.c: the log thread. */
-/* The head, if there is one, does not take the next group: a free segment does. */
+/* Makes the first free segment the head, so that the next group goes there. */
 void log_move_head(struct log *l);
 void *log_writer_main(void *arg);
 
 /* log_keeper.c: the thread. */
 void *log_keeper_main(void *arg);
 
-/* log_replay.c: reads what is there and makes head and free segments of it. */
+/* log_replay.c: replays the segments on disk and sorts them into head, used and free. */
 int log_replay_run(struct log *l, const struct log_replay *replay, char why[LOG_WHY_BYTES]);
 
 #endif

@@ -9,9 +9,8 @@
  *   each minute                             gives segments that share blocks with a copy their own
  *   any other error                         the log has failed
  *
- * Only this thread makes and removes files, so nobody who has a client waiting ever does. In the
- * long run it has nothing to do: the log has grown to the size that it needs, and segments go
- * round.
+ * Only this thread makes and removes files, so no client waits for that. In the long run it is
+ * idle: the log has grown to the size that it needs and reuses its segments.
  */
 #include "storage/log/log_impl.h"
 
@@ -33,7 +32,7 @@ static struct timespec monotonic(void)
     return now;
 }
 
-/* With the lock held. Until it was tried long enough ago, something was released, or the end. */
+/* With the lock held. Waits until RETRY_S has passed, log_release was called, or the log stops. */
 static void wait_for_space(struct log *l)
 {
     struct timespec until = monotonic();
@@ -51,7 +50,7 @@ static uint32_t next_number(const struct log *l)
     return l->n_segments ? l->segments[l->n_segments - 1]->number + 1 : 1;
 }
 
-/* With the lock held, which it lets go of meanwhile. 0, 1: stopping, or as log_segment_make. */
+/* Called with the lock held; unlocks meanwhile. 0; 1: stopping; or as log_segment_make. */
 static int make_segment(struct log *l, char why[LOG_WHY_BYTES])
 {
     uint64_t size = log_segment_bytes_next(l);
@@ -72,13 +71,14 @@ static int make_segment(struct log *l, char why[LOG_WHY_BYTES])
     return r;
 }
 
-/* The disk is shared, and others need what is left: the log goes round in what it has. */
+/* False if the shared disk's remaining space is needed by others: the log must reuse its
+ * segments. */
 static bool may_make_segment(const struct log *l)
 {
     return l->n_segments < LOG_SEGMENTS_MIN || l->spare_bytes >= (int64_t)log_segment_bytes_next(l);
 }
 
-/* As make_segment. */
+/* Removes the last segment. Called with the lock held; unlocks meanwhile. */
 static int drop_segment(struct log *l, char why[LOG_WHY_BYTES])
 {
     struct log_segment *s = log_take_last(l);
@@ -90,7 +90,7 @@ static int drop_segment(struct log *l, char why[LOG_WHY_BYTES])
     return r;
 }
 
-/* Tells those who were refused, if there is anything to tell. */
+/* Calls on_room if refused appenders should retry. */
 static void tell(struct log *l)
 {
     if (!log_room_is_news(l))
@@ -100,13 +100,13 @@ static void tell(struct log *l)
     pthread_mutex_lock(&l->lock);
 }
 
-/* Memory for a few bytes, or a descriptor, that is not there is waited for like space. */
+/* True for errors that may pass. A lack of memory or descriptors is retried like a full disk. */
 static bool may_pass(int r)
 {
     return r == -ERR_NO_SPACE || r == -ERR_NO_MEMORY;
 }
 
-/* With the lock held, which it lets go of meanwhile. */
+/* Called with the lock held; unlocks meanwhile. */
 static void tell_short(struct log *l, const char *why)
 {
     if (!l->options.on_short)
@@ -116,7 +116,7 @@ static void tell_short(struct log *l, const char *why)
     pthread_mutex_lock(&l->lock);
 }
 
-/* With the lock held, which it lets go of meanwhile: until there is something to do. */
+/* Sleeps until there is work. Called with the lock held; unlocks meanwhile. */
 static void rest(struct log *l)
 {
     struct timespec until = {.tv_sec = l->unshare_s};
@@ -130,8 +130,8 @@ static void rest(struct log *l)
     l->keeper_waits = false;
 }
 
-/* With the lock held, which it lets go of meanwhile; nobody else makes or removes segments. A
- * backup by `cp` may have been made at any time. */
+/* Gives the segments their own blocks, because a backup by `cp` may have been made at any time.
+ * Called with the lock held; unlocks meanwhile, as only this thread changes the set of segments. */
 static void unshare_segments(struct log *l)
 {
     char why[LOG_WHY_BYTES], name[LOG_FILE_NAME_BYTES];
@@ -153,15 +153,15 @@ static void unshare_segments(struct log *l)
     tell_short(l, why);
 }
 
-/* The same: makes a segment, or waits because there is no room for one. *told: that was said, and
- * none was made since. 0, 1, or negative: the log has failed. */
+/* Makes a segment, or waits if there is no space for one. Locking as above. *told: on_short was
+ * called and no segment was made since. 0, or negative: the log has failed. */
 static int extend(struct log *l, bool *told, char why[LOG_WHY_BYTES])
 {
     bool may = may_make_segment(l);
     int r;
 
     l->try_again = false;
-    snprintf(why, LOG_WHY_BYTES, "no memory"); /* nobody explains that */
+    snprintf(why, LOG_WHY_BYTES, "no memory"); /* the one failure that leaves no message */
     r = may ? make_segment(l, why) : -ERR_NO_SPACE;
     if (r < 0 && !may_pass(r))
         return r;

@@ -8,10 +8,10 @@
  * the promise of log_room.c counts on it. A record joins the last piece if that stays within a
  * group, else it begins a new one; one that is larger than a group is a piece of its own.
  *
- * A value is referenced in its blob from LOG_REF_BYTES_MIN on and copied below: a reference to a
- * few bytes would keep a whole receive buffer alive, and it bounds the vectors of a piece: at most
- * 2 per 4 KiB referenced, and one more per chunk begun, of which two neighbours hold a chunk's
- * bytes. That is below 600 for a piece of 1 MiB.
+ * A value of at least LOG_REF_BYTES_MIN is referenced in its blob; a smaller one is copied, because
+ * a reference would keep a whole receive buffer alive. The threshold also bounds the iovecs of a
+ * piece: at most 2 per 4 KiB referenced, plus one per chunk (two neighbouring chunks hold at least
+ * a chunk's worth of bytes). That is below 600 for a piece of 1 MiB.
  */
 #include "storage/log/log_impl.h"
 
@@ -56,7 +56,7 @@ static bool grow_vectors(struct log_list *list)
     return true;
 }
 
-/* A chunk in front with so many bytes of room. */
+/* Makes sure that the first chunk has `bytes` of free space. */
 static bool reserve_bytes(struct log_list *list, size_t bytes)
 {
     struct log_chunk *c = list->chunks;

@@ -5,8 +5,8 @@
  * stands. A WIPE has no more than its group's; a range that ends before it begins is corrupt, so
  * that replay never has to guess.
  *
- * Damage and lengths that do not fit are told before anything is believed, as in record.c. Names
- * and keys beyond the limits are corrupt too: nobody who keeps to the contract writes them.
+ * As in record.c, lengths and checksums are verified before any field is used. Names and keys
+ * beyond the limits are corrupt too, because no correct writer produces them.
  */
 #include "storage/log/log_record.h"
 #include "storage/bytes.h"

@@ -1,4 +1,4 @@
-/* log_record: what stands in the log, as bytes. Pure.
+/* log_record: the payloads of the log's records, as bytes. Pure.
  *
  *   STATE   u16 length of the store key | store key | record (header of 24 bytes, value: record.h)
  *   FACT    u8 length of the name | name | fact (header of 8 bytes, value: record.h)
@@ -13,7 +13,7 @@
 #include "storage/record.h"
 #include "storage/store.h"
 
-/* A fact's name with the prefix of whoever it belongs to. */
+/* Longest name of a fact, with its prefix ("f:" for the caller's, "s:" for the store's). */
 #define LOG_FACT_NAME_MAX (STORE_META_NAME_MAX + 2u)
 
 enum log_type {
@@ -22,7 +22,7 @@ enum log_type {
     LOG_WIPE = 3
 };
 
-/* The pieces of a record: log_list_add takes them. Slices point into head, and at the caller's. */
+/* The pieces of a record, for log_list_add. They point into `head` and into the caller's value. */
 struct log_pieces {
     struct slice piece[3];
     size_t n;

@@ -1,4 +1,4 @@
-/* log_replay: what the last process left.
+/* log_replay: recovers the groups that the previous process left in the log.
  *
  *   1. search   every block of every segment: all whole groups of this log above applied_seq, and
  *               the highest one up to it. Behind a whole group the search goes on at its end.
@@ -10,24 +10,24 @@
  *   4. rewrite  the last group, identically, and sync it: a process that died before its sync left
  *               it in the page cache, where this one has just read it.
  *
- * The search is exhaustive on purpose, although block 0 of each segment would tell nearly all: a
- * write that a disk lost shows only as a later group that stands somewhere. It costs one pass over
- * the files, as fast as the disk reads. Blocks inside a torn group hold what clients wrote, and are
- * looked at too: without the log's id nothing there passes.
+ * The search is exhaustive on purpose, although block 0 of each segment would tell nearly
+ * everything: a write that the disk lost shows only through a later group, which may be anywhere.
+ * It costs one sequential pass over the files. Blocks inside a torn group hold clients' data and
+ * are searched too; they cannot pass as groups without the log's id.
  *
- * A log that ends below applied_seq, or below another group of which the store knows that it was
- * durable, is the wrong one, or a part of it is gone: the last durable group is never overwritten
- * before the next is durable (log.c), so one at or above them is always there. To go on there would
- * give the numbers of groups that were lost to others, and what the store remembers of those would
- * be taken for these. Groups of another log are recognised in block 0 only, where clients cannot
- * write; anything that looks so further inside may be a client's invention.
+ * A log is refused if it ends below applied_seq, or below another group that the store knows was
+ * durable. It is then the wrong log, or part of it is gone, because the last durable group is never
+ * overwritten before the next is durable (log.c). Continuing would reuse the sequence numbers of
+ * the lost groups, and the store would take the new groups for applied. Groups of another log are
+ * recognised in block 0 only, where clients cannot write; further inside they may be a client's
+ * data.
  *
- * After a clean stop nothing is left to be found, and the store knows where the last group stands
- * (log_replay.last): if it is there, whole, and nothing that looks like a later one where the next
- * would have been written, nothing is searched. The store must forget that before anything is
- * appended. So if it still knows, and the log ends elsewhere, one of the two is an older copy: what
- * the log has behind that place must not be added to it. And if the log's directory holds nothing,
- * nothing is missing: it gets a new log, with an id of its own, lest the other one come back.
+ * After a clean stop the store knows where the last group is (log_replay.last). If that group is
+ * intact, and no later one appears where the next would have been written, the search is skipped.
+ * The store must forget that position before anything is appended. So if the store still knows it
+ * and the log ends elsewhere, store or log is an older copy, and the log's later groups must not be
+ * applied. If the log's directory is empty, nothing is missing: the store gets a new log with a new
+ * id, so that the old log cannot come back.
  *
  * Opening changes nothing but that one rewrite, so it may be cut off anywhere and repeated.
  *
@@ -57,7 +57,7 @@ struct found {
 struct search {
     struct log *l;
     const struct log_replay *replay;
-    struct log_replay anew; /* of a new log for an old store */
+    struct log_replay anew; /* replaces *replay when an old store gets a new log */
     char *why;
     uint64_t log_id; /* 0: a new store, no group is wanted */
     struct found *found;
@@ -98,8 +98,8 @@ static int say(const struct search *s, int error, const char *sentence)
 
 /* ---- 1. search ---------------------------------------------------------------------------- */
 
-/* For a whole segment, in large pages if the system has them: on virtual machines a start spent
- * more time on getting 4 KiB at a time than on reading. */
+/* Allocates a buffer for a whole segment, in huge pages if possible: on virtual machines a start
+ * spent more time on 4 KiB page faults than on reading. */
 static uint8_t *alloc_large(size_t len)
 {
     size_t rounded = (len + LARGE_PAGE_BYTES - 1) / LARGE_PAGE_BYTES * LARGE_PAGE_BYTES;
@@ -203,8 +203,8 @@ static int open_segments(struct search *s)
     for (size_t i = 0; r == 0 && i < n; i++) {
         struct log_segment *segment;
 
-        /* Made one after the other, and the last one removed first; each time the directory was
-         * synced. */
+        /* Numbers have no gaps: segments are made in order and removed from the end, with a
+         * directory sync each time. */
         if (numbers[i] != i + 1) {
             snprintf(s->why, LOG_WHY_BYTES, "segment %zu is missing, while segment %u is there",
                      i + 1, numbers[i]);
@@ -241,7 +241,7 @@ static bool needs_no_log(const struct search *s)
     return s->log_id && replay->stopped && replay->last.seq == replay->applied_seq;
 }
 
-/* There is none, or one that another process has begun, and no more: no group was ever written. */
+/* True if the directory has no log, or only one that was begun and never got a group. */
 static bool is_gone(const struct search *s)
 {
     uint8_t head[LOG_GROUP_HEADER_BYTES];
@@ -255,7 +255,7 @@ static bool is_gone(const struct search *s)
     return true;
 }
 
-/* As for a new store. */
+/* Begins a new log, as for a new store. */
 static int begin_anew(struct search *s)
 {
     if (s->l->options.needs_old)
@@ -293,8 +293,8 @@ static bool is_followed(struct search *s, const struct found *last)
     return false;
 }
 
-/* The group that the store remembers as the last one is where it ought to be: the log has ended
- * with it. Anything else is a matter for the search. */
+/* True if the log ends with the group that the store recorded as its last. Otherwise the log must
+ * be searched. */
 static bool is_clean(struct search *s)
 {
     const struct log_place *last = &s->replay->last;
@@ -309,7 +309,8 @@ static bool is_clean(struct search *s)
         return false;
     rest = (size_t)(f.segment->size - last->offset);
     len = rest < LOG_GROUP_BYTES_MAX ? rest : LOG_GROUP_BYTES_MAX;
-    whole = decode_at(s, &f, len) || (len < rest && decode_at(s, &f, rest)); /* a single record */
+    /* May be one large record. */
+    whole = decode_at(s, &f, len) || (len < rest && decode_at(s, &f, rest));
     return whole && f.group.seq == last->seq && f.group.format == LOG_GROUP_FORMAT &&
            !is_followed(s, &f) && note(s, &f) == 0;
 }

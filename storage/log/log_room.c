@@ -1,13 +1,13 @@
-/* log_room: a promise about space, kept by counting.
+/* log_room: guarantees by counting that every admitted list fits into the log.
  *
- * Groups go into one stretch of ready blocks after the other: the rest of the head, then each free
- * segment. A group never straddles two, so the end of a stretch may stay unused. Lists are cut into
- * atoms when they are filled: whole lists that fit one group, or pieces of a larger one; a group is
- * one atom or several that fit together, and the log thread takes fewer of them rather than leave
- * a stretch. So
+ * Groups fill one *stretch* of ready blocks after the other: the rest of the head, then each free
+ * segment. A group never straddles two stretches, so the end of a stretch may stay unused. Lists
+ * are cut into *atoms* when they are filled: a whole list that fits one group, or a piece of a
+ * larger list. A group is one or more atoms, and the log thread takes fewer atoms rather than leave
+ * a stretch early. So
  *
- *   - what a list takes is at most the sum of its atoms, each with a header and rounded up: charge;
- *   - what a stretch loses is less than the atom that did not fit any more.
+ *   - a list takes at most the sum of its atoms, each with a header and rounded up: its *charge*;
+ *   - the unused end of a stretch is smaller than the atom that did not fit into it.
  *
  * With w = largest atom - 1 block, everything charged fits if it is at most
  *
@@ -130,7 +130,7 @@ void log_room_give(struct log_room *r, size_t bytes)
 
     if (bytes == 0)
         return;
-    /* Who appends without being admitted, or more than was. */
+    /* Fails if a list was appended without being admitted, or larger than admitted. */
     assert(r->charged >= charge && r->n_of_class[c] > 0);
     r->n_of_class[c]--;
     r->charged -= charge;

@@ -1,23 +1,22 @@
-/* log_room: how much may be admitted so that it certainly fits. Pure arithmetic. See log_room.c.
- */
+/* log_room: computes how many bytes the log can admit and be sure to fit. Pure. See log_room.c. */
 #ifndef QUOIT_STORAGE_LOG_ROOM_H
 #define QUOIT_STORAGE_LOG_ROOM_H
 
 #include "storage/log/log.h"
 
-/* What follows from the size of a segment. */
+/* Limits that follow from the segment size. */
 struct log_room_limits {
-    uint64_t group_bytes; /* a group of several records takes at most this on disk */
-    uint64_t atom_bytes;  /* any group: one record of the largest size alone */
+    uint64_t group_bytes; /* largest size on disk of a group of several records */
+    uint64_t atom_bytes;  /* largest size on disk of any group: the largest record alone */
     uint64_t reserve_bytes;
-    uint64_t ahead_bytes;   /* kept ready, at least */
-    uint64_t segment_bytes; /* of a new segment, and of a smaller one */
+    uint64_t ahead_bytes;   /* least space to keep ready ahead of the head */
+    uint64_t segment_bytes; /* size of a new segment; next field: its least size */
     uint64_t segment_bytes_min;
 };
 
 #define LOG_ROOM_CLASSES 20u
 
-/* Admitted and not yet placed. */
+/* Accounts for the lists that are admitted and not yet placed in a group. */
 struct log_room {
     struct log_room_limits limits;
     uint64_t charged;
@@ -28,23 +27,22 @@ struct log_room {
 /* segment_bytes: of log_options, not 0. */
 void log_room_init(struct log_room *r, uint32_t segment_bytes);
 
-/* Most bytes that the records of one piece may have together, headers of records included. */
+/* Most bytes of records in one piece, record headers included. */
 size_t log_room_piece_bytes(const struct log_room *r);
 /* The largest record, header included. */
 size_t log_room_record_bytes(const struct log_room *r);
 
-/* What a list of so many bytes takes on disk at most; 0 for none. */
+/* Most disk space that a list of `bytes` can take; 0 for an empty list. */
 uint64_t log_room_charge(const struct log_room *r, size_t bytes);
-/* The largest group that a list of so many bytes may bring, or has been charged; whichever is more.
- */
+/* Size on disk of the largest group to expect from the lists charged and one more of `bytes`. */
 uint64_t log_room_atom(const struct log_room *r, size_t bytes);
 void log_room_take(struct log_room *r, size_t bytes);
 void log_room_give(struct log_room *r, size_t bytes);
 
-/* Of one stretch after the other: what groups of at most atom bytes can count on. Start with {0}.
- */
+/* Sums the space in consecutive stretches of free blocks that groups of at most `atom` bytes are
+ * sure to be able to use. Start with {0}. */
 struct log_room_sum {
-    uint64_t before; /* the last stretch excluded */
+    uint64_t before; /* usable bytes of all stretches but the last */
     uint64_t last;
 };
 void log_room_add(struct log_room_sum *sum, uint64_t atom, uint64_t bytes);

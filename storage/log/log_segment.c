@@ -18,12 +18,13 @@
  * The directory is synced whenever the log is opened: a process that died between rename and sync
  * leaves a name that this one sees and a power cut could still take away.
  *
- * Zeroes, and what recovery has read, are dropped from the page cache: nobody reads them again, and
- * a small write into a large folio of theirs would count as a write of all of it.
+ * Zeroes, and the data that recovery has read, are dropped from the page cache: they are never read
+ * again, and a small write into one of their large folios would count as a write of the whole
+ * folio.
  *
  * Segments are never made smaller. The log keeps the size that it once needed, at most bytes_max,
- * as long as the disk has room; then the last ones go, one after the other. Reading goes through
- * read, not through a map: a bad block is then an error and not a signal.
+ * as long as the disk has room; on a disk that fills, segments are removed from the end. Reading
+ * goes through read, not through a map: a bad block is then an error and not a signal.
  */
 #include "storage/log/log_segment.h"
 
@@ -56,7 +57,7 @@ static int explain_errno(char why[LOG_WHY_BYTES], const char *name, const char *
 
     snprintf(why, LOG_WHY_BYTES, "%.64s: cannot %.64s: %.64s", name, what, strerror(e));
     if (e == ENOMEM || e == EMFILE || e == ENFILE)
-        return -ERR_NO_MEMORY; /* of which others may give some back */
+        return -ERR_NO_MEMORY; /* may pass when others free some */
     return is_no_space(e) ? -ERR_NO_SPACE : -ERR_IO;
 }
 
@@ -72,7 +73,7 @@ static void new_name(uint32_t number, char name[LOG_FILE_NAME_BYTES])
 
 /* ---- finding ------------------------------------------------------------------------------ */
 
-/* 0: not ours. */
+/* The segment number in a file name; 0: not a segment's name. */
 static uint32_t parse_name(const char *name, bool *ret_new)
 {
     char again[LOG_FILE_NAME_BYTES];
@@ -242,7 +243,7 @@ static int put_in_place(int dir_fd, const char *from, const char *to, char why[L
         return explain_errno(why, from, "rename it");
     if (fsync(dir_fd) == 0)
         return 0;
-    /* Whole, but perhaps not there after a power cut: it goes again. */
+    /* The rename may not survive a power cut, so remove the segment again. */
     r = explain_errno(why, to, "sync its directory");
     unlinkat(dir_fd, to, 0);
     return r;

@@ -18,7 +18,7 @@ void log_move_head(struct log *l)
 {
     struct log_segment *old = l->head, *next = l->free;
 
-    /* log_room.c promises one. */
+    /* Admission (log_room.c) guarantees a free segment. */
     assert(next);
     l->free = next->next;
     next->next = NULL;
@@ -52,7 +52,7 @@ static void begin_group(struct log *l, const struct log_piece *piece)
     round->n_iov = 1;
 }
 
-/* False: it has to wait for the next group. */
+/* Adds the piece to the group. False: it must wait for the next group. */
 static bool place_piece(struct log *l, const struct log_list *list, const struct log_piece *piece)
 {
     struct log_round *round = &l->round;
@@ -157,7 +157,8 @@ static void finish_group(struct log *l)
         l->options.on_room(l->options.ctx);
 }
 
-/* False: stopped, and nothing left. */
+/* Waits for pending lists and places a group. False: the log has stopped with nothing left, or has
+ * failed. */
 static bool gather(struct log *l)
 {
     bool some;

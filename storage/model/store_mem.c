@@ -1,7 +1,7 @@
 /* store_mem: the model of a store. Simple on purpose: it is what the real one is compared with.
  *
- *   journal   | op 41 | op 42 | op 43 | ...        operations after `durable`, with how to undo
- * each ^ durable                ^ last
+ *   journal   | op 41 | op 42 | op 43 | ...    operations after `durable`, with how to undo each
+ *             ^ durable                 ^ last
  *
  * Records are a sorted array of pointers to entries; an entry is never changed, a merge puts a new
  * one in its place and the journal keeps the old. sync(lsn) drops the journal up to lsn;
@@ -9,7 +9,7 @@
  * the clock are shown "as last made durable", so they wait in the journal and are carried out by
  * sync.
  *
- * What it models: reads see at once what was submitted, with the LSN it would take to be sure of it
+ * What it models: reads see at once what was submitted, with the LSN that must be durable first
  * (for an absent key that of the newest wipe or purge); outcomes are reapable only once durable; a
  * crash keeps any prefix >= durable and forgets every outcome that was not reaped. After a crash
  * the LSNs go on from the prefix kept, as a restarted process would count anew. A purge is over at
@@ -20,7 +20,7 @@
  * open read, because reads lend their bytes. Failing to allocate is answered like the real store
  * does where an answer exists, and aborts in sync and crash, which have none.
  *
- * With auto_sync nothing is notified: whoever submits knows that it can reap.
+ * With auto_sync notify is not called: the submitter knows that it can reap.
  */
 #include "storage/model/store_mem.h"
 
@@ -36,7 +36,7 @@
 #include "storage/scrub_fold.h"
 #include "storage/store_check.h"
 
-/* gcc's analyzer takes what is kept behind a pointer that it was given for lost; ASan does not. */
+/* gcc's analyzer reports memory stored behind a pointer argument as leaked; ASan finds no leak. */
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic ignored "-Wanalyzer-malloc-leak"
 #endif
@@ -220,7 +220,7 @@ static void put_in_place(struct store_mem *m, struct entry *e)
 
 /* ---- the journal -------------------------------------------------------------------------- */
 
-/* Room for so many more. */
+/* Makes room for n_journal more journal records and n_entries more entries. */
 static int reserve(struct store_mem *m, size_t n_journal, size_t n_entries)
 {
     struct journal_record *journal =
@@ -552,7 +552,7 @@ static size_t mem_reap(struct store *s, uint32_t queue, struct store_done *out, 
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
-/* What it takes to be sure of something written at lsn. */
+/* The LSN that a read of something written at `lsn` must wait for; 0 if it is durable. */
 static uint64_t revealed(const struct store_mem *m, uint64_t lsn)
 {
     return lsn > m->durable ? lsn : 0;
@@ -692,7 +692,7 @@ static int mem_scrub(struct store *s, uint32_t queue, const struct store_scrub_p
     struct store_mem *m = mem_of(s);
     struct store_range range = zone_range(from->zone);
     size_t i = scan_first(m, range, slice_of(from->after, from->after_len));
-    bool ended = false; /* seen to: what is full has not looked */
+    bool ended = false; /* a full slice does not check whether the zone has ended */
     struct scrub_fold f;
 
     if (!scrub_box_claim(&m->scrub, queue))
