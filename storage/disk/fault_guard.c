@@ -115,11 +115,10 @@ bool fault_guard_install(int fd, const char *path)
         "quoit: the data file %.600s is damaged or has been cut short: a page that should be in "
         "it cannot be read. " ADVICE,
         path);
-    snprintf(
-        guard.in_reader, sizeof(guard.in_reader),
-        "quoit: the data file %.600s is damaged: its pages led the code that walks them astray "
-        "(or, if the file proves good, this is a bug). " ADVICE,
-        path);
+    snprintf(guard.in_reader, sizeof(guard.in_reader),
+             "quoit: the data file %.600s is damaged: LMDB crashed while reading its pages (or, if "
+             "the file proves good, this is a bug). " ADVICE,
+             path);
     sigemptyset(&action.sa_mask);
     for (size_t i = 0; i < N_GUARDED; i++)
         ok = sigaction(guarded[i], &action, &guard.old[i]) == 0 && ok;

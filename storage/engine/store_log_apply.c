@@ -169,8 +169,7 @@ void store_log_fail_disk(struct store_log *s, const char *why)
     char sentence[COMMIT_WHY_BYTES + 512];
 
     snprintf(sentence, sizeof(sentence),
-             "store %.256s: %s. What its disk holds is not known any more: nothing more is "
-             "acknowledged",
+             "store %.256s: %s. The disk's content is now unknown, so nothing more is acknowledged",
              s->dir, why);
     store_log_fail(s, sentence);
 }

@@ -246,7 +246,7 @@ int store_log_recover(struct store_log *s, const struct log_options *options, ch
     int r = read_all(s);
 
     if (r < 0) {
-        snprintf(why, STORE_WHY_BYTES, "store %.200s: its own facts cannot be read", s->dir);
+        snprintf(why, STORE_WHY_BYTES, "store %.200s: its metadata cannot be read", s->dir);
         return r;
     }
     replay.log_id = s->log_id;

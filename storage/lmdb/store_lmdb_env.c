@@ -170,8 +170,8 @@ static void unshare_lock(const char *dir)
 static int explain_map(char *why, const char *dir, uint64_t map_bytes)
 {
     snprintf(why, STORE_WHY_BYTES,
-             "store %.200s: cannot map the data file: %llu MiB of addresses are more than this "
-             "process may have (ulimit -v). Start with a smaller --map-size",
+             "store %.200s: cannot map the data file: %llu MiB exceed the address space limit of "
+             "this process (ulimit -v). Start with a smaller --map-size",
              dir, (unsigned long long)(map_bytes >> 20));
     return -ERR_NO_MEMORY;
 }
@@ -230,7 +230,7 @@ static int check_format(struct lmdb_env *e, struct lmdb_txn *t, char *why)
     if (r == -ERR_FORMAT)
         found = UINT64_MAX; /* a fact in a newer format */
     else if (r < 0)
-        return explain(why, r, e->dir, "its own facts cannot be read: the data file is damaged");
+        return explain(why, r, e->dir, "its metadata cannot be read: the data file is damaged");
     if (found && (found < STORE_FORMAT_RELEASED || found > store_format_max()))
         return explain(why, -ERR_FORMAT, e->dir, STORE_FORMAT_WHY);
     e->fact_format = found ? (uint32_t)found : e->dir_format ? e->dir_format : STORE_FORMAT_FIRST;

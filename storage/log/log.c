@@ -319,8 +319,7 @@ void log_fail(struct log *l, const char *why)
     if (atomic_exchange(&l->failed, true))
         return;
     snprintf(sentence, sizeof(sentence),
-             "log %.256s: %s. What its disk holds is not known any more: nothing more is "
-             "acknowledged",
+             "log %.256s: %s. The disk's content is now unknown, so nothing more is acknowledged",
              l->dir, why);
     l->options.on_fatal(l->options.ctx, sentence);
 }
@@ -422,7 +421,7 @@ static int check_options(const struct log_options *o, char why[LOG_WHY_BYTES])
     assert(o->segment_bytes % LOG_BLOCK_BYTES == 0 && o->segment_bytes >= LOG_SEGMENT_BYTES_MIN);
     if (o->bytes_max >= 2 * (uint64_t)o->segment_bytes)
         return 0;
-    snprintf(why, LOG_WHY_BYTES, "a log of %llu bytes is too small: it takes two segments of %u",
+    snprintf(why, LOG_WHY_BYTES, "a log of %llu bytes is too small: it needs two segments of %u",
              (unsigned long long)o->bytes_max, o->segment_bytes);
     return -ERR_CONFIG;
 }

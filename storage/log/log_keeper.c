@@ -145,11 +145,10 @@ static void unshare_segments(struct log *l)
     if (i == l->n_segments)
         return;
     log_segment_name(l->segments[i]->number, name);
-    snprintf(
-        why, sizeof(why),
-        "%s shares its blocks with a copy, and the disk has no room for others: writing into it "
-        "may end the node. Remove the copy, and make copies with `cp --reflink=never`",
-        name);
+    snprintf(why, sizeof(why),
+             "%s shares its blocks with a copy, and the disk has no room to unshare them: a write "
+             "may end the node. Remove the copy, and make copies with `cp --reflink=never`",
+             name);
     tell_short(l, why);
 }
 

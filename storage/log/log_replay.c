@@ -436,7 +436,7 @@ static int hand_out_group(struct search *s, const struct found *f)
         return r;
     records = slice_of(s->bytes, LOG_GROUP_HEADER_BYTES + f->group.length);
     if (!log_group_decode(records, s->log_id, &again) || again.seq != f->group.seq)
-        return explain(s, ERR_IO, f->segment, f->offset, "the disk reads differently each time");
+        return explain(s, ERR_IO, f->segment, f->offset, "two reads returned different data");
     records = slice_of(s->bytes + LOG_GROUP_HEADER_BYTES, f->group.length);
     if (!f->segment->last_seq)
         f->segment->lsn_before = s->lsn;

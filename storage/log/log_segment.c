@@ -173,10 +173,10 @@ int log_segment_open(int dir_fd, uint32_t number, struct log_segment **ret, char
     if (fd < 0)
         return explain_errno(why, name, "open it");
     if (fstat(fd, &st) != 0) {
-        r = explain_errno(why, name, "look at it");
+        r = explain_errno(why, name, "stat it");
     } else if (st.st_size < (off_t)LOG_SEGMENT_BYTES_MIN || st.st_size > (off_t)UINT32_MAX ||
                st.st_size % LOG_BLOCK_BYTES) {
-        snprintf(why, LOG_WHY_BYTES, "%s: %lld bytes are no length of a segment: it was cut", name,
+        snprintf(why, LOG_WHY_BYTES, "%s: %lld bytes is not a valid segment size: it was cut", name,
                  (long long)st.st_size);
         r = -ERR_CORRUPT;
     } else {
@@ -327,8 +327,8 @@ int log_segment_write(const struct log_segment *s, struct iovec *iov, size_t n_i
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0)
-            return log_segment_explain(s, at, "write",
-                                       n == 0 ? "nothing was taken" : strerror(errno), why);
+            return log_segment_explain(s, at, "write", n == 0 ? "0 bytes written" : strerror(errno),
+                                       why);
         at += (uint64_t)n;
         advance(&iov, &n_iov, (size_t)n);
     }
