@@ -19,6 +19,8 @@
  */
 #include "tests/sim/sim.h"
 
+#include "server/core/seam/id.h"
+
 #include <stdlib.h>
 
 static void *grow(void *list, size_t n, size_t *cap, size_t size)
@@ -76,7 +78,8 @@ void linear_sent(struct world *w, const struct node *n, uint32_t worker,
     struct tombstone *t;
     int key;
 
-    if (msg->type != PEER_PUT || !msg->u.put.state.deleted || msg->u.put.source || msg->id >> 63)
+    if (msg->type != PEER_PUT || !msg->u.put.state.deleted || msg->u.put.source ||
+        id_owner(msg->id) == OWNER_RELAY)
         return; /* neither write-backs nor what is passed on */
     key = client_key_index(w, &msg->u.put.key);
     t = key < 0 ? NULL : tombstone_of(w, (uint32_t)key, msg->u.put.state.version);

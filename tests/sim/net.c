@@ -10,6 +10,8 @@
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
 #include "tests/sim/sim.h"
 
+#include "server/core/seam/id.h"
+
 #include <stdlib.h>
 
 #define ID_FROM(id) ((uint32_t)((id) >> 16) & 0xff)
@@ -193,7 +195,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
 {
     struct blob *bytes = pack(w, msg);
 
-    if (msg->error == ERR_DEADLINE && (to->kind != ADDR_WORKER || !(msg->id >> 63)))
+    if (msg->error == ERR_DEADLINE && (to->kind != ADDR_WORKER || id_owner(msg->id) != OWNER_RELAY))
         sim_fail(w, "%s tells more than a relaying worker that it dropped a message", n->name);
     check_tenure(w, n, worker, msg);
     linear_sent(w, n, worker, msg);

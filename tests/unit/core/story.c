@@ -1,5 +1,6 @@
 /* story: see story.h. */
 #include "tests/unit/core/story.h"
+#include "server/core/seam/id.h"
 #include "storage/merge.h"
 #include "tests/unit/test.h"
 
@@ -165,7 +166,7 @@ void story_step(struct story *s, struct event *e)
     if (grant) {
         struct event done = {.type = EVENT_STORED};
 
-        done.u.stored.cookie = UINT64_MAX;
+        done.u.stored.cookie = id_make(OWNER_CLOCK, 0);
         story_step(s, &done);
     }
 }
