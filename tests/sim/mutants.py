@@ -34,9 +34,6 @@ JOB_SEEDS = 500
 MUTANTS = [
     ("answers before what it shows is durable", "server/core",
      "if (lsn > w->durable_lsn) {", "if (false) {"),
-    ("a corrupt record is taken for an absent one", "server/core",
-     "err = in->u.got.error ? -in->u.got.error : replica_check(w, &p->replica, USE_READ);",
-     "err = replica_check(w, &p->replica, USE_READ);"),
     ("acknowledges before the sync", "storage",
      "q->dones[q->first].lsn <= m->durable", "true"),
     ("one of three is a quorum", "server/core",
@@ -67,11 +64,6 @@ MUTANTS = [
     # found by the simulator
     ("gives up when one slot has something newer", "server/core",
      "(may_restamp ? t.done : acks) +", "acks +"),
-    ("forgets that a resent write may have arrived", "server/core",
-     "s->lost = s->lost || s->phase == PHASE_ASKED;\n            put_ask", "put_ask"),
-    ("forgets that a write to a node that went down may have arrived",
-     "server/core",
-     "s->lost = s->lost || s->phase == PHASE_ASKED; /* it may", "/* it may"),
     # found by the simulator
     ("a new ring forgets where a write may be", "server/core",
      "op->slots[0].maybe = op->slots[0].lost = maybe;", "op->slots[0].maybe = maybe;"),
@@ -95,11 +87,6 @@ MUTANTS = [
     ("a get answers with any whole state", "server/core",
      "if (fresh && version_compare(fresh->version, answer->version) == 0)",
      "if (fresh)"),
-    ("a get of a full cluster goes by the first who answer", "server/core",
-     "n_reached(answers, n, v, true) + n_silent >= need", "false"),
-    ("a get at all of a full cluster goes by a majority", "server/core",
-     "op->held != HELD_NOT_ASKED || op->level == LEVEL_ALL ||",
-     "op->held != HELD_NOT_ASKED ||"),
     ("a get takes who is silent for a holder", "server/core",
      "if (!a->answered)\n        return false;", "if (!a->answered)\n        return true;"),
     ("a read merges to the oldest", "server/core",
@@ -108,14 +95,6 @@ MUTANTS = [
     ("a scan merges to the oldest", "server/core",
      "version_compare(head->record->state.version, newest->state.version) > 0",
      "version_compare(head->record->state.version, newest->state.version) < 0"),
-    ("a scan reads past where a page broke off", "server/core",
-     "else if (answer->more)", "else if (false)"),
-    # found by the simulator
-    ("a relayed put is never forgotten", "server/core",
-     "if (is_relayed(p->from, p->id))\n            pending_refuse",
-     "if (false)\n            pending_refuse"),
-    ("stamps at once after a start", "server/core",
-     ".start_ms = bound_ms", ".start_ms = 0"),
     ("stamps without a lease", "server/core",
      "if (version_wall_ms(next) > c->bound_ms)", "if (false)"),
     ("follows any clock", "server/core",
@@ -146,9 +125,6 @@ MUTANTS = [
      "if (until_ms && until_ms <= w->now_ms) {", "if (false) {"),
     ("a put that is dropped for its deadline is told as refused", "server/core",
      "w->stats.n_dropped++;\n    if (is_relayed(from, msg->id))", "w->stats.n_dropped++;"),
-    ("a relayed request that is dropped is never forgotten", "server/core",
-     "w->stats.n_dropped++;\n    if (is_relayed(from, msg->id))",
-     "w->stats.n_dropped++;\n    if (false)"),
     ("what the edge drops is never forgotten", "server/core",
      "if (done->error == -ERR_DEADLINE) {\n        pending_drop(w, p, out);",
      "if (done->error == -ERR_DEADLINE) {"),
@@ -210,7 +186,31 @@ UNIT_MUTANTS = [
      "return newest->deleted && newest->version.hlc <= a->floor;", "return false;"),
     ("a node that missed puts of a coordinator is not told", "server/core",
      "        tell_missed(w, node, out);", "        w->nodes[node].missed = false;"),
-    # one simulation in 1500 and more meets it
+    # the simulator meets these too, but may need a thousand seeds and more
+    ("a corrupt record is taken for an absent one", "server/core",
+     "err = in->u.got.error ? -in->u.got.error : replica_check(w, &p->replica, USE_READ);",
+     "err = replica_check(w, &p->replica, USE_READ);"),
+    ("forgets that a resent write may have arrived", "server/core",
+     "s->lost = s->lost || s->phase == PHASE_ASKED;\n            put_ask", "put_ask"),
+    ("forgets that a write to a node that went down may have arrived",
+     "server/core",
+     "s->lost = s->lost || s->phase == PHASE_ASKED; /* it may", "/* it may"),
+    ("a get of a full cluster goes by the first who answer", "server/core",
+     "n_reached(answers, n, v, true) + n_silent >= need", "false"),
+    ("a get at all of a full cluster goes by a majority", "server/core",
+     "op->held != HELD_NOT_ASKED || op->level == LEVEL_ALL ||",
+     "op->held != HELD_NOT_ASKED ||"),
+    ("a scan reads past where a page broke off", "server/core",
+     "else if (answer->more)", "else if (false)"),
+    # found by the simulator
+    ("a relayed put is never forgotten", "server/core",
+     "if (is_relayed(p->from, p->id))\n            pending_refuse",
+     "if (false)\n            pending_refuse"),
+    ("stamps at once after a start", "server/core",
+     ".start_ms = bound_ms", ".start_ms = 0"),
+    ("a relayed request that is dropped is never forgotten", "server/core",
+     "w->stats.n_dropped++;\n    if (is_relayed(from, msg->id))",
+     "w->stats.n_dropped++;\n    if (false)"),
     ("heals with the first answer, not the newest", "server/core",
      "    if (merge_states(&h->state, state) != OUTCOME_STORED)\n        return true;",
      "    if (h->state.kind != STATE_NONE)\n        return true;"),
@@ -235,8 +235,8 @@ UNIT_MUTANTS = [
      "epoch == read->epoch + 1 && !p->is_misled &&", "epoch == read->epoch + 1 &&"),
 ]
 
-UNIT_TESTS = ["test_purge", "test_floor", "test_core_values", "test_register",
-              "test_register_voters", "test_fill", "test_antientropy", "test_coordinator"]
+UNIT_TESTS = ["test_coordinator", "test_replica", "test_core_values", "test_purge", "test_floor",
+              "test_register", "test_register_voters", "test_fill", "test_antientropy"]
 
 # Slots that change hands: caught with --moves.
 MOVE_MUTANTS = [
@@ -481,10 +481,11 @@ def build_mutant(source, build, work, program, folder, old, new):
     with open(mutant, "w", encoding="utf-8") as f:
         f.write(text.replace(old, new))
     compiler = command_of(build, path)
-    done = subprocess.run(compiler + ["-w", "-Wno-error", "-c", mutant, "-o", mutant + ".o"],
-                          cwd=build, stderr=subprocess.PIPE, text=True, check=False)
-    if done.returncode:
-        return ["it does not compile: " + done.stderr.strip().splitlines()[0]]
+    if not os.path.exists(mutant + ".o"):  # one object serves all unit tests
+        done = subprocess.run(compiler + ["-w", "-Wno-error", "-c", mutant, "-o", mutant + ".o"],
+                              cwd=build, stderr=subprocess.PIPE, text=True, check=False)
+        if done.returncode:
+            return ["it does not compile: " + done.stderr.strip().splitlines()[0]]
     archives, flags = libraries()
     objects = os.path.join(build, f"tests/{program}.p")
     objects = [os.path.join(objects, name) for name in sorted(os.listdir(objects))

@@ -152,6 +152,38 @@ static void test_put_refused_by_all_was_not_written(void **state)
     story_end(s);
 }
 
+static void refuse_everywhere(struct story *s)
+{
+    s->lines[0] = '\0';
+    story_stored(s, 2, -ERR_NO_SPACE, OUTCOME_NONE, (struct version){0});
+    story_answer_put(s, 2, ERR_NO_SPACE, OUTCOME_NONE, (struct version){0});
+    story_answer_put(s, 1, ERR_NO_SPACE, OUTCOME_NONE, (struct version){0});
+}
+
+/* The first message may have been stored, and its answer lost. */
+static void test_put_refused_after_it_was_sent_again_is_unknown(void **state)
+{
+    struct story *s = warm();
+
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_pass(s, COORDINATOR_RESEND_MS);
+    refuse_everywhere(s);
+    story_expect(s, "reply 7 UNKNOWN_OUTCOME\n");
+    story_end(s);
+}
+
+static void test_put_refused_by_a_node_that_was_down_meanwhile_is_unknown(void **state)
+{
+    struct story *s = warm();
+
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_down(s, 1);
+    story_up(s, 1);
+    refuse_everywhere(s);
+    story_expect(s, "reply 7 UNKNOWN_OUTCOME\n");
+    story_end(s);
+}
+
 static void test_put_refused_by_most_and_stored_by_one_is_unknown(void **state)
 {
     struct story *s = warm();
@@ -1503,6 +1535,8 @@ int main(void)
         cmocka_unit_test(test_put_is_sent_again_with_its_version_when_a_node_is_back),
         cmocka_unit_test(test_put_unanswered_is_sent_again),
         cmocka_unit_test(test_put_refused_by_all_was_not_written),
+        cmocka_unit_test(test_put_refused_after_it_was_sent_again_is_unknown),
+        cmocka_unit_test(test_put_refused_by_a_node_that_was_down_meanwhile_is_unknown),
         cmocka_unit_test(test_put_refused_by_most_and_stored_by_one_is_unknown),
         cmocka_unit_test(test_put_overloaded_slot_is_asked_again),
         cmocka_unit_test(test_put_superseded_is_stamped_above_as_state),

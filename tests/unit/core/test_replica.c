@@ -1,9 +1,11 @@
 /* test_replica: what a slot answers to other nodes, told by effects (story.h). */
+#include "server/core/seam/id.h"
 #include "storage/merge.h"
 #include "tests/unit/core/story.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define ACK                                                                                        \
     OUTCOME_STORED, (struct version)                                                               \
@@ -480,10 +482,45 @@ static void test_a_relayed_request_has_less_time_and_its_end_is_told(void **stat
     story_end(&s);
 }
 
+/* The next ring, in which every partition has a higher fence version. */
+static void raise_fences(struct story *s)
+{
+    struct wire_ring wire = *ring_wire(s->ring);
+    uint32_t *fence = malloc(wire.n_partitions * sizeof(*fence));
+    struct event e = {.type = EVENT_RING};
+
+    assert_non_null(fence);
+    for (uint32_t p = 0; p < wire.n_partitions; p++)
+        fence[p] = wire.fence[p] + 1;
+    wire.epoch++;
+    wire.fence = fence;
+    assert_int_equal(ring_new(&wire, NULL, NULL, &e.u.ring.ring), 0);
+    story_step(s, &e);
+    ring_unref(e.u.ring.ring);
+    free(fence);
+}
+
+static void test_who_relays_is_told_of_a_put_that_was_stored_under_an_old_fence(void **state)
+{
+    struct story *s = begin();
+    struct wire_peer m = request(s, PEER_PUT, id_make(OWNER_RELAY, 5));
+    struct event e = {.type = EVENT_PEER};
+
+    e.u.peer.from = (struct addr){.kind = ADDR_WORKER, .worker = 1};
+    e.u.peer.msg = &m;
+    story_step(s, &e);
+    raise_fences(s);
+    s->lines[0] = '\0';
+    story_stored(s, 1, 0, ACK);
+    story_expect(s, "mail worker 1\n");
+    assert_int_equal(s->sent[0].msg.error, ERR_UNKNOWN_OUTCOME);
+    story_end(s);
+}
+
 static void test_who_relays_is_told_of_a_drop_and_who_coordinates_is_not(void **state)
 {
     struct story *s = begin();
-    struct wire_peer m = request(s, PEER_PUT, (uint64_t)1 << 63 | 5);
+    struct wire_peer m = request(s, PEER_PUT, id_make(OWNER_RELAY, 5));
     struct event e = {.type = EVENT_PEER, .u.peer.waited_ms = 1000};
 
     e.u.peer.from = (struct addr){.kind = ADDR_WORKER, .worker = 1};
@@ -680,6 +717,7 @@ int main(void)
         cmocka_unit_test(test_a_put_that_the_edge_dropped_is_no_refusal),
         cmocka_unit_test(test_that_puts_were_missed_goes_round_the_workers),
         cmocka_unit_test(test_a_relayed_request_has_less_time_and_its_end_is_told),
+        cmocka_unit_test(test_who_relays_is_told_of_a_put_that_was_stored_under_an_old_fence),
         cmocka_unit_test(test_who_relays_is_told_of_a_drop_and_who_coordinates_is_not),
         cmocka_unit_test(test_scan_goes_on_only_behind_a_record_of_its_partition),
         cmocka_unit_test(test_scan_merges_pages_up_to_where_one_breaks_off),
