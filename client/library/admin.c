@@ -1,4 +1,4 @@
-/* admin: see admin.h. Copies all of it, so that it outlives the frame that it came in. */
+/* admin: see admin.h. A result is a deep copy, because it must outlive its frame. */
 #include "client/library/admin.h"
 
 #include <assert.h>
@@ -47,7 +47,7 @@ struct slice admin_who(char text[LIMIT_JOB_BY_BYTES + 1])
     return slice_of(text, (size_t)n);
 }
 
-/* Read again at once: a request that makes no sense is refused before it is sent. */
+/* The packed request is unpacked again, so that a malformed one is refused before it is sent. */
 int admin_pack(const struct wire_request *asked, struct buf *out, const char **ret_why)
 {
     size_t before = out->len;

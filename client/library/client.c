@@ -1,8 +1,9 @@
-/* client: the calls of quoit.h, as requests of a session and turns of its edge.
+/* client: the functions of quoit.h. Each submits a request to the session, or runs turns of the
+ * edge (client_uv.c).
  *
- * Results are translated here from the wire's structs to the public ones, without copying: a
- * callback borrows the bytes of the frame. A blocking call is a request whose callback copies the
- * result into the handle, so that it outlives the turn.
+ * Results are converted from the wire's structs to the public ones without copying: a callback
+ * borrows the bytes of the frame. A blocking call is a request whose callback copies the result
+ * into the handle, so that it outlives the turn.
  */
 #include <assert.h>
 #include <signal.h>
@@ -21,8 +22,9 @@
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u
 #define CLIENT_BYTES_DEFAULT ((size_t)32 << 20)
-#define CLIENT_POLL_MS_MAX 60000u             /* one wait; longer ones are several */
-#define CLIENT_KEEP_BYTES ((size_t)256 << 10) /* of a blocking result, for the next one */
+#define CLIENT_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
+/* A larger buffer of a blocking result is not reused. */
+#define CLIENT_KEEP_BYTES ((size_t)256 << 10)
 
 #define CHECK_CODE(name, number, retry, text)                                                      \
     static_assert((int)QUOIT_ERR_##name == (int)ERR_##name, "quoit.h and the table differ");
@@ -45,9 +47,9 @@ struct quoit {
     struct client_uv *edge;
     struct quoit_config config;
     char *client;
-    pid_t pid; /* a forked process has the sockets too, and would take answers away */
+    pid_t pid; /* a forked child shares the sockets and would steal replies */
     bool session_ready, in_turn;
-    const char *wrong; /* what was wrong with the last request that was refused here; static */
+    const char *wrong;            /* why the library itself refused the last request; static */
     struct quoit_record *records; /* of the page handed to a callback */
     size_t records_cap;
     char text[SESSION_TEXT_BYTES];
@@ -58,7 +60,7 @@ struct quoit {
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
-    /* Of the last one of each; and of the last blocking result with one. */
+    /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
     struct arena status, plan, jobs, upgrade;
     struct arena kept_status, kept_plan, kept_jobs, kept_upgrade;
 };
@@ -94,7 +96,7 @@ void quoit_config_init(struct quoit_config *config)
     };
 }
 
-/* What a node takes as text. */
+/* Nodes accept only printable ASCII as text. */
 static bool is_printable(const char *text)
 {
     while (*text >= 0x20 && *text <= 0x7e)
@@ -122,7 +124,7 @@ static int add_endpoints(struct quoit *q, const char *list)
     while ((r = address_next(&cursor, &entry)) == 1) {
         if (address_parse(entry, QUOIT_DEFAULT_PORT, &a) < 0 || a.port == 0)
             return -ERR_CONFIG;
-        address_text(&a, text); /* in the form that the ring uses, so that both name one target */
+        address_text(&a, text); /* spelled as in the ring, so that both find the same target */
         r = session_add_endpoint(&q->session, slice_str(text));
         if (r < 0)
             return r == -ERR_FULL ? -ERR_CONFIG : r;
@@ -208,12 +210,12 @@ static bool is_forked(const struct quoit *q)
 
 void quoit_free(struct quoit *q)
 {
-    if (!q || (q->in_turn && is_forked(q))) /* half-way through something that never goes on */
+    if (!q || (q->in_turn && is_forked(q))) /* forked inside a turn, which never ends here */
         return;
     assert(!q->in_turn);
     if (q->edge && is_forked(q)) {
         if (client_uv_fork(q->edge) < 0)
-            return; /* it goes with the process */
+            return; /* freed when the process ends */
     } else if (q->edge) {
         session_close(&q->session);
         q->in_turn = true;
@@ -405,7 +407,7 @@ static void on_done(void *ctx, const struct session_done *done)
         return;
     if (out.code == 0)
         out.code = fill_success(q, done, &out);
-    if (out.code < 0 && done->response && done->change) /* there is no memory to say what */
+    if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
         out.code = -ERR_UNKNOWN_OUTCOME;
     if (out.code < 0)
         out.text =
@@ -415,7 +417,7 @@ static void on_done(void *ctx, const struct session_done *done)
 
 /* ---- asynchronous ------------------------------------------------------------------------ */
 
-/* An argument is wrong: a blocking call tells it in its result. */
+/* Notes why an argument is wrong, for the result of a blocking call. */
 static int wrong(struct quoit *q, const char *why)
 {
     q->wrong = why;
@@ -525,8 +527,8 @@ static bool changes_cluster(const struct wire_request *asked)
            (asked->op == OP_UPGRADE && asked->u.upgrade_level);
 }
 
-/* What was packed is kept by the session, which packs it again with an id and a time. `told`: the
- * program's struct for the answer, or NULL. */
+/* The session keeps the packed request and packs it again with an id and a time-out. `told`: the
+ * program's result struct, or NULL. */
 static int submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
                         const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
@@ -599,7 +601,7 @@ static const void *keep(struct quoit *q, const void *data, size_t len)
     return len ? q->kept.data + at : NULL;
 }
 
-/* Needs no memory for what has no bytes: a write that was stored must not fail here. */
+/* Allocates nothing for a result without bytes: a write that was stored must not fail here. */
 static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoit_result *out)
 {
     size_t total = r->value_len + r->cursor_len, i;
@@ -632,7 +634,7 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
     return 0;
 }
 
-/* Another request's answer may come before the blocking call returns. */
+/* Swaps the result's arena aside: another reply may arrive before the blocking call returns. */
 static void keep_arena(struct arena *filled, struct arena *kept)
 {
     struct arena swap = *kept;

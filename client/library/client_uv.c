@@ -1,23 +1,23 @@
 /* client_uv: see client_uv.h.
  *
- * A link is one attempt at a connection, with its socket and buffers. It is freed in the close
- * callback of its handle and nowhere else; `links` forgets it earlier, so that a new link can take
- * the place at once. Bytes to send gather in `out` and go with one uv_try_write at the end of a
- * turn; only what the kernel does not take is handed to uv_write, and until that is done, `out`
- * gathers further, up to a mark above which the session holds requests back.
+ * A link is one attempt at a connection, with its socket and buffers. It is freed only in the close
+ * callback of its handle; it leaves `links` earlier, so that a new link can take its place at once.
+ * Bytes to send gather in `out` and go with one uv_try_write at the end of a turn. What the kernel
+ * does not take goes to uv_write. Meanwhile `out` fills again, and at OUT_BYTES_HIGH the session
+ * holds requests back.
  *
- * A turn that would send after a pause looks at the sockets first: the end of a connection that
- * closed meanwhile must be seen before a write goes into it, because afterwards nobody can say
- * what became of the write. What is only queued moves on to another connection freely.
+ * After a pause, a turn polls the sockets before it sends. If a connection has closed meanwhile,
+ * that must be seen before a write goes into it, or the write's outcome would be unknown. Requests
+ * that are only queued can still move to another connection.
  *
- * libuv tells the kernel of a new interest (a connection being made, a rest to be written) only
- * inside uv_run. Until then `unseen` is set, and a loop of the caller's own must not sleep on the
- * descriptor: client_uv_pending.
+ * libuv registers a new interest (a connect, an unfinished write) with the kernel only inside
+ * uv_run. Until then `unseen` is set, and a program's own loop must not sleep on the descriptor;
+ * client_uv_pending tells it so.
  *
- * A name may have several addresses: they are tried in the resolver's order, a new handle each. One
- * that is silent, or accepts and says nothing, is left for the next after ADDRESS_MS. Behind the
- * last it begins again with twice the patience, until the session gives up the connection, or all
- * have failed in a row: one that was only silent may need longer.
+ * A host name may have several addresses. They are tried in the resolver's order, each with a new
+ * handle. An address that is silent for ADDRESS_MS, connected or not, is left for the next. If any
+ * address was silent, it may only be slow, so the round starts again with twice the time. This ends
+ * when the session gives up the connection, or when every address of a round has failed.
  */
 #include "client/library/client_uv.h"
 
@@ -31,19 +31,19 @@
 #include "client/library/lookup.h"
 #include "proto/frame.h"
 
-#define READ_BYTES_FIRST (16u << 10) /* of a connection's read buffer */
-#define READ_BYTES_KEEP (256u << 10) /* a larger one is given back when it is empty */
+#define READ_BYTES_FIRST (16u << 10) /* first size of a connection's read buffer */
+#define READ_BYTES_KEEP (256u << 10) /* a larger read buffer is freed when it is empty */
 #define OUT_BYTES_HIGH (256u << 10)  /* above it the session holds requests back */
-#define ACTIONS_PER_TURN 16384u      /* then the sockets get their turn */
-#define PAUSE_NS 1000000u            /* sockets not looked at for longer: look before sending */
-#define LOOKS_MAX 4                  /* last answers, then the end of the stream */
-#define ADDRESS_MS 250u              /* for the first word from one of several addresses */
-#define IDLE_S 15                    /* then the other side's kernel is asked for a sign of life */
+#define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */
+#define PAUSE_NS 1000000u            /* after this time without a poll, poll before sending */
+#define LOOKS_MAX 4                  /* polls to read the last replies and the end of the stream */
+#define ADDRESS_MS 250u              /* wait for the first byte from one of several addresses */
+#define IDLE_S 15                    /* idle time before the first TCP keep-alive probe */
 #define IDLE_AGAIN_S 5
-#define IDLE_ASKED_MAX 3 /* without an answer: the connection is lost */
+#define IDLE_ASKED_MAX 3 /* unanswered probes before the connection is lost */
 
 struct link {
-    uv_tcp_t tcp; /* first: a handle is its link */
+    uv_tcp_t tcp; /* first, so that a handle can be cast to its link */
     struct client_uv *edge;
     uint32_t conn;
     bool initialized; /* the handle must be closed before the link is freed */
@@ -56,17 +56,17 @@ struct link {
     struct buf out, sent;
     uv_connect_t connect;
     uv_write_t write;
-    struct lookup *lookup;                      /* NULL: the address is a number */
+    struct lookup *lookup;                      /* NULL: the address is numeric */
     const struct addrinfo *addresses, *address; /* of the lookup; NULL: not answered yet */
-    uint64_t next_ms;                           /* when it is the next address's turn; 0: never */
+    uint64_t next_ms;                           /* when to try the next address; 0: never */
     uint32_t patience_ms;
-    bool silent; /* one was left since the first that had said nothing */
+    bool silent; /* an address of this round was left because it was silent */
 };
 
 struct client_uv {
     uv_loop_t loop;
     uv_timer_t timer;
-    uv_async_t names; /* one was answered */
+    uv_async_t names; /* signalled when a lookup has finished */
     struct lookups lookups;
     struct session *session;
     client_uv_done done;
@@ -75,9 +75,9 @@ struct client_uv {
     uint32_t n_links;
     struct link *ready; /* something was read, or it broke */
     struct link *dirty; /* something to write */
-    uint64_t armed_ms;  /* the timer; 0: not armed */
+    uint64_t armed_ms;  /* when the timer fires; 0: not armed */
     uint64_t next_ms;   /* the earliest next_ms of a link, or before it */
-    uint64_t looked_ns; /* when the sockets were looked at last */
+    uint64_t looked_ns; /* when the sockets were last polled */
     bool unseen;        /* the kernel does not know yet what we wait for */
     struct arena arena;
     int n_done;
@@ -149,7 +149,7 @@ static void on_closed(uv_handle_t *handle)
     link_free(l);
 }
 
-/* Forgets the link; its memory goes when the last callback is through. */
+/* Takes the link out of `links`. It is freed after its last callback. */
 static void link_close(struct link *l)
 {
     if (l->closing)
@@ -158,7 +158,7 @@ static void link_close(struct link *l)
     link_unlist(l);
     if (l->edge->links[l->conn] == l)
         l->edge->links[l->conn] = NULL;
-    if (l->lookup && !l->addresses) { /* else its handle may still be on the way to the next */
+    if (l->lookup && !l->addresses) { /* else a retry may still use the addresses */
         lookup_leave(&l->edge->lookups, l->lookup);
         l->lookup = NULL;
     }
@@ -352,7 +352,7 @@ static void on_retry_closed(uv_handle_t *handle)
         connect_next(l);
 }
 
-/* False if there is none left to try. */
+/* Moves on to the next address. False if none is left. */
 static bool next_address(struct link *l)
 {
     l->next_ms = 0;
@@ -370,8 +370,9 @@ static bool next_address(struct link *l)
     return true;
 }
 
-/* A machine that loses its power and a firewall that forgets a connection say nothing, and a write
- * would go into it. Not TCP_USER_TIMEOUT: a node may pause reading for longer. */
+/* Turns on keep-alive: a machine that loses power, or a firewall that forgets the connection, sends
+ * no reset, and a write would go into the dead connection. TCP_USER_TIMEOUT does not fit, because a
+ * node may pause reading for longer. */
 static void tune(struct link *l)
 {
     int again_s = IDLE_AGAIN_S, asked_max = IDLE_ASKED_MAX;
@@ -432,14 +433,14 @@ static void connect_next(struct link *l)
         l->edge->next_ms = l->next_ms;
 }
 
-/* This address has said nothing so far. */
+/* Leaves a silent address for the next one. */
 static void leave_address(struct link *l)
 {
     l->next_ms = 0;
     if (l->broken || l->writing)
         return;
     l->connected = false;
-    l->out.len = 0; /* the greeting */
+    l->out.len = 0; /* drop the Hello */
     l->silent = true;
     next_address(l);
 }
@@ -486,7 +487,7 @@ static void on_names(uv_async_t *async)
     lookups_tidy(&e->lookups, false);
 }
 
-/* From the thread of a name. */
+/* Called from the thread of a lookup. */
 static void wake(void *ctx)
 {
     uv_async_send(&((struct client_uv *)ctx)->names);
@@ -525,9 +526,9 @@ static int links_grow(struct client_uv *e, uint32_t conn)
     return 0;
 }
 
-/* A program may have closed its standard descriptors. libuv ends the process when it is to close a
- * socket that got one of their numbers, and what is printed would go into that socket. So they are
- * filled with what can neither be read nor written: whoever uses them is told. */
+/* Opens a placeholder on each of the descriptors 0 to 2 that the program has closed. Otherwise a
+ * socket could get such a number: printed output would go into it, and libuv aborts when it closes
+ * it. Reading or writing a placeholder fails. */
 static void fill_standard_descriptors(void)
 {
     int fd;
@@ -577,7 +578,7 @@ static void act(struct client_uv *e)
     struct session_action a;
     uint32_t n;
 
-    uv_update_time(&e->loop); /* callbacks may have taken long, and what is sent tells the time */
+    uv_update_time(&e->loop); /* callbacks may have been slow, and requests carry the time left */
     for (n = 0; n < ACTIONS_PER_TURN && session_next(e->session, uv_now(&e->loop), &a); n++) {
         switch (a.type) {
         case SESSION_CONNECT:
@@ -600,7 +601,7 @@ static void act(struct client_uv *e)
     flush_all(e);
 }
 
-/* What the callbacks of libuv left behind. */
+/* Handles the bytes and failures that libuv's callbacks have noted. */
 static void collect(struct client_uv *e)
 {
     struct link *l;
@@ -621,16 +622,16 @@ static void collect(struct client_uv *e)
     }
 }
 
-/* A run that fires the timer must not wait afterwards: libuv runs what is due first, and would then
- * wait for the next timer, which need not exist. */
-static void on_timer(uv_timer_t *timer)
+/* Stops the run, or it would block: libuv fires due timers first and then waits for the next timer,
+ * which may not exist. */
+static void on_turn_timer(uv_timer_t *timer)
 {
     ((struct client_uv *)timer->data)->armed_ms = 0;
     uv_stop(timer->loop);
 }
 
-/* The timer goes off at `at_ms` or earlier: an early one costs a turn, moving it costs every turn.
- */
+/* Makes the timer fire at `at_ms` or earlier. An earlier timer is left as it is: it costs one extra
+ * turn, while moving it would cost time in every turn. */
 static void arm(struct client_uv *e, uint64_t at_ms)
 {
     uint64_t now = uv_now(&e->loop);
@@ -638,7 +639,7 @@ static void arm(struct client_uv *e, uint64_t at_ms)
     if (e->armed_ms && e->armed_ms <= at_ms)
         return;
     e->armed_ms = at_ms;
-    uv_timer_start(&e->timer, on_timer, at_ms > now ? at_ms - now : 0, 0);
+    uv_timer_start(&e->timer, on_turn_timer, at_ms > now ? at_ms - now : 0, 0);
 }
 
 static void run(struct client_uv *e, uv_run_mode mode)
@@ -648,7 +649,7 @@ static void run(struct client_uv *e, uv_run_mode mode)
     e->looked_ns = uv_hrtime();
 }
 
-/* What came in the pause, before anything is sent: answers, and ends of connections. */
+/* After a pause, reads replies and notices closed connections before anything is sent. */
 static void look(struct client_uv *e)
 {
     int n;
@@ -768,7 +769,8 @@ int client_uv_fork(struct client_uv *e)
 {
     uint32_t i;
 
-    /* The threads that ask for names are the parent's, and one may hold a lock for ever here. */
+    /* Drops the lookups untouched: their threads exist only in the parent, and one may have held a
+     * lock at the fork. */
     e->lookups.first = NULL;
     for (i = 0; i < e->n_links; i++) {
         if (e->links[i])

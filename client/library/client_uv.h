@@ -1,9 +1,10 @@
-/* client_uv: sockets, names and time for a session. Only it knows libuv.
+/* client_uv: the "edge" of a session: its sockets, host names and clock. No other part of the
+ * library uses libuv.
  *
- * One turn: after a pause look at the sockets; carry out the session's actions, write what they
- * queued (one write per connection), wait, read, hand whole frames to the session, and again.
- * Callbacks of libuv only move bytes into buffers; whatever decides runs between two calls of
- * uv_run.
+ * One turn polls the sockets if they were not polled recently, carries out the session's actions,
+ * writes what those queued (one write per connection), waits, reads, and hands whole frames to the
+ * session. Callbacks of libuv only move bytes into buffers; all decisions are made between two
+ * calls of uv_run.
  */
 #ifndef QUOIT_CLIENT_CLIENT_UV_H
 #define QUOIT_CLIENT_CLIENT_UV_H
@@ -12,30 +13,32 @@
 
 struct client_uv;
 
-/* Called for each finished request, inside client_uv_turn; may submit. */
+/* Called inside client_uv_turn for each finished request; may submit new requests. */
 typedef void (*client_uv_done)(void *ctx, const struct session_done *done);
 
-/* 0, -ERR_NO_MEMORY, -ERR_IO. The session must outlive it. */
+/* 0, -ERR_NO_MEMORY, -ERR_IO. The session must outlive the edge. */
 int client_uv_new(struct session *session, client_uv_done done, void *ctx, struct client_uv **ret);
-/* In a forked process, before client_uv_free: what is closed there stays open, and watched, in the
- * process that made it. 0 or -ERR_IO: then it cannot be freed. */
+/* Call in a forked child before client_uv_free, so that the sockets that the child closes stay open
+ * and watched in the parent. 0, or -ERR_IO: the edge must then not be freed. */
 int client_uv_fork(struct client_uv *e);
 void client_uv_free(struct client_uv *e); /* accepts NULL */
 
-/* One turn, waiting at most timeout_ms (0: not at all) when nothing is at hand. Returns how many
- * requests finished. */
+/* Runs one turn; waits at most timeout_ms (0: not at all) if nothing is ready. Returns the number
+ * of finished requests. */
 int client_uv_turn(struct client_uv *e, uint64_t timeout_ms);
-/* Only what needs no waiting: hands out what is finished already. */
+/* Carries out the session's actions and hands out finished requests, without waiting. */
 int client_uv_flush(struct client_uv *e);
-/* When the next turn is due if nothing happens; SESSION_WAIT_FOREVER: never. */
+/* Time in ms at which the next turn is due even without an event; or SESSION_WAIT_FOREVER. */
 uint64_t client_uv_deadline(const struct client_uv *e);
-/* Another turn is wanted before the descriptor is waited for: it does not show everything yet. */
+/* True if the caller must run another turn before sleeping on client_uv_fd, because the descriptor
+ * would not signal all pending work. */
 bool client_uv_pending(const struct client_uv *e);
 
-uint64_t client_uv_now(const struct client_uv *e); /* as of the last turn or refresh */
-/* Not from a callback: what came in time and was not read yet would be too late. */
+uint64_t client_uv_now(const struct client_uv *e); /* ms, as of the last turn or refresh */
+/* Updates the cached time. Do not call from a callback: replies that arrived in time but are still
+ * unread would count as late. */
 void client_uv_refresh(struct client_uv *e);
-uint64_t client_uv_clock(void); /* the same clock, as it is */
+uint64_t client_uv_clock(void); /* ms on the same clock, not cached */
 int client_uv_fd(const struct client_uv *e);
 /* A seed for jitter: not secret. */
 uint64_t client_uv_seed(void);

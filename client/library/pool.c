@@ -152,7 +152,7 @@ void pool_ease(struct pool *p, uint32_t conn, uint64_t sent_ms, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(p, conn);
 
-    if (sent_ms < c->eased_ms) /* sent before it was eased: says nothing new */
+    if (sent_ms < c->eased_ms) /* the last cut already covers this request */
         return;
     c->eased_ms = now_ms;
     c->flight_bytes_max = c->flight_bytes / 2;
@@ -190,8 +190,8 @@ void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_m
     if (c->state == POOL_CONNECTING)
         p->n_connecting--;
     c->suspect = false;
-    /* Nodes close idle connections: that is no failure, even if a request was about to be sent.
-     * Had it never served one, connecting again at once could go on forever. */
+    /* Nodes close idle connections. That is no failure, even with a request queued, provided that
+     * the connection has served one: otherwise reconnecting at once could loop forever. */
     if (idle) {
         c->state = POOL_IDLE;
         return;

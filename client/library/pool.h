@@ -1,7 +1,7 @@
 /* pool: the nodes that a handle may talk to, and the state of its connections to them. Pure.
  *
- * A target is an address: one of the endpoints given, or a member that the ring named. Each has
- * `lanes` connections, made only when a request wants one.
+ * A target is the address of a node: a configured endpoint, or a member named by the ring. Each
+ * target has `lanes` connections, which are opened only when a request needs one.
  *
  *              want                  hello answered
  *      IDLE ---------> CONNECTING ------------------> UP
@@ -9,21 +9,22 @@
  *                  want |    v                         v
  *                       +-- BACKOFF <------------------+
  *
- * A connection counts as UP only once the node has answered its Hello: the kernel of a stopped
- * process still accepts connections, and a write must not be sent into one. The back-off of a
- * target doubles with each failure in a row, jittered; it is the target's, not the connection's.
- * A SUSPECT connection is up, but has been silent while a request on it waited for its share of the
- * timeout: others are preferred until it says something. If it does not, and nothing is under way
- * on it any more, the next request that would want it makes it anew.
+ * A connection is UP only once the node has answered its Hello: the kernel of a stopped process
+ * still accepts connections, and a write must not be sent there. The back-off belongs to the
+ * target, not the connection; it doubles with each failure in a row, with jitter.
  *
- * A target that is LEAVING has said that it shuts down: it answers what it has, its connections
- * stay until it closes them, and nothing more is sent to it for a while, or until it says Hello
- * again.
+ * A SUSPECT connection is up, but stayed silent while a request waited on it for one share of its
+ * time-out (SESSION_ATTEMPT_SHARE). Other connections are preferred until bytes arrive. If none
+ * arrive and no request is left on it, the next request that wants it closes and reopens it.
  *
- * A target that is UNREADY has said that no ring names it yet: others are asked before it for a
- * while, so that some that wait to be added do not hide the one that serves.
+ * A LEAVING target has said that it is shutting down. It still answers the requests it has, and its
+ * connections stay until it closes them. It gets no new request for POOL_LEAVE_MS, or until it
+ * answers a new Hello.
  *
- * Connections have dense numbers, target * lanes + lane, so that the edge can keep its own array.
+ * An UNREADY target has said that it is in no ring yet. It is asked last for POOL_UNREADY_MS, so
+ * that nodes that wait to be added do not hide a node that serves.
+ *
+ * A connection's number is target * lanes + lane, so the edge can index an array with it.
  */
 #ifndef QUOIT_CLIENT_POOL_H
 #define QUOIT_CLIENT_POOL_H
@@ -35,12 +36,13 @@
 #define POOL_TARGETS_MAX (POOL_ENDPOINTS_MAX + 4 * LIMIT_MEMBERS_MAX)
 #define POOL_BACKOFF_FIRST_MS 20u
 #define POOL_BACKOFF_MAX_MS 2000u
-#define POOL_LEAVE_MS 2000u   /* a target that said it is shutting down is not chosen */
-#define POOL_UNREADY_MS 1000u /* a target that said it serves nothing yet is asked last */
-#define POOL_CONNECT_MS 2000u /* connection and Hello together */
-/* Of the requests in flight on a connection, so that a slow line does not hold more of them than it
- * carries in their time. It begins with the first, and doubles with each round trip while answers
- * come early; the least is for when one came too late. */
+#define POOL_LEAVE_MS 2000u   /* how long a LEAVING target is not chosen */
+#define POOL_UNREADY_MS 1000u /* how long an UNREADY target is asked last */
+#define POOL_CONNECT_MS 2000u /* time-out for connecting and Hello together */
+/* Limit on the bytes of requests in flight on one connection, so that a slow network is not given
+ * more than it can carry before they time out. The limit starts at FIRST and doubles per round trip
+ * while replies come early. A request that reaches its node too late lowers it, to MIN at the
+ * least. */
 #define POOL_FLIGHT_BYTES_FIRST ((size_t)256 << 10)
 #define POOL_FLIGHT_BYTES_MIN ((size_t)64 << 10)
 #define POOL_FLIGHT_BYTES_MAX ((size_t)1 << 30)
@@ -60,21 +62,21 @@ struct pool_list {
 struct pool_conn {
     uint8_t state; /* enum pool_state */
     bool suspect;
-    bool served;  /* has answered a request since it is up */
-    bool blocked; /* the edge has enough to write */
-    bool open;    /* the edge has it: CONNECT was handed out, and neither side has closed it */
-    bool want_connect, want_close, in_dirty; /* the session's: actions to hand out */
+    bool served;  /* has answered a request since it came up */
+    bool blocked; /* the edge's write buffer is full */
+    bool open;    /* CONNECT was handed to the edge, and neither side has closed it since */
+    bool want_connect, want_close, in_dirty; /* actions that the session has to hand out */
     uint32_t dirty_next;
-    uint32_t worker;         /* of the node that serves it */
+    uint32_t worker;         /* the node's worker that serves this connection */
     uint64_t timeout_ms;     /* CONNECTING, or suspect: when to give up */
     uint64_t rx_ms;          /* when something last arrived */
-    uint64_t answer_ms;      /* what the last answer took */
-    uint64_t now, now_ms;    /* the hlc that the node last said it is, and when */
-    struct pool_list queued; /* chosen, not packed: certainly not sent */
-    struct pool_list flight; /* packed: may have been sent */
-    size_t flight_bytes;     /* of the requests in it */
-    size_t flight_bytes_max; /* no more is packed above it */
-    uint64_t eased_ms;       /* when that was halved last; 0: never */
+    uint64_t answer_ms;      /* latency of the last reply */
+    uint64_t now, now_ms;    /* the node's clock (hlc) in its last reply, and our time then */
+    struct pool_list queued; /* requests not packed yet: certainly not sent */
+    struct pool_list flight; /* requests packed: may have been sent */
+    size_t flight_bytes;     /* of the requests in `flight` */
+    size_t flight_bytes_max; /* no request is packed while flight_bytes is at or above it */
+    uint64_t eased_ms;       /* when flight_bytes_max was last lowered; 0: never */
 };
 
 struct pool_target {
@@ -85,9 +87,9 @@ struct pool_target {
     uint32_t n_workers;   /* 0: not known yet */
     uint32_t failures;    /* in a row */
     uint64_t failed_ms;   /* when it failed last */
-    uint64_t retry_at_ms; /* no attempt before, while failures > 0 */
-    uint64_t leaving_ms;  /* it is shutting down: not chosen before */
-    uint64_t unready_ms;  /* it serves nothing yet: asked last before */
+    uint64_t retry_at_ms; /* no attempt before this time, while failures > 0 */
+    uint64_t leaving_ms;  /* LEAVING until this time */
+    uint64_t unready_ms;  /* UNREADY until this time */
     char reason[96];      /* of the last failure, for people */
     struct pool_conn *conns;
 };
@@ -102,11 +104,12 @@ struct pool {
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed);
 void pool_deinit(struct pool *p);
 
-/* Index of the target, found or added; -ERR_NO_MEMORY, -ERR_FULL. Configured ones come first: add
- * them before any other. */
+/* Finds or adds a target. Returns its index, -ERR_NO_MEMORY or -ERR_FULL. Add all configured
+ * targets before any other. */
 int pool_add(struct pool *p, struct slice address, bool configured);
-/* The target of a ring member: by node id, then by address, then added. `moved`: the ring has
- * another address for it than before, so that a target with the old one is not its any more. */
+/* Finds the target of a ring member by node id, then by address, or else adds one. `moved`: the
+ * member's address differs from that in the previous ring, so a target with the old address no
+ * longer stands for the member. */
 int pool_add_member(struct pool *p, const struct wire_member *member, bool moved);
 
 static inline struct pool_target *pool_target_of(const struct pool *p, uint32_t conn)
@@ -122,21 +125,22 @@ static inline struct pool_conn *pool_conn(const struct pool *p, uint32_t conn)
 /* Uniform in [0, n), n > 0. */
 uint32_t pool_random(struct pool *p, uint32_t n);
 
-/* True when the connection may be started now; it is then CONNECTING and the caller tells the edge.
- */
+/* Moves the connection to CONNECTING if it may be opened now. True if it did: the caller then tells
+ * the edge. */
 bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms);
-/* Start would be refused now because of the back-off. */
+/* True if the back-off would make pool_start refuse now. */
 bool pool_backing_off(const struct pool *p, uint32_t conn, uint64_t now_ms);
 void pool_up(struct pool *p, uint32_t conn, const struct wire_hello_result *hello, uint64_t now_ms);
-/* A request sent at sent_ms came too late: half as much is under way from now on. */
+/* A request sent at sent_ms reached its node too late: lowers the limit to half the bytes in
+ * flight. */
 void pool_ease(struct pool *p, uint32_t conn, uint64_t sent_ms, uint64_t now_ms);
-/* A request of that size was answered early: more may be under way, if so much was. */
+/* A request of `bytes` was answered early: raises the limit if at least half of it is in use. */
 void pool_unease(struct pool *p, uint32_t conn, size_t bytes);
 /* The target refused a request because it shuts down. */
 void pool_leaving(struct pool *p, uint32_t conn, uint64_t now_ms);
-/* It refused one because it has no ring. */
+/* The target refused a request because it has no ring. */
 void pool_unready(struct pool *p, uint32_t conn, uint64_t now_ms);
-/* Failed or lost; reason is copied. */
+/* The connection failed or was lost; `reason` is copied. */
 void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_ms);
 
 #endif

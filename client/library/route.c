@@ -1,5 +1,6 @@
-/* route: see route.h. The ring is copied by packing and unpacking it into an arena of its own: rare
- * (once per epoch), and no second description of the ring's shape can drift from the first. */
+/* route: see route.h. The ring is copied by packing it and unpacking it into the route's arena.
+ * That happens once per epoch, and saves a copy function that would have to follow the ring's
+ * layout. */
 #include "client/library/route.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* route: from a key to the nodes that own it, by the ring last fetched.
+/* route: finds the nodes that own a key, by the ring that was fetched last.
  *
- * An immutable value made from one ring. A route is a hint: ownership may have changed since, and
- * every node coordinates whatever it receives, so a wrong route costs one hop and never an answer.
- * Owners are ordered by usefulness: the primary, then the other READY slots. JOINING slots are not
- * owners yet. Validated on the way in: an index out of range in a ring from the network is refused.
+ * A route is an immutable copy of one ring, and only a hint: ownership may have changed since.
+ * Every node coordinates any request, so a stale route costs one hop but never fails a request.
+ * Owners are ordered: the primary, then the other READY slots. JOINING slots are not owners yet.
+ * The ring comes from the network, so route_new refuses one with an index out of range.
  */
 #ifndef QUOIT_CLIENT_ROUTE_H
 #define QUOIT_CLIENT_ROUTE_H
@@ -20,8 +20,8 @@ const struct wire_ring *route_ring(const struct route *route);
 uint64_t route_token(const struct route *route, const struct key *key);
 uint32_t route_partition(const struct route *route, uint64_t token);
 
-/* Member index of the primary's node, or of another READY slot if the primary is not; UINT32_MAX
- * when the partition has no READY slot. */
+/* Member index of the primary's node, or of another READY slot if the primary is not READY.
+ * UINT32_MAX if the partition has no READY slot. */
 uint32_t route_primary(const struct route *route, uint32_t partition);
 
 struct route_owner {

@@ -1,4 +1,5 @@
-/* session: see session.h. This file is the life of a request; session_choose.c is where it goes. */
+/* session: see session.h. This file has the life of a request; session_choose.c chooses its
+ * connection, and session_answer.c handles replies. */
 #include "client/library/session.h"
 
 #include <assert.h>
@@ -156,7 +157,8 @@ static const char *address_of(const struct session *s, const struct session_slot
     return r->conn == POOL_NONE ? "" : pool_target_of(&s->pool, r->conn)->address;
 }
 
-/* No later answer fits it. Id 0 is the connection's: not even after all generations. */
+/* Raises the generation, so that no late reply matches the slot. Skips 0 when it wraps: id 0
+ * addresses the connection itself. */
 static void slot_renew(struct session_slot *r)
 {
     if (++r->generation == 0)
@@ -187,20 +189,19 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
     slot_free(s, r);
 }
 
-/* What a write has to be newer than: all that this handle saw, and what lost attempts of `r` may
- * get. Not if a record of the future was in their way: no node takes over such a time, and every
- * write gets above that record anyway. */
+/* The hlc that a write must exceed: the highest that this handle has seen, or that lost attempts of
+ * `r` may get. The latter is left out if a record dated in the future was in their way: no node
+ * adopts such a time, and every write is stamped above that record anyway. */
 static uint64_t hlc_after(const struct session *s, const struct session_slot *r)
 {
     return r->above > s->hlc && !r->needs ? r->above : s->hlc;
 }
 
-/* Ends with a failure that is handed out as DONE. `text` may be the slot's own. */
 void slot_fail(struct session *s, struct session_slot *r, int code, const char *text)
 {
     if (r->lost && slot_is_write(r)) {
         code = ERR_UNKNOWN_OUTCOME;
-        if (slot_may_repeat(r)) /* the time of its lost attempts was waited for */
+        if (slot_may_repeat(r)) /* the `until` of its lost attempts has passed */
             s->hlc = hlc_after(s, r);
     }
     r->code = code;
@@ -214,14 +215,15 @@ void slot_fail(struct session *s, struct session_slot *r, int code, const char *
     slot_move(s, r, SLOT_DONE, POOL_NONE);
 }
 
-/* The deadline has passed, or there will be no other attempt: what is known of it? */
+/* Fails a request that is past its deadline or gets no further attempt, with the most telling
+ * error. */
 static void slot_expire(struct session *s, struct session_slot *r)
 {
     bool sent = r->state == SLOT_FLIGHT;
 
     if (sent && slot_is_write(r))
         slot_doubt(r, r->deadline_ms);
-    s->hlc = hlc_after(s, r); /* that time is over: what this handle writes now wins over it */
+    s->hlc = hlc_after(s, r); /* later writes of this handle win over the lost attempts */
     if (sent && slot_is_write(r)) {
         slot_fail(s, r, ERR_UNKNOWN_OUTCOME, "no answer in time");
     } else if (r->code) { /* the last refusal says more than the clock */
@@ -260,14 +262,14 @@ static void slot_route(struct session *s, struct session_slot *r, uint64_t now_m
     slot_wake_at(s, wake < r->deadline_ms ? wake : r->deadline_ms);
 }
 
-/* Another attempt after delay_ms, if there is time. */
 void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms)
 {
     slot_renew(r);
     if (r->conn != POOL_NONE)
         r->avoid = r->conn / s->pool.lanes;
     slot_move(s, r, SLOT_WAIT, POOL_NONE);
-    /* Refused for newer records it goes on: each of them is another write that got through. */
+    /* No limit on attempts after refusals for a newer record: each means that another write got
+     * through. */
     if ((r->attempts >= SESSION_ATTEMPTS_MAX && !r->needs) || now_ms + delay_ms >= r->deadline_ms) {
         if (!r->above || now_ms >= r->deadline_ms) {
             slot_expire(s, r);
@@ -293,7 +295,6 @@ uint32_t slot_doubt(struct session_slot *r, uint64_t now_ms)
     return r->until_ms > now_ms ? (uint32_t)(r->until_ms - now_ms) : 0;
 }
 
-/* Its connection is gone, or it has waited its share on it. */
 void slot_lose(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     uint32_t delay_ms = slot_is_write(r) ? slot_doubt(r, now_ms) : 0;
@@ -371,8 +372,8 @@ static void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout
     r->deadline_ms = now_ms + timeout_ms;
 }
 
-/* The one that was given back last: its buffer is there, and slots beyond what is ever under way at
- * once stay untouched. POOL_NONE: all are taken. */
+/* Returns the slot freed last, or POOL_NONE if all are taken. That slot still has its buffer, and
+ * slots beyond the peak number of requests stay untouched. */
 static uint32_t slot_find(struct session *s)
 {
     if (s->free.tail == POOL_NONE && s->n_used < s->n_slots) {
@@ -460,14 +461,15 @@ int session_hello(struct session *s, uint32_t conn, struct buf *out)
 
     req.u.hello.protocol = WIRE_PROTOCOL;
     req.u.hello.client = slice_str(s->config.client);
-    /* a worker for each of several lanes; one that does not exist is as good as any */
+    /* each lane asks for its own worker; a number that the node lacks means any worker */
     if (s->pool.lanes > 1)
         req.u.hello.worker = 1 + (n_workers ? lane % n_workers : lane);
     return wire_request_pack(&req, out);
 }
 
-/* Until when the node may stamp this attempt of a write, in our time and in its own. Of the latter
- * we know what it said last, and how long ago: an answer's way makes that a little earlier. */
+/* Sets the latest time at which the node may stamp this attempt of a write: until_ms on our clock,
+ * `until` on the node's. The node's clock is estimated from its last reply; the reply's travel time
+ * makes the estimate a little early. */
 static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     const struct pool_conn *c = pool_conn(&s->pool, r->conn);
@@ -481,7 +483,7 @@ static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_m
         r->until_ms = now_ms + ms;
     r->until = c->now ? c->now + version_hlc_from_ms(r->until_ms - c->now_ms) : 0;
     if (r->until >= r->needs)
-        r->needs = 0; /* its time has come */
+        r->needs = 0; /* the clock has caught up with that record */
     else if (r->until)
         r->until = r->needs;
 }
@@ -494,7 +496,8 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
     return (uint32_t)left;
 }
 
-/* What is asked for was packed when it was submitted: a list of any length in one run of bytes. */
+/* An admin request was packed on submit, to keep a list of any length in one buffer. This unpacks
+ * it and packs it again with the header of `req`. */
 static int pack_admin(const struct session_slot *r, struct wire_request *req, struct buf *out)
 {
     struct slice kept = slot_rest(r);
@@ -581,8 +584,9 @@ static bool next_done(struct session *s, struct session_action *ret)
     return true;
 }
 
-/* Its time is over, because nobody had looked for long. Or most of it went by while it waited, and
- * the rest is too short for an answer: sending it would only make those behind it wait. */
+/* True if a queued request is not worth sending. Either its deadline has passed because the program
+ * did not poll, or most of its time-out went by in the queue and the rest is too short for a reply:
+ * it would only delay the requests behind it. */
 static bool is_in_vain(const struct pool_conn *c, const struct session_slot *r, uint64_t now_ms)
 {
     uint64_t left_ms = r->deadline_ms > now_ms ? r->deadline_ms - now_ms : 0;
@@ -599,7 +603,7 @@ static void drop_in_vain(struct session *s, struct pool_conn *c, uint64_t now_ms
         r = &s->slots[c->queued.head];
         if (!is_in_vain(c, r, now_ms))
             return;
-        if (r->above) /* it ends when the time of its lost attempt is over */
+        if (r->above) /* fail only after the `until` of its lost attempt */
             slot_again(s, r, now_ms, r->timeout_ms);
         else
             slot_expire(s, r);
@@ -646,7 +650,7 @@ bool session_next(struct session *s, uint64_t now_ms, struct session_action *ret
 
 /* ---- time -------------------------------------------------------------------------------- */
 
-/* What waits behind the silence was certainly not sent: all of it can go elsewhere. */
+/* Chooses a connection anew for each request queued on a silent one: none of them was sent. */
 static void route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c)
 {
     struct session_slot *r;
@@ -659,8 +663,9 @@ static void route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c
     }
 }
 
-/* What has waited for its share behind something large, or many, goes where nothing waits: no more
- * than there is room for, or it would wait there. `due` is one of them. */
+/* Moves requests that were queued for a whole share, behind large or many others, to a connection
+ * with an empty queue. Moves only as many bytes as fit in flight there, or they would wait again.
+ * `due` is one of these requests. */
 static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot *due)
 {
     uint32_t conn = due->conn, to = session_choose_free(s, due, now_ms), i, next;
@@ -685,9 +690,10 @@ static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot 
         session_mark(s, to);
 }
 
-/* Its share is over, or its deadline. A connection that has said nothing since the request went out
- * is suspect after the first and closed at the second: its node is stopped, or the path is cut.
- * If that was soon, other writes in flight may still be answered. */
+/* Handles a request in flight at the end of its share and at its deadline. A connection that has
+ * been silent since the request was sent becomes suspect at the first and is closed at the second:
+ * the node is stopped, or the network is cut. With other requests in flight it stays open for
+ * SESSION_SUSPECT_MS at least, since those may still be answered. */
 static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot *r)
 {
     struct pool_conn *c = pool_conn(&s->pool, r->conn);

@@ -1,5 +1,5 @@
-/* session_answer: what comes from the other side: greetings, answers, refusals, rings, and the end
- * of connections. What a refusal means for a request is decided here, in refusal_repeats.
+/* session_answer: handles what comes from a node: Hello replies, results, refusals, rings and lost
+ * connections. refusal_repeats decides which refusals are retried.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,6 @@ void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char 
     session_route_waiting(s, now_ms);
 }
 
-/* Ours to close: silent, or no sense in it. */
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason)
 {
     pool_conn(&s->pool, conn)->want_close = true;
@@ -44,17 +43,17 @@ void session_received(struct session *s, uint64_t now_ms, uint32_t conn)
     c->suspect = false;
 }
 
-/* The first cluster met is the handle's: keys of two must not be mixed. */
+/* A handle stays with the first cluster it meets, so that keys of two clusters are never mixed. */
 static bool cluster_fits(struct session *s, const struct wire_id *id)
 {
-    if (wire_id_is_zero(id)) /* it has none yet */
+    if (wire_id_is_zero(id)) /* the node has no cluster yet */
         return true;
     if (wire_id_is_zero(&s->cluster_id))
         s->cluster_id = *id;
     return wire_id_equal(&s->cluster_id, id);
 }
 
-/* What the node says of the connection as a whole is its last word on it. */
+/* A refusal of the connection as a whole ends the connection. */
 static void conn_refused(struct session *s, uint64_t now_ms, uint32_t conn,
                          const struct wire_error *e)
 {
@@ -65,7 +64,8 @@ static void conn_refused(struct session *s, uint64_t now_ms, uint32_t conn,
     session_drop(s, now_ms, conn, reason);
 }
 
-/* An endpoint may be written otherwise than in the ring, so only a change there tells. */
+/* True if the member's address differs between the old ring and the new. Endpoints are not
+ * compared: they may spell the same address differently. */
 static bool has_moved(const struct session *s, const struct wire_ring *ring,
                       const struct wire_member *member)
 {
@@ -110,7 +110,7 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     }
     bool other = t->known && !wire_id_equal(&t->node_id, &res->u.hello.node_id);
     pool_up(&s->pool, conn, &res->u.hello, now_ms);
-    if (other && s->route) /* a name of several nodes: the one before gets a target of its own */
+    if (other && s->route) /* one name for several nodes: the previous node needs a new target */
         map_members(s, route_ring(s->route), s->member_target);
     session_route_waiting(s, now_ms);
     return 0;
@@ -173,7 +173,7 @@ static bool answer_fits(const struct session_slot *r, const struct wire_response
     return false;
 }
 
-/* How a refusal that wrote nothing is repeated: -1 not at all, 0 at once elsewhere, 1 after a
+/* Whether to retry after a refusal that wrote nothing: -1 no, 0 at once on another node, 1 after a
  * pause. */
 static int refusal_repeats(struct session_slot *r, const struct wire_error *e)
 {
@@ -195,12 +195,12 @@ static int refusal_repeats(struct session_slot *r, const struct wire_error *e)
         return ++r->no_quorum < SESSION_NO_QUORUM_ATTEMPTS ? 1 : -1;
     case ERR_UNKNOWN_OUTCOME:
         return slot_may_move(r) ? 1 : -1;
-    default: /* of a newer node: it says itself */
+    default: /* a code of a newer node: its reply says whether to retry */
         return !err_known(e->code) && e->retryable ? 1 : -1;
     }
 }
 
-/* Whether a node that is overloaded may be asked again soon. */
+/* Takes one retry from the budget for OVERLOADED. False if the budget is used up. */
 static bool repeat_take(struct session *s)
 {
     if (s->repeat_credit < SESSION_REPEAT_PER_SUCCESSES)
@@ -227,8 +227,8 @@ static uint32_t refusal_pause(struct session *s, const struct session_slot *r)
     return pause / 2 + pool_random(&s->pool, pause / 2 + 1);
 }
 
-/* A newer record than `until` allows is in the way, and the node says what it takes. Another
- * attempt is one more round of the same: it needs no flag, and nothing to wait for. */
+/* True if a record newer than `until` blocked the write; e->actual is the version needed. The retry
+ * continues the same write, so it needs neither REPEAT nor a pause. */
 static bool needs_more(const struct session_slot *r, const struct wire_error *e)
 {
     return (r->op == OP_PUT || r->op == OP_DELETE) && r->until && e->actual > r->until &&
@@ -244,10 +244,11 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
 
     if (more) {
         r->needs = e->actual | SESSION_NEEDS_MASK;
-        r->until = e->limit; /* what it got: the node has done with this attempt */
+        r->until = e->limit; /* the version that this finished attempt got */
     }
-    /* Before the deadline: the time to stamp a write was over, as the node counts. A change of the
-     * cluster is not stamped: there it means that others did not answer in time. */
+    /* DEADLINE before our own deadline means that the write reached the node after `until`. A
+     * change of the cluster is not stamped: there it means that other nodes did not answer in
+     * time. */
     r->late = e->code == ERR_DEADLINE && !more && slot_is_write(r) && !r->change &&
               now_ms < r->sent_ms + slot_told_ms(r, r->sent_ms);
     if (r->late)
@@ -261,7 +262,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     r->text[n] = '\0';
     if ((e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_INTERNAL) && slot_is_write(r))
         pause_ms = slot_doubt(r, now_ms);
-    if (more) { /* at once: whoever writes the key meanwhile raises what it takes */
+    if (more) { /* no pause: another write to the key would raise the version needed */
         slot_again(s, r, now_ms, 0);
         return;
     }
@@ -274,9 +275,10 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
         return;
     }
     bool other = session_has_other(s, r, now_ms);
-    if (!other) /* else this one would be asked again and again, being all that is up */
+    if (!other) /* or the only connected node would be asked again and again */
         session_start_others(s, r, now_ms);
-    /* If it waits to be added, or stamps no writes, it knows who does. */
+    /* A node that waits to be added, or stamps no writes, still has a ring that names other
+     * nodes. */
     if (!other && (e->code == ERR_NOT_READY || e->code == ERR_CLOCK))
         session_ring_want(s, now_ms);
     if (repeats == 0 && other && r->attempts < s->pool.n_targets) {
@@ -286,8 +288,8 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     slot_again(s, r, now_ms, pause_ms + refusal_pause(s, r));
 }
 
-/* The node goes, and has answered all that it took of this connection: what is still under way on
- * it had no effect, and is free to go elsewhere. */
+/* The node is shutting down and has answered every request that it accepted on this connection.
+ * Requests still in flight had no effect and may go to another node. */
 static void conn_goodbye(struct session *s, uint64_t now_ms, uint32_t conn,
                          const struct wire_error *e)
 {
@@ -362,7 +364,7 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
         return 0;
     r = &s->slots[i];
     if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
-        return 0; /* an attempt given up */
+        return 0; /* reply to an abandoned attempt */
     pool_conn(&s->pool, conn)->answer_ms = now_ms - r->sent_ms;
     if (res->error.code) {
         answer_refused(s, now_ms, r, &res->error);

@@ -1,15 +1,16 @@
 /* session_choose: which connection a request takes.
  *
- * Order of preference: the primary owner of the key, its other owners, the endpoints given (rotated
- * per request, so that load spreads), any other node that is up. The first one that is up and not
- * suspect wins, and connections to those before it are started for the requests to come: a request
- * never waits for a better connection while a usable one is up. The target that failed this request
- * last is taken only when nothing else is up. One that is shutting down is not taken even then:
- * what would be sent to it may be lost with its connections, so others are connected to instead.
- * One that serves nothing yet is taken only when nothing else is up, by any request.
+ * Order of preference: the key's primary owner, its other owners, the configured endpoints (rotated
+ * per request to spread the load), any other node that is up. The first connection that is up and
+ * not suspect wins. Connections to the nodes before it are started for later requests; a request
+ * never waits for a better connection while a usable one is up.
  *
- * Endpoints may leave the cluster for good while it is used. Keys have owners; what has no key
- * connects to other members of the ring then.
+ * Two kinds of target are used only when nothing else is up: the one that failed this request last,
+ * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
+ * closes its connections; other nodes are connected to instead.
+ *
+ * Endpoints may leave the cluster for good while the handle lives. A request with a key still has
+ * the key's owners; a request without one falls back on the other members of the ring.
  */
 #include "client/library/session_slot.h"
 
@@ -61,13 +62,13 @@ static void candidates_fill(struct session *s, uint32_t partition, struct candid
         candidate_add(c, (s->rotor + i) % s->pool.n_configured);
     if (partition != UINT32_MAX || !s->route || s->config.direct)
         return;
-    /* not rotated: who is connected to once is found again */
+    /* not rotated, so that a member that is already connected is chosen again */
     for (i = 0; i < route_ring(s->route)->n_members; i++)
         candidate_add(c, s->member_target[i]);
 }
 
-/* The connection of a target that the request would use: its lane; or one that the worker of its
- * token serves, so that it needs no hop inside the node; or the next that is up. */
+/* Chooses among a target's connections: the request's lane if it names one; else the one served by
+ * the worker of the key's token, which saves a hop inside the node; else the next that is up. */
 static uint32_t conn_for(struct session *s, const struct session_slot *r, uint32_t target)
 {
     uint32_t lanes = s->pool.lanes, first = target * lanes, i, at, any = POOL_NONE;
@@ -94,7 +95,7 @@ static bool leaving(const struct session *s, uint32_t target, uint64_t now_ms)
     return now_ms < s->pool.targets[target]->leaving_ms;
 }
 
-/* Neither says that it shuts down nor that it serves nothing yet. */
+/* True if the target is neither LEAVING nor UNREADY. */
 static bool willing(const struct session *s, uint32_t target, uint64_t now_ms)
 {
     return !leaving(s, target, now_ms) && now_ms >= s->pool.targets[target]->unready_ms;
@@ -114,7 +115,7 @@ static bool conn_good(const struct session *s, const struct session_slot *r, uin
            willing(s, conn / s->pool.lanes, now_ms);
 }
 
-/* It was left alone for its silence, with nothing under way on it whose end would close it. */
+/* Closes a suspect connection that has no requests: no request's deadline would ever close it. */
 static void close_forgotten(struct session *s, uint32_t conn, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(&s->pool, conn);
@@ -205,7 +206,7 @@ static uint64_t start_some(struct session *s, const struct session_slot *r,
         conn = conn_for(s, r, c->targets[i]);
         t = s->pool.targets[c->targets[i]];
         if (failed_since(t, since) && (r->flags & SESSION_FAIL_FAST))
-            continue; /* once each is enough for it */
+            continue; /* FAIL_FAST tries each node once */
         if (leaving(s, c->targets[i], now_ms)) {
             if (t->leaving_ms < retry)
                 retry = t->leaving_ms;

@@ -1,4 +1,5 @@
-/* session_slot: what the session's files share and nobody else may see. */
+/* session_slot: a request's slot, and the functions that the session's files share. Private to
+ * those files. */
 #ifndef QUOIT_CLIENT_SESSION_SLOT_H
 #define QUOIT_CLIENT_SESSION_SLOT_H
 
@@ -18,30 +19,30 @@ struct session_slot {
     uint8_t state; /* enum slot_state */
     uint8_t op;    /* enum wire_op */
     uint8_t level;
-    bool lost;    /* a write of which an attempt may have been stored */
-    bool late;    /* a write that came to a node when its time to be stamped was over */
-    bool delayed; /* WAIT: for attempt_ms, whatever connects meanwhile */
+    bool lost;    /* write: an earlier attempt may have been stored */
+    bool late;    /* write: the last attempt reached its node after `until` */
+    bool delayed; /* WAIT: stays until attempt_ms, even if a connection comes up */
     bool has_token;
     bool with_ring;
     bool change; /* PLAN, JOB, UPGRADE: it may change the cluster */
-    bool wide;   /* no connection for long: try all nodes */
+    bool wide;   /* has waited too long for a connection: try all nodes */
     uint32_t flags, lane;
     uint32_t attempts, no_quorum;
-    uint32_t conn;  /* QUEUED, FLIGHT: on it; else where it was last, or POOL_NONE */
-    uint32_t avoid; /* target that failed it last, or POOL_NONE */
+    uint32_t conn;  /* QUEUED, FLIGHT: its connection; else its last one, or POOL_NONE */
+    uint32_t avoid; /* target of the last failed attempt, or POOL_NONE */
     uint32_t timeout_ms;
     uint64_t token;
     uint64_t deadline_ms, sent_ms;
-    uint64_t attempt_ms; /* WAIT: look again; else: the share of this attempt is over */
-    uint64_t until;      /* write, FLIGHT: it gets no version above this hlc; 0: not known */
-    uint64_t until_ms;   /* the same as a time of ours */
+    uint64_t attempt_ms; /* WAIT: when to choose again; else: when this attempt's share ends */
+    uint64_t until;      /* write, FLIGHT: highest hlc that this attempt may get; 0: not known */
+    uint64_t until_ms;   /* `until` on the client's clock */
     uint64_t above;      /* write: the highest hlc that lost attempts got or may get */
-    uint64_t needs;      /* write: a record of the future is in the way: `until` is to be this */
+    uint64_t needs;      /* write: the `until` needed to pass a record dated in the future; or 0 */
     struct buf bytes;    /* partition key, sort key, value or cursor; or a packed request */
     uint32_t bucket, partition_len, sort_len;
     uint32_t scan_partition, scan_n_partitions, scan_page_bytes;
     size_t held;
-    int code; /* of the last refusal, or the outcome of a DONE: positive err number */
+    int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
     char text[SESSION_TEXT_BYTES];
     quoit_callback callback;
@@ -53,25 +54,27 @@ static inline bool slot_is_write(const struct session_slot *r)
     return r->op == OP_PUT || r->op == OP_DELETE || r->change;
 }
 
-/* A change of the cluster never: done twice it is two changes, or refused though it was done. */
+/* A change of the cluster is never repeated: the repeat would be a second change, or be refused
+ * although the first attempt succeeded. */
 static inline bool slot_may_repeat(const struct session_slot *r)
 {
     return !slot_is_write(r) || (!r->change && (r->flags & SESSION_REPEAT));
 }
 
-/* What was sent already may be sent again. Not a write that its node may stamp at any time. */
+/* True if a request in flight may be retried. A write without `until` may not: its node could stamp
+ * it at any later time. */
 static inline bool slot_may_move(const struct session_slot *r)
 {
     return slot_may_repeat(r) && (!slot_is_write(r) || r->until);
 }
 
-/* How long one attempt is waited for before something else is tried. */
+/* The request's share: how long one attempt may take before another node is tried. */
 static inline uint32_t slot_share_ms(const struct session_slot *r)
 {
     return r->timeout_ms < SESSION_ATTEMPT_SHARE ? 1 : r->timeout_ms / SESSION_ATTEMPT_SHARE;
 }
 
-/* What is queued on it can be sent. */
+/* True if the connection can take another request in flight. */
 static inline bool conn_has_room(const struct pool_conn *c)
 {
     return c->state == POOL_UP && !c->blocked && c->flight.n < SESSION_CONN_FLIGHT_MAX &&
@@ -97,42 +100,43 @@ static inline struct slice slot_rest(const struct session_slot *r)
 
 /* ---- session.c: the life of a request ---- */
 
-/* To another list; conn is set unless it is POOL_NONE. */
+/* Moves the slot to the list of `state`. Sets its connection unless `conn` is POOL_NONE. */
 void slot_move(struct session *s, struct session_slot *r, enum slot_state state, uint32_t conn);
-/* session_tick is wanted at ms. */
+/* Makes session_tick due at `ms` at the latest. */
 void slot_wake_at(struct session *s, uint64_t ms);
 void slot_free(struct session *s, struct session_slot *r);
-/* Frees the slot and says whose it was; code 0. */
+/* Fills *ret with the request's callback and code 0, and frees the slot. */
 void slot_finish(struct session *s, struct session_slot *r, struct session_done *ret);
-/* Ends with a failure that is handed out as DONE. `text` may be the slot's own. */
+/* Fails the request; session_next hands it out as DONE. `text` may be the slot's own. */
 void slot_fail(struct session *s, struct session_slot *r, int code, const char *text);
-/* Another attempt after delay_ms, if there is time. */
+/* Retries after delay_ms, if the deadline allows. */
 void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms);
-/* An attempt of a write may have been stored, or still be. Returns after how many ms the next one
- * is sure to get a higher version. */
+/* Notes that the current attempt of a write may have been stored, or may still be. Returns the ms
+ * to wait until the next attempt is sure to get a higher version. */
 uint32_t slot_doubt(struct session_slot *r, uint64_t now_ms);
-/* Its connection is gone, or it has waited its share on it. */
+/* Gives up the attempt in flight, after a lost connection or at the end of its share. Retries the
+ * request if that is allowed. */
 void slot_lose(struct session *s, struct session_slot *r, uint64_t now_ms);
-/* What the node is told to be left: a little less than the truth, so that its typed answer is here
- * before our timer. */
+/* The time-out in ms to send to the node: a little less than the time left, so that the node's
+ * error reply arrives before the client's timer fires. */
 uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms);
 void session_route_waiting(struct session *s, uint64_t now_ms);
 void session_ring_want(struct session *s, uint64_t now_ms);
 
-/* session_answer.c: closes a connection of our own accord: silent, or no sense in it. */
+/* session_answer.c: closes a connection from our side, because it is silent or unusable. */
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
 
-/* session_choose.c: the connection to use now, or POOL_NONE; then *ret_wake is when to look again,
- * or 0 when every node has failed already. Starts connections that it would rather have. */
+/* session_choose.c: returns the connection to use now, and starts connecting to better nodes. With
+ * POOL_NONE, *ret_wake is the time to choose again, or 0 if every node has failed already. */
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake);
-/* Another usable connection than the one it is on? Starts nothing. */
+/* True if another node than the request's has a usable connection. Starts no connection. */
 bool session_has_other(struct session *s, const struct session_slot *r, uint64_t now_ms);
-/* A usable connection on which nothing waits and that takes more, or POOL_NONE. */
+/* A usable connection with an empty queue and room in flight, or POOL_NONE. */
 uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t now_ms);
-/* Starts connections to the other nodes that it could use. True if one is being made. */
+/* Starts connecting to the request's other candidate nodes. True if one of them is CONNECTING. */
 bool session_start_others(struct session *s, struct session_slot *r, uint64_t now_ms);
-/* session.c: connection `conn` has an action to hand out. */
+/* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
 
 #endif

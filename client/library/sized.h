@@ -1,8 +1,8 @@
-/* sized: structs of quoit.h that begin with their size, a size_t that the program has set.
+/* sized: structs of quoit.h whose first field is their size, a size_t set by the program.
  *
- * Such a struct gets new fields at its end only. So the program's may be shorter than ours, if it
- * was compiled with an older header, or longer, with a newer one. The fields that both have are
- * copied; those that only the program has become zero.
+ * These structs grow only at their end. The program's struct ("theirs") is shorter than the
+ * library's ("ours") if the program was compiled with an older header, and longer with a newer one.
+ * Fields that both have are copied; fields that only the program has are zeroed.
  */
 #ifndef QUOIT_CLIENT_SIZED_H
 #define QUOIT_CLIENT_SIZED_H
@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <string.h>
 
-/* No struct will ever be larger: a larger size was not set, but found in memory. */
+/* Upper bound for all future structs. A larger size is taken as uninitialised memory. */
 #define SIZED_BYTES_MAX 4096u
 
 static inline size_t sized_bytes(const void *theirs)
@@ -27,7 +27,7 @@ static inline bool sized_valid(const void *theirs)
     return sized_bytes(theirs) >= sizeof(size_t) && sized_bytes(theirs) <= SIZED_BYTES_MAX;
 }
 
-/* Copies all of ours but its size to a struct that is valid. */
+/* Copies every field but the size. `theirs` must have passed sized_valid. */
 static inline void sized_write(void *theirs, const void *ours, size_t ours_bytes)
 {
     size_t n = sized_bytes(theirs), both = n < ours_bytes ? n : ours_bytes;

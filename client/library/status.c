@@ -1,4 +1,4 @@
-/* status: see status.h. Copies all of it, so that it outlives the frame that it came in. */
+/* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "client/library/status.h"
 
 const char *status_text(struct arena *arena, struct slice from, bool *ok)
@@ -28,7 +28,7 @@ static void fill_load(const struct wire_load *from, struct quoit_member *to)
     to->behind = from->flags & LOAD_BEHIND;
 }
 
-/* 1 + the milliseconds, 0 for never; a node may say anything. */
+/* The wire has milliseconds + 1, and 0 for never. A node may send any value. */
 static int64_t heard_ms(uint64_t from)
 {
     return from > INT64_MAX ? INT64_MAX : (int64_t)from - 1;
