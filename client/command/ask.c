@@ -10,7 +10,7 @@
 
 int ask_possible(const struct cli *cli, const char *yes, const char *dry_run)
 {
-    /* Who is asked must see what it is about. */
+    /* The user must be able to see what the question is about. */
     bool sees = !cli_is_json(cli) && !cli->quiet && cli->out_tty && cli->err_tty;
 
     if (cli->opt.of[OPT_YES] || cli->opt.of[OPT_DRY_RUN] || (sees && isatty(STDIN_FILENO)))

@@ -1,17 +1,17 @@
 /* bench: the load that `quoit bench` makes, and what it measures.
  *
- * A client is one connection to each node with `depth` operations under way. Clients are spread
- * over threads, each with a handle of its own; nothing is shared while running but the counter of
- * inserted keys. Closed loop: an operation starts when the one before ends, and its latency counts
- * from then. Open loop: operations have a schedule; if none of the clients is free at its time an
- * operation starts late, and its latency counts from the time it should have started. So a node
- * that stops for a second shows as a thousand slow operations, not as one (no coordinated
- * omission).
+ * A client is one connection to each node, with `depth` operations in flight. Clients are spread
+ * over threads, each with its own handle; running threads share only the counter of inserted keys.
  *
- * Measured are the operations that start inside the measuring window; they are waited for to the
- * end. A rate is what succeeded, divided by the window; in open loop, by the time up to the last
- * success if that is longer, since a schedule that could not be kept took longer. What failed
- * stretches neither: its waiting for a timeout is not work.
+ * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
+ * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its
+ * latency counts from its scheduled time. So a node that stalls for a second shows as a thousand
+ * slow operations, not as one (no coordinated omission).
+ *
+ * Operations count if they start inside the measuring window, and each is waited for. The rate is
+ * the number of successes divided by the window's length. In open loop the window extends to the
+ * last success, since a schedule that was not kept took longer. Failures never extend it: waiting
+ * for a time-out is not work.
  */
 #ifndef QUOIT_CLIENT_BENCH_H
 #define QUOIT_CLIENT_BENCH_H
@@ -47,18 +47,18 @@ struct bench {
     struct cli *cli;
     const struct bench_config *config;
     struct bench_zipf zipf;
-    uint8_t *values;               /* random bytes; a value is a piece of them */
-    struct bench_inserts *inserts; /* keys there are */
+    uint8_t *values;               /* random bytes; each value is a slice of them */
+    struct bench_inserts *inserts; /* the keys that exist */
     uint64_t start_ns, stop_ns;    /* the window */
     atomic_uint_fast64_t n_done;   /* for the progress line */
 };
 
 struct bench_thread;
 
-/* Thread i of config->threads. CLI_OK, or another code with a message given. */
+/* Makes thread `index` of config->threads. CLI_OK, or an exit code after a message. */
 int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **ret);
 void bench_thread_free(struct bench_thread *t);
-/* Stores keys [first, first + n). CLI_OK or a code with a message given. */
+/* Stores keys [first, first + n). CLI_OK, or an exit code after a message. */
 int bench_thread_load(struct bench_thread *t, uint64_t first, uint64_t n);
 /* Runs until the window is over and everything is answered. */
 void bench_thread_run(struct bench_thread *t);

@@ -22,7 +22,7 @@ static const char *skip_blanks(const char *at)
     return at + strspn(at, " \t");
 }
 
-/* Parses one and moves behind it and its comma. */
+/* Parses one assertion and moves the cursor past it and its comma. */
 static bool parse(const char **cursor, struct assertion *ret)
 {
     const char *at = skip_blanks(*cursor);
@@ -64,7 +64,7 @@ static bool one_of(const char *name, const char *const *names, size_t n)
     return false;
 }
 
-/* What a result has (cmd_bench.c): a wrong name is known before the load, not after it. */
+/* The names in a result (cmd_bench.c), listed here so that a wrong name fails before the run. */
 static bool name_known(const char *name)
 {
     static const char *const plain[] = {
@@ -111,7 +111,7 @@ static bool holds(double value, const char *op, double limit)
     return !(value < limit) && !(value > limit);
 }
 
-/* Error codes that did not occur are not in the result: none of them. */
+/* An error code that did not occur is absent from the result and counts as 0. */
 static double value_of(const json_t *value)
 {
     return value ? json_number_value(value) : 0.0;

@@ -1,7 +1,7 @@
-/* bench_assert: 'p99_us<5000,ops_per_s>10000' against the numbers of a result. Pure.
+/* bench_assert: checks assertions like 'p99_us<5000,ops_per_s>10000' against a result. Pure.
  *
- * Names are those of the JSON object, `reads.p99_us` for one inside another; operators are
- * < <= > >= = !=; numbers are plain. All assertions must hold.
+ * Names are members of the result's JSON object, nested ones as `reads.p99_us`. Operators are < <=
+ * > >= = !=. Numbers have no units. All assertions must hold.
  */
 #ifndef QUOIT_CLIENT_BENCH_ASSERT_H
 #define QUOIT_CLIENT_BENCH_ASSERT_H
@@ -9,9 +9,9 @@
 #include <jansson.h>
 #include <stddef.h>
 
-/* Checks one after another. 1 all hold; 0 one does not, *message says which and what the value is;
- * -ERR_CONFIG the text is not assertions or names nothing, *message says where. With result NULL
- * only the form and the names are checked. */
+/* 1: all assertions hold. 0: one fails; `message` names it and the actual value. -ERR_CONFIG: bad
+ * syntax or an unknown name; `message` says where. With result NULL, only syntax and names are
+ * checked. */
 int bench_assert(const char *text, const json_t *result, char *message, size_t size);
 
 #endif

@@ -108,8 +108,8 @@ bool bench_inserts_take(struct bench_inserts *in, uint64_t *ret_key)
     return true;
 }
 
-/* Whoever finds the gap closed moves the line; if another is at it, that one sees our mark, or the
- * next to come does. */
+/* Advances `stored` over all keys that are done. If another thread is already doing so, that thread
+ * or the next caller sees this key's flag. */
 void bench_inserts_stored(struct bench_inserts *in, uint64_t key)
 {
     uint64_t line;

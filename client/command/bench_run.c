@@ -7,7 +7,7 @@
 #include "client/command/bench.h"
 #include "client/command/progress.h"
 
-#define VALUE_SPREAD 4096u /* values start anywhere in so many bytes */
+#define VALUE_SPREAD 4096u /* a value starts at a random offset below this */
 #define POLL_MS 100
 #define PROGRESS_BATCH 256u
 
@@ -19,7 +19,7 @@ enum op_kind {
     OP_RMW_WRITE
 };
 
-/* One operation under way, or a client's free hand. */
+/* Room for one operation in flight; a client has `depth` hands. */
 struct hand {
     struct bench_thread *thread;
     struct hand *next_idle;
@@ -70,7 +70,7 @@ static void choose_key(struct bench_thread *t, struct hand *h)
     if (h->kind == OP_INSERT && bench_inserts_take(b->inserts, &h->key))
         return;
     if (h->kind == OP_INSERT)
-        h->kind = OP_WRITE; /* one insert hangs while a million others went by */
+        h->kind = OP_WRITE; /* one insert is stuck a million inserts back */
     h->key = bench_key_next(&t->random, b->config->distribution, &b->zipf,
                             atomic_load(&b->inserts->stored));
 }
@@ -202,7 +202,7 @@ static void wait_due(struct bench_thread *t)
     ppoll(&fd, 1, &gap, NULL);
 }
 
-/* What could not even start within a timeout after the end: each would have failed. */
+/* Counts as timed out the operations that had not started one time-out after the window's end. */
 static void give_up_late(struct bench_thread *t)
 {
     uint64_t n;
@@ -221,7 +221,7 @@ static void run_open(struct bench_thread *t)
     t->gap_ns = 1000000000ull * t->bench->config->threads / t->bench->config->rate;
     t->gap_ns = t->gap_ns ? t->gap_ns : 1;
     t->now_ns = clock_ns();
-    /* The schedule is everybody's, however late this thread starts. */
+    /* All threads follow the same schedule, however late this one starts. */
     t->next_ns = t->bench->start_ns - t->bench->config->warmup_us * 1000;
     while (t->next_ns < t->bench->stop_ns && t->now_ns < t->bench->stop_ns + patience_ns &&
            !interrupted()) {

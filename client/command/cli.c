@@ -47,7 +47,7 @@ static int set_output(struct cli *cli, const char *name)
     if (!cli->opt.from_env[OPT_OUTPUT])
         return report_usage(cli, "%s has no format %s; it has %s", cli->verb->name, name,
                             cli->verb->outputs);
-    cli->output = OUTPUT_DEFAULT; /* the environment speaks to all verbs, whatever they have */
+    cli->output = OUTPUT_DEFAULT; /* QUOIT_OUTPUT applies only to verbs with that format */
     return CLI_OK;
 }
 
@@ -279,14 +279,14 @@ int cli_finish(int code)
     int reason = fflush(stdout) == 0 ? 0 : errno;
 
     if (reason == 0 && ferror(stdout)) {
-        /* An earlier write failed, and errno has been used since: one more byte tells why. No
-         * newline: a line that was cut off would look whole. */
+        /* An earlier write failed and its errno is gone, so write one more byte to get it again.
+         * The byte is not a newline, which would make a cut-off line look complete. */
         clearerr(stdout);
         putchar(' ');
         reason = fflush(stdout) == 0 ? EIO : errno;
     }
-    /* NFS, and quotas there, may say only now that there is no room. What was closed before the
-     * program began is no error as long as nothing was printed. */
+    /* NFS may report a full disk or quota only on close. EBADF is no error here: stdout was closed
+     * before the program began, and nothing was printed. */
     if (fclose(stdout) != 0 && reason == 0 && errno != EBADF)
         reason = errno;
     if (reason == 0)

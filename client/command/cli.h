@@ -1,7 +1,7 @@
-/* cli: what the verbs of the command share: options made values, keys and values from the command
- * line, the handle, messages, exit codes, JSON.
+/* cli: what all verbs share: parsing of options, keys and values; the handle; messages; exit codes;
+ * JSON.
  *
- * stdout carries results and nothing else; everything for people goes to stderr through report().
+ * stdout carries only results. Messages for people go to stderr through report().
  */
 #ifndef QUOIT_CLIENT_CLI_H
 #define QUOIT_CLIENT_CLI_H
@@ -13,7 +13,7 @@
 #include "client/quoit.h"
 #include "proto/slice.h"
 
-/* The same for all verbs, no collisions. */
+/* Exit codes. Each has the same meaning for all verbs. */
 enum cli_exit {
     CLI_OK = 0,
     CLI_ERROR = 1,
@@ -54,26 +54,26 @@ static inline bool cli_is_json(const struct cli *cli)
 
 struct verb {
     const char *name;    /* one word, or two: "admin status" */
-    const char *usage;   /* arguments, behind the name */
+    const char *usage;   /* the arguments after the name */
     const char *summary; /* one line */
     const char *about;   /* paragraphs, wrapped by the author at 80 columns */
     const char *examples;
     const char *outputs;        /* formats of -o, or NULL */
-    const enum opt_id *options; /* its own, ended by OPT_END */
-    const enum opt_id *common;  /* common ones worth naming in its help */
+    const enum opt_id *options; /* the verb's own options, ended by OPT_END */
+    const enum opt_id *common;  /* the common options that its help lists */
     const char *exits;
     const char *see_also;
-    int min_args, max_args;      /* behind the verb */
+    int min_args, max_args;      /* number of arguments after the verb */
     int (*run)(struct cli *cli); /* returns enum cli_exit */
 };
 
 /* verbs.c */
 const struct verb *verb_find(const char *name);
 const char *verb_suggest(const char *word);
-bool verb_is_group(const char *word); /* the first word of verbs of two: "admin" */
+bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
 void verb_help(const struct verb *verb);
 int help_main(const char *topic); /* `quoit help [TOPIC]` */
-/* The tables as JSON on stdout, for the scripts that write man page and completions. */
+/* Prints the verb and option tables as JSON, for the generator of man pages and completions. */
 int help_dump(void);
 
 /* The verbs, each in its file. */
@@ -94,53 +94,56 @@ int cmd_admin_upgrade(struct cli *cli);
 
 /* ---- report.c: messages ---- */
 
-/* "quoit: ..." on stderr, wrapped at 80 columns, continued under the text. */
+/* Prints "quoit: ..." on stderr, wrapped at 80 columns with a hanging indent. */
 void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* A usage error: the message, how to get help; returns CLI_USAGE. */
+/* Prints a usage error and how to get help. Returns CLI_USAGE. */
 int report_usage(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* What became of a request that did not succeed, and what to do. Returns the exit code. `key` may
- * be empty. */
+/* Reports a failed request and what to do about it. Returns the exit code. `key` may be empty. */
 int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *result);
-/* The same of a change of the cluster: a plan committed, an order to a job. */
+/* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
 int exit_of_code(int code);
 
 /* ---- cli.c ---- */
 
-/* Options to fields. CLI_OK or CLI_USAGE with a message given. */
+/* Fills the fields of `cli` from its options. CLI_OK, or CLI_USAGE after a message. */
 int cli_setup(struct cli *cli);
-/* CLI_OK and *ret, or another code with a message given. */
+/* Makes the handle. CLI_OK, or an exit code after a message. */
 int cli_connect(struct cli *cli, struct quoit **ret);
-/* An option that is a number within bounds; keeps *ret when it is not given. CLI_OK, CLI_USAGE. */
+/* Parses a numeric option in [min, max]; leaves *ret as it is if the option is not given. CLI_OK or
+ * CLI_USAGE. */
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret);
 int cli_duration_us(const struct cli *cli, enum opt_id id, uint64_t *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
-/* Runs a verb about the key that is its first argument, connected. Returns the exit code. */
+/* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit
+ * code. */
 int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, struct slice key));
 /* Appends the value: literal, `-` standard input, `@file`. */
 int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *out);
-/* Words from column `indent` on, where the cursor is; wrapped at 80 columns. */
+/* Prints text wrapped at 80 columns and indented by `indent`. The cursor must already be at that
+ * column. */
 void cli_words_to(FILE *to, const char *text, int indent);
 void cli_words(const char *text, int indent); /* on stdout */
 void cli_id_hex(const uint8_t id[16], char ret[33]);
-/* Writes what users have stored to stdout: the bytes to a pipe or a file, text to a terminal, so
- * that it obeys none of them. 0, -QUOIT_ERR_IO, -QUOIT_ERR_NO_MEMORY. */
+/* Writes stored data to stdout: unchanged to a pipe or file; to a terminal with control characters
+ * escaped, so that the terminal does not act on them. 0, -QUOIT_ERR_IO, -QUOIT_ERR_NO_MEMORY. */
 int cli_write(const struct cli *cli, struct slice bytes);
-/* Closes stdout. Returns `code`, or CLI_ERROR with a message given (none for a closed pipe). */
+/* Closes stdout and returns `code`. If writing to stdout failed, reports that (except for a closed
+ * pipe) and turns CLI_OK into CLI_ERROR. */
 int cli_finish(int code);
 
 /* Sets name, or name_b64 when the bytes are not UTF-8. */
 void cli_json_bytes(json_t *object, const char *name, struct slice bytes);
 void cli_json_int(json_t *object, const char *name, uint64_t value);
-/* null, if it is not known. */
+/* Sets the value, or null if `known` is false. */
 void cli_json_known(json_t *object, const char *name, bool known, uint64_t value);
 void cli_json_text(json_t *object, const char *name, const char *text); /* NULL: null */
 void cli_json_id(json_t *object, const char *name, const uint8_t id[16]);
 void cli_json_version(json_t *object, const struct quoit_version *version);
-/* Prints and drops the object: indented for json, one line for jsonl. */
+/* Prints the object and releases it: indented for json, on one line for jsonl. */
 int cli_json_print(const struct cli *cli, json_t *object);
 
 #endif

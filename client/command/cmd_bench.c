@@ -15,7 +15,7 @@
 #define BENCH_DEPTH_MAX 1024u
 #define BENCH_THREADS_MAX 64u
 #define BENCH_HANDS_MAX (1u << 20)
-#define VALUE_SPREAD 4096u /* as in bench_run.c: values start anywhere in so many bytes */
+#define VALUE_SPREAD 4096u /* as in bench_run.c: a value starts at an offset below this */
 #define PROGRESS_MS 100
 
 enum phase {
@@ -204,7 +204,7 @@ static int run_phase(struct team *team, enum phase phase)
         tasks[i] = (struct task){.team = team, .phase = phase, .index = i};
         if (pthread_create(&tasks[i].id, NULL, run_task, &tasks[i]) != 0) {
             report("bench: cannot start a thread");
-            exit(CLI_ERROR); /* the others cannot be called back */
+            exit(CLI_ERROR); /* the running threads cannot be stopped */
         }
     }
     watch(team, tasks, phase == PHASE_LOAD ? "bench: loading" : "bench",
@@ -434,7 +434,7 @@ static int measure(struct team *team)
     now = clock_ns();
     if (interrupted() && now < team->bench.stop_ns)
         team->bench.stop_ns = now;
-    /* Closed loop: the window. Open loop: what succeeded late was done in more than the window. */
+    /* The measured time is the window; in open loop it extends to the last success. */
     if (!c->rate || team->stats->last_ns < team->bench.stop_ns)
         team->stats->last_ns = team->bench.stop_ns;
     team->seconds = (double)(team->stats->last_ns - team->bench.start_ns) / 1e9;

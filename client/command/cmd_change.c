@@ -3,13 +3,14 @@
  *
  *     ask for the plan -> show it -> ask the operator -> commit it -> follow the job to its end
  *
- * All six are one verb: what follows is read as a sentence, "add n4 n5 drain n1", which makes one
- * plan. Two plans after each other would move some slots twice. A node that is named like one of
- * these words is given by its id.
+ * All six share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and
+ * give one plan. Two plans in a row would move some slots twice. A node whose name is one of these
+ * verbs must be given by its id.
  *
- * A plan is committed with the epoch that it was made for. If another plan was committed since, it
- * is refused, and nothing has happened. A job that is under way goes on while the operator reads,
- * and is replaced; what that has changed in the figures is said.
+ * A plan is committed with the epoch that it was made for. If another plan was committed since, the
+ * commit is refused and changes nothing. A running job goes on while the operator reads the plan,
+ * and the commit replaces it; if its progress has changed the plan's figures, the new ones are
+ * printed.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,7 +25,7 @@
 
 #define CHANGES_MAX OPT_ARGS_MAX /* each has one argument at least */
 #define WEIGHT_MAX 65535u        /* as of --weight of quoitd */
-#define ASKED_BYTES 1024         /* of what is asked for, in words; of more the beginning */
+#define ASKED_BYTES 1024         /* the request in words; a longer one is cut */
 
 struct change {
     struct cli *cli;
@@ -89,7 +90,7 @@ static int read_change(struct change *c, const struct word *word, const char *co
                                              : CLI_OK;
 }
 
-/* Groups of a word and what it is about. The word of the verb itself is the first. */
+/* Reads groups of a verb and its arguments. The first verb is the command's own. */
 static int read_sentence(struct change *c)
 {
     const struct opt_values *o = &c->cli->opt;
@@ -110,7 +111,7 @@ static int read_sentence(struct change *c)
     return CLI_OK;
 }
 
-/* As nodes describe the job that comes of it: "add n4 n5, drain n1". */
+/* Words the request as nodes word the resulting job: "add n4 n5, drain n1". */
 static void describe(struct change *c)
 {
     size_t n = 0;
@@ -146,7 +147,7 @@ static int report_refused(const struct change *c, const struct quoit_plan *plan)
     return CLI_SAFETY;
 }
 
-/* Somebody else was faster. Who, if that can be told. */
+/* Reports that another plan was committed first, and whose it was if that is known. */
 static int report_stale(struct change *c, uint64_t epoch)
 {
     struct quoit_result r;
@@ -165,7 +166,7 @@ static int report_stale(struct change *c, uint64_t epoch)
 
 /* ---- commitment -------------------------------------------------------------------------- */
 
-/* n_seen: slots, as the operator has agreed to. */
+/* n_seen: the number of slots in the plan that the operator agreed to. */
 static void report_committed(const struct change *c, const struct quoit_plan *plan, size_t n_seen)
 {
     bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
@@ -204,13 +205,14 @@ static int commit(struct change *c, uint64_t epoch, size_t n_seen)
     return detach ? CLI_OK : job_follow(c->cli, c->q, job);
 }
 
-/* An earlier job may have left a node that is to leave, and this plan would take it away. Who reads
- * the plan sees that; --yes agrees to what the command says, and that is about other nodes. */
+/* With --yes, refuses a plan that would also take out a node that an earlier job left half drained.
+ * An operator who reads the plan sees that node; --yes agrees only to the nodes on the command
+ * line. */
 static int refuse_unnamed(const struct change *c, const struct quoit_plan *plan)
 {
     int code = CLI_OK;
 
-    if (!c->cli->opt.of[OPT_YES] || plan->replaces) /* which is what takes it away already */
+    if (!c->cli->opt.of[OPT_YES] || plan->replaces) /* the running job already takes it out */
         return CLI_OK;
     for (size_t i = 0; i < plan->n_shares; i++) {
         const struct quoit_share *s = &plan->shares[i];

@@ -1,8 +1,8 @@
-/* cmd_export: all records, partition after partition, page after page.
+/* cmd_export: `quoit export` prints all records, partition by partition and page by page.
  *
- * A window of partitions is read ahead so that round trips overlap, but only the first of them
- * prints; the others keep what they got until it is their turn, each at most EXPORT_AHEAD_BYTES and
- * one page. So memory is bounded and two exports of the same data are equal, byte for byte.
+ * A window of partitions is read ahead so that round trips overlap. Only the first of them prints;
+ * each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until its turn. So memory is
+ * bounded, and two exports of the same data are equal byte for byte.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -17,8 +17,8 @@
 #define EXPORT_WINDOW 16u
 #define EXPORT_AHEAD_BYTES (1u << 20)
 #define EXPORT_ERRORS_SHOWN 3u
-/* So many partitions in a row that could not be read, and none could: there is no point in waiting
- * for the timeout of each of the others. */
+/* The export gives up after this many partitions fail in a row, rather than wait for the time-out
+ * of each remaining one. */
 #define EXPORT_FAILURES_MAX (2 * EXPORT_WINDOW)
 
 struct export;
@@ -35,10 +35,10 @@ struct export
     struct cli *cli;
     struct quoit *q;
     uint32_t n_partitions, next; /* next partition without a reader */
-    uint32_t first;              /* the one that prints */
+    uint32_t first;              /* the partition that is being printed */
     struct reader readers[EXPORT_WINDOW];
     uint64_t records, failed, failed_in_row, unprintable;
-    bool has_begun; /* to print */
+    bool has_begun; /* something was printed */
     bool broken;    /* stdout does not take more */
     int code;       /* of the first failure */
     uint64_t start_ns;
@@ -73,7 +73,7 @@ static void write_out(struct export *ex, struct buf *b)
     if (b->len > 0 && !ex->has_begun && line_misleads(buf_slice(b)))
         putchar('\n');
     ex->has_begun = ex->has_begun || b->len > 0;
-    /* Behind a line that was cut off the next one would make a record of both. */
+    /* After a failed write, print nothing more: the next line would join the cut-off one. */
     if (!ex->broken && cli_write(ex->cli, buf_slice(b)) < 0)
         ex->broken = true;
     b->len = 0;
@@ -226,7 +226,7 @@ int cmd_export(struct cli *cli)
             ex.readers[i].export = &ex;
         interrupt_catch();
         progress_init(&ex.progress, cli, "export");
-        ex.progress.shown &= !cli->out_tty; /* the records are to be seen then */
+        ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
         code = export_all(&ex);
     }
     quoit_free(ex.q); /* runs the callbacks of what is under way */

@@ -1,7 +1,7 @@
-/* cmd_job: `quoit admin jobs`: the last changes of the cluster, a line each; and `quoit admin job`:
- * how one comes on, what it waits for, and orders to it.
+/* cmd_job: `quoit admin jobs` lists the recent changes of the cluster. `quoit admin job` shows one
+ * job's progress and what it waits for, and gives it orders.
  *
- * One job at most is under way; it is meant where no number is given. The JSON names are in
+ * At most one job is under way; without a number, the newest job is meant. The JSON names are in
  * client/README.md.
  */
 #include <inttypes.h>
@@ -15,12 +15,12 @@
 #include "client/command/text.h"
 
 #define LABEL_COLUMNS 11
-#define GROUPS_SHOWN 8 /* of those that wait, and of those under way; more do not fit a screen */
-#define VALUE_MAX 1000000u /* a terabyte a second: a slip of the finger */
+#define GROUPS_SHOWN 8 /* lines of waiting slots, and of moving ones; more do not fit a screen */
+#define VALUE_MAX 1000000u /* a terabyte a second: anything above is a typing error */
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-/* "" says that there is none. */
+/* An empty text becomes null. */
 static void set_text(json_t *object, const char *name, const char *text)
 {
     cli_json_text(object, name, *text ? text : NULL);
@@ -72,7 +72,7 @@ static json_t *steps_json(const struct quoit_jobs *all)
     return list;
 }
 
-/* One job with what is known of it only while it is under way. */
+/* The job's JSON, plus the fields that are known only while it is under way. */
 static json_t *view_json(const struct job_view *v)
 {
     json_t *object = job_json(v->job);
@@ -172,7 +172,7 @@ static void print_label(const char *label)
     printf("%-*s", LABEL_COLUMNS, label);
 }
 
-/* Those that go the same way, or wait for the same, are one line. */
+/* Steps with the same source and destination, or the same reason to wait, share a line. */
 static bool is_alike(const struct quoit_job_step *a, const struct quoit_job_step *b)
 {
     if (*a->why || *b->why)
@@ -214,7 +214,8 @@ static void print_steps(const struct quoit_jobs *all, bool waiting)
     }
 }
 
-/* What was never said is not shown, but for the limit: most want to know that there is one. */
+/* Prints the settings that were given. The limit is always printed, so that users learn that they
+ * can set one. */
 static void print_bounds(const struct quoit_job *job)
 {
     print_label("Limit");
@@ -300,8 +301,8 @@ static void print_job(const struct job_view *v)
 struct order {
     const char *word;
     enum quoit_job_order order;
-    const char *said;  /* when it is done */
-    const char *value; /* what it needs; NULL: nothing */
+    const char *said;  /* message after the order succeeded */
+    const char *value; /* describes its argument; NULL: it takes none */
 };
 
 static const struct order orders[] = {
@@ -392,7 +393,7 @@ static int give_order(struct cli *cli, struct quoit *q, const struct asked *a)
 static int look(struct cli *cli, struct quoit *q, const struct asked *a)
 {
     bool watch = a->order != NULL,
-         once = watch || cli_is_json(cli); /* programs look twice themselves */
+         once = watch || cli_is_json(cli); /* a script computes a rate itself */
     struct pace pace = {0};
     struct quoit_result r;
     struct job_view v;

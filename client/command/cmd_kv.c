@@ -54,7 +54,7 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
     }
     if (cli->out_tty)
         putchar('\n');
-    return CLI_OK; /* cli_finish tells what stdout did not take */
+    return CLI_OK; /* cli_finish reports errors of stdout */
 }
 
 static int get(struct cli *cli, struct quoit *q, struct slice key)
@@ -82,7 +82,8 @@ int cmd_get(struct cli *cli)
     return cli_with_key(cli, get);
 }
 
-/* What a put or del says of itself: an object if asked for, a line for people when they look. */
+/* Prints the result of a put or del: JSON if asked for, else a line on a terminal or with
+ * --verbose. */
 static int print_written(struct cli *cli, const char *what, struct slice key,
                          const struct quoit_result *r)
 {

@@ -1,4 +1,5 @@
-/* cmd_ping: asks each endpoint by itself, so that the answer is about that node. */
+/* cmd_ping: `quoit ping` asks each endpoint through a handle of its own, so that the reply comes
+ * from that node. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>

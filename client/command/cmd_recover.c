@@ -1,7 +1,8 @@
-/* cmd_recover: `quoit admin recover`: whether the voters can decide; if not, how to go on.
+/* cmd_recover: `quoit admin recover` tells whether a majority of the voters is up and, if not, how
+ * to go on.
  *
- * It changes nothing. What can, is `quoitd recover` on the machine itself: no node may take a
- * majority's place because somebody at a distance says so.
+ * It changes nothing. Only `quoitd recover`, run on the node's own machine, does: a remote request
+ * must never let a node take the place of a majority.
  */
 #include <stdio.h>
 #include <string.h>
@@ -11,10 +12,10 @@
 struct voters {
     size_t n, n_up, n_unheard;
     char up[512], away[512]; /* names, a space before each */
-    const char *node;        /* one that is left: the answering one, or any that is up */
-    size_t n_older;          /* not up for the node that answers, as it does not talk to them: */
-    char older[512];         /* they run the first version */
-    bool answers_older;      /* the node that answers runs it */
+    const char *node;        /* a node that is up, preferably the answering one */
+    size_t n_older;          /* voters that seem down only because they run the first version */
+    char older[512];         /* their names */
+    bool answers_older;      /* the answering node runs the first version */
 };
 
 static void append(char *text, size_t size, const char *name)
@@ -24,7 +25,7 @@ static void append(char *text, size_t size, const char *name)
     snprintf(text + n, size - n, " %s", name);
 }
 
-/* The first version says which it is, and has no levels. */
+/* The first version of quoitd reports its software, but no levels. */
 static bool runs_first_version(const struct quoit_upgrade *u, const struct quoit_member *m)
 {
     for (size_t i = 0; i < u->n_nodes; i++)
@@ -55,7 +56,7 @@ static void count_voters(const struct quoit_status *s, const struct quoit_upgrad
     }
 }
 
-/* Whoever decides about nodes that are lost must know what is refused without them. */
+/* Tells which requests fail meanwhile: the operator needs that to decide about the lost nodes. */
 static void explain_service(const struct quoit_status *s)
 {
     if (s->n_no_quorum > 0)
@@ -88,7 +89,7 @@ static void explain(const struct quoit_status *s, const struct voters *v)
            v->node, v->node, v->away);
 }
 
-/* A recovery would make two clusters of one. */
+/* During an upgrade, a recovery would split the cluster in two. */
 static void explain_upgrade(const struct voters *v)
 {
     printf("There is nothing to recover: the cluster is being upgraded. These nodes run an older\n"
@@ -97,7 +98,7 @@ static void explain_upgrade(const struct voters *v)
            v->node, v->older, v->node);
 }
 
-/* Whoever answers waits to be added, and has nothing to recover from. */
+/* The answering node waits to be added, and has no data to recover from. */
 static void explain_silence(const struct voters *v)
 {
     printf("No member of the cluster is up. The voters are%s; the node that answers\n"

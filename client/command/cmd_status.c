@@ -1,8 +1,8 @@
 /* cmd_status: `quoit admin status`: the verdict, a line per member, what is wrong and what to do.
  *
- * Everything is the answering node's; here it is only laid out, at most 80 columns wide. Members
- * that are not up come first. The job under way is asked for as well, twice, so that it has a rate.
- * The JSON names are in client/README.md.
+ * All facts come from the answering node; this file only lays them out, in at most 80 columns.
+ * Members that are not up come first. The running job is fetched too, more than once, to get its
+ * rate. The JSON names are in client/README.md.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include "client/command/status_json.h"
 #include "client/command/text.h"
 
-#define NAME_COLUMNS 11 /* what is longer is cut */
+#define NAME_COLUMNS 11 /* longer names are cut */
 #define ZONE_COLUMNS 6
 #define ID_DIGITS 6
 
@@ -25,7 +25,7 @@ static bool is_up(const struct quoit_member *m)
 
 /* ---- the screen -------------------------------------------------------------------------- */
 
-/* `all` needs each replica that was begun, and fails while one is being filled. */
+/* True if a slot is not live. `all` needs every replica, and fails while one is being filled. */
 static bool misses_replica(const struct quoit_status *s)
 {
     uint64_t n_slots = 0, n_live = 0;
@@ -37,7 +37,7 @@ static bool misses_replica(const struct quoit_status *s)
     return n_live < n_slots;
 }
 
-/* What requests meet where replicas are missing or full; NULL: nothing to say. */
+/* A sentence on how missing or full replicas affect requests; NULL if they do not. */
 static const char *consequence(const struct quoit_status *s)
 {
     if (s->n_no_quorum > 0)
@@ -122,7 +122,8 @@ static void show_duration(uint64_t ms, char *ret, size_t size)
     snprintf(ret, size, "%" PRIu64 " %s", ms / units[i].ms, units[i].unit);
 }
 
-/* Slots are on their way to it. While they move, the ring still names who gives them up. */
+/* True if slots are moving to the member. The job tells, since the ring names a moving slot's old
+ * owner. */
 static bool is_filling(const struct quoit_member *m, const struct job_view *job)
 {
     for (size_t i = 0; job && i < job->all->n_steps; i++)
@@ -162,7 +163,7 @@ static void show_rate(uint64_t n, char *ret, size_t size)
         snprintf(ret, size, "%.1fM", (double)n / 1e6);
 }
 
-/* What it says of itself; of one that is away, nothing. */
+/* The load that a member reports, as text; "-" for a member that is not up. */
 struct shown_load {
     char data[32], disk[16], ops[24], p99[32];
 };
@@ -240,7 +241,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
     return CLI_OK;
 }
 
-/* All that is known of one. */
+/* Prints all details of one member. */
 static void print_member(const struct quoit_member *m, const struct job_view *job)
 {
     char id[33], state[48], heard[32] = "never", keys[32];
@@ -264,7 +265,7 @@ static void print_member(const struct quoit_member *m, const struct job_view *jo
                load.data, load.disk, "requests", load.ops, load.p99);
 }
 
-/* Whether the same was advised already. */
+/* True if an earlier problem had the same advice. */
 static bool is_told(const struct quoit_status *s, size_t i, const struct quoit_member *only)
 {
     for (size_t j = 0; j < i; j++)
@@ -295,8 +296,8 @@ static void print_job(const struct job_view *v)
     putchar('\n');
 }
 
-/* A member that has lost its disk has come back as another node, which takes its place: what to do
- * stands with that problem. */
+/* True for a member that lost its disk and came back as a new node. Its advice is printed with that
+ * problem, not with the candidates. */
 static bool has_name_of_member(const struct quoit_status *s, const struct quoit_member *candidate)
 {
     for (size_t i = 0; i < s->n_members; i++)
@@ -305,7 +306,7 @@ static bool has_name_of_member(const struct quoit_status *s, const struct quoit_
     return false;
 }
 
-/* Nodes that hold nothing yet, and how they get something. */
+/* Lists the nodes that hold no data yet, and how to add them. */
 static void print_candidates(const struct quoit_status *s)
 {
     char names[1024] = "", text[2200];
@@ -322,7 +323,7 @@ static void print_candidates(const struct quoit_status *s)
     cli_words(text, 8);
 }
 
-/* Nothing is wrong until then, and so it would be forgotten. */
+/* Reminds of a level that can be raised. That is not a problem, so it would be forgotten. */
 static void print_levels(const struct quoit_status *s)
 {
     char text[200];
@@ -385,7 +386,7 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
 
 /* ---- the verb ---------------------------------------------------------------------------- */
 
-/* A candidate may have a member's name: the member is meant, the other has its id. */
+/* A name that a member and a candidate share means the member; the candidate is found by its id. */
 static int find_member(const struct quoit_status *s, const char *name,
                        const struct quoit_member **ret)
 {
@@ -409,7 +410,7 @@ static int find_member(const struct quoit_status *s, const char *name,
     return CLI_NOT_FOUND;
 }
 
-/* Healthy as a whole; of one member, that nothing is wrong with it. */
+/* The cluster's verdict; or, with `only`, whether that member is up and has no problem. */
 static bool is_healthy(const struct quoit_status *s, const struct quoit_member *only)
 {
     if (!only)
@@ -420,7 +421,7 @@ static bool is_healthy(const struct quoit_status *s, const struct quoit_member *
     return is_up(only);
 }
 
-/* The job under way, if there is one: nodes of older versions know none. */
+/* Fetches the running job. False if there is none, or the node is too old to know jobs. */
 static bool look_for_job(struct quoit *q, struct job_view *ret)
 {
     struct pace pace = {0};

@@ -1,10 +1,10 @@
-/* cmd_upgrade: `quoit admin upgrade`: which levels the nodes know, what to do next, and the order
- * to raise the level of the cluster.
+/* cmd_upgrade: `quoit admin upgrade` shows which levels the nodes know and what to do next, and
+ * raises the cluster's level.
  *
  *     ask for the levels -> show them, and what follows -> ask the operator -> raise
  *
- * What is certain to be refused is refused here, before anybody is asked. The nodes decide about
- * the rest: they may know more than the one that has answered. The JSON names are in
+ * A raise that is certain to fail is refused here, before the operator is asked. Otherwise the
+ * nodes decide, since they may know more than the one that answered. The JSON names are in
  * client/README.md.
  */
 #include <stdio.h>
@@ -15,17 +15,17 @@
 #include "client/command/cli.h"
 #include "client/command/text.h"
 
-#define NAME_BYTES 36 /* of a name on the screen, with what ends it; longer ones are cut */
+#define NAME_BYTES 36 /* a name on the screen, with its NUL; longer ones are cut */
 #define SOFTWARE_BYTES 28
-#define NAMES_SHOWN 8 /* in a sentence; of more nodes the number */
+#define NAMES_SHOWN 8 /* names in one sentence; further nodes are only counted */
 #define SENTENCE_BYTES 1024
 
 struct upgrade {
     struct cli *cli;
     struct quoit *q;
-    uint32_t wanted; /* 0: only tell */
+    uint32_t wanted; /* the level to raise to; 0: only show */
     struct quoit_upgrade told;
-    struct quoit_node_levels *nodes; /* the same as in `told`, by name */
+    struct quoit_node_levels *nodes; /* the nodes of `told`, sorted by name */
 };
 
 /* ---- what is to be done ------------------------------------------------------------------ */
@@ -35,7 +35,7 @@ static bool has_told(const struct quoit_node_levels *n)
     return n->most > 0;
 }
 
-/* The first version says which it is, and has no levels. */
+/* The first version of quoitd reports its software, but no levels. */
 static bool has_none(const struct quoit_node_levels *n)
 {
     return !has_told(n) && *n->software;
@@ -46,14 +46,13 @@ static bool lacks(const struct quoit_node_levels *n, uint32_t level)
     return has_none(n) || (has_told(n) && (level < n->least || level > n->most));
 }
 
-/* For level 0: those of which nothing is known. */
+/* True if the node lacks `level`; for level 0, if nothing is known of the node. */
 static bool is_named(const struct quoit_node_levels *n, uint32_t level)
 {
     return level ? lacks(n, level) : !has_told(n) && !has_none(n);
 }
 
-/* "n1, n2 and n3": those that do not know `level`, or with 0 those that have not told what they
- * know. Returns how many there are. */
+/* Lists the nodes that is_named selects, as "n1, n2 and n3". Returns their number. */
 static size_t name_nodes(const struct quoit_upgrade *u, uint32_t level, char *ret, size_t size)
 {
     size_t n = 0, total = 0, len = 0;
@@ -77,8 +76,9 @@ static size_t name_nodes(const struct quoit_upgrade *u, uint32_t level, char *re
     return total;
 }
 
-/* The lowest level above the cluster's that a node knows as its highest: the cluster can have it
- * when the nodes below are upgraded. If no node knows more, the cluster's. */
+/* The next level to aim for: the lowest of the nodes' highest levels that is above the cluster's.
+ * It can be reached once the nodes below it are upgraded. If no node knows more, the cluster's
+ * level. */
 static uint32_t next_level(const struct quoit_upgrade *u)
 {
     uint32_t next = u->level;
@@ -89,7 +89,7 @@ static uint32_t next_level(const struct quoit_upgrade *u)
     return next;
 }
 
-/* In one sentence; "": nothing. */
+/* What to do next, in one sentence; "" if nothing. */
 static void advise(const struct quoit_upgrade *u, char *ret, size_t size)
 {
     char names[SENTENCE_BYTES / 2 + 200];
@@ -109,7 +109,7 @@ static void advise(const struct quoit_upgrade *u, char *ret, size_t size)
                  u->possible, u->possible);
 }
 
-/* Why the level that is wanted cannot be had, whatever the nodes say; false: it may be possible. */
+/* True, with the reason in `ret`, if the raise is certain to fail. */
 static bool is_refused(const struct upgrade *u, char *ret, size_t size)
 {
     char names[SENTENCE_BYTES / 2 + 200];
@@ -287,7 +287,7 @@ static int call(struct upgrade *u, uint32_t level)
 
 /* ---- the verb ---------------------------------------------------------------------------- */
 
-/* What became of it: "now", "already". */
+/* `since` is "now" or "already". */
 static int show_done(const struct upgrade *u, const char *since)
 {
     if (cli_is_json(u->cli))

@@ -1,4 +1,4 @@
-/* histogram: how long things took, in bounded space and with a bounded error.
+/* histogram: records latencies in bounded space and with a bounded error.
  *
  * Log-linear: values below 128 have a bucket each; above, every power of two is cut into 128 equal
  * buckets. A quantile is answered with the highest value of its bucket (never above the maximum
@@ -21,7 +21,7 @@ struct histogram {
 
 void histogram_add(struct histogram *h, uint64_t value);
 void histogram_merge(struct histogram *to, const struct histogram *from);
-/* The value that the fraction q (0..1) of all values does not exceed; 0 when there are none. */
+/* The q-quantile (q in 0..1) of the values; 0 if the histogram is empty. */
 uint64_t histogram_quantile(const struct histogram *h, double q);
 
 #endif

@@ -1,4 +1,4 @@
-/* job: looks at one, and follows it to its end. See job.h. */
+/* job: polls a job and follows it to its end. See job.h. */
 #include "client/command/job.h"
 
 #include <errno.h>
@@ -8,13 +8,13 @@
 #include "client/command/progress.h"
 #include "client/command/text.h"
 
-#define JOB_LOOK_MS 500u          /* between looks while one is followed */
-#define JOB_RATE_MS 1000          /* between two looks for a rate */
-#define JOB_RATE_LOOKS 3          /* more, at most */
-#define JOB_LINE_MS 10000u        /* between lines where there is no terminal */
-#define JOB_SILENCE_MS_MAX 60000u /* no node answers: a cluster that restarts is back by then */
+#define JOB_LOOK_MS 500u          /* between polls while a job is followed */
+#define JOB_RATE_MS 1000          /* between polls that measure a rate */
+#define JOB_RATE_LOOKS 3          /* most extra polls to get a rate */
+#define JOB_LINE_MS 10000u        /* between progress lines if stderr is no terminal */
+#define JOB_SILENCE_MS_MAX 60000u /* wait for a reply; enough for a cluster to restart */
 
-/* It goes on, and nobody knows how fast. */
+/* True if the job is making progress but has no rate yet. */
 static bool wants_rate(const struct quoit_jobs *all, uint32_t number, const struct pace *pace)
 {
     struct job_view v;
@@ -93,7 +93,7 @@ static void follow_show(struct follow *f, uint64_t now_ms, const struct job_view
         fprintf(stderr, "job %u  %.0f %%  %s\n", f->number, v->fraction * 100, text);
 }
 
-/* One look. Negative: go on; else the exit code. */
+/* Polls once. Returns the exit code, or a negative number to go on. */
 static int follow_look(struct follow *f)
 {
     struct quoit_result r;
@@ -112,8 +112,8 @@ static int follow_look(struct follow *f)
     }
     f->heard_ms = now_ms;
     if (!job_view(r.jobs, f->number, NULL, &v))
-        return -1;                     /* of a node that does not know the newest ring yet */
-    if (v.job->limit_mb_s != f->limit) /* what it was before says nothing */
+        return -1;                     /* this node does not have the newest ring yet */
+    if (v.job->limit_mb_s != f->limit) /* a new limit makes the old rate meaningless */
         f->pace = (struct pace){0};
     f->limit = v.job->limit_mb_s;
     pace_look(&f->pace, now_ms, r.jobs->n_left);
@@ -132,7 +132,7 @@ int job_follow(struct cli *cli, struct quoit *q, uint32_t number)
 
     progress_init(&f.bar, cli, "");
     interrupt_catch();
-    quoit_ring(q, NULL, NULL); /* who was asked may leave by this job: then others are */
+    quoit_ring(q, NULL, NULL); /* learn other nodes: the job may remove the endpoint */
     while (code < 0 && !interrupted()) {
         code = follow_look(&f);
         if (code < 0 && !interrupted())

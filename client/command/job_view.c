@@ -1,5 +1,5 @@
-/* job_view: how far a job is, how fast, and why nothing goes on. Pure. Nodes tell how many slots
- * are left; bytes are estimated from that, since slots of one cluster hold about the same.
+/* job_view: computes a job's progress, its rate, and why it is stalled. Pure. Nodes report how many
+ * slots are left; bytes are estimated from that, since the slots of a cluster are of similar size.
  */
 #include "client/command/job.h"
 
@@ -8,7 +8,7 @@
 
 #include "client/command/text.h"
 
-/* A node is thought to take in as much, as plans are told: a limit below it is felt. */
+/* MB/s that a node is assumed to take in, as in plans. A limit up to this rate slows the job. */
 #define JOB_LIMIT_BINDS_MB_S 50
 
 bool job_has_ended(const struct quoit_job *job)
@@ -26,7 +26,8 @@ const char *job_state_word(const struct quoit_job *job)
     return (size_t)job->state < sizeof(words) / sizeof(words[0]) ? words[job->state] : words[0];
 }
 
-/* Why nothing goes on. While slots are under way others wait for their turn, which is no news. */
+/* Why the job is stalled; NULL while any slot makes progress, since the others then only wait for
+ * their turn. */
 static const char *why_it_waits(const struct quoit_jobs *all)
 {
     const char *why = *all->why ? all->why : NULL;
@@ -41,9 +42,9 @@ static const char *why_it_waits(const struct quoit_jobs *all)
     return n_halted >= all->n_begun ? why : NULL;
 }
 
-/* How fast it is, and how long it still takes at that rate. Before there is one a limit tells, if
- * it is lower than what a node can do. Under a limit that is felt the rate is not told: bytes are
- * those on disks, of which fewer cross the network, so that it would seem to be exceeded. */
+/* Sets the rate and the time left. Until a rate is measured, the time follows from the job's limit,
+ * if that is below what a node can do. A rate that reaches the limit is not shown: it counts bytes
+ * on disk, more than cross the network, so the limit would seem to be exceeded. */
 static void view_pace(struct job_view *v, const struct pace *pace)
 {
     double steps_per_s = pace ? pace_rate(pace) : 0, limit = v->job->limit_mb_s, seconds = 0;
@@ -103,7 +104,7 @@ void job_show(const struct job_view *v, char *ret, size_t size)
         text_show_seconds(v->seconds_left, left, sizeof(left));
         snprintf(ret, size, "%s  %s%s%s left", data, v->bytes_per_s ? rate : "",
                  v->bytes_per_s ? "/s  " : "", left);
-    } else if (v->why) { /* up to what to do about it, which `quoit admin job` tells */
+    } else if (v->why) { /* only the cause; `quoit admin job` shows the advice too */
         text_show(slice_of(v->why, strcspn(v->why, ":")), shown, sizeof(shown));
         snprintf(ret, size, "%s  waits: %s", data, shown);
     } else {

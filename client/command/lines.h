@@ -16,16 +16,16 @@ struct line_record {
     struct slice key, sort_key, value;
 };
 
-/* Appends one line. 0 or -ERR_NO_MEMORY. Raw: the record has no sort key. */
+/* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must have no sort key. */
 int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
 
-/* Whether a file that begins with this line would be taken for something else: for packed data, or
- * for a mark of its encoding. An empty line in front of it is no record, and prevents that. */
+/* True if a file that begins with this line would look compressed, or as if it had a byte order
+ * mark. The writer then puts an empty line first, which is not a record. */
 bool line_misleads(struct slice line);
 
-/* The parts of a raw line without its newline; bytes are in `scratch` (emptied first), or in the
- * line. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST, with a static phrase in *ret_why. */
+/* Parses a raw line, given without its newline. The record's bytes are in `scratch` (emptied first)
+ * or in the line. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a static reason in *ret_why. */
 int line_read_raw(struct slice line, struct buf *scratch, struct line_record *ret,
                   const char **ret_why);
 

@@ -1,9 +1,9 @@
-/* opt: the command line, by one table.
+/* opt: parses the command line by one table.
  *
- * Every option of every verb has one line in OPTIONS (opt.c); verbs name those they take. The help
- * screens, the man page and the completions are made from the same table, so none of them can be
- * out of date. Options may stand anywhere, before or after the verb; `--` ends them; a lone `-` is
- * an argument. The common ones also come from the environment (lowest priority).
+ * Every option has one entry in the table in opt.c, and each verb lists the options it takes. Help,
+ * man page and completions are generated from the same table, so they cannot go out of date.
+ * Options may come before or after the verb; `--` ends them; a lone `-` is an argument. A common
+ * option that is not given is taken from the environment.
  */
 #ifndef QUOIT_CLIENT_OPT_H
 #define QUOIT_CLIENT_OPT_H
@@ -64,8 +64,8 @@ struct opt {
     enum opt_id id;
     char letter;      /* 0: none */
     const char *name; /* without the dashes */
-    const char *arg;  /* what follows it, for people; NULL: a switch */
-    const char *env;  /* twin in the environment, or NULL; such options are common to all verbs */
+    const char *arg;  /* placeholder for its value in the help; NULL: a switch */
+    const char *env;  /* its environment variable, or NULL; with one it is common to all verbs */
     const char *help;
 };
 
@@ -73,21 +73,22 @@ struct opt {
 
 struct opt_values {
     const char *of[OPT_COUNT]; /* value, "1" for a switch, NULL when not given */
-    bool from_env[OPT_COUNT];  /* not given: from the environment */
+    bool from_env[OPT_COUNT];  /* the value came from the environment */
     const char *args[OPT_ARGS_MAX];
     int n_args;
 };
 
 const struct opt *opt_find(enum opt_id id); /* NULL if out of range */
 
-/* Fills *ret from argv[1..] and the environment. args[0] is the verb. 0, or -1 with a sentence in
- * message. Does not know which options fit which verb: opt_check. */
+/* Fills *ret from argv[1..] and the environment; args[0] is the verb. 0, or -1 with a sentence in
+ * `message`. Whether the options fit the verb is left to opt_check. */
 int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size_t size);
-/* Every option given is common or in `allowed`. 0 or -1 with a sentence. */
+/* Checks that every option given is common or in `allowed`. 0, or -1 with a sentence in
+ * `message`. */
 int opt_check(const struct opt_values *v, const char *verb, const enum opt_id *allowed,
               char *message, size_t size);
 
-/* The entry of names[0..n) that `word` was probably meant to be, or NULL. */
+/* The entry of names[0..n) of which `word` is probably a misspelling, or NULL. */
 const char *opt_suggest(const char *word, const char *const *names, size_t n);
 
 #endif

@@ -1,7 +1,7 @@
-/* pace: how fast a job comes on, from looks at what is left of it. Pure.
+/* pace: estimates a job's rate from samples of how many steps are left. Pure.
  *
- * The rate is that of the last 10 to 20 seconds: what was fast an hour ago says nothing, and from
- * one look to the next a slot more or less would make the figure jump.
+ * The rate covers the last 10 to 20 seconds. A longer period would hide the present speed; between
+ * two samples, one slot more or less would make the figure jump.
  */
 #ifndef QUOIT_CLIENT_PACE_H
 #define QUOIT_CLIENT_PACE_H
@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #define PACE_WINDOW_MS 10000u
-/* Slots finish in bunches: a rate of fewer of them, or of less time, is none. */
+/* Fewest steps and shortest time that give a rate, since slots finish in bunches. */
 #define PACE_STEPS_MIN 4u
 #define PACE_MS_MIN 900u
 
@@ -21,11 +21,12 @@ struct pace_look {
 
 struct pace {
     bool has_begun;
-    struct pace_look from, next; /* the rate counts from `from`, later from `next` */
+    struct pace_look from, next; /* the rate counts from `from`; `next` replaces it later */
     struct pace_look last;
 };
 
-/* Steps are left at this time; a zeroed pace knows nothing. Times do not fall. */
+/* Adds a sample: n_left steps remain at now_ms, which must not decrease. Start with a zeroed
+ * struct. */
 void pace_look(struct pace *p, uint64_t now_ms, uint32_t n_left);
 /* Steps per second; 0: not known, or too little was finished to tell. */
 double pace_rate(const struct pace *p);

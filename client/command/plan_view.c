@@ -12,15 +12,15 @@
 #include "client/command/text.h"
 
 #define COLUMNS 80
-#define NAME_COLUMNS 11 /* what is longer is cut */
+#define NAME_COLUMNS 11 /* longer names are cut */
 #define ZONE_COLUMNS 6
 #define LABEL_COLUMNS 9
-#define ZONES_NAMED 6 /* more are counted */
+#define ZONES_NAMED 6 /* further zones are only counted */
 
-/* What a slot costs however little it holds: its comparisons, its syncs, its place in the ring. */
+/* Fixed time to move a slot, even an empty one: comparisons, syncs, the change of the ring. */
 #define SLOT_MS 5
 
-/* The busiest node decides: each takes in, and gives out, so much a second. */
+/* The busiest node sets the time: each node receives, and sends, bytes_per_s. */
 uint64_t plan_seconds(const struct quoit_plan *p)
 {
     uint32_t most = 0;
@@ -122,7 +122,8 @@ static void print_moves(const struct quoit_plan *p)
     print_line("Moves", text);
 }
 
-/* Until it is committed the other one goes on, so that fewer are left by then. */
+/* The job that this plan replaces. It runs until the commit, so fewer of its slots may be left by
+ * then. */
 static void print_replaced(const struct quoit_plan *p)
 {
     uint32_t n_dropped;
@@ -143,7 +144,8 @@ static void print_replaced(const struct quoit_plan *p)
     print_line("Replaces", text);
 }
 
-/* What has become of a node that was to leave: nobody has asked for it in this plan. */
+/* Describes what happens to a node that an earlier job was to take out, and that this plan does not
+ * name. */
 static void show_leaver(const struct quoit_share *s, char *ret, size_t size)
 {
     if (s->slots_after == 0)
@@ -216,7 +218,7 @@ static int compare_names(const void *a, const void *b)
     return strverscmp(*s, *t);
 }
 
-/* Zones of those that will hold something, each once. Returns how many; *ret names the first. */
+/* Counts the distinct zones of the nodes that will hold data; `ret` names the first ZONES_NAMED. */
 static uint32_t list_zones(const struct quoit_plan *p, char *ret, size_t size)
 {
     const char **zones = calloc(p->n_shares + 1, sizeof(*zones));

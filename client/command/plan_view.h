@@ -4,10 +4,10 @@
 
 #include "client/command/cli.h"
 
-/* What was asked for, in words: "add n4 n5, drain n1". */
+/* `asked` is the request in words: "add n4 n5, drain n1". */
 int plan_print(const struct quoit_plan *plan, const char *asked); /* CLI_OK or CLI_ERROR */
 json_t *plan_json(const struct quoit_plan *plan, const char *asked);
-/* How long it should take; 0: not known. */
+/* Estimated duration in seconds; 0: not known. */
 uint64_t plan_seconds(const struct quoit_plan *plan);
 
 #endif

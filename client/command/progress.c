@@ -99,7 +99,8 @@ static void on_signal(int number)
 
 void interrupt_catch(void)
 {
-    /* Whoever waits does so in poll, which ends all the same; a write must not end half way. */
+    /* SA_RESTART keeps a write from ending half way. Waiting is done in poll, which a signal still
+     * interrupts. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
 
     sigemptyset(&action.sa_mask);
@@ -112,8 +113,8 @@ bool interrupted(void)
     return got_signal;
 }
 
-/* Signals come while ppoll waits, and at no other time: one that came between a look at the flag
- * and a plain read would leave the reader waiting for ever. */
+/* Signals are unblocked only inside ppoll. One that came between the check of the flag and a plain
+ * read would leave the reader waiting forever. */
 bool interrupt_wait_input(int fd)
 {
     struct pollfd input = {.fd = fd, .events = POLLIN};

@@ -1,5 +1,5 @@
-/* progress: one line on stderr that says how far a long command is, redrawn a few times a second,
- * on a terminal only. And the flag that Ctrl-C sets, so that such commands end with a summary. */
+/* progress: the progress line of a long command, on stderr and only on a terminal, redrawn a few
+ * times a second. Also the flag that Ctrl-C sets, so that such a command can end with a summary. */
 #ifndef QUOIT_CLIENT_PROGRESS_H
 #define QUOIT_CLIENT_PROGRESS_H
 
@@ -9,7 +9,7 @@
 struct cli;
 
 struct progress {
-    bool shown; /* wanted: a terminal, and not --quiet */
+    bool shown; /* stderr is a terminal, and --quiet is not given */
     bool drawn;
     const char *what;
     uint64_t last_ns;
@@ -18,7 +18,7 @@ struct progress {
 void progress_init(struct progress *p, const struct cli *cli, const char *what);
 /* fraction 0..1, or negative when the end is not known. Cheap to call often. */
 void progress_show(struct progress *p, double fraction, uint64_t count, double per_second);
-/* The same with a text of the caller's behind the bar; without a bar if the end is not known. */
+/* Like progress_show, with the caller's text after the bar. No bar if fraction is negative. */
 void progress_text(struct progress *p, double fraction, const char *text);
 void progress_clear(struct progress *p);
 
@@ -27,7 +27,7 @@ uint64_t clock_ns(void); /* monotonic */
 /* From now on the first SIGINT or SIGTERM only sets the flag; the second ends the process. */
 void interrupt_catch(void);
 bool interrupted(void);
-/* Waits until there is something to read; false: a signal came first, be it before this call. */
+/* Waits until fd is readable. False if a signal came first, even before this call. */
 bool interrupt_wait_input(int fd);
 
 #endif

@@ -37,7 +37,7 @@ static int run_verb(struct cli *cli)
     return code == CLI_OK ? cli->verb->run(cli) : code;
 }
 
-/* A verb of two words becomes args[0]: "admin status". `word` is where it is written. */
+/* Joins a two-word verb into args[0], as "admin status". `word` is the buffer for it. */
 static void join_verb(struct opt_values *v, char *word, size_t size)
 {
     if (v->n_args < 2 || !verb_is_group(v->args[0]))

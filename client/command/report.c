@@ -1,6 +1,6 @@
-/* report: messages for people: what happened, what is true now, what to do. To stderr, at most 80
- * columns, the lines after the first indented below the text. Whatever a message names (keys,
- * files, texts of nodes) is shown with everything unprintable escaped: a terminal must not obey it.
+/* report: messages for people, which say what happened, what is true now, and what to do. They go
+ * to stderr, in at most 80 columns with a hanging indent. Unprintable bytes in keys, file names and
+ * texts from nodes are escaped, so that a terminal does not act on them.
  */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 #define REPORT_COLUMNS 80
 #define REPORT_INDENT 7 /* strlen("quoit: ") */
 
-/* Columns of a word: code points, which is right for what messages hold. */
+/* Width of a word in columns, counted as code points, which is enough for messages. */
 static size_t columns(const char *word, size_t len)
 {
     size_t i, n = 0;
@@ -194,7 +194,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     if (cli->verbose)
         report("error %s, sent %u times, last to %s", quoit_error_name(r->code), r->attempts,
                *r->node ? r->node : "nobody");
-    /* 6 would leave a write open */
+    /* exit 6 would say that the write may have been stored */
     return r->code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(r->code);
 }
 

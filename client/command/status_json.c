@@ -85,7 +85,7 @@ static json_t *problem_json(const struct quoit_problem *p)
     return object;
 }
 
-/* Text: numbers in JSON end at 2^63. */
+/* The digest is a string, because JSON integers end at 2^63 here. */
 static void set_digest(json_t *object, const struct quoit_replica *r)
 {
     char text[17];

@@ -1,5 +1,5 @@
-/* status_json: `quoit admin status -o json`, with the names of client/README.md; and the words that
- * the screen has in common with it. */
+/* status_json: `quoit admin status -o json`, with the names of client/README.md. Also the words
+ * that the JSON and the table share. */
 #ifndef QUOIT_CLIENT_STATUS_JSON_H
 #define QUOIT_CLIENT_STATUS_JSON_H
 
@@ -7,7 +7,7 @@
 
 const char *status_verdict_word(enum quoit_verdict verdict);
 const char *status_state_word(enum quoit_state state);
-/* The member is the one asked for, or nobody in particular is: only is NULL. */
+/* True if `m` is `only`, the member asked for, or if `only` is NULL. */
 bool status_concerns(const struct quoit_member *m, const struct quoit_member *only);
 
 int status_print_json(struct cli *cli, const struct quoit_status *s,

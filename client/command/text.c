@@ -14,7 +14,8 @@ struct unit {
     double factor;
 };
 
-/* A number with a unit, both required to use up the text. Kept well below 2^63. */
+/* Parses a number and its unit, which must make up the whole text. The result is well below
+ * 2^63. */
 static int parse_unit(const char *text, const struct unit *units, size_t n_units, uint64_t *ret)
 {
     char *end;
@@ -275,7 +276,7 @@ bool text_is_utf8(struct slice bytes)
 
 /* ---- for people -------------------------------------------------------------------------- */
 
-/* Length of the character at the front; 0 if it is none, or one that a terminal obeys. */
+/* Length of the first character; 0 if it is not valid UTF-8 or is a control character. */
 static size_t plain_length(struct slice s)
 {
     size_t n = utf8_length(s);

@@ -1,4 +1,5 @@
-/* text: between bytes and what people and files write: hex, escapes, durations, sizes. Pure. */
+/* text: converts bytes and numbers to and from text: hex, escapes, base64, durations, sizes.
+ * Pure. */
 #ifndef QUOIT_CLIENT_TEXT_H
 #define QUOIT_CLIENT_TEXT_H
 
@@ -27,10 +28,10 @@ int text_base64_decode(struct slice text, struct buf *out);
 /* Well-formed UTF-8 as JSON may carry it: no surrogates, nothing overlong, <= U+10FFFF. */
 bool text_is_utf8(struct slice bytes);
 
-/* For messages and terminals: printable UTF-8 as it is, everything else as \xHH, cut to size - 1
- * with "..." at the end when longer. */
+/* For messages and terminals: keeps printable UTF-8 and writes other bytes as \xHH. A longer result
+ * is cut to size - 1 bytes and ends in "...". */
 void text_show(struct slice bytes, char *ret, size_t size);
-/* The same, whole and with its lines: newlines, TABs and the CR of a line end stay. 0 or
+/* Like text_show, but never cuts, and keeps newlines, TABs and the CR of a line end. 0 or
  * -ERR_NO_MEMORY. */
 int text_show_lines(struct slice bytes, struct buf *out);
 

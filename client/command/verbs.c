@@ -1,5 +1,5 @@
-/* verbs: the table of the command's verbs, and what is printed from it: help, and the dump that man
- * page and completions are generated from. Texts here are wrapped by hand at 80 columns.
+/* verbs: the table of verbs, and what is printed from it: the help, and the dump from which man
+ * page and completions are generated. The texts are wrapped by hand at 80 columns.
  */
 #include <stdio.h>
 #include <string.h>

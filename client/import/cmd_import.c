@@ -1,10 +1,10 @@
-/* cmd_import: records from a file into the store.
+/* cmd_import: `quoit import` stores the records of a file.
  *
  *   source --> text --> look (once) --> reader --> sender --> summary
  *
- * Text comes in pieces. The beginning of the file is judged before anything is stored; then it is
- * the first piece. While the input has nothing, answers of the nodes are read; while the sender has
- * no room, the input waits. So memory is bounded by the longest record and by what is under way.
+ * Text arrives in pieces. The start of the file is checked (look.h) before anything is stored, and
+ * then becomes the first piece. While the input is idle, replies are read; while the sender is
+ * full, the input waits. So memory is bounded by the longest record plus the records under way.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +33,7 @@ struct import {
     const char *name; /* of the input, for people */
     int fd;
     uint64_t file_bytes; /* 0: not known */
-    bool is_file;        /* and not a pipe: it can be read twice */
+    bool is_file;        /* a regular file, which can be read twice */
     struct source source;
     struct buf text;
     bool is_end;
@@ -89,7 +89,7 @@ static bool wait_input(struct import *im)
     }
 }
 
-/* The next piece of text. False: there is none, or it cannot be read, with a message given. */
+/* Reads the next piece of text. False if the import is to end; a read error is reported. */
 static bool read_more(struct import *im, int *code)
 {
     int r;
@@ -168,7 +168,7 @@ static void show_record(const struct import *im, const struct line_record *r)
 
     if (cli_is_json(im->cli)) {
         if (line_write_json(r, &line) == 0)
-            cli_write(im->cli, buf_slice(&line)); /* cli_finish tells what stdout did not take */
+            cli_write(im->cli, buf_slice(&line)); /* cli_finish reports errors of stdout */
         buf_deinit(&line);
         return;
     }
@@ -197,7 +197,8 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
 
 /* ---- the beginning ------------------------------------------------------------------------- */
 
-/* Reads the file once more, since a CR in one line is data if another line has none. */
+/* Scans the whole file in an extra pass: a CR before a newline is data unless every line has
+ * one. */
 static bool each_line_has_cr(const struct import *im)
 {
     struct source source;
@@ -351,7 +352,7 @@ static int check_rejects(const struct import *im)
     return CLI_OK;
 }
 
-/* It may hold what an earlier import has left, which stays until this one begins. */
+/* Does not truncate: the rejects of an earlier import stay until this import really begins. */
 static int open_rejects(struct import *im)
 {
     const char *path = im->cli->opt.of[OPT_REJECTS];
@@ -381,7 +382,7 @@ static int close_rejects(struct import *im, int code)
     return code == CLI_OK ? CLI_ERROR : code;
 }
 
-/* Somebody is there, and we know the ring: better learnt before the first line than at each. */
+/* Checks that a node answers and fetches the ring, once before the first record. */
 static int greet(struct import *im)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};

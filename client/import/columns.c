@@ -101,7 +101,7 @@ static bool is_header(const struct csv *row, const struct columns_wish *wish)
 
 struct shape {
     bool has_header;
-    size_t n_cells; /* that most rows have; 0: none has more than one */
+    size_t n_cells; /* the number of cells that most rows have; 0: no row has more than one */
     size_t n_rows;  /* rows with n_cells cells */
 };
 
@@ -222,7 +222,7 @@ static int one_column(const struct csv *row, const char *name, size_t *ret, char
     return -ERR_BAD_REQUEST;
 }
 
-/* The row becomes an object, which has one member of a name. */
+/* Refuses duplicate column names: they become member names of one JSON object. */
 static int no_name_twice(const struct columns *c, char *why, size_t size)
 {
     json_t *seen = json_object();
@@ -297,7 +297,7 @@ static bool is_number(struct slice cell)
     return *end == '\0';
 }
 
-/* Names of columns are no numbers, and not empty; above them, or alone, stands no header. */
+/* True if the row cannot be a header: a cell is a number or empty, or it is the only row. */
 static bool must_be_data(const struct csv *row, bool is_only_row)
 {
     for (size_t i = 0; i < csv_n_cells(row); i++) {
@@ -348,7 +348,7 @@ static int refuse_separator(char separator, char *why, size_t size)
     return -ERR_BAD_REQUEST;
 }
 
-/* The row of the header, or else that of the first record. */
+/* Finds the header row, or else the row of the first record. */
 static int find_first(struct columns *c, const struct columns_wish *wish, struct slice text,
                       bool is_all, char *why, size_t size)
 {

@@ -53,7 +53,7 @@ static int end_row(struct csv *c)
     return r < 0 ? r : 1;
 }
 
-/* One byte that may mean something. 1: the row is whole. */
+/* Handles one byte that may be a quote, a separator or a line end. 1: the row is complete. */
 static int take_byte(struct csv *c, uint8_t byte)
 {
     bool quoted = c->state == CSV_QUOTED;
@@ -79,7 +79,7 @@ static int take_byte(struct csv *c, uint8_t byte)
     return buf_append(&c->text, &byte, 1);
 }
 
-/* How many bytes at the front stand for themselves. */
+/* Number of bytes at the front that are plain data. */
 static size_t run_of(const struct csv *c, struct slice text)
 {
     size_t n = 0;
@@ -116,7 +116,7 @@ int csv_read(struct csv *c, struct slice *text)
 
     while (text->len > 0) {
         uint8_t byte = text->data[0];
-        bool is_second = c->after_cr && byte == '\n'; /* of one line end */
+        bool is_second = c->after_cr && byte == '\n'; /* the LF of CR LF */
 
         n = run_of(c, *text);
         if (n > 0) {

@@ -1,11 +1,11 @@
-/* csv: rows of cells, as spreadsheets and databases write them (RFC 4180), from text that comes in
- * pieces. Pure.
+/* csv: parses rows of cells as spreadsheets and databases write them (RFC 4180), from text that
+ * arrives in pieces. Pure.
  *
  *   a,"x, ""y""",3        cells a | x, "y" | 3
  *
- * A cell that begins with a quote goes on to the closing one, over separators and line ends; a
- * quote inside is doubled. A quote elsewhere is a character like others, and so is what follows a
- * closing one, as spreadsheets read it. Rows end with LF, CR LF or CR.
+ * A cell that begins with a quote runs to the closing quote, across separators and line ends; a
+ * quote inside it is doubled. As in spreadsheets, a quote elsewhere is an ordinary character, and
+ * so is text after the closing quote. Rows end with LF, CR LF or CR.
  */
 #ifndef QUOIT_CLIENT_CSV_H
 #define QUOIT_CLIENT_CSV_H
@@ -15,9 +15,9 @@
 enum csv_state {
     CSV_ROW,    /* between rows */
     CSV_CELL,   /* at the beginning of a cell */
-    CSV_PLAIN,  /* in a cell without quotes, or behind the closing one */
+    CSV_PLAIN,  /* in an unquoted cell, or after the closing quote */
     CSV_QUOTED, /* between quotes */
-    CSV_QUOTE   /* behind a quote in there: the closing one, or the first of two */
+    CSV_QUOTE   /* after a quote in a quoted cell: the closing one, or the first of two */
 };
 
 struct csv {
@@ -25,19 +25,20 @@ struct csv {
     size_t row_bytes_max;
     enum csv_state state;
     bool after_cr;
-    uint64_t line, row_line; /* lines read; where the row begins, from 1 */
+    uint64_t line, row_line; /* lines read; the line where the row begins, from 1 */
     struct buf text;         /* of all cells of the row */
-    struct buf ends;         /* size_t of each cell: where it ends in text */
+    struct buf ends;         /* one size_t per cell: its end offset in `text` */
     bool row_is_done;
 };
 
 void csv_init(struct csv *c, char separator, size_t row_bytes_max);
 void csv_deinit(struct csv *c);
 
-/* Takes bytes off the front of *text. 1: a row is whole, and stands until the next call; 0: *text
- * is used up; -ERR_FRAME_TOO_LARGE: a row is larger than row_bytes_max; -ERR_NO_MEMORY. */
+/* Consumes bytes from the front of *text. 1: a row is complete, and valid until the next call; 0:
+ * *text is used up; -ERR_FRAME_TOO_LARGE: a row is larger than row_bytes_max; -ERR_NO_MEMORY. */
 int csv_read(struct csv *c, struct slice *text);
-/* Nothing follows: 1 if that ends a row; 0; -ERR_BAD_REQUEST: within quotes. */
+/* Call at the end of the input. 1: this completes a last row; 0: no row was open; -ERR_BAD_REQUEST:
+ * the input ends inside quotes. */
 int csv_end(struct csv *c);
 
 size_t csv_n_cells(const struct csv *c);

@@ -29,7 +29,7 @@ enum format_kind format_named(const char *word)
 
 /* ---- by its name --------------------------------------------------------------------------- */
 
-/* The ending is `word`, without that of a packed file. */
+/* True if the name ends in `word`, not counting .gz or .zst. */
 static bool is_called(const char *file, const char *word)
 {
     size_t len = strlen(file), n = strlen(word);
@@ -97,7 +97,7 @@ static bool has_exported_line(struct slice text)
     return has;
 }
 
-/* An object, or an array of them: other lines begin with a brace or a bracket, too. */
+/* True for an object or an array of objects. A brace or bracket alone may also begin an export. */
 static bool begins_like_json(struct slice text)
 {
     struct slice first = json_skip_blanks(text), next;
@@ -109,7 +109,7 @@ static bool begins_like_json(struct slice text)
                                                   : next.data[0] == '{' || next.data[0] == ']');
 }
 
-/* An object that ends on the line where it begins, alone there, stands for one a line. */
+/* False if the first object is alone on one line: the file then has one object per line. */
 static bool is_document(struct slice text)
 {
     struct json_end end = {0};
@@ -150,7 +150,7 @@ const char *format_binary(struct slice text)
     return text.len > 0 && memchr(text.data, '\0', text.len) ? "no text: it has NUL bytes" : NULL;
 }
 
-/* Bytes of text that are no UTF-8, in a line that is whole. */
+/* Refuses the text if a complete line is not UTF-8. */
 static int refuse_encoding(struct slice text, char *why, size_t size)
 {
     const uint8_t *newline;
@@ -221,7 +221,7 @@ int format_find(struct format *f, const struct format_wish *wish, struct slice t
     if (f->kind == FORMAT_JSON || f->kind == FORMAT_JSONL) {
         find_json(f, wish, text);
         if (!f->is_document)
-            return 0; /* each line stands for itself, whatever the others are */
+            return 0; /* each line is parsed on its own */
     }
     binary = format_binary(text);
     if (binary) {

@@ -1,16 +1,16 @@
-/* format: how the records of a file are written, from its name and its beginning.
+/* format: detects the format of a file from the options, the file's name and its first bytes.
  *
- *   export   key TAB value, as `quoit export` writes it: *.tsv, standard input, and what has no
- *            other name. Every byte counts, so quotes and a header are data
- *            @FILE: always, unless an option says something else. Scripts count on that
- *   csv      rows of cells, as spreadsheets write them: *.csv, UTF-16, and whatever a column is
- *            named for
- *   tsv      the same, separated by TABs; only if it is asked for
- *   json     objects, one a line or as they come, or arrays of them: *.json
- *   jsonl    objects, one a line: *.jsonl, *.ndjson. A line that is damaged costs one record
+ *   export   key TAB value, as `quoit export` writes it. Every byte counts, so quotes and a header
+ *            are data. For *.tsv, standard input and files with any other name. @FILE always has
+ *            this format unless an option says otherwise: scripts rely on that
+ *   csv      rows of cells, as spreadsheets write them. For *.csv, UTF-16, and any other input
+ *            for which an option names a column
+ *   tsv      like csv, separated by TABs. Only with --format tsv
+ *   json     objects in any layout, or arrays of objects. For *.json
+ *   jsonl    one object per line, so a damaged line costs one record. For *.jsonl and *.ndjson
  *
- * Standard input and files without a telling name are JSON if they begin like it. Lines that can be
- * stored as those of an export are taken as such even there.
+ * Standard input, and a file whose name tells no format, is read as JSON if it begins like JSON.
+ * Even then, a line that is valid in an export is read as a line of an export.
  */
 #ifndef QUOIT_CLIENT_FORMAT_H
 #define QUOIT_CLIENT_FORMAT_H
@@ -24,50 +24,50 @@ enum format_kind {
     FORMAT_CSV,
     FORMAT_TSV,
     FORMAT_JSON,
-    FORMAT_JSONL /* only as a wish: the format is FORMAT_JSON, and no document */
+    FORMAT_JSONL /* only in a wish: gives FORMAT_JSON with is_document false */
 };
 
 struct format {
     enum format_kind kind;
-    bool cr_ends_lines;     /* export: each line has one, so it is no data */
-    bool is_document;       /* json: objects go over lines, or stand in an array */
-    bool may_be_exported;   /* json: lines of an export may stand among the others */
+    bool cr_ends_lines;     /* export: lines end with CR LF, so the CR is not data */
+    bool is_document;       /* json: objects span lines, or are in an array */
+    bool may_be_exported;   /* json: lines of an export may be mixed in */
     struct columns columns; /* csv, tsv */
     struct json_names names;
 };
 
 struct format_wish {
-    enum format_kind kind; /* FORMAT_UNKNOWN: look */
-    const char *file;      /* its name; NULL: standard input */
-    bool at_file;          /* it was given as @FILE */
+    enum format_kind kind; /* FORMAT_UNKNOWN: detect it */
+    const char *file;      /* the file's name; NULL: standard input */
+    bool at_file;          /* the file was given as @FILE */
     bool is_utf16;
-    bool cr_is_data; /* some line further on has none */
+    bool cr_is_data; /* a line beyond the start of the file does not end with CR */
     struct columns_wish columns;
 };
 
-/* By the word of --format; FORMAT_UNKNOWN: there is no such format. */
+/* The format that a word of --format names, or FORMAT_UNKNOWN. */
 enum format_kind format_named(const char *word);
 
-/* What the wish and the beginning of the file make of it. */
+/* The format that follows from the options and the start of the file. */
 enum format_kind format_kind_of(const struct format_wish *wish, struct slice text);
 
-/* Whether this line, without its newline, can be stored as one of an export. */
+/* True if the line, given without its newline, is a valid record of an export. */
 bool format_is_exported(struct slice line, struct buf *scratch, struct line_record *ret);
 
-/* `text` is the beginning of the file, or all of it. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a
- * sentence in why. */
+/* Finds the format and its details. `text` is the start of the file, or all of it (is_all). 0;
+ * -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a sentence in `why`. */
 int format_find(struct format *f, const struct format_wish *wish, struct slice text, bool is_all,
                 char *why, size_t size);
 void format_deinit(struct format *f);
 
-/* How another file with lines of this one is imported, as " with --format csv". */
+/* Words for a message that say how to import another file in this format: " with --format csv". */
 const char *format_how(const struct format *f, const struct format_wish *wish);
 
-/* What a file is that has no records as text, as "a PDF"; NULL: it may have some. Keys and values
- * of an export may be any bytes, so there it says something only if lines cannot be read. */
+/* Names a known kind of binary file, as "a PDF"; NULL if the file may hold records. An export may
+ * hold any bytes, so for an export the answer counts only if its lines cannot be read. */
 const char *format_binary(struct slice text);
 
-/* All whole lines end with CR, and there is one. */
+/* True if the text has at least one complete line, and all complete lines end with CR LF. */
 bool format_lines_end_with_cr(struct slice text);
 
 #endif

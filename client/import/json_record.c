@@ -13,7 +13,7 @@
 
 struct member {
     const json_t *value; /* NULL: there is none */
-    struct slice text;   /* of it, in the file */
+    struct slice text;   /* the value's text in the file */
 };
 
 static bool is_name(struct slice quoted, const char *name, size_t len)

@@ -1,11 +1,12 @@
-/* json_record: a JSON object made a record. Pure.
+/* json_record: makes a record of a JSON object. Pure.
  *
- * Without names its members are those of `quoit export --jsonl`: key, value and sort_key, each also
- * as key_b64 and so on. With names any member is the key, and another one or the whole object the
- * value. `_id.$oid` is the member $oid of the member _id, unless one has that name itself.
+ * By default the members are those of `quoit export --jsonl`: key, value and sort_key, or key_b64
+ * and so on. With json_names, any member can be the key, and another member or the whole object the
+ * value. The name `_id.$oid` means member $oid of member _id, unless a member has exactly that
+ * name.
  *
- * A string gives its characters. Everything else gives its text as it stands in the file, since no
- * number must change on its way.
+ * A string gives its characters. Any other value gives its text as written in the file, so that no
+ * number is changed by the import.
  */
 #ifndef QUOIT_CLIENT_JSON_RECORD_H
 #define QUOIT_CLIENT_JSON_RECORD_H
@@ -17,12 +18,12 @@ struct json_names {
     const char *value; /* NULL: the whole object, if a key is named */
 };
 
-/* The bytes are in `scratch` (emptied first) or in the text. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST
- * with *ret_why a static phrase that says what is wrong. */
+/* The record's bytes are in `scratch` (emptied first) or in `text`. 0; -ERR_NO_MEMORY;
+ * -ERR_BAD_REQUEST with a static reason in *ret_why. */
 int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
                 struct line_record *ret, const char **ret_why);
 
-/* The names of its members, as "_id, name, age". "" if this is no object. */
+/* Lists the object's member names, as "_id, name, age"; "" if the text is not an object. */
 void json_member_names(struct slice text, char *ret, size_t size);
 
 #endif

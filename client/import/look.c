@@ -9,7 +9,7 @@
 #include "client/import/reader.h"
 #include "proto/err.h"
 
-#define LOOK_LINES 10u /* enough to find the columns of a table, and what ends its lines */
+#define LOOK_LINES 10u /* enough to detect a table's columns, and the line ends */
 
 __attribute__((format(printf, 2, 3))) static void note(struct look *l, const char *format, ...)
 {
@@ -26,8 +26,8 @@ __attribute__((format(printf, 2, 3))) static void note(struct look *l, const cha
 
 struct trial {
     uint64_t n_good, n_bad, first_bad;
-    char why[100], members[200];                /* of the first one that cannot be read */
-    bool is_header, is_quoted, has_tab, has_cr; /* of values: within them, at their end */
+    char why[100], members[200];                /* of the first unreadable record */
+    bool is_header, is_quoted, has_tab, has_cr; /* seen in the records read */
 };
 
 static bool equals(struct slice s, const char *word)
@@ -40,7 +40,7 @@ static bool is_quoted(struct slice s)
     return s.len >= 2 && s.data[0] == '"' && s.data[s.len - 1] == '"';
 }
 
-/* More than the one between key and value. */
+/* True if the line has a second TAB. */
 static bool has_tab(struct slice line)
 {
     const uint8_t *first = line.len ? memchr(line.data, '\t', line.len) : NULL;
@@ -146,7 +146,7 @@ bool look_is_enough(const struct format_wish *wish, struct slice text)
 
 /* ---- what it means ------------------------------------------------------------------------- */
 
-/* Without the @ before its name it is something else than an export. */
+/* True if only the @ before its name makes the file an export. */
 static bool is_export_by_at(const struct format_wish *wish, struct slice text)
 {
     struct format_wish without = *wish;
@@ -204,8 +204,8 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
              "a header, name columns of it with --key and --value");
 }
 
-/* Lines that come from a program are named one by one, as they come, and so are those of a long
- * file of which each line stands for itself: better ones may follow. */
+/* Whether to refuse a file whose trial found only mistakes. Piped input, and a long file with one
+ * record per line, get their mistakes reported line by line instead: good lines may follow. */
 static bool is_refused(const struct look *l, const struct format_wish *wish, const struct trial *t,
                        bool is_all)
 {

@@ -22,7 +22,7 @@ static bool mistake(struct reader *r, uint64_t line, const char *why, struct sli
     return r->to.mistake(r->to.ctx, line, why, source);
 }
 
-/* Nothing behind this can be read. */
+/* Reports a mistake after which the input cannot be read. */
 static bool lose(struct reader *r, uint64_t line, const char *why)
 {
     r->lost = true;
@@ -85,8 +85,8 @@ static bool take_line(struct reader *r, struct slice line, struct slice source)
     return take_exported(r, line, source);
 }
 
-/* What has no newline may be the beginning of a line: of an export that was killed, say. A JSON
- * object tells where it ends. */
+/* A last line without a newline may be cut off, as by an export that was killed. Only JSON is
+ * accepted there, since an object shows its own end. */
 static void take_last_line(struct reader *r, struct slice text)
 {
     if (r->format->kind == FORMAT_JSON)
@@ -208,7 +208,7 @@ static bool take_row(struct reader *r)
     return code == 1 || r->to.record(r->to.ctx, r->csv.row_line, &record, source);
 }
 
-/* Without its line end, of which LF may be read with the next row. */
+/* Keeps the row's text without its line end; the LF of CR LF may arrive with the next row. */
 static void keep_source(struct reader *r, struct slice text)
 {
     if (r->row.len == 0 && text.len > 0 && text.data[0] == '\n')

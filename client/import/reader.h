@@ -1,8 +1,8 @@
-/* reader: text of a known format made records, as it comes in pieces. Pure.
+/* reader: turns text of a known format into records, piece by piece. Pure.
  *
- * What cannot be understood is a *mistake*: it is named by its line, and reading goes on behind it.
- * Where nobody knows what belongs to what any more, as behind a quote that is never closed, reading
- * ends, and the reader is *lost*.
+ * Text that cannot be parsed is a *mistake*: it is reported with its line number, and reading goes
+ * on after it. If the start of the next record cannot be found, as after a quote that is never
+ * closed, reading ends and the reader is *lost*.
  */
 #ifndef QUOIT_CLIENT_READER_H
 #define QUOIT_CLIENT_READER_H
@@ -11,15 +11,17 @@
 #include "client/import/json_text.h"
 #include "client/quoit.h"
 
-/* JSON may spend six characters on a byte of value; beyond this nothing can be a record. */
+/* Longest text of one record. JSON may take six characters for one byte of a value. */
 #define READER_RECORD_BYTES_MAX (6u * QUOIT_VALUE_BYTES_MAX + (64u << 10))
 
-/* Who gets what was read. Slices stand during the call; `source` is the text in the file, with its
- * line end, and empty where it is not known. False: read no further for now. */
+/* The reader's callbacks. Slices are valid during the call. `source` is the text in the file with
+ * its line end, or empty if not known. A callback returns false to make reader_take return
+ * early. */
 struct reader_to {
     bool (*record)(void *ctx, uint64_t line, const struct line_record *record, struct slice source);
     bool (*mistake)(void *ctx, uint64_t line, const char *why, struct slice source);
-    /* Titles and header of a table. NULL: neither they nor the source of rows are wanted. */
+    /* Gets the title rows and header of a table. NULL: these are dropped, and rows have no
+     * `source`. */
     void (*heading)(void *ctx, struct slice source);
     void *ctx;
 };
@@ -27,22 +29,22 @@ struct reader_to {
 struct reader {
     const struct format *format;
     struct reader_to to;
-    uint64_t line;       /* read so far; if lost, the last one that was understood */
-    bool skipping;       /* the rest of a line that is too long */
-    bool lost;           /* nothing behind this can be read */
+    uint64_t line;       /* lines read; if lost, the last line that was parsed */
+    bool skipping;       /* dropping the rest of a line that is too long */
+    bool lost;           /* the rest of the input cannot be read */
     bool between;        /* json: within an array */
-    struct json_end end; /* json: of the object at the front */
+    struct json_end end; /* json: search for the end of the current object */
     struct csv csv;
     uint64_t n_rows;
-    struct buf row; /* its source */
+    struct buf row; /* csv: source text of the current row */
     struct buf scratch;
 };
 
 void reader_init(struct reader *r, const struct format *format, const struct reader_to *to);
 void reader_deinit(struct reader *r);
 
-/* Reads all that is whole, and returns how many bytes of the text it needs no more. is_end: nothing
- * follows the text. */
+/* Reads all complete records and returns the number of bytes consumed. is_end: the input ends with
+ * this text. */
 size_t reader_take(struct reader *r, struct slice text, bool is_end);
 
 #endif

@@ -8,17 +8,17 @@
 #include "client/quoit.h"
 #include "proto/err.h"
 
-#define SENDER_KEEP_BYTES (16u << 10) /* larger copies of records are given back */
+#define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */
 
 struct flight {
     struct sender *sender;
-    struct flight *next;                 /* free, or under way with a hash of the same bucket */
-    struct flight *ready;                /* the next one that is to be put */
-    struct flight *behind, *last_behind; /* held: next one of this key; the last, of the first */
+    struct flight *next;                 /* in the free list, or in a hash bucket */
+    struct flight *ready;                /* in the list of those ready to be put */
+    struct flight *behind, *last_behind; /* next held record of this key; the last one */
     uint64_t line, start_ns, hash;
     struct buf bytes; /* key, sort key, value, source: for putting it again, and for --rejects */
     size_t key_len, sort_key_len, value_len;
-    bool maybe_stored; /* an attempt ended without a word about its outcome */
+    bool maybe_stored; /* an attempt had an unknown outcome */
 };
 
 int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
@@ -84,7 +84,7 @@ static struct flight *under_way(struct sender *s, uint64_t hash)
     return f;
 }
 
-/* It takes a place in the window, and is put when the library has room. */
+/* Gives the record a place in the window; it is put when the library has room. */
 static void make_ready(struct sender *s, struct flight *f)
 {
     struct flight **bucket = bucket_of(s, f->hash);
@@ -117,7 +117,7 @@ static void release_behind(struct sender *s, struct flight *f)
     make_ready(s, next);
 }
 
-/* Its outcome is known. The next record of this key takes its place. */
+/* Ends a flight whose outcome is known. The next held record of its key takes its place. */
 static void end_flight(struct sender *s, struct flight *f)
 {
     struct flight **at = bucket_of(s, f->hash);
@@ -147,14 +147,14 @@ static void window_widen(struct sender *s)
 
 static void window_halve(struct sender *s, const struct flight *f)
 {
-    if (f->start_ns < s->eased_ns) /* put before: says nothing new */
+    if (f->start_ns < s->eased_ns) /* the last halving already covers this put */
         return;
     s->window = s->n_under_way / 2 + 1;
     s->n_in_time = 0;
     s->eased_ns = clock_ns();
 }
 
-/* Others were stored meanwhile, or it has not been tried for long. */
+/* True if a record was stored, or this one was started, within the last time-out. */
 static bool goes_on(const struct sender *s, const struct flight *f)
 {
     uint64_t since_ns = s->stored_ns > f->start_ns ? s->stored_ns : f->start_ns;
@@ -168,7 +168,8 @@ static void repeat_from(struct sender *s, uint64_t line)
         s->first_left = line;
 }
 
-/* One node may be full while others take what they own. All are if nothing is stored any more. */
+/* True once records have been refused for space for a whole time-out with none stored. Until then
+ * other nodes may still have room. */
 static bool all_are_full(struct sender *s, uint64_t line)
 {
     repeat_from(s, line);
@@ -177,7 +178,7 @@ static bool all_are_full(struct sender *s, uint64_t line)
     return s->stopped || clock_ns() - s->full_ns >= s->timeout_ns;
 }
 
-/* Its record is as good as others: it failed for how the cluster is. */
+/* True if the put failed because of the cluster's state, not because of the record. */
 static bool may_succeed_later(struct sender *s, const struct flight *f, int code)
 {
     if (code == -QUOIT_ERR_NO_SPACE)
@@ -272,7 +273,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 
 /* ---- putting ------------------------------------------------------------------------------- */
 
-/* The library refused to send it. */
+/* Counts a record that the library refused to send. */
 static void count_limit(struct sender *s, const struct flight *f, int code)
 {
     char text[MISTAKE_TEXT_BYTES], size[32];

@@ -7,7 +7,7 @@
 
 #include "proto/err.h"
 
-/* The beginning of a file is judged when this many bytes of it are there, or a line, or all. */
+/* Compression and encoding are detected once this many bytes, a line or the whole file are read. */
 #define SOURCE_LOOK_BYTES 4096u
 
 void source_init(struct source *s, int fd, const char *name, const char *encoding, bool as_it_is)
@@ -66,7 +66,7 @@ static bool ends_in(const char *name, const char *ending)
     return n > m && strcasecmp(name + n - m, ending) == 0;
 }
 
-/* Random bytes that begin like a packed file are no packed file for long. */
+/* Tries to decompress the start: data that only begins like a compressed file soon fails. */
 static int can_be_unpacked(struct buf raw, enum packing kind)
 {
     struct unpack *u = unpack_new(kind);
@@ -125,7 +125,7 @@ static const char *utf16_of(struct slice first)
                                                     : NULL;
 }
 
-/* Takes off the front of *in what can be decoded. 0, or an errno. */
+/* Decodes as much of *in as possible and consumes it. 0, or an errno. */
 static int decode_some(iconv_t decode, struct slice *in, struct buf *out)
 {
     char *from = (char *)(uintptr_t)in->data, *to;
@@ -145,7 +145,8 @@ static int decode_some(iconv_t decode, struct slice *in, struct buf *out)
     return error == EINVAL ? 0 : error; /* a character that goes on in the next piece */
 }
 
-/* Keys may begin with any bytes, and so does an export. Text in UTF-16 has lines or columns. */
+/* An export may begin with any bytes, even a byte order mark. So the text counts as UTF-16 only if
+ * it decodes and has a line end or a TAB. */
 static bool is_utf16(const struct source *s, const char *encoding)
 {
     struct slice in = slice_of(s->plain.data + 2, s->plain.len - 2);
@@ -193,7 +194,7 @@ static int look_at_encoding(struct source *s)
     return -1;
 }
 
-/* Names like UTF-16LE make a character of the mark at the beginning. */
+/* Drops the byte order mark that encodings such as UTF-16LE decode as a character. */
 static void drop_mark(struct source *s, struct buf *out, size_t from)
 {
     size_t len = out->len - from;

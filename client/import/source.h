@@ -1,10 +1,10 @@
-/* source: the text of a file, whatever it is packed in and however its characters are written.
+/* source: reads a file as text, decompressing it and converting its encoding as needed.
  *
  *   read --> raw --> unpack (gz, zst) --> plain --> decode (UTF-16, ...) --> text
  *
- * The first bytes tell what has to be done. They are only believed if it can be done: an export
- * whose first key happens to begin like a packed file is text. Everything passes through in pieces,
- * and nothing is read twice, so a pipe will do.
+ * The first bytes select the steps, but only if the step then works: an export whose first key
+ * happens to begin like a compressed file is still text. Data passes through in pieces and is read
+ * only once, so the input may be a pipe.
  */
 #ifndef QUOIT_CLIENT_SOURCE_H
 #define QUOIT_CLIENT_SOURCE_H
@@ -18,28 +18,28 @@
 struct source {
     int fd;
     const char *name;     /* of the file; NULL: standard input */
-    const char *encoding; /* as iconv names it; NULL: UTF-8, unless a mark says otherwise */
-    bool as_it_is;        /* marks of an encoding are data */
+    const char *encoding; /* iconv name; NULL: UTF-8, unless a byte order mark says otherwise */
+    bool as_it_is;        /* a byte order mark is data */
     struct buf raw, plain;
     uint64_t bytes_read; /* of the file */
     bool raw_end, plain_end;
     bool packing_known, encoding_known;
     struct unpack *unpack; /* NULL: not packed */
-    bool unpack_more;      /* more comes out of it without more going in */
+    bool unpack_more;      /* `unpack` has more output without more input */
     iconv_t decode;
     bool decodes, is_utf16, had_mark;
     bool has_begun; /* some text was decoded */
-    char why[160];  /* it cannot be read */
+    char why[160];  /* why the file cannot be read */
 };
 
-/* Nothing is read yet. The strings outlive the source; the descriptor stays the caller's. */
+/* Reads nothing yet. The strings must outlive the source; the caller closes the descriptor. */
 void source_init(struct source *s, int fd, const char *name, const char *encoding, bool as_it_is);
 void source_deinit(struct source *s);
 
-/* The next source_read reads from the descriptor, and may have to wait for it. */
+/* True if the next source_read reads from the descriptor, and so may block. */
 bool source_waits(const struct source *s);
-/* Appends text, or nothing if the piece that was read gives none. 1; 0: this was the end;
- * -1: it cannot be read, s->why is a phrase that says why. */
+/* Appends the next piece of text, which may be empty. 1: more follows; 0: end of the file; -1:
+ * error, with the reason in s->why. */
 int source_read(struct source *s, struct buf *out);
 
 #endif

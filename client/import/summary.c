@@ -6,7 +6,7 @@
 #include "client/command/progress.h"
 #include "client/command/text.h"
 
-/* What is true of running an import again. */
+/* The warning that goes with any advice to import again. */
 #define AGAIN                                                                                      \
     "importing a line twice does no harm, unless somebody has written its key since: that is "     \
     "overwritten"
@@ -33,7 +33,7 @@ static void report_end(const struct summary *s)
         report("Ended at line %" PRIu64 ", as --stop-after wants.", s->line);
 }
 
-/* What was not read, or has no text, is not in the file of --rejects. */
+/* The --rejects file lacks lines that were not read, or whose text is not known. */
 static void report_advice(const struct summary *s)
 {
     bool is_all = !s->is_lost && !s->had_enough && !s->mistakes->rejects_lack &&

@@ -7,7 +7,7 @@
 
 #include "proto/err.h"
 
-#define UNPACK_BYTES (256u << 10) /* of plain bytes, at once */
+#define UNPACK_BYTES (256u << 10) /* most output of one call */
 #define GZ_WINDOW_BITS (15 + 16)  /* zlib: the largest window, and a gzip header */
 
 struct unpack {
@@ -53,7 +53,7 @@ void unpack_free(struct unpack *u)
     free(u);
 }
 
-/* Tapes and blocks are filled up with zeros behind the last part. */
+/* Tapes and block devices pad the last part with zeros. */
 static void skip_zeros(struct slice *in)
 {
     while (in->len > 0 && in->data[0] == 0)

@@ -1,5 +1,5 @@
-/* unpack: compressed bytes made plain, piece by piece, so that memory stays bounded for files of
- * any size. Pure; the work is done by zlib and libzstd.
+/* unpack: decompresses gzip and zstd piece by piece, so that memory stays bounded for files of any
+ * size. Pure; uses zlib and libzstd.
  *
  * A file may have several parts one after the other, as `cat a.gz b.gz` makes it.
  */
@@ -16,17 +16,18 @@ enum packing {
 
 struct unpack;
 
-/* What the first bytes of a file say. */
+/* The compression that the first bytes of a file indicate. */
 enum packing unpack_kind(struct slice first);
 
-/* Not PACKING_NONE. NULL: out of memory. */
+/* `kind` must not be PACKING_NONE. NULL: out of memory. */
 struct unpack *unpack_new(enum packing kind);
 void unpack_free(struct unpack *u);
 
-/* Takes bytes off the front of *in and appends plain ones. 1: call again, even without more input;
- * 0: *in is used up; -ERR_CORRUPT: it is something else, or damaged; -ERR_NO_MEMORY. */
+/* Consumes bytes from the front of *in and appends the decompressed bytes. 1: call again, even
+ * without more input; 0: *in is used up; -ERR_CORRUPT: another format, or damaged;
+ * -ERR_NO_MEMORY. */
 int unpack_some(struct unpack *u, struct slice *in, struct buf *out);
-/* All parts that were begun have been read to their end. */
+/* True if the input read up to now ends at the end of a part. */
 bool unpack_is_whole(const struct unpack *u);
 
 #endif
