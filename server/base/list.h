@@ -27,7 +27,7 @@ static inline void list_remove(struct list *l)
     list_init(l);
 }
 
-/* Puts l (in no list) at the end of head. */
+/* Appends l, which must be in no list, to the list at head. */
 static inline void list_append(struct list *head, struct list *l)
 {
     l->prev = head->prev;
@@ -36,7 +36,7 @@ static inline void list_append(struct list *head, struct list *l)
     head->prev = l;
 }
 
-/* Moves all entries of from (emptied) to the end of to. */
+/* Moves all entries of `from` to the end of `to`; `from` is then empty. */
 static inline void list_splice(struct list *to, struct list *from)
 {
     if (list_empty(from))

@@ -1,5 +1,5 @@
-/* prng: see prng.h. The bound of prng_below uses the multiply-shift of Lemire without rejection:
- * its bias is below n / 2^64, which no choice made here can feel. */
+/* prng: see prng.h. prng_below uses Lemire's multiply-shift without rejection. Its bias is below n
+ * / 2^64, too small to matter for any choice made here. */
 #include "server/base/prng.h"
 
 static uint64_t splitmix(uint64_t *x)

@@ -11,7 +11,7 @@ struct prng {
 
 void prng_init(struct prng *p, uint64_t seed);
 uint64_t prng_next(struct prng *p);
-/* 0 .. n - 1; n > 0. */
+/* A number in 0 .. n - 1; n must be above 0. */
 uint64_t prng_below(struct prng *p, uint64_t n);
 
 #endif

@@ -1,8 +1,9 @@
 /* wheel: see wheel.h.
  *
- * A slot's bit stays set when its last timer is cancelled (cancel does not know its wheel), until a
- * search for the next used slot comes to it. So each is cleared once, and nobody wakes up for it:
- * on a busy node nearly every millisecond has one, left by requests that were answered in time.
+ * A slot's bit stays set when its last timer is cancelled, because wheel_cancel does not know the
+ * wheel. The search for the next used slot clears such stale bits, each once, so they cause no
+ * wake-up. On a busy node nearly every slot has a stale bit, left by requests that were answered in
+ * time.
  */
 #include "server/base/wheel.h"
 #include <string.h>
@@ -58,7 +59,8 @@ static void expire_slot(struct wheel *w, uint32_t slot, uint64_t now_ms, struct 
         w->used[slot / 64] &= ~((uint64_t)1 << (slot % 64));
 }
 
-/* Distance in slots from `from` to the next used one, itself included; WHEEL_SLOTS if none. */
+/* Distance in slots from `from` to the next used slot: 0 if `from` is used, WHEEL_SLOTS if none
+ * is. */
 static uint32_t next_used(struct wheel *w, uint32_t from)
 {
     uint32_t word = from / 64;

@@ -1,10 +1,9 @@
-/* wheel: a hashed timer wheel: set and cancel in O(1), whatever the deadlines.
+/* wheel: a hashed timer wheel. Setting and cancelling a timer take O(1), whatever the deadlines.
  *
- * One slot per millisecond, WHEEL_SLOTS of them; a timer further away than one turn stays in its
- * slot and is looked at once per turn. A bitmap of used slots, and one word that says which of its
- * words are not 0, answer "when is the next?" without a scan. Most timers are request deadlines
- * that are cancelled long before they are due.
- * (Varghese and Lauck, "Hashed and hierarchical timing wheels", 1987, scheme 6.)
+ * The wheel has WHEEL_SLOTS slots, one per millisecond. A timer that is more than one turn away
+ * stays in its slot and is examined once per turn. A two-level bitmap of used slots finds the next
+ * timer without a scan. Most timers are request deadlines that are cancelled long before they are
+ * due. (Varghese and Lauck, "Hashed and hierarchical timing wheels", 1987, scheme 6.)
  *
  * Times are monotonic milliseconds. Not thread-safe.
  */
@@ -23,7 +22,7 @@ struct wheel_timer {
 };
 
 struct wheel {
-    uint64_t done_ms; /* all slots up to and including this time have been looked at */
+    uint64_t done_ms; /* all slots up to and including this time have been examined */
     uint64_t used[WHEEL_SLOTS / 64];
     uint64_t used_words; /* bit i: used[i] may have a bit set */
     struct list slots[WHEEL_SLOTS];
@@ -31,14 +30,15 @@ struct wheel {
 
 void wheel_init(struct wheel *w, uint64_t now_ms);
 void wheel_timer_init(struct wheel_timer *t);
-/* (Re)arms t for at_ms; a time already past expires at the next wheel_expire with a later now. */
+/* Arms or re-arms t for at_ms. A time in the past expires at the next wheel_expire whose now_ms has
+ * advanced. */
 void wheel_set(struct wheel *w, struct wheel_timer *t, uint64_t at_ms);
-/* Also takes a timer out of an expired list. */
+/* Disarms t. Also removes t from an expired list. */
 void wheel_cancel(struct wheel_timer *t);
 /* Moves all timers due at now_ms to the end of expired. */
 void wheel_expire(struct wheel *w, uint64_t now_ms, struct list *expired);
-/* A time not later than the next timer's, at which wheel_expire should be called; WHEEL_NEVER when
- * there is none. May be early by whole turns for far timers. */
+/* When to call wheel_expire next; WHEEL_NEVER if no timer is set. Never later than the next timer,
+ * but early by whole turns if that timer is far away. */
 uint64_t wheel_next_ms(struct wheel *w);
 
 #endif

@@ -1,10 +1,10 @@
-/* register: the step: events to the two halves, and what they say to others and to each other. See
- * register.h for the protocol.
+/* register: the step function. It passes events to the proposer and the acceptor, and carries their
+ * messages to other nodes and to each other. See register.h for the protocol.
  *
  *            CHANGE, READ                     REGISTER_MESSAGE
- *                 |                 questions |              | answers
+ *                 |                  requests |              | replies
  *                 v                           v              |
- *            +----------+   to oneself   +----------+        |
+ *            +----------+   within node  +----------+        |
  *            | proposer | <============> | acceptor |        |
  *            +----------+                +----------+        |
  *              ^   |                       |   ^             |
@@ -13,8 +13,8 @@
  *                                              v
  *                                        REGISTER_STORE
  *
- * A question to this node's own voter, and its answer, do not leave the step: they wait in a short
- * list until the half that speaks has finished, so neither half is ever entered twice.
+ * Messages between this node's own proposer and acceptor are delivered within the step. They wait
+ * in a short list until the sending half has returned, so neither half is ever re-entered.
  */
 #include "server/core/register/register_impl.h"
 
@@ -85,11 +85,12 @@ void register_hear(struct ring_register *r, const struct wire_ballot *ballot)
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
-/* A question comes only from the node whose ballot it has: nobody speaks for another.
+/* A request must come from the node named in its ballot.
  *
- * What is offered is never older than the decided ring, for a majority has told of that; unless
- * they are voters from before the cluster was recovered (register_recover.c). Accepted here, their
- * ring would hide the one that holds, and nothing could follow that any more. */
+ * An ACCEPT of a ring older than our decided ring is dropped. A proposer normally learns the
+ * decided ring from a majority, so such a ring comes from voters of the time before a recovery
+ * (register_recover.c). If accepted here, it would hide the current ring, and no ring could follow
+ * that one any more. */
 static void recv_question(struct ring_register *r, const struct wire_id *from,
                           enum wire_peer_type type, const struct wire_register *reg,
                           struct register_value *value)
@@ -170,7 +171,8 @@ bool register_is_misled(const struct ring_register *r)
     return r->served->epoch == r->decided->epoch && !value_same(r->served, r->decided);
 }
 
-/* However it came here. Which bytes of an epoch are right only the voters can say. */
+/* Records the ring that this node serves, whatever its origin. It becomes the decided ring only if
+ * its epoch is newer: within an epoch, only the voters can say which bytes are right. */
 static void recv_ring(struct ring_register *r, struct slice ring)
 {
     struct register_value *v;

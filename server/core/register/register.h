@@ -1,100 +1,105 @@
-/* register: the one place where it is decided which ring follows which. Pure.
+/* register: the only place that decides which ring follows which. Pure.
  *
  *     void     register_step(r, event, effects)
  *     uint64_t register_deadline_ms(r)               when it next wants a REGISTER_TICK
  *
- * Each member has one. Its voter's half (register_acceptor.c) keeps promises and what it has
- * accepted; its proposer's half (register_proposer.c) reads the ring and changes it, one operation
- * at a time. Only the halves of those named as voters count. (Rystsov: "CASPaxos", 2018.)
+ * Every member runs a register, which has two halves. The acceptor (register_acceptor.c) stores its
+ * promise and the ring that it has accepted. The proposer (register_proposer.c) reads and changes
+ * the ring, one operation at a time. Only the acceptors of voters count. The protocol is CASPaxos
+ * (Rystsov, 2018).
  *
- * A ring of epoch e + 1 is computed by the caller from the decided ring of epoch e, and takes its
- * place or does not. The attempt has a ballot, never used again, and two phases:
+ * The caller computes a ring of epoch e + 1 from the decided ring of epoch e and proposes it. The
+ * new ring either replaces the old one or loses. Each attempt has a ballot that is never reused,
+ * and two phases:
  *
- *   PREPARE   the voters promise to take nothing of a lower ballot, and tell what each of them has
- *             accepted. Of that, the one with the highest ballot is what the register holds, or may
- *             come to hold: the ring read.
- *   ACCEPT    they are sent a ring under that ballot: the caller's, if the ring read is the one
- *             that it was computed from; else the ring read itself, unchanged.
+ *   PREPARE   Each voter promises to accept nothing under a lower ballot, and reports the ring
+ *             that it has accepted. The reported ring with the highest ballot is the "ring read":
+ *             the register holds it, or may come to hold it.
+ *   ACCEPT    The proposer sends the voters a ring under its ballot: the caller's ring if that was
+ *             computed from the ring read, else the ring read, unchanged.
  *
- * Rules, each of which something is lost without (tests/sim/registers.c, tests/spin/voters.pml):
+ * Each of these rules is necessary (tests/sim/registers.c, tests/spin/voters.pml):
  *
  *   V1  An attempt asks the voters of one ring, in both phases.
- *   V2  These are the voters of the ring that it reads; to finish what it reads, those of the ring
- *       before that serve as well. If they are neither, the attempt is given up.
- *   V3  A ring differs by one voter from the one before: added or removed, never exchanged.
- *   V4  A new voter is sent the ring that names it, and has it on disk, before the others are
- *       sent it: it is never needed for a majority without being there.
- *   V5  A ring is decided when majorities of its own voters and of those of the ring before it have
- *       accepted it under one ballot; also when it is only written again. So a ring travels with
- *       the voters before it.
- *   V6  A voter keeps apart what it has accepted and what it knows to be decided. Only what is
- *       decided is served, told to others, or believed after a restart.
- *   V7  A ring follows only one that was known to be decided when the attempt began. What was read
- *       and is not is first written again, as it is.
+ *   V2  They must be the voters of the ring read. To finish deciding the ring read, the voters of
+ *       its predecessor will do as well. If they are neither set, the attempt is abandoned.
+ *   V3  The voters of a ring differ from those of its predecessor by at most one: a voter is added
+ *       or removed, never exchanged.
+ *   V4  A new voter gets the ring that names it, and has it on disk, before the other voters get
+ *       it. So no majority ever depends on a new voter that has not answered.
+ *   V5  A ring is decided when a majority of its own voters and a majority of its predecessor's
+ *       voters have accepted it under one ballot. This also applies to a ring that is only written
+ *       again, so every ring is sent together with its predecessor's voters.
+ *   V6  A voter keeps the ring that it has accepted apart from the ring that it knows to be
+ *       decided. Only a decided ring is served, passed on to others, or trusted after a restart.
+ *   V7  A new ring may only follow a ring that was known to be decided when the attempt began. If
+ *       the ring read is not known to be decided, it is first written again, unchanged.
  *
- * Why it holds. Say epoch e is decided, as D, and all later ballots propose D or what follows it.
- * Of the rings that follow D directly let W be the one that is decided first, under ballot b. A
- * later attempt can propose a rival of W only if it reads D or another child of D, from a majority
- * of the voters of that one or of the ring before it. Either set differs from D's voters by one at
- * most, so that majority meets the majority of D's voters that has accepted W; whoever is in both
- * tells W, or has refused it. What is further from D than its children had a decided parent (V7),
- * which is W. So after b there is only W and what follows it, and epoch e + 1 is W for ever.
+ * Why this is safe. Assume that epoch e is decided as ring D, and that all later ballots propose D
+ * or a descendant of D. Let W be the first child of D to be decided, under ballot b. A later
+ * attempt can propose a rival of W only if it reads D or another child of D, from a majority of
+ * that ring's voters or of its predecessor's voters. Either set differs from D's voters by at most
+ * one, so that majority overlaps the majority of D's voters that accepted W. A voter in the overlap
+ * either reports W or would have refused it. A descendant of D beyond its children had a decided
+ * parent (V7), and so descends from W. After b, therefore, only W and its descendants are proposed,
+ * and epoch e + 1 is W for ever.
  *
- * **Whoever has just decided or read a ring leads**: it puts the next one to the voters without
- * asking for promises first: one round of messages and syncs instead of two. Its ballot differs
- * from the last one in the last place only, so nobody else's lies between the two. A voter that has
- * answered under the last one has therefore promised all that a PREPARE of the new one would ask
- * for, and would have told that very ring: it is as if it had been asked and had answered in that
- * moment. If somebody else has tried since, the voters refuse as ever.
+ * **A proposer that has just decided or read a ring leads**: it proposes the next ring without a
+ * PREPARE, which takes one round of messages and syncs instead of two. Its new ballot differs from
+ * its last one only in the lowest field (`attempt`), so no other node's ballot lies between the
+ * two. A voter that answered under the last ballot has therefore already promised all that a
+ * PREPARE of the new ballot would ask, and would have reported that same ring. If another proposer
+ * has tried in between, the voters refuse as usual.
  *
  * **An epoch has one decided ring, byte for byte.** A program that does not know all fields of a
- * ring might write it down without them. So if the voters have accepted other bytes under the epoch
- * of the ring that a node goes by, theirs are right: the node is told to serve them, and nothing
- * that it computes from its own is proposed. That holds where they differ in such fields alone. If
- * they differ in more, voters have lost what they had accepted, and what is left may never have
- * been decided: then the ring that the node knows to be decided stands.
+ * ring might store the ring without them. The voters may then have accepted other bytes for the
+ * epoch than the node serves. There are two cases:
+ *   - The rings differ only in unknown fields. The voters' bytes are right: the node is told to
+ *     serve them, and no ring computed from its own bytes is proposed.
+ *   - The rings differ in more. Voters have lost what they had accepted, and the ring that they
+ *     still have may never have been decided. The ring that the node knows to be decided stands.
  *
- * Epoch 1 is decided by form.h: all nodes have synced it before any serves, so where a majority has
- * accepted nothing, that is what the register holds.
+ * Epoch 1 is decided by form.h: all nodes sync that ring before any node serves. So if a majority
+ * has accepted nothing, the register holds the ring of epoch 1.
  *
- * Everything that a voter says is on disk when it says it. What is lost is asked for again by a new
- * attempt after a while, drawn at random, so that two proposers do not hinder each other for ever.
+ * A voter replies only after its promise or accepted ring is on disk. Lost messages are made up for
+ * by a new attempt after a random pause, so that two proposers do not block each other for ever.
  */
 #ifndef QUOIT_CORE_REGISTER_H
 #define QUOIT_CORE_REGISTER_H
 
 #include "proto/wire.h"
 
-/* An attempt that has come so far is given up: longer than the largest ring takes to seven voters
- * and into their logs, on a network of 100 Mbit/s. */
+/* Time-out of one phase of an attempt. It is longer than the largest ring needs to reach seven
+ * voters and their logs over a network of 100 Mbit/s. */
 #define REGISTER_ROUND_MS 3000u
-/* A rest before the next attempt, doubled each time, half of it to one and a half times at random:
- * from some rounds of two messages and syncs. */
+/* Pause before the next attempt. It starts at a few rounds of two messages and syncs, doubles with
+ * each failure up to the maximum, and is multiplied by a random factor from 0.5 to 1.5. */
 #define REGISTER_REST_MS 20u
 #define REGISTER_REST_MAX_MS 1000u
-/* Attempts in a row without a rest that each find newer voters, of a later epoch each: more changes
- * of voters are seldom missed. */
+/* Most attempts in a row, without a pause, that each find other voters in a later epoch. A node
+ * seldom misses more changes of voters than this. */
 #define REGISTER_HOPS 8u
-/* Questions that wait while one is being written; of each node the newest. More proposers than that
- * at a time are told nothing, and try again. Each may hold a ring: 3 MiB at 1000 members and 16384
- * partitions, never more than 8 * LIMIT_REGISTER_RING_BYTES. */
+/* Most requests that wait while the acceptor writes to disk; only the newest of each node is kept.
+ * Further proposers get no reply and retry. Each request may hold a ring: 3 MiB at 1000 members and
+ * 16384 partitions; all together never more than 8 * LIMIT_REGISTER_RING_BYTES. */
 #define REGISTER_WAITING_MAX 8u
-/* Those named by two neighbouring rings. */
+/* Most voters that two consecutive rings name together. */
 #define REGISTER_ASKED_MAX (LIMIT_VOTERS_MAX + 1u)
 
-/* Of a ballot's attempt: the boot stands above so many bits, which count the attempts that were
- * made under one promise. */
+/* Low bits of a ballot's `attempt` that count the attempts made under one promise. The bits above
+ * them hold the boot number. */
 #define REGISTER_LED_BITS 20u
 
 enum register_event_type {
     REGISTER_TICK = 1,
-    REGISTER_MESSAGE, /* of a node, over its control link */
-    REGISTER_STORED,  /* done: REGISTER_STORE */
-    /* The decided ring that this node serves now: a newer one has come to it, or it has taken the
-     * bytes that REGISTER_PUBLISH told for an epoch that it served in another form. */
+    REGISTER_MESSAGE, /* from another node, over its control link */
+    REGISTER_STORED,  /* a REGISTER_STORE has completed */
+    /* This node now serves this decided ring. Either a newer ring has arrived, or the node has
+     * replaced its ring by the bytes that REGISTER_PUBLISH gave for the same epoch. */
     REGISTER_RING,
     REGISTER_CHANGE, /* compare and set */
-    REGISTER_READ    /* which ring holds? */
+    REGISTER_READ    /* read the current ring */
 };
 
 struct register_event {
@@ -107,14 +112,13 @@ struct register_event {
         } message;
         struct {
             uint64_t cookie;
-            int error; /* 0: durable; negative */
+            int error; /* 0: on disk; else negative */
         } stored;
         struct slice ring; /* RING: packed; borrowed */
         struct {
-            uint64_t id;       /* the caller's: comes back with the outcome */
-            uint64_t until_ms; /* no outcome later than this */
-            struct slice
-                ring; /* packed, of the epoch after the one it was computed from; borrowed */
+            uint64_t id;       /* chosen by the caller; returned with the outcome */
+            uint64_t until_ms; /* deadline for the outcome */
+            struct slice ring; /* packed; one epoch after the ring it was computed from; borrowed */
         } change;
         struct {
             uint64_t id, until_ms;
@@ -123,24 +127,24 @@ struct register_event {
 };
 
 enum register_outcome {
-    REGISTER_DECIDED = 1, /* the caller's ring, or for a read the ring that holds */
-    REGISTER_CONFLICT, /* another ring holds: the caller's has lost, or was not proposed at all */
-    /* The caller's ring may be decided, or come to be, or not: read again. With the ring that
-     * holds, if one was read: it is later than the caller's, which may be before it. */
+    REGISTER_DECIDED = 1, /* the caller's ring is decided; a read returns the current ring */
+    REGISTER_CONFLICT,    /* another ring is decided: the caller's lost, or was never proposed */
+    /* The caller's ring may or may not be decided, now or later: read again. If a ring was read, it
+     * comes with the outcome. It is later than the caller's ring, which may be among its
+     * predecessors. */
     REGISTER_UNKNOWN,
-    REGISTER_NOTHING, /* no quorum in time; the caller's ring was not proposed to anybody */
-    REGISTER_REFUSED, /* the caller's ring must not follow: why */
+    REGISTER_NOTHING, /* no quorum in time; the caller's ring was sent to no voter */
+    REGISTER_REFUSED, /* the caller's ring may not follow the current one; see `why` */
     REGISTER_BUSY     /* another operation is under way */
 };
 
 enum register_effect_type {
     REGISTER_SEND = 1, /* msg to node `to`, over its control link; may be lost */
-    REGISTER_STORE,    /* make the fact durable, then REGISTER_STORED */
-    /* It is decided that this is the ring of its epoch. To be synced, served, and told to others.
-     * Mostly it is newer than any that this machine knew, and REGISTER_RING need not be said when
-     * it is served. It may also be of the very epoch that this node serves, with other bytes: then
-     * it takes the place of that ring, and REGISTER_RING is to be said; changes end in CONFLICT
-     * until then. */
+    REGISTER_STORE,    /* write the fact to disk, then report REGISTER_STORED */
+    /* This ring is decided for its epoch: sync it, serve it and pass it on to other nodes. Usually
+     * it is newer than any ring that the register knew, and no REGISTER_RING has to follow. It may
+     * also have the epoch that this node already serves, with other bytes. Then it replaces the
+     * served ring, and REGISTER_RING must follow; until then, changes end in CONFLICT. */
     REGISTER_PUBLISH,
     REGISTER_DONE /* an operation has its outcome */
 };
@@ -156,10 +160,10 @@ struct register_effect {
     enum register_outcome outcome;
     const char *why;   /* DONE, REFUSED: static */
     uint64_t epoch;    /* PUBLISH, DONE with a ring */
-    struct slice ring; /* the same: packed; lives until the next step */
+    struct slice ring; /* PUBLISH, DONE with a ring: packed; lives until the next step */
 };
 
-/* Two rounds of questions in one step, and what comes of them. */
+/* Most effects of one step: two rounds of requests, and their results. */
 #define REGISTER_EFFECTS_MAX (4 * REGISTER_ASKED_MAX)
 
 struct register_effects {
@@ -169,25 +173,26 @@ struct register_effects {
 
 struct register_config {
     struct wire_id self;
-    uint64_t boot; /* synced, higher at each start: with the id it makes ballots unique for ever */
-    uint64_t seed; /* for the length of rests */
-    /* Facts of register_facts.h, as found in the store; empty: not there. */
+    uint64_t boot; /* on disk, higher at each start; with the id it keeps ballots unique */
+    uint64_t seed; /* for the random pauses */
+    /* The facts of register_facts.h as found in the store; empty if missing. */
     struct slice promise, accepted;
     struct slice ring; /* the ring that this node serves, packed: decided */
 };
 
 struct register_stats {
     uint64_t n_rounds;    /* attempts begun */
-    uint64_t n_led;       /* of these without a PREPARE */
-    uint64_t n_hops;      /* given up for other voters (V2) */
-    uint64_t n_failed;    /* given up because refused, or for time */
+    uint64_t n_led;       /* attempts that skipped PREPARE */
+    uint64_t n_hops;      /* attempts abandoned to ask other voters (V2) */
+    uint64_t n_failed;    /* attempts that were refused or timed out */
     uint64_t n_dropped;   /* messages that were malformed, outdated, or too many */
-    uint64_t n_forgotten; /* majorities that knew less than was decided: disks were set back */
+    uint64_t n_forgotten; /* majorities that lacked a decided ring: disks were rolled back */
 };
 
 struct ring_register;
 
-/* 0, -ERR_CORRUPT, -ERR_FORMAT (a fact), -ERR_BAD_REQUEST (the ring), -ERR_NO_MEMORY. */
+/* Returns 0, -ERR_CORRUPT or -ERR_FORMAT (bad fact), -ERR_BAD_REQUEST (bad ring),
+ * -ERR_NO_MEMORY. */
 int register_new(const struct register_config *config, struct ring_register **ret);
 void register_free(struct ring_register *r); /* accepts NULL */
 void register_step(struct ring_register *r, const struct register_event *in,

@@ -1,29 +1,30 @@
-/* register_acceptor: a voter: what it has promised, what it has accepted, and what it answers.
+/* register_acceptor: the voter's half: its promise, its accepted ring, and its replies.
  *
- *   PREPARE b    b lower than what was promised    refused, with that
- *                the same                          told what was accepted
- *                higher                            promised: written, then told
- *   ACCEPT b     b lower                           refused
- *                accepted already                  said again
- *                else                              accepted and promised: written, then said
+ *   request     ballot b is                 action
+ *   PREPARE b   lower than the promise      refuse, and report the promise
+ *               equal to the promise        report the accepted ring
+ *               higher                      write the promise, then report the accepted ring
+ *   ACCEPT b    lower than the promise      refuse
+ *               already accepted            confirm again
+ *               anything else               write ring and ballot, then confirm
  *
- * What has been accepted under a ballot is promised too, so one fact is written for either: never
- * is one of two on disk without the other.
+ * The ballot of the accepted ring also counts as promised. Each request therefore writes one fact,
+ * and an accepted ring is never on disk without its promise.
  *
- * One fact is written at a time, and what is asked meanwhile waits: of each node the newest, for
- * a node has one attempt under way. Nothing is answered that is not on disk; a write that fails is
- * answered by nothing, and may be there after a restart all the same, which is as if the answer had
- * been lost.
+ * One fact is written at a time. Requests that arrive meanwhile wait; only the newest of each node
+ * is kept, because a node makes one attempt at a time. A reply reports only what is on disk. A
+ * failed write gets no reply. Its fact may still be there after a restart, which is the same as a
+ * lost reply.
  *
- * That a node is no voter, or no longer, does not keep it from answering: who is counted is decided
- * by whoever asks, from the ring that it reads. A new voter cannot know yet that it is one.
+ * A node replies even if it is not a voter, or no longer one. The proposer decides whose replies
+ * count, from the ring that it reads; a new voter cannot yet know that it is one.
  */
 #include "server/core/register/register_facts.h"
 #include "server/core/register/register_impl.h"
 
 #include <assert.h>
 
-/* What binds: nothing lower is taken. */
+/* The effective promise: the higher of the promised and the accepted ballot. */
 static const struct wire_ballot *bound(const struct register_acceptor *a)
 {
     return ballot_compare(&a->accepted, &a->promise) > 0 ? &a->accepted : &a->promise;
@@ -69,7 +70,7 @@ static struct blob *pack(const struct register_request *q)
     return register_accepted_pack(&accepted);
 }
 
-/* Takes the question over. */
+/* Takes ownership of q->value. */
 static void write_fact(struct ring_register *r, struct register_request *q)
 {
     struct register_acceptor *a = &r->acceptor;
@@ -90,7 +91,7 @@ static void write_fact(struct ring_register *r, struct register_request *q)
     e->value = blob_slice(fact);
 }
 
-/* Nothing is being written. Takes the question over. */
+/* Call only while no fact is being written. Takes ownership of q->value. */
 static void consider(struct ring_register *r, struct register_request *q)
 {
     const struct register_acceptor *a = &r->acceptor;
@@ -110,7 +111,7 @@ static void consider(struct ring_register *r, struct register_request *q)
 
 /* ---- waiting ------------------------------------------------------------------------------- */
 
-/* Of one ballot, what is to be accepted comes after what is to be promised. */
+/* Under the same ballot, an ACCEPT is newer than a PREPARE. */
 static bool is_newer(const struct register_request *q, const struct register_request *than)
 {
     int order = ballot_compare(&q->ballot, &than->ballot);

@@ -1,25 +1,26 @@
-/* register_facts: what a voter of the register has on disk: three small facts of its node's store.
+/* register_facts: a voter's state on disk: three small facts in its node's store.
  *
- *   register.promise    the highest ballot that it has promised to a proposer: it takes nothing
- *                       of a lower one
+ *   register.promise    the highest ballot promised to a proposer; the voter accepts nothing under
+ *                       a lower one
  *       1 byte    format, 1
- *       8 bytes   counter of the ballot, most significant byte first, as all numbers here
- *      16 bytes   id of the node that tried
- *       8 bytes   which attempt of that node
+ *       8 bytes   counter of the ballot; most significant byte first, as all numbers here
+ *      16 bytes   id of the proposing node
+ *       8 bytes   attempt number of that node
  *
- *   register.accepted   the ring that it has accepted last, and under which ballot
- *      33 bytes   the ballot, as above; it counts as promised, whatever the other fact says
- *       1 byte    how many ids follow, 0 to 7
- *      16 bytes   each: the voters of the ring before this one; none: they are the voters of this
+ *   register.accepted   the ring accepted last, and its ballot
+ *      33 bytes   the ballot, as above; it counts as promised, whatever register.promise says
+ *       1 byte    number of ids that follow, 0 to 7
+ *      16 bytes   per id: a voter of the ring's predecessor; no ids: the same voters as this ring
  *       rest      the ring: a packed Ring (proto/ring.proto)
  *
- *   ring                the newest ring that this node knows to be decided, a packed Ring: what it
- *                       serves (form.h, ring_keeper.c). An accepted ring may never come
- *                       to be decided, so it never stands here, and nothing but the register's
- *                       questions and answers is made from it.
+ *   ring                the newest ring that this node knows to be decided, and serves: a packed
+ *                       Ring (form.h, ring_keeper.c). A ring that is only accepted may never be
+ *                       decided, so it is never stored here, and is used for nothing but the
+ *                       register's requests and replies.
  *
- * None of the three is there before it is needed. Each is replaced as a whole, synced before
- * anybody hears of it. A voter that has lost one of the first two must not vote again under its id.
+ * Each fact is created when it is first needed. It is replaced as a whole, and synced before any
+ * other node hears of it. A voter that has lost one of the first two must not vote again under its
+ * id.
  */
 #include "server/core/register/register_facts.h"
 
@@ -48,7 +49,7 @@ void register_promise_pack(const struct wire_ballot *promise, uint8_t out[REGIST
     put_u64(out + 25, promise->attempt);
 }
 
-/* Of the first bytes of either fact. */
+/* Unpacks the ballot at the start of either fact. */
 static int unpack_ballot(struct slice fact, struct wire_ballot *ret)
 {
     struct wire_ballot ballot;

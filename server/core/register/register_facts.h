@@ -1,4 +1,4 @@
-/* register_facts: what a voter of the register has on disk. See register_facts.c. */
+/* register_facts: a voter's state on disk. register_facts.c gives the formats. */
 #ifndef QUOIT_CORE_REGISTER_FACTS_H
 #define QUOIT_CORE_REGISTER_FACTS_H
 
@@ -6,27 +6,28 @@
 
 #define REGISTER_FACT_PROMISE "register.promise"
 #define REGISTER_FACT_ACCEPTED "register.accepted"
-/* The epoch of the last ring that was refused because it does not follow ours: 8 bytes, little
- * endian. Only register_recover.c asks. */
+/* The epoch of the last ring that this node refused because it may not follow the held ring: 8
+ * bytes, little endian. Only recovery (register_recover.c) uses it. */
 #define REGISTER_FACT_REFUSED "register.refused"
 #define REGISTER_REFUSED_BYTES 8u
 
 #define REGISTER_PROMISE_BYTES 33u
-/* In front of the packed ring. */
+/* Most bytes that precede the packed ring in REGISTER_FACT_ACCEPTED. */
 #define REGISTER_ACCEPTED_HEAD_MAX (REGISTER_PROMISE_BYTES + 1 + LIMIT_VOTERS_MAX * WIRE_ID_BYTES)
 
 struct register_accepted {
     struct wire_ballot ballot;
     size_t n_before;
     struct wire_id before[LIMIT_VOTERS_MAX];
-    struct slice ring; /* packed; of the bytes that were read */
+    struct slice ring; /* packed; after unpacking, points into the fact */
 };
 
 void register_promise_pack(const struct wire_ballot *promise, uint8_t out[REGISTER_PROMISE_BYTES]);
-/* Each: 0, -ERR_CORRUPT, -ERR_FORMAT (a newer version wrote it). The ring is not looked into. */
+/* Both return 0, -ERR_CORRUPT or -ERR_FORMAT (written by a newer version). The packed ring is not
+ * checked. */
 int register_promise_unpack(struct slice fact, struct wire_ballot *ret);
 int register_accepted_unpack(struct slice fact, struct register_accepted *ret);
-/* One reference, or NULL: no memory. */
+/* Returns a blob with one reference, or NULL if out of memory. */
 struct blob *register_accepted_pack(const struct register_accepted *accepted);
 
 #endif

@@ -1,30 +1,29 @@
-/* register_proposer: reads the ring and changes it: one operation at a time, one attempt at a time.
+/* register_proposer: reads and changes the ring: one operation at a time, one attempt at a time.
  *
- *   IDLE --CHANGE, of whoever leads (register.h)--> as if the ring before had been read just now
- *   IDLE --CHANGE, READ--> PREPARING --majority of the voters asked--> what was read?
+ *   IDLE --CHANGE, while leading (register.h)--> as if the decided ring had just been read
+ *   IDLE --CHANGE, READ--> PREPARING --a majority has promised--> the ring read is ...
  *
- *     it wants others than those asked (V2)                     --> PREPARING, asking those
- *     the one that the caller's ring follows, with a new voter  --> SEEDING: the caller's (V4)
- *                                             without           --> ACCEPTING: the caller's
- *     one that is known to be decided                           --> settled
- *     one of that epoch with other bytes (register.h)           --> settled: it takes its place
- *     one that is not (V7)                                      --> ACCEPTING: the same again
+ *     a ring whose voters were not the ones asked (V2)         --> PREPARING, with other voters
+ *     the predecessor of the caller's ring, which adds a voter --> SEEDING the caller's ring (V4)
+ *     the predecessor of the caller's ring, which adds none    --> ACCEPTING the caller's ring
+ *     any other ring known to be decided                       --> settled
+ *     the decided epoch with other bytes (register.h)          --> settled; these bytes are served
+ *     a ring not known to be decided (V7)                      --> ACCEPTING that ring, unchanged
  *
- *   SEEDING --the new voter has it--> ACCEPTING --both majorities (V5)--> decided: settled
+ *   SEEDING --the new voter has accepted--> ACCEPTING --both majorities (V5)--> decided: settled
  *
  *   refused, or no majority in time: --> RESTING --> PREPARING, asking the decided ring's voters
  *
- * What is decided settles the operation, or it is one more thing that is known, and the operation
- * goes on. What of an operation cannot be told is not guessed: once its ring has been sent to
- * anybody, only a ring of the same epoch shows what became of it; a later one does not, for it may
- * have been in between.
+ * "Settled" means that the operation gets its outcome from the decided ring. An unknown outcome is
+ * never guessed. Once the caller's ring has been sent to any voter, only a decided ring of the same
+ * epoch shows whether it won. A later ring does not: the caller's may be among its predecessors.
  */
 #include "server/core/register/register_impl.h"
 
 #include <assert.h>
 
-/* The ring holds: a majority of its voters has it, told so under our ballot, and takes nothing
- * lower. We lead unless it is another one than we go by. */
+/* Records `value` as decided: a majority of its voters has confirmed it under our ballot, and
+ * accepts no lower ballot. This node then leads, unless its decided ring is a different one. */
 static void learn(struct ring_register *r, struct register_value *value)
 {
     struct register_proposer *p = &r->proposer;
@@ -75,7 +74,7 @@ static void finish(struct ring_register *r, enum register_outcome outcome,
     p->phase = PROPOSER_IDLE;
 }
 
-/* `value` holds. What does that mean for the operation? */
+/* Ends the operation, given that `value` is the current decided ring. */
 static void settle(struct ring_register *r, struct register_value *value)
 {
     const struct register_proposer *p = &r->proposer;
@@ -90,7 +89,8 @@ static void settle(struct ring_register *r, struct register_value *value)
 
 /* ---- attempts ------------------------------------------------------------------------------ */
 
-/* The newest that is at hand: the own voter's, or the one read last. */
+/* Sets `known` to the newer of two rings: the one that our own acceptor has, and the one read
+ * last. */
 static void choose_known(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -143,8 +143,9 @@ static void fail(struct ring_register *r)
     rest(r);
 }
 
-/* A higher ballot was promised to somebody. The first time that may be long ago, so that only our
- * counter was too low, or we led no more; later it is a duel. */
+/* A voter has promised a higher ballot. The first refusal may stem from an old promise (our counter
+ * was too low, or we no longer led), so the retry is immediate. Further refusals, and a refused
+ * ACCEPT after a PREPARE, mean a competing proposer: pause. */
 static void refused(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -160,8 +161,9 @@ static void refused(struct ring_register *r)
     begin(r);
 }
 
-/* V2: others were asked than the ring that was read wants. Those before it are asked next: they
- * know it, and all its rivals, so that two of these are not run after in turn. */
+/* V2: the voters asked do not fit the ring read, so ask `voters` instead. For an undecided ring
+ * these are its predecessor's voters. They know that ring and all its rivals, so the proposer does
+ * not chase two rivals in turn. */
 static void hop(struct ring_register *r, const struct voter_set *voters)
 {
     struct register_proposer *p = &r->proposer;
@@ -195,7 +197,8 @@ static void send_accept(struct ring_register *r, const struct wire_id *to)
                  p->offered);
 }
 
-/* To all that have not answered yet. */
+/* Sends ACCEPT to all voters of the offered ring and of its predecessor that have not replied
+ * yet. */
 static void send_accepts(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -209,7 +212,8 @@ static void send_accepts(struct ring_register *r)
             send_accept(r, &p->asked.ids[i]);
 }
 
-/* What was read, as it is: some may have it already, and others have to decide it without those. */
+/* Proposes the ring read again, unchanged and without seeding: some voters may already have it, and
+ * the others must be able to decide it without them. */
 static void offer_again(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -220,8 +224,8 @@ static void offer_again(struct ring_register *r)
     send_accepts(r);
 }
 
-/* The caller's. A new voter that is not there would be missing in every majority of two, so nobody
- * else hears of the ring before it has it. */
+/* Proposes the caller's ring. If it adds a voter, that voter must accept it before the others get
+ * it (V4): with two voters, for example, an absent newcomer would block every majority. */
 static void offer_wanted(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -272,14 +276,15 @@ void proposer_accepted(struct ring_register *r, const struct wire_id *from,
 
 /* ---- the first phase ----------------------------------------------------------------------- */
 
-/* The caller's ring was, and not from an older one or from other bytes of that epoch. */
+/* True if the caller's ring was computed from `read`, not from an older ring or from other bytes of
+ * the same epoch. */
 static bool is_computed_from(const struct register_proposer *p, const struct register_value *read)
 {
     return p->wanted && p->wanted->epoch == read->epoch + 1 && !p->is_misled &&
            value_same(read, p->base);
 }
 
-/* A majority has promised: what was read? */
+/* A majority has promised: acts on the ring read. */
 static void judge(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
@@ -288,12 +293,13 @@ static void judge(struct ring_register *r)
     if (!read && p->base->epoch == 1)
         read = p->base; /* nothing was ever accepted */
     if (read && read->epoch == p->base->epoch && !value_same_known(read, p->base)) {
-        /* It was never decided, and those who knew better have lost what they had accepted. */
+        /* The ring read was never decided: voters have lost the decided ring that they had
+         * accepted. */
         r->stats.n_forgotten += set_equal(&p->asked, &p->base->voters);
         read = p->base;
     }
     if (!read || read->epoch < p->base->epoch) {
-        /* Those asked may be of long ago, if the decided ring has come meanwhile; else never. */
+        /* Normal only if outdated voters were asked, because the decided ring arrived meanwhile. */
         r->stats.n_forgotten += set_equal(&p->asked, &p->base->voters);
         fail(r);
     } else if (read->epoch > p->base->epoch) {
@@ -306,14 +312,15 @@ static void judge(struct ring_register *r)
     } else if (is_computed_from(p, read)) {
         offer_wanted(r);
     } else {
-        /* An epoch has one decided ring, and this is what its voters have accepted: other bytes
-         * that we took for it were not. */
+        /* An epoch has one decided ring, and its voters have accepted these bytes. If this node had
+         * other bytes for the epoch, those were wrong. */
         learn(r, read);
         settle(r, read);
     }
 }
 
-/* What was accepted under the highest ballot so far. False: this reply cannot be used. */
+/* Makes the reply's ring, which has the highest ballot yet, the ring read. Returns false if the
+ * reply is unusable. */
 static bool read_better(struct ring_register *r, const struct wire_register *reg,
                         struct register_value *value)
 {
@@ -360,7 +367,8 @@ void proposer_promised(struct ring_register *r, const struct wire_id *from,
 
 /* ---- operations ---------------------------------------------------------------------------- */
 
-/* Nobody is known to have tried since we decided the ring that the caller's follows. */
+/* True if this node read or decided the predecessor of the caller's ring, and has seen no higher
+ * ballot counter since. */
 static bool leads(const struct ring_register *r)
 {
     const struct register_proposer *p = &r->proposer;
@@ -407,7 +415,8 @@ void proposer_read(struct ring_register *r, uint64_t id, uint64_t until_ms)
         start(r, id, until_ms);
 }
 
-/* The caller's ring, if it may follow the one that holds; else NULL: the outcome is told. */
+/* Returns the caller's ring if it may follow the decided ring. Otherwise emits the outcome and
+ * returns NULL. */
 static struct register_value *take_wanted(struct ring_register *r, uint64_t id, struct slice ring)
 {
     struct register_value *wanted, *held = r->decided;
@@ -417,7 +426,7 @@ static struct register_value *take_wanted(struct ring_register *r, uint64_t id, 
         done(r, id, REGISTER_REFUSED, NULL)->why = why;
         return NULL;
     }
-    if (wanted->epoch <= held->epoch) { /* somebody was quicker */
+    if (wanted->epoch <= held->epoch) { /* that epoch is already decided */
         done(r, id, value_same(wanted, held) ? REGISTER_DECIDED : REGISTER_CONFLICT, held);
     } else {
         why = value_next_fault(held, wanted);

@@ -1,27 +1,30 @@
-/* register_recover: a ring with one voter, made by hand.
+/* register_recover: builds a ring with a single voter, on an operator's command.
  *
- * Rings are decided by a majority of the voters that the last one names (register.h). If that is
- * gone for good, nothing can be decided any more: data is served on, but nodes can neither be added
- * nor replaced. No protocol helps, for whoever is left cannot tell "gone" from "cut off". So an
- * operator says it, of one node: it becomes the only voter of a ring whose epoch is far above all
- * that the lost ones may have decided without it, and which all others take when they hear of it.
+ * A ring is decided by a majority of the voters that the last ring names (register.h). If that
+ * majority is gone for good, nothing can be decided: data is still served, but nodes can be neither
+ * added nor replaced. No protocol can help, because the surviving nodes cannot tell "gone" from
+ * "cut off". So an operator chooses one node. It becomes the only voter of a ring whose epoch is
+ * far above any that the lost voters may have decided without it. The other nodes adopt that ring
+ * when they hear of it.
  *
- * It goes on from the newest ring that this node has accepted, decided or not. If it was not, then
- * nothing followed from it; if it was, whatever followed does so still. What cannot be known is
- * whether the lost voters have decided another one since: then a slot may have moved by it to a
- * node that is left, which will hear that it has not.
+ * Recovery starts from the newest ring that this node has accepted, decided or not. If that ring
+ * was not decided, nothing has followed from it; if it was, its consequences stay valid. The node
+ * cannot know whether the lost voters decided a later ring. Such a ring may have moved a slot to a
+ * surviving node, and the recovered ring contradicts that move.
  *
- * Whoever has such a ring takes ours only if none of its numbers goes backward (ring_next.c), so
- * that all of them jump: incarnations, fence versions, and those of jobs. Those of slots do not: a
- * node that knows of a later holder refuses, and keeps what it has. Then this was done on the wrong
- * node, and is to be done again on one that has the later ring, as often as it takes until the
- * others follow: each time the numbers jump again, and past those of the last ring that this node
- * has refused, or the two sides would be too near each other to be told apart.
+ * A node with such a later ring adopts the recovered one only if no number goes backward
+ * (ring_next.c). So next_incarnation, the fence versions and the job number all jump ahead. The
+ * incarnations of slots do not: a node that knows of a later holder refuses the ring and keeps its
+ * data. In that case recovery ran on the wrong node. It must be repeated on a node that has the
+ * later ring, until the other nodes follow. Each repetition makes the numbers jump again, and past
+ * those of the last ring that this node refused; otherwise the two sides would be too close to be
+ * told apart.
  *
- * One voter is not how it should stay. The ring has a job for that, which is over when those who
- * should vote do (rebalancer_drive.c). One that was under way does the same, but is paused, and
- * moves that had begun wait with the others: on the wrong node it would move slots that are
- * elsewhere already, and then neither side could follow the other.
+ * The cluster should not stay at one voter. The recovered ring therefore has a job, which ends when
+ * the wanted voters vote (rebalancer_drive.c). A job that was already under way serves the same
+ * purpose. It is paused if it has steps left, and its moves that had begun go back to waiting:
+ * after a recovery on the wrong node it would move slots that are already elsewhere, and then
+ * neither side could follow the other.
  */
 #include "server/core/register/register_recover.h"
 
@@ -41,15 +44,15 @@ static bool follows(const struct wire_ring *before, const struct wire_ring *afte
     return r;
 }
 
-/* Past a ring that is elsewhere and does not precede ours. */
+/* The number of jumps that lead from `epoch` past `other`, the epoch of a conflicting ring. */
 static uint64_t jumps_past(uint64_t epoch, uint64_t other)
 {
     return other > epoch ? (other - epoch) / REGISTER_RECOVER_EPOCHS + 2 : 1;
 }
 
-/* The later one of the two; but the one that is served if it would not be followed by the other: a
- * voter accepts what was recovered from an older ring, and does not serve it. *ret_jumps: by how
- * many the numbers get past both. */
+/* Chooses the ring to start from: the accepted ring if it is later than the served ring and may
+ * follow it, else the served ring. (A voter accepts a ring that was recovered from an older one,
+ * but does not serve it.) *ret_jumps: the jumps needed to get past both. */
 static int choose(struct slice ring, const struct register_accepted *accepted, struct arena *arena,
                   struct wire_ring *ret, uint32_t *ret_jumps)
 {
@@ -93,7 +96,8 @@ static int raise_fences(struct wire_ring *ring, uint32_t jumps, struct arena *ar
     return 0;
 }
 
-/* What is on its way waits again, and its source serves (job_begin_anew). */
+/* Moves that have begun go back to waiting, and their sources serve again (as in
+ * job_begin_anew). */
 static int halt_moves(struct wire_ring *ring, struct arena *arena)
 {
     struct wire_step *steps = arena_alloc(arena, (ring->n_steps + 1) * sizeof(*steps));
@@ -109,8 +113,8 @@ static int halt_moves(struct wire_ring *ring, struct arena *arena)
     return 0;
 }
 
-/* The last job is under way, and gets the new number; or there is a new one. Who votes changes in a
- * paused one as well, and not in one that is being cancelled. */
+/* Gives the jumped job number to the job under way, or to a new job if there is none. The job is
+ * left paused or running: voters change in both states, but need not in a job being cancelled. */
 static int raise_job(struct wire_ring *ring, uint32_t jumps, uint64_t wall_ms, struct arena *arena)
 {
     struct wire_job *jobs = arena_alloc(arena, (ring->n_jobs + 1) * sizeof(*jobs));
@@ -138,7 +142,7 @@ static int raise_job(struct wire_ring *ring, uint32_t jumps, uint64_t wall_ms, s
     return 0;
 }
 
-/* The ring of which `voter` alone decides. */
+/* Turns *ring into the recovered ring, with `voter` as its only voter. */
 static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jumps,
                      uint64_t wall_ms, struct arena *arena)
 {
@@ -155,7 +159,8 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
 
 /* ---- facts ------------------------------------------------------------------------------- */
 
-/* A ballot above the one under which it was accepted, and all that this node has promised since. */
+/* Packs both facts. Their ballot jumps far above `counter`, that of the last accepted ring, so that
+ * it also exceeds the ballots that this node has promised since. */
 static int write_facts(const struct wire_id *self, uint64_t boot, const struct wire_ring *ring,
                        uint64_t counter, struct register_recovery *ret)
 {

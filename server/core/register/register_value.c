@@ -1,7 +1,6 @@
-/* register_value: rings as the register sees them: bytes that never change, an epoch, and who
- * votes. A ring is unpacked and checked once, when it comes in; then only its bytes are kept, for
- * they are what is stored, compared and told.
- */
+/* register_value: a ring as the register sees it: immutable bytes, an epoch and the voters. A ring
+ * is unpacked and checked once, on arrival. After that only its packed bytes are kept, because the
+ * register stores, compares and sends bytes. */
 #include "server/core/register/register_impl.h"
 #include "server/core/value/ring.h"
 
@@ -60,7 +59,7 @@ bool set_majority(const struct voter_set *set, const struct voter_set *answered)
 
 /* ---- rings --------------------------------------------------------------------------------- */
 
-/* 0 and a ring with one reference, or negative. */
+/* Returns 0 and a ring with one reference, or a negative error. */
 static int unpack(struct slice bytes, struct ring **ret)
 {
     struct wire_ring wire;
@@ -151,7 +150,7 @@ bool value_same(const struct register_value *a, const struct register_value *b)
     return a == b || slice_equal(blob_slice(a->bytes), blob_slice(b->bytes));
 }
 
-/* The ring as this version knows it: without the fields that later ones have added. */
+/* Packs the ring again without the fields that this version does not know. */
 static int pack_known(struct slice bytes, struct buf *out)
 {
     struct wire_member *members;

@@ -1,21 +1,26 @@
-/* admission: how many requests a worker takes at a time.
+/* admission: limits the number of requests that a worker has in flight.
  *
- * A node that takes all that comes does, once it is overloaded, nothing any more in time: the queue
- * grows until each request waits longer than its client does, and all work is for those who have
- * gone. So it takes as many as it can do within a part of their time and refuses the others at
- * once, which costs little and which clients repeat.
+ * An overloaded node that admits every request finishes none in time: the queue grows until each
+ * request waits longer than its client does, and all work is wasted. A worker therefore admits only
+ * as many requests as it can finish within a part of their time-out. It refuses the rest at once;
+ * that is cheap, and clients retry.
  *
- * How many that is nobody knows beforehand; it is found as TCP finds its window. When most requests
- * that end were late, the node does all that it can, and the limit falls to what it does in half of
- * the time allowed (in flight = rate x time, Little's law). When most were in time and somebody was
- * refused, it grows: to the double until it was too high for the first time, then by an eighth. A
- * limit is judged by requests that were begun under it, so that it does not change again before its
- * effect is seen. So requests take a part of their patience, and the node is always busy.
+ * The right limit is not known in advance. It is found the way TCP finds its window:
+ *   - If most requests of a window were late, the node is saturated. The limit falls to the number
+ *     of requests that the node finishes in half of the allowed time (in flight = rate x time,
+ *     Little's law).
+ *   - If most were in time and a request was refused, the limit grows. It doubles until it has been
+ *     too high once; from then on it grows by an eighth.
  *
- * "Most": a replica that hangs makes all writes at level all late and leaves the others alone.
+ * Only requests that began under the current limit count, so the limit does not change again before
+ * its effect is seen. As a result, requests use only a part of their time-out, and the node stays
+ * busy.
  *
- * Reads and writes have a limit each. Where the disk of another node hangs, writes hold all places
- * that they may have until their time is over, and others take them at once; reads go on.
+ * The rule says "most" because one hanging replica makes every write at level ALL late, and no
+ * other request.
+ *
+ * Reads and writes have separate limits. When the disk of another node hangs, writes fill their
+ * limit until they time out, and new writes replace them at once; reads go on.
  */
 #include "server/core/value/admission.h"
 
@@ -44,7 +49,7 @@ static void shrink(struct admission *a, uint64_t now_ms)
     uint32_t least = a->max < ADMISSION_MIN ? a->max : ADMISSION_MIN;
     uint64_t to = a->allowed_ms / 2 / (now_ms - a->window_ms); /* n / time x mean / 2 */
 
-    if (to < a->limit / 16) /* one bad moment is not the truth */
+    if (to < a->limit / 16) /* one bad window must not cut the limit further */
         to = a->limit / 16;
     if (to > a->limit - a->limit / 8)
         to = a->limit - a->limit / 8;
@@ -59,7 +64,7 @@ static void grow(struct admission *a)
     a->limit = to < a->max ? to : a->max;
 }
 
-/* Only what is begun from now on tells whether the limit is right. */
+/* Only requests that begin from now on show whether the limit is right. */
 static void begin_window(struct admission *a, uint64_t now_ms)
 {
     a->changed_ms = now_ms;

@@ -1,4 +1,4 @@
-/* amount: numbers of bytes in words, for sentences. Pure. */
+/* amount: formats a number of bytes for messages. Pure. */
 #ifndef QUOIT_CORE_AMOUNT_H
 #define QUOIT_CORE_AMOUNT_H
 

@@ -1,4 +1,4 @@
-/* clock: see clock.h. All states are plain numbers; there is no hidden time in here. */
+/* clock: see clock.h. The state is plain numbers; this file never reads a system clock. */
 #include "server/core/value/clock.h"
 #include "proto/err.h"
 
@@ -18,13 +18,13 @@ void clock_be_watched(struct clock *c)
     c->trust = CLOCK_UNJUDGED;
 }
 
-/* Since it was right. */
+/* True if the wall clock has stepped ahead since it was last right. */
 static bool has_stepped_ahead(const struct clock *c)
 {
     return c->offset_ms > c->right_ms + (int64_t)LIMIT_CLOCK_AHEAD_MS;
 }
 
-/* Since it was judged. */
+/* True if the wall clock was set back since the last verdict. */
 static bool was_set_back(const struct clock *c)
 {
     return c->offset_ms < c->judged_ms - (int64_t)LIMIT_CLOCK_AHEAD_MS;
@@ -55,7 +55,7 @@ static bool is_too_far(const struct clock *c, uint64_t wall_ms, uint64_t hlc)
     return !clock_guards(wall_ms + c->behind_ms, hlc);
 }
 
-/* The time is what it shows, and the stamps of this era are ahead of that. */
+/* True if the wall clock can be believed and the stamps of this era are too far ahead of it. */
 static bool has_to_go_back(const struct clock *c, uint64_t wall_ms)
 {
     bool judged = c->trust == CLOCK_UNWATCHED || (clock_is_trusted(c) && !was_set_back(c));
@@ -63,7 +63,7 @@ static bool has_to_go_back(const struct clock *c, uint64_t wall_ms)
     return judged && is_too_far(c, wall_ms, clock_next(c, wall_ms));
 }
 
-/* Into the era that lies furthest back, if the time has passed its last stamp. */
+/* Switches to the era with the oldest last stamp, unless that stamp is too far ahead as well. */
 static void go_back(struct clock *c, uint64_t wall_ms)
 {
     uint32_t era = 0;
@@ -124,7 +124,7 @@ uint64_t clock_told(const struct clock *c, uint64_t wall_ms)
 
 bool clock_is_off(const struct clock *c, uint64_t wall_ms)
 {
-    return c->trust == CLOCK_OFF || has_to_go_back(c, wall_ms); /* there was no era for it */
+    return c->trust == CLOCK_OFF || has_to_go_back(c, wall_ms); /* no era was free */
 }
 
 static bool waits_for_start(const struct clock *c, uint64_t wall_ms)
@@ -143,7 +143,7 @@ int clock_stamp(struct clock *c, uint64_t wall_ms, struct version *ret)
     if (version_wall_ms(next) > c->bound_ms)
         return CLOCK_WAIT_LEASE;
     c->last = next;
-    c->start_ms = 0; /* waited for, or not to be */
+    c->start_ms = 0; /* the start bound has passed, or is not waited for */
     *ret = (struct version){.hlc = next, .actor = c->actor};
     return CLOCK_OK;
 }
@@ -154,11 +154,11 @@ uint64_t clock_renewal(struct clock *c, uint64_t wall_ms)
 {
     uint64_t next_ms = version_wall_ms(clock_next(c, wall_ms));
 
-    if (!clock_is_trusted(c)) /* the next start would have to wait for a time that never was */
+    if (!clock_is_trusted(c)) /* the next start would wait for a bound from a wrong clock */
         return 0;
     if (c->asked_ms || c->bound_ms > next_ms + c->lease_ms / 2)
         return 0;
-    if (c->refused_ms && wall_ms - c->refused_ms < CLOCK_AGAIN_MS) /* or it was set back */
+    if (c->refused_ms && wall_ms - c->refused_ms < CLOCK_AGAIN_MS) /* false after a step back */
         return 0;
     c->asked_at_ms = wall_ms;
     return c->asked_ms = next_ms + c->lease_ms;
@@ -187,7 +187,7 @@ bool clock_adopt(struct clock *c, uint64_t wall_ms, uint64_t hlc)
 {
     if (is_too_far(c, wall_ms, hlc))
         return false;
-    if (hlc > c->last && clock_is_trusted(c)) /* a wrong clock guards nothing */
+    if (hlc > c->last && clock_is_trusted(c)) /* a wrong clock cannot apply the guard */
         c->last = hlc;
     return true;
 }

@@ -1,31 +1,33 @@
-/* clock: one worker's hybrid logical clock, and the lease on its time.
+/* clock: the hybrid logical clock of one worker, and the lease on its time.
  *
- * A stamp is max(wall clock, last stamp or adopted time + 1). These rules keep it honest:
- *   guard   a remote time more than LIMIT_CLOCK_AHEAD_MS ahead of the time is not adopted; no time
- *           is while ours may be wrong. The time is our wall clock, and what it is behind those of
- *           the others
- *   lease   a stamp lies at or below a durable bound, which is renewed while stamping (at half its
- *           length) and lies CLOCK_LEASE_MS ahead of the stamp that asked for it. Where making it
- *           durable takes longer than that, no stamp could ever be made: the lease then doubles,
- *           and shrinks when the disk is quick again
- *   watch   control compares our wall clock with those of the other nodes (membership_clock.c).
- *           What it takes for wrong stamps nothing; nor does a clock that has just stepped, until
- *           it is judged: a moment later
- *   start   nothing is stamped until the wall clock has passed the bound found in the store, where
- *           that takes CLOCK_START_MS at most. A bound that lies further ahead was made by a clock
- *           that was wrong (or for a slow disk): it is not waited for
- *   back    stamps that have got ahead of the time by more than the guard were made by a clock that
- *           was wrong and has been set right. The next ones follow the time again, in another era
+ * A stamp is max(wall clock, 1 + the last stamp or adopted time). Five rules apply:
  *
- * An era is a value of the lowest CLOCK_ERA_BITS of a stamp. Within an era stamps only grow, as
- * long as the process runs: whoever goes back to an era goes on above the last stamp made in it. So
- * no process makes a version twice, however often its clock is set. Processes of a node differ by
- * the actor, which names the start.
+ *   guard   A remote time more than LIMIT_CLOCK_AHEAD_MS ahead of the local time is not adopted.
+ *           The local time is our wall clock plus its known lag behind the other nodes. While our
+ *           wall clock may be wrong, no remote time is adopted.
+ *   lease   No stamp exceeds a bound that is on disk. A new bound lies one lease (CLOCK_LEASE_MS)
+ *           ahead of the next stamp; stamping renews it when half of the lease is left. If a
+ *           renewal took longer than the lease, no stamp could ever be made. So the lease doubles
+ *           while the disk is slow, and shrinks when the disk is fast again.
+ *   watch   Control compares our wall clock with those of the other nodes (membership_clock.c). A
+ *           clock judged wrong makes no stamps. Neither does a clock that has just stepped ahead,
+ *           until control has judged it a moment later.
+ *   start   After a start, no stamp is made until the wall clock has passed the bound found in the
+ *           store, provided that this takes at most CLOCK_START_MS. A bound further ahead comes
+ *           from a wrong clock (or a slow disk's long lease) and is not waited for.
+ *   back    If stamps are ahead of the local time by more than the guard allows, the wall clock
+ *           was wrong and has been corrected. New stamps follow it again, in another era.
  *
- * That time goes back loses no write. A stamp may be lower than a record of the same key, as that
- * of any node whose clock is behind may be: the replicas say so, and the write is stamped anew
- * above that record (coordinator_put.c). tests/spin/owners.pml shows it for stamps chosen at will.
- * (Kulkarni et al., "Logical physical clocks", 2014, for the clock; the lease is ours.)
+ * The era of a stamp is the value of its lowest CLOCK_ERA_BITS bits. While the process runs, stamps
+ * within one era only grow: a clock that returns to an era continues above the last stamp made in
+ * it. So a process never makes the same version twice, however often its wall clock is set.
+ * Versions from different processes of one node differ in the actor, which includes the start's
+ * number.
+ *
+ * Going back in time loses no write. A stamp may be lower than a stored record of the same key, as
+ * can happen on any node whose clock is behind. The replicas report that, and the write is stamped
+ * again above that record (coordinator_put.c). tests/spin/owners.pml checks this for arbitrary
+ * stamps. (The clock: Kulkarni et al., "Logical physical clocks", 2014. The lease is our addition.)
  */
 #ifndef QUOIT_CORE_CLOCK_H
 #define QUOIT_CORE_CLOCK_H
@@ -35,17 +37,18 @@
 
 #define CLOCK_LEASE_MS 1000u
 #define CLOCK_LEASE_MAX_MS 16000u
-/* A renewal that failed is tried again after so long: a full disk refuses at once. */
+/* Pause before a failed renewal is retried. A full disk refuses at once, so retries need a
+ * pause. */
 #define CLOCK_AGAIN_MS 50u
-/* A start waits for the bound that it finds as long as this, at most: a lease, and what a stamp may
- * have been ahead. */
+/* Longest wait, after a start, for the wall clock to pass the stored bound: one lease, plus the
+ * time by which a stamp may have been ahead. */
 #define CLOCK_START_MS (CLOCK_LEASE_MS + LIMIT_CLOCK_AHEAD_MS)
-/* Each time that the clock is set back takes an era. One can be taken again when the time has
- * passed its last stamp, so they run out only where a clock jumps to and fro. What is left of a
- * millisecond, 4096 stamps, is more than a worker makes in one. */
+/* Bits of a stamp that hold the era. Each step back of the clock uses one era. An era can be reused
+ * once the time has passed its last stamp, so eras run out only if the clock keeps jumping back and
+ * forth. The remaining bits allow 4096 stamps per millisecond, more than a worker makes. */
 #define CLOCK_ERA_BITS 4
 #define CLOCK_ERAS (1u << CLOCK_ERA_BITS)
-/* A renewal that takes so long may take any time: its disk, or a thread, hangs. */
+/* Time after which a renewal counts as stalled: the disk or a thread hangs, perhaps for long. */
 #define CLOCK_STALL_MS 1000u
 
 struct clock {
@@ -54,67 +57,71 @@ struct clock {
     uint32_t era;
     uint64_t left_at[CLOCK_ERAS]; /* `last` when the era was left; 0: it never was */
     uint64_t start_ms;            /* bound found at start; 0 after the first stamp */
-    uint64_t bound_ms;            /* durable bound: stamps up to here */
-    uint64_t asked_ms;            /* bound on its way to the disk; 0 = none */
-    uint64_t asked_at_ms;         /* the wall clock when it was asked for */
-    uint64_t refused_ms;          /* the wall clock when the last renewal failed; 0: it did not */
+    uint64_t bound_ms;            /* bound on disk: no stamp lies above it */
+    uint64_t asked_ms;            /* bound being written to disk; 0: none */
+    uint64_t asked_at_ms;         /* wall clock when that write was requested */
+    uint64_t refused_ms;          /* wall clock when the last renewal failed; 0: no failure */
     uint64_t lease_ms;            /* CLOCK_LEASE_MS, or more while the disk is slow */
     enum clock_trust {
-        CLOCK_UNWATCHED = 0, /* nobody judges: it is trusted */
-        CLOCK_UNJUDGED,      /* since the start */
-        CLOCK_RIGHT,         /* up to right_ms */
+        CLOCK_UNWATCHED = 0, /* no comparison with other nodes: always trusted */
+        CLOCK_UNJUDGED,      /* no verdict since the start */
+        CLOCK_RIGHT,         /* judged right; see right_ms */
         CLOCK_OFF
     } trust;
-    uint64_t wall_ms;   /* in this step */
-    int64_t offset_ms;  /* wall clock less monotonic clock, in this step */
-    uint64_t set_at_ms; /* monotonic: when it was last set, or the process began */
-    uint64_t behind_ms; /* our wall clock is at least so far behind those of the others */
-    int64_t right_ms;   /* the last offset that was found right, or came of it in small steps; 0:
-                           there was none */
-    int64_t judged_ms;  /* the offset that was judged last */
+    uint64_t wall_ms;   /* wall clock in this step */
+    int64_t offset_ms;  /* wall clock minus monotonic clock, in this step */
+    uint64_t set_at_ms; /* monotonic time of the last wall clock step, or of the start */
+    uint64_t behind_ms; /* lower bound of our wall clock's lag behind the other nodes */
+    int64_t right_ms;   /* last offset judged right, updated for drift; 0: none yet */
+    int64_t judged_ms;  /* the offset that was judged last, right or wrong */
 };
 
 enum clock_verdict {
     CLOCK_OK = 0,
-    CLOCK_WAIT_LEASE = 1, /* renew (clock_renewal) and try again when it is durable */
-    CLOCK_WAIT_START = 2  /* look again soon: the wall clock will pass the start bound, which is
-                            CLOCK_START_MS ahead at most; or it is about to be judged */
+    CLOCK_WAIT_LEASE = 1, /* call clock_renewal; retry when the new bound is on disk */
+    CLOCK_WAIT_START = 2  /* retry soon: the wall clock has yet to pass the start bound (at most
+                             CLOCK_START_MS ahead), or a verdict on it is due */
 };
 
-/* actor: 48 bits of node id and 16 of worker. bound_ms: from the store. */
+/* actor: identifies node, start and worker (actor_of in worker.c). bound_ms: from the store. */
 void clock_init(struct clock *c, uint64_t actor, uint64_t bound_ms);
-/* From now on it is judged; until then nothing is stamped. */
+/* Turns on the watch rule: no stamp is made until clock_judged has found the wall clock right. */
 void clock_be_watched(struct clock *c);
-/* The time of this step. */
+/* Gives the clock the monotonic time and the wall time of this step. */
 void clock_look(struct clock *c, uint64_t now_ms, uint64_t wall_ms);
-/* The verdict on the wall clock as it was when it differed that much from the monotonic one. */
+/* Delivers control's verdict on the wall clock. offset_ms: wall clock minus monotonic clock at the
+ * time that was judged. behind_ms: the least lag of our wall clock behind the other nodes. */
 void clock_judged(struct clock *c, bool right, int64_t offset_ms, uint64_t behind_ms);
-/* Neither known to be wrong nor yet to be judged. */
+/* True if the wall clock is neither judged wrong nor waiting for a verdict. */
 bool clock_is_trusted(const struct clock *c);
-/* It is trusted, and nobody has set it for that long: what it showed when that began is as old. */
+/* True if the wall clock is trusted and has not been set during the last `ms` milliseconds. The
+ * time `ms` before its current reading then really lies `ms` in the past. */
 bool clock_ran_for(const struct clock *c, uint64_t now_ms, uint64_t ms);
-/* The stamp that would be made now, if one may be. */
+/* The value of the next stamp. Does not check whether stamping is allowed. */
 uint64_t clock_next(const struct clock *c, uint64_t wall_ms);
-/* The same for clients, who reckon with it: they say until when a write may be stamped. While the
- * wall clock is wrong, or has just stepped ahead, it is what it would show if it had gone on from
- * when it was right. If it never was, that is a time long past: what is sent with it is refused,
- * and sent again, once the clock is right. */
+/* Like clock_next, for clients, which compute from it the latest time at which a write may be
+ * stamped. While the wall clock is wrong or has just stepped ahead, the result continues from the
+ * last time at which the clock was right. If it never was right, the result lies far in the past:
+ * once the clock is right, a write based on that result is refused and sent again. */
 uint64_t clock_told(const struct clock *c, uint64_t wall_ms);
-/* 0 and *ret, a positive clock_verdict, or -ERR_CLOCK (this node's clock is off). */
+/* Makes a stamp. Returns 0 and sets *ret, a positive clock_verdict, or -ERR_CLOCK
+ * (clock_is_off). */
 int clock_stamp(struct clock *c, uint64_t wall_ms, struct version *ret);
-/* It stamps nothing until the wall clock is set right, which is ahead of those of the others; or it
- * has been set back so often that no era is left. */
+/* True if no stamp can be made because the wall clock is judged to be ahead of the other nodes and
+ * must be corrected, or because it was set back repeatedly and no era is free. */
 bool clock_is_off(const struct clock *c, uint64_t wall_ms);
-/* The bound to make durable now, or 0 when the lease is long enough or already asked for, or was
- * refused a moment ago. */
+/* Returns the bound that the caller must now write to disk. Returns 0 if enough of the lease is
+ * left, a renewal is under way, one failed within CLOCK_AGAIN_MS, or the clock is not trusted. */
 uint64_t clock_renewal(struct clock *c, uint64_t wall_ms);
-/* The renewal asked for is durable, or failed. */
+/* Reports the result of the renewal under way: error is 0 if the bound is on disk. */
 void clock_renewed(struct clock *c, uint64_t wall_ms, int error);
-/* When writes are no longer to wait for the renewal asked for; 0: there is none. */
+/* Wall time at which writes stop waiting for the renewal under way; 0: no renewal is under way. */
 uint64_t clock_stalls_ms(const struct clock *c);
-/* Adopts a remote time, if ours is trusted. False: too far ahead, not adopted. */
+/* Adopts a remote time if our clock is trusted. Returns false, and adopts nothing, if the remote
+ * time is too far ahead. */
 bool clock_adopt(struct clock *c, uint64_t wall_ms, uint64_t hlc);
-/* A remote first-hand stamp is acceptable. */
+/* True if hlc is at most LIMIT_CLOCK_AHEAD_MS ahead of wall_ms: the test for a first-hand stamp
+ * from another node. */
 bool clock_guards(uint64_t wall_ms, uint64_t hlc);
 
 #endif

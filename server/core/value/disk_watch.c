@@ -4,14 +4,14 @@
  *   |============== has room ===================|== low, if it ====|===== low =====| full: writes
  *                                                   fills up soon                    are refused
  *
- * The share is of what writes may take: what a store keeps free for deletes is no part of it. So
- * whoever watches the one figure sees the refusal come.
+ * The percentage refers to the space open to writes, without the reserve that the store keeps for
+ * deletes. An operator who watches this one figure therefore sees the refusal coming.
  *
- * The pace is what the room has shrunk by within DISK_WATCH_PACE_MS, by whomever: other files on
- * the disk count. A node that has just started is taken to have been quiet before, so that the
- * first megabytes of a short import are no alarm; one that goes on for minutes is, and so is a
- * short one that takes a good part of a small disk. A job is none: its plan was refused if it did
- * not fit.
+ * The rate is the room lost within DISK_WATCH_PACE_MS, whatever the cause: other files on the disk
+ * count too. A node that has just started is assumed to have been idle before, so the first
+ * megabytes of a short import raise no alarm. An import that runs for minutes does, and so does a
+ * short one that takes a good part of a small disk. A job raises no alarm by its rate: its plan
+ * would have been refused if the data did not fit.
  */
 #include "server/core/value/disk_watch.h"
 
@@ -26,7 +26,7 @@ static uint32_t percent_of(const struct disk_look *look)
     return (uint32_t)((double)look->used_bytes * 100 / all);
 }
 
-/* Remembers the room, once per MARK_MS. */
+/* Samples the room, once per MARK_MS. */
 static void mark(struct disk_watch *w, uint64_t now_ms, uint64_t room)
 {
     if (w->n_marks > 0 && now_ms - w->marked_ms[0] < MARK_MS)
@@ -40,7 +40,7 @@ static void mark(struct disk_watch *w, uint64_t now_ms, uint64_t room)
     w->marked_room[0] = room;
 }
 
-/* What the room has shrunk by within DISK_WATCH_PACE_MS. */
+/* Bytes of room lost within the last DISK_WATCH_PACE_MS. */
 static uint64_t shrunk(const struct disk_watch *w, uint64_t now_ms, uint64_t room)
 {
     uint32_t oldest = w->n_marks - 1;

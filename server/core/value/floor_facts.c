@@ -3,10 +3,11 @@
  *   name     floor/PPPPP   partition, in hexadecimal
  *   value    incarnation, opened, closed, sealed_for: 8 bytes each, most significant first
  *
- * What was promised for one residence of a slot binds no other, so a fact of another incarnation is
- * none. Its place is taken by the next one's: a node holds one slot of a partition at most, and
- * writes for a new incarnation only after the ring that names it is on disk. Otherwise there would
- * be one more fact for each slot that ever came, and a store takes thousands of them, not millions.
+ * A floor binds only the incarnation of the slot that it was written for, so a fact of another
+ * incarnation counts as missing. The fact of the next incarnation overwrites it. This is safe
+ * because a node holds at most one slot of a partition, and writes for a new incarnation only after
+ * the ring that names it is on disk. A name per incarnation would add a fact for every slot that
+ * the node ever held, and a store can take thousands of facts, not millions.
  */
 #include "server/core/value/floor_facts.h"
 #include "server/core/value/ring.h"

@@ -1,8 +1,8 @@
-/* floor_facts: how purge floors (floor.h) stand on disk: a small fact per slot of this node, which
- * also says whether it was sealed (fill.h).
+/* floor_facts: the on-disk form of purge floors (floor.h). Each slot of this node has one small
+ * fact in the store, which also records whether the slot was sealed (fill.h).
  *
- * The core reads no disk by itself, so whoever hands a ring to a worker reads the facts of its
- * slots first, and hands them over together with the ring.
+ * The core does not read the disk by itself. The code that passes a ring to a worker first reads
+ * the facts of the worker's slots, and passes them along with the ring.
  */
 #ifndef QUOIT_CORE_FLOOR_FACTS_H
 #define QUOIT_CORE_FLOOR_FACTS_H
@@ -14,7 +14,7 @@ struct ring;
 struct floor_fact {
     uint32_t partition;
     uint64_t incarnation, opened, closed;
-    uint64_t sealed_for; /* the incarnation that takes over; 0: it was never sealed */
+    uint64_t sealed_for; /* the incarnation that takes the slot over; 0: never sealed */
 };
 
 struct floor_facts {
@@ -24,19 +24,19 @@ struct floor_facts {
 
 #define FLOOR_FACT_BYTES 32u
 
-/* The fact's name: at most STORE_META_NAME_MAX bytes, into out. */
+/* Writes the name of a partition's fact to out: at most STORE_META_NAME_MAX bytes. */
 struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 1]);
 void floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES]);
 
-/* Fills in the floors of a fact whose partition and incarnation are set. 1: there is such a fact,
- * 0: there is none, or negative as below. */
+/* Reads the fact for fact->partition and fact->incarnation into *fact. Returns 1 if it exists, 0 if
+ * not, or a negative error as floor_facts_read does. */
 int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact);
 
-/* Reads the facts of this node's slots, and of those that are on their way to it, in the partitions
- * of one worker; but those that `held`, a ring before (or NULL), has as well. On the thread of the
- * queue.
- * 0, -ERR_NO_MEMORY; -ERR_IO, -ERR_CORRUPT: the worker must not serve. Ends with floor_facts_free,
- * in any case. */
+/* Reads the facts of the slots that this node holds or is receiving, in the partitions of one
+ * worker. Skips slots that this node already had in `held`, an earlier ring (may be NULL). Call on
+ * the thread that owns the queue.
+ * Returns 0, -ERR_NO_MEMORY, or -ERR_IO or -ERR_CORRUPT, after which the worker must not serve.
+ * Call floor_facts_free afterwards, also on failure. */
 int floor_facts_read(struct store *store, uint32_t queue, const struct ring *ring,
                      const struct ring *held, uint32_t node, uint32_t worker, uint32_t n_workers,
                      struct floor_facts *ret);

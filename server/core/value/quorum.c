@@ -1,9 +1,8 @@
 /* quorum: see quorum.h.
  *
- * An absent answer is not "nothing": with a purge floor it says that every version up to the floor
- * was deleted and its tombstone is gone, so an older value found elsewhere is dead. Floors are 0
- * until tombstones are purged; the rule stands here from the first day because a reader that
- * ignores floors brings deleted values back.
+ * An absent answer carries information. Its purge floor says that every version up to the floor was
+ * deleted and its tombstone removed, so an older value found on another slot is dead. Floors are 0
+ * until tombstones are purged. A reader that ignores floors brings deleted values back.
  */
 #include "server/core/value/quorum.h"
 
@@ -25,9 +24,9 @@ bool quorum_holds(const struct quorum_answer *a, const struct quorum_answer *new
 {
     if (!a->answered)
         return false;
-    if (a->absent) /* a closed floor at or above a tombstone stands for it */
+    if (a->absent) /* a closed floor at or above a tombstone counts as that tombstone */
         return newest->deleted && newest->version.hlc <= a->floor;
-    return version_compare(a->version, newest->version) == 0; /* so it is the same write */
+    return version_compare(a->version, newest->version) == 0; /* equal versions: the same write */
 }
 
 struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n)
@@ -57,13 +56,13 @@ struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n)
     return view;
 }
 
-/* An absence covers all up to its floor. */
+/* The version that an answer has reached. An absent answer covers all versions up to its floor. */
 static struct version reached(const struct quorum_answer *a)
 {
     return a->absent ? (struct version){a->floor, UINT64_MAX} : a->version;
 }
 
-/* Answers that have reached this version; `beyond`: only those that are past it. */
+/* The number of answers at or above version v; with `beyond`, strictly above. */
 static uint32_t n_reached(const struct quorum_answer *answers, uint32_t n, struct version v,
                           bool beyond)
 {
@@ -74,7 +73,8 @@ static uint32_t n_reached(const struct quorum_answer *answers, uint32_t n, struc
     return count;
 }
 
-/* Deleted and purged while the slots were asked, or damage. */
+/* True if a live value lies at or below another slot's floor. Either the key was deleted and purged
+ * while the slots were being asked, or there is damage. */
 static bool has_dead(const struct quorum_answer *answers, uint32_t n)
 {
     uint64_t floor = quorum_merge(answers, n).floor;
@@ -86,7 +86,8 @@ static bool has_dead(const struct quorum_answer *answers, uint32_t n)
     return false;
 }
 
-/* Answers that hold what the i-th does. One that has gone beyond it may never have had it. */
+/* The number of answers that hold the same state as answer i. A slot with a newer state does not
+ * count: it may never have held this one. */
 static uint32_t n_holding(const struct quorum_answer *answers, uint32_t n, uint32_t i)
 {
     const struct quorum_answer *what = &answers[i];
@@ -99,10 +100,10 @@ static uint32_t n_holding(const struct quorum_answer *answers, uint32_t n, uint3
     return count;
 }
 
-/* A write that was acknowledged, and a state that a read has answered, had been reached by `need`
- * slots then, and slots do not go back. So what fewer have reached may be left out. And what `need`
- * slots hold gets no other stamp any more, so it does not return once it was overwritten
- * (coordinator_put.c). */
+/* When a write is acknowledged or a read returns a state, `need` slots have reached that version,
+ * and slots never go back. A version that fewer slots have reached may therefore be ignored. A
+ * write that `need` slots hold is never stamped again (coordinator_put.c), so it cannot reappear
+ * after it was overwritten. */
 bool quorum_held(const struct quorum_answer *answers, uint32_t n, uint32_t n_counted, uint32_t need,
                  struct quorum_held *ret)
 {

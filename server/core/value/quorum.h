@@ -1,12 +1,13 @@
-/* quorum: how many slots make a level, and what a set of read answers amounts to. Pure values.
+/* quorum: how many slots a consistency level needs, and what a set of read answers means. Pure.
  *
- * Counted are slots, never nodes, and each slot once. */
+ * Quorums count slots, never nodes, and each slot once.
+ */
 #ifndef QUOIT_CORE_QUORUM_H
 #define QUOIT_CORE_QUORUM_H
 
 #include "proto/wire.h"
 
-/* Slots needed of n (READY and being replaced): 1, n/2 + 1, n. */
+/* Slots that a level needs: 1, n/2 + 1 or n. n counts the READY and the REPLACING slots. */
 uint32_t quorum_need(enum wire_level level, uint32_t n);
 
 /* One slot's answer to a read, without the value. */
@@ -14,7 +15,7 @@ struct quorum_answer {
     bool answered;
     bool absent;
     bool deleted;
-    struct version version; /* of a state; none when absent */
+    struct version version; /* of the value or tombstone; unset when absent */
     uint64_t floor;         /* absent: versions with hlc <= floor are deleted */
 };
 
@@ -23,25 +24,26 @@ struct quorum_view {
     int newest;     /* index of an answer that holds the newest state; -1: all absent */
     bool agree;     /* all answers say the same */
     uint64_t floor; /* highest floor of the absent answers */
-    bool dead;      /* the newest state is covered by that floor: it counts as deleted */
+    bool dead;      /* the newest state is at or below `floor`: it counts as deleted */
 };
 
-/* Merges n answers (those with answered set). */
+/* Merges those of the n answers that have `answered` set. */
 struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n);
 
-/* What a majority of the slots holds. */
+/* The state that a majority of the slots holds. */
 struct quorum_held {
-    int answer;         /* index of the answer to read it from; absent ones stand for "not found" */
-    uint32_t n_holding; /* slots that hold it */
+    int answer;         /* index of an answer with that state; an absent one means "not found" */
+    uint32_t n_holding; /* slots that hold that state */
 };
 
-/* The state that `need` slots hold, if no write that is newer was ever acknowledged at quorum.
- * False: no state is held by so many, slots that have not answered might change that, or a live
- * state lies below a floor. n_counted: slots that `need` is a majority of. */
+/* Finds a state that `need` slots hold, provided that no newer write can have been acknowledged at
+ * quorum. Returns false if no state is held by `need` slots, if a newer state might have reached
+ * `need` slots (counting those that have not answered), or if a live value lies at or below a
+ * floor. n_counted: the number of slots of which `need` is a majority. */
 bool quorum_held(const struct quorum_answer *answers, uint32_t n, uint32_t n_counted, uint32_t need,
                  struct quorum_held *ret);
 
-/* The slot needs no write-back of the state that newest holds. */
+/* True if the slot that gave `answer` needs no write-back of the state in `newest`. */
 bool quorum_holds(const struct quorum_answer *answer, const struct quorum_answer *newest);
 
 #endif

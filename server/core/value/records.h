@@ -1,4 +1,5 @@
-/* records: a page of records, kept past the step that brought it. Private to server/core. */
+/* records: copies a page of records, to keep it after the step in which it arrived. Private to
+ * server/core. */
 #ifndef QUOIT_CORE_RECORDS_H
 #define QUOIT_CORE_RECORDS_H
 
@@ -10,10 +11,11 @@ static inline size_t record_bytes(const struct wire_record *r)
     return r->key.partition.len + r->key.sort.len + r->state.value.len;
 }
 
-/* What a copy of them takes. */
+/* Bytes that a copy of the records needs. */
 size_t records_size(const struct wire_record *records, size_t n);
-/* Records and their bytes in one blob, the caller's; NULL: out of memory. *cursor, if there is one,
- * is then a copy in there as well. */
+/* Copies the records, with keys and values, into one blob that the caller owns; *ret points into
+ * it. Unless cursor is NULL, *cursor is copied too and then points into the blob. Returns NULL if
+ * out of memory. */
 struct blob *records_copy(const struct wire_record *records, size_t n, struct slice *cursor,
                           const struct wire_record **ret);
 

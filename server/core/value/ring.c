@@ -1,29 +1,28 @@
 /* ring: an immutable placement, copied once and looked up millions of times.
  *
- * ring_new takes a ring as it came from a peer, a disk or ring_form, and believes nothing of it.
- * Every count is compared with its limit before it takes part in a product, so no size can
- * overflow, and every rule that the rest of the core builds on is checked here, once:
+ * ring_new takes a ring from a peer, a disk or ring_form, and trusts none of it. Every count is
+ * compared with its limit before it is multiplied, so no size can overflow. Every rule that the
+ * rest of the core relies on is checked here, once:
  *
- *   - epoch, ids and the numbers of partitions, slots, replicas, voters and buckets are in range;
- *   - ids and names of members are distinct, buckets ascend, voters are distinct members;
- *   - an entry has a fence version from 1, between one and n_replicas READY slots, each node at
- * most once, incarnations distinct and below next_incarnation, and a primary that is READY;
- *   - a step that has begun is the only one of its partition, and the entry shows it: the slot is
- * being filled as that incarnation, or (MOVE) is READY on another node than the one that it goes
- * to, which holds nothing else of the partition;
- *   - jobs are numbered upwards, and only the last one may not have ended.
+ *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
+ *     range. The number of partitions is a power of two.
+ *   - Members have distinct ids and names, buckets ascend, and voters are distinct members.
+ *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
+ *     at most once, distinct incarnations below next_incarnation, and a READY primary.
+ *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
+ *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
+ *     source, and the target holds no slot of the partition.
+ *   - Job numbers ascend, and all jobs but the last have ended.
  *
  * One allocation holds everything:
  *
- *   struct ring | entries, packed for ring_lookup | the flat arrays of ring_wire | members |
- * strings
+ *   struct ring | entries packed for ring_lookup | flat arrays of ring_wire | members | strings
  *
- * The flat arrays exist for ring_wire (clients and peers ask for the ring as it travels). A lookup
- * reads the packed copy: one partition's slots are neighbours in memory and already carry the node
- * handle, so the path of a request touches one or two cache lines and searches nothing.
+ * The flat arrays exist for ring_wire: clients and peers ask for the ring in its wire form. A
+ * lookup reads the packed copy, in which the slots of a partition are adjacent and already carry
+ * the node handle. A request thus touches one or two cache lines and searches nothing.
  *
- * The reference count is atomic, and nothing else ever changes: a ring may be shared by all
- * threads.
+ * The reference count is atomic, and nothing else ever changes: all threads may share a ring.
  */
 #include "server/core/value/ring.h"
 
@@ -46,7 +45,7 @@ struct ring {
 struct ring_head {
     uint32_t fence;
     uint8_t primary, n_ready, n_counted;
-    bool begun;    /* a step of the partition has */
+    bool begun;    /* a step of this partition has begun */
     uint32_t move; /* 1 + index into moves; 0: none */
 };
 
@@ -124,7 +123,7 @@ static bool buckets_ok(const struct wire_ring *w)
     return true;
 }
 
-/* One slot of an entry against those before it. */
+/* Checks one slot of an entry, by itself and against the slots before it. */
 static bool slot_ok(const struct wire_ring *w, size_t first, uint32_t slot)
 {
     size_t at = first + slot;
@@ -154,7 +153,7 @@ static bool jobs_ok(const struct wire_ring *w)
     return w->n_steps == 0 || (w->n_jobs > 0 && !wire_job_has_ended(&w->jobs[w->n_jobs - 1]));
 }
 
-/* What a step that has begun says, against the entry. */
+/* Checks that the entry agrees with a step that has begun. */
 static bool step_ok(const struct wire_ring *w, const struct wire_step *step)
 {
     size_t first = (size_t)step->partition * w->n_slots, at = first + step->slot;
@@ -267,7 +266,8 @@ static void copy_members(struct wire_member *to, const struct wire_ring *w, uint
     }
 }
 
-/* Allocates the ring and copies the wire struct with all its arrays. The counts are checked. */
+/* Allocates the ring and copies the wire struct with all its arrays. The caller has checked the
+ * counts. */
 static struct ring *ring_copy(const struct wire_ring *w)
 {
     size_t n_flat = (size_t)w->n_partitions * w->n_slots;
@@ -322,7 +322,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     return ring;
 }
 
-/* Sorts by name into by_id to see whether names are distinct, then by id, which stays. */
+/* Checks that names and ids are distinct, by sorting by_id by each. Leaves by_id sorted by id. */
 static bool index_members(struct ring *ring)
 {
     size_t n = ring->wire.n_members;
@@ -340,7 +340,7 @@ static bool index_members(struct ring *ring)
     return true;
 }
 
-/* Those that have begun, into the heads of their partitions. */
+/* Checks all steps, and records those that have begun in the heads of their partitions. */
 static bool pack_steps(struct ring *ring)
 {
     const struct wire_ring *w = &ring->wire;

@@ -1,11 +1,11 @@
 /* ring: the placement of one epoch, as an immutable, reference-counted value.
  *
- * Wraps the plain struct of proto/wire.h with what lookups need. A ring never changes after
- * ring_new; a new epoch is a new ring, published to the workers as a message.
+ * Wraps the plain struct of proto/wire.h with the indexes that lookups need. A ring never changes
+ * after ring_new; a new epoch is a new ring, published to the workers as a message.
  *
- * `node` handles: the process gives every other node that it has ever heard of a small number, for
- * life. ring_new asks for it through `intern`, so that a worker goes from slot to link without a
- * search. Handles never leave the process.
+ * A `node` is a handle: a small number that the process assigns, for the rest of its life, to every
+ * other node that it hears of. ring_new gets the handles from `intern`, so that a worker goes from
+ * a slot to a link without a search. Handles never leave the process.
  */
 #ifndef QUOIT_CORE_RING_H
 #define QUOIT_CORE_RING_H
@@ -14,10 +14,10 @@
 
 struct ring;
 
-/* Copies and validates (counts, indices, distinct ids and names, one node at most once per
- * partition, power of two, primary among READY slots ...). 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY;
- * -ERR_LEVEL: half of what it says may be unknown to this version, so it must not be gone by.
- * intern(ctx, id) yields a node handle; NULL: handles are the member indices. */
+/* Copies and validates a ring (ring.c lists the checks). Returns 0, -ERR_BAD_REQUEST,
+ * -ERR_NO_MEMORY, or -ERR_LEVEL: the ring has a level that this version does not know, so parts of
+ * it may not be understood and it must not be used. intern(ctx, id) returns a node handle; if
+ * intern is NULL, the handles are the member indices. */
 int ring_new(const struct wire_ring *wire, uint32_t (*intern)(void *, const struct wire_id *),
              void *ctx, struct ring **ret);
 struct ring *ring_ref(struct ring *ring); /* thread-safe */
@@ -43,53 +43,55 @@ struct ring_entry {
     uint32_t fence, primary;
     uint32_t n_slots; /* including those that do not exist (SLOT_NONE) */
     uint32_t n_ready;
-    uint32_t n_counted; /* what levels are counted of: READY, and REPLACING in place of lost ones */
+    uint32_t n_counted; /* basis of quorums: READY slots, and REPLACING ones (for lost copies) */
     struct ring_slot slots[LIMIT_SLOTS_MAX];
 };
 
 void ring_lookup(const struct ring *ring, uint32_t partition, struct ring_entry *ret);
-/* Being filled: written, and neither read nor counted. */
+/* True if the slot is being filled: it gets writes, but is not read and its replies do not
+ * count. */
 static inline bool ring_slot_fills(const struct ring_slot *slot)
 {
     return slot->state == SLOT_JOINING || slot->state == SLOT_REPLACING;
 }
 
-/* The slot of a partition that is on its way from the node that holds it to another. Its new holder
- * is in no entry before it has taken over. */
+/* A slot that is moving from its holder to another node. The new holder appears in the partition's
+ * entry only after it has taken over. */
 struct ring_move {
     uint32_t slot, member, node;
-    uint64_t incarnation; /* there */
+    uint64_t incarnation; /* of the slot on the new holder */
 };
 
-/* What of a partition lives on a node, or is to live there. */
+/* A node's part in a partition. */
 enum ring_stay {
     STAY_NONE,
-    STAY_READY,  /* it holds the slot */
-    STAY_JOINS,  /* it fills it, and is written to meanwhile: JOINING, REPLACING */
-    STAY_FOLLOWS /* it fills it behind the back of all but the node that still holds it: a MOVE */
+    STAY_READY,  /* the node holds a READY slot */
+    STAY_JOINS,  /* the node fills a JOINING or REPLACING slot, and gets writes meanwhile */
+    STAY_FOLLOWS /* the node is the target of a MOVE; only the current holder deals with it */
 };
 
 struct ring_home {
     enum ring_stay stay;
-    uint32_t slot;        /* unless NONE */
-    uint64_t incarnation; /* 0: NONE */
+    uint32_t slot;        /* valid unless STAY_NONE */
+    uint64_t incarnation; /* 0 for STAY_NONE */
 };
 
 struct ring_home ring_home(const struct ring *ring, uint32_t partition, uint32_t node);
-/* NULL: none of the partition is. Lives as long as the ring. */
+/* The partition's moving slot, or NULL if it has none. Valid as long as the ring. */
 const struct ring_move *ring_move(const struct ring *ring, uint32_t partition);
 /* The job that has not ended, or NULL. */
 const struct wire_job *ring_job(const struct ring *ring);
-/* The slot that lives on the node, in whatever state, or -1. */
+/* The index of the entry's slot on `node`, in any state, or -1. */
 int ring_entry_slot(const struct ring_entry *entry, uint32_t node);
 
-/* Whether `next` may replace the ring held (server/core/value/ring_next.c): NULL, or why not. */
+/* Checks whether `next` may replace `held` (ring_next.c). Returns NULL if so, else the reason. */
 const char *ring_next_fault(const struct ring *held, const struct ring *next);
 
-/* The first ring of a cluster (server/core/placement/ring_form.c): members sorted by id, 1024
- * partitions unless said otherwise, min(replicas, members) slots, balanced to one slot by weight
- * and zone, primaries balanced, voters chosen. Deterministic: same input, same bytes. Fills *ret
- * with arrays in arena. 0, -ERR_NO_MEMORY, -ERR_CONFIG (no usable member ...). */
+/* Input of ring_form (server/core/placement/ring_form.c), which builds the first ring of a cluster.
+ * That ring has its members sorted by id, 1024 partitions by default, and min(replicas, members)
+ * slots per partition. Slots are balanced by weight and zone to within one, primaries are balanced,
+ * and voters are chosen. The same input gives the same bytes. ring_form fills *ret with arrays in
+ * arena and returns 0, -ERR_NO_MEMORY or -ERR_CONFIG (for example, no usable member). */
 struct ring_form_input {
     const struct wire_member *members;
     size_t n_members;
@@ -97,7 +99,7 @@ struct ring_form_input {
     uint32_t n_partitions; /* 0 = default */
     struct wire_id cluster_id;
     struct token_space space;
-    uint32_t level; /* 0: the first */
+    uint32_t level; /* 0: LEVEL_FIRST */
 };
 int ring_form(const struct ring_form_input *in, struct arena *arena, struct wire_ring *ret);
 

@@ -1,18 +1,19 @@
-/* ring_next: may this ring follow that one?
+/* ring_next: may a new ring replace the one that this node holds?
  *
- * Rings are decided by others and come over the network. A ring of a higher epoch replaces the one
- * held, on disk too, so it is compared with it first: numbers that may only grow must not have
- * shrunk, whatever the reason is (a bug, a damaged peer, a disk set back and decided upon anew). To
- * stay with the older ring is always safe: whoever goes by it is at most refused by others.
+ * Rings are decided elsewhere and arrive over the network. A ring of a higher epoch replaces the
+ * held ring, on disk too, so the two are compared first. Numbers that may only grow must not have
+ * shrunk, whatever the cause (a bug, a damaged peer, a new decision after a disk was rolled back).
+ * Keeping the older ring is always safe: at worst, other nodes refuse requests that are based on
+ * it.
  *
- * What may change: members, addresses, voters, primaries, states of slots, steps, n_slots,
- * n_replicas, buckets. Partitions may be split: then each part is compared with what it was a part
- * of. That an incarnation is new is not asked of next_incarnation: a number may be given out in one
- * ring and appear in a slot in a later one.
+ * These may change: members, addresses, voters, primaries, slot states, steps, n_slots, n_replicas
+ * and buckets. Partitions may be split; each part is then compared with the partition that it came
+ * from. A new incarnation need not be at or above the held ring's next_incarnation: a number may be
+ * assigned in one ring and appear in a slot only in a later one.
  *
- * Nor may a slot be back with a former holder, who has not what was written since, while the later
- * one would remove it: such is a ring that was recovered (register_recover.c) on a node that had
- * not heard of the last moves.
+ * A slot must not return to a former holder: that node lacks the writes made since, and the later
+ * holder would delete its copy. Such a ring results from a recovery (register_recover.c) on a node
+ * that had missed the last moves.
  */
 #include "server/core/value/ring.h"
 
@@ -22,14 +23,14 @@ static bool same_space(const struct wire_ring *a, const struct wire_ring *b)
            memcmp(a->space.secret, b->space.secret, TOKEN_SECRET_BYTES) == 0;
 }
 
-/* One residence of one slot on one node: none of the three ever changes. */
+/* One stay of a slot on a node. An incarnation never changes its slot or its node. */
 struct residence {
     uint64_t incarnation;
     uint32_t slot;
     const struct wire_id *id;
 };
 
-/* The slots of a partition that exist, and the one that is on its way to another node. */
+/* Lists the existing slots of a partition, and the target of its MOVE if one has begun. */
 static uint32_t list_residences(const struct ring *ring, uint32_t partition,
                                 struct residence out[LIMIT_SLOTS_MAX + 1])
 {
@@ -63,8 +64,8 @@ static bool slots_follow(const struct ring *held, uint32_t old, const struct rin
     return true;
 }
 
-/* Each holder of a slot has a later incarnation than the one before. Only a slot that was still
- * JOINING may be none again. */
+/* True if a slot goes back to an earlier incarnation, or disappears. Each new holder of a slot has
+ * a higher incarnation than the one before, and only a JOINING slot may disappear. */
 static bool gives_back(const struct ring *held, uint32_t old, const struct ring *next,
                        uint32_t partition)
 {

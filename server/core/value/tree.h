@@ -1,16 +1,17 @@
-/* tree: the hash tree of a partition, from its leaves.
+/* tree: the hash tree of a partition, computed from its leaves. Pure.
  *
- * A leaf is a 2^20th of the ring and its digest the XOR of its records' (storage/merge.h); an arc's
- * is the XOR of its leaves'. Levels stand at the partition itself, then at the multiples of five
- * token bits, so that a step down has at most 32 parts, whatever the number of partitions. Arcs and
- * leaves are numbered from the partition's first.
+ * A leaf covers 1/2^20 of the token space. Its digest is the XOR of the digests of its records
+ * (storage/merge.h). An arc is a range of leaves, and its digest is the XOR of theirs. The top
+ * level is the partition; the levels below lie at multiples of five token bits. One step down
+ * therefore splits an arc into at most 32 parts, whatever the number of partitions. Arcs and leaves
+ * are numbered from the start of the partition.
  *
  *     1024 partitions:   10 bits (the partition) -> 15 (32 arcs) -> 20 (1024 leaves)
  *
- * Of a part only 16 bits are told and compared, of its digest times a salt that is another one each
- * time: that is what makes a descent cheap beside the records it is for, and a difference that is
- * overlooked once in 65536 shows in the partition's whole digest and is found by the next descent.
- * Pure.
+ * Replicas exchange and compare only 16 bits per part, taken from its digest times a salt that
+ * changes every time. This keeps a descent cheap compared with the records that it finds. One
+ * difference in 65536 is missed; it still shows in the full digest of the partition, and the next
+ * descent finds it.
  */
 #ifndef QUOIT_CORE_TREE_H
 #define QUOIT_CORE_TREE_H
@@ -24,13 +25,13 @@ static inline uint32_t tree_partition_bits(uint32_t n_partitions)
     return (uint32_t)__builtin_ctz(n_partitions);
 }
 
-/* Of a partition or any other arc of so many bits. */
+/* The number of leaves in an arc (or partition) whose tokens share their top `bits` bits. */
 static inline uint32_t tree_n_leaves(uint32_t bits)
 {
     return 1u << (TREE_LEAF_BITS - bits);
 }
 
-/* The level of the parts of an arc; bits < TREE_LEAF_BITS. */
+/* The level, in token bits, of the parts of an arc at level `bits`; bits < TREE_LEAF_BITS. */
 static inline uint32_t tree_next_bits(uint32_t bits)
 {
     return (bits / TREE_STEP_BITS + 1) * TREE_STEP_BITS;
@@ -42,8 +43,8 @@ static inline uint32_t tree_n_parts(uint32_t bits)
 }
 
 uint64_t tree_digest(const uint64_t *leaves, uint32_t n);
-/* What is told of the parts of one arc, two in each: out[tree_n_parts(bits) / 2]. leaves: the
- * partition's. */
+/* Writes the salted 16-bit digests of one arc's parts, two per word, to out[tree_n_parts(bits) /
+ * 2]. leaves: all leaves of the partition. */
 void tree_parts(const uint64_t *leaves, uint32_t bits, uint32_t arc, uint64_t salt, uint32_t *out);
 
 static inline uint32_t tree_part(const uint32_t *parts, uint32_t i)

@@ -1,16 +1,19 @@
-/* voters: which members decide about rings.
+/* voters: which members vote on rings.
  *
- * Usable is who has a weight: a member that is being drained is not to be needed. As many are
- * wanted as voters_count says, from the zones in turn, so that no zone holds a majority when that
- * can be; in a zone those that are voters already, then the lowest ids. So the set changes only
- * for a reason, and every node computes the same, in whatever order the members stand.
+ * A member is usable if its weight is above 0: the cluster must not depend on a member that is
+ * being drained. voters_count gives the number of voters. They are taken from the zones in turn, so
+ * that no zone holds a majority where that can be avoided. Within a zone, current voters come
+ * first, then the lowest ids. The set therefore changes only for a reason, and every node computes
+ * the same set, whatever the order of the members.
  *
- * A ring changes by one voter at a time, added or removed (register.h says why), so the way leads
- * through even numbers. Added before removed, as long as there is room: a cluster on its way is
- * never weaker than at both ends. Who is up takes no part in who is wanted, only in who is added
- * first, and who is removed last: one that is lost does not keep the others from voting. But an
- * even number is only passed through: two must both be up where one had to, and four are no better
- * than three.
+ * One ring adds or removes at most one voter (register.h says why), so a change passes through even
+ * numbers of voters. A voter is added before another is removed, as long as there is room: on the
+ * way, the cluster is never weaker than at both ends.
+ *
+ * Whether a member is up does not affect the wanted set. It affects only the order: members that
+ * are up are added first and removed last, so a lost member does not keep the others from voting.
+ * But the cluster should not stay at an even number: of two voters both must be up, and four
+ * survive no more losses than three.
  */
 #include "server/core/value/voters.h"
 
@@ -70,7 +73,7 @@ uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_M
 
     for (size_t i = 0; i < ring->n_members; i++)
         n_usable += ring->members[i].weight > 0;
-    if (n_usable == 0) { /* nobody better is there */
+    if (n_usable == 0) { /* no usable member: the current voters stay */
         for (uint32_t i = 0; i < ring->n_voters; i++)
             insert(out, i, ring->voters[i]);
         return (uint32_t)ring->n_voters;

@@ -1,14 +1,14 @@
-/* voters: which members decide about rings (register.h). Pure functions of a ring's members and
- * voters; nothing else of the ring is looked at. See voters.c. */
+/* voters: which members vote on rings (register.h). Pure functions that read only the members and
+ * the voters of a ring. voters.c explains the choice. */
 #ifndef QUOIT_CORE_VOTERS_H
 #define QUOIT_CORE_VOTERS_H
 
 #include "proto/wire.h"
 
-/* Members from which on there are so many voters: a majority of one, three, five, seven is reached
- * without none, any one, any two, any three. Below three members a second voter would only be one
- * more that must not fail. Seven, which cost each change seven syncs, are for clusters in which
- * three machines down at once are ordinary. */
+/* Numbers of usable members from which a cluster has three, five and seven voters. A majority of 1,
+ * 3, 5 or 7 voters survives the loss of 0, 1, 2 or 3. With two members, a second voter would only
+ * be one more node that must not fail. Seven voters cost seven syncs per change; they are for
+ * clusters in which three machines down at once are ordinary. */
 #define VOTERS_THREE_FROM 3u
 #define VOTERS_FIVE_FROM 5u
 #define VOTERS_SEVEN_FROM 50u
@@ -24,12 +24,12 @@ struct voters_step {
     uint32_t member; /* index into members */
 };
 
-/* How many voters so many usable members want. */
+/* The number of voters for n_usable members with a weight above 0. */
 uint32_t voters_count(size_t n_usable);
-/* Writes their indices into members, ascending, and returns how many. */
+/* Writes the member indices of the wanted voters to out, ascending. Returns their number. */
 uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_MAX]);
-/* The one change that leads towards them: who can vote now is added before who cannot, and removed
- * after. can_vote: per member; NULL: all can. */
+/* The next single change towards the wanted voters. Members that can vote now are added first and
+ * removed last. can_vote: one flag per member; NULL: all can. */
 struct voters_step voters_next(const struct wire_ring *ring, const bool *can_vote);
 
 #endif
