@@ -1,30 +1,30 @@
-/* claim: the table of slots, computed anew from the one of today ("flow claim").
+/* claim: computes a new table of slots from the current one ("flow claim").
  *
- * A table that is a function of the member list alone is simple and pays for it: some nodes get
- * half as much again as others, and a death moves nearly twice of what was lost. Here the old table
- * is an input, and the new one is the nearest that is fair:
+ * A table computed from the member list alone is simple but costly: some nodes get 1.5 times the
+ * slots of others, and the loss of a node moves nearly twice the slots that it held. Here the
+ * current table is an input, and the result is the fair table nearest to it:
  *
- *   spread   how many replicas of one partition each zone may and must have    claim_quota.c
- *   quota    how many seats each node gets: shares by weight, rounded          claim_quota.c
- *   keep     who holds a seat and may keep it, does                            claim_deal.c
- *   deal     free seats, and those of nodes with too many, to nodes with too
- *            few, so that partners spread over the cluster                     claim_deal.c
- *   path     what cannot be given directly goes by way of others, along
- *            shortest paths of a flow: no table of these quotas moves fewer    claim_path.c
- *   slots    newcomers take the slots of those who left, of the same zone
- *            first; whoever stays keeps its slot                               here
+ *   spread   the fewest and most replicas of one partition in each zone         claim_quota.c
+ *   quota    the number of seats for each node: its share by weight, rounded    claim_quota.c
+ *   keep     holders keep their seats where the zone rule allows                claim_deal.c
+ *   deal     free seats and surplus seats go to nodes below their quota, so
+ *            that each node shares partitions with many others                  claim_deal.c
+ *   path     seats that cannot be given directly move via other nodes, along
+ *            shortest paths of a flow: no table with these quotas moves fewer   claim_path.c
+ *   slots    newcomers take the slots that were vacated, in their own zone
+ *            first; a holder that stays keeps its slot                          here
  *
- * Primaries are dealt out apart from that, for a table as it is (claim_roles.c).
+ * Primaries are chosen separately, for a given table (claim_roles.c).
  *
- * Why newcomers take slots in that order: a plan goes from row to row one slot at a time, in any
- * order. Pairs of one zone change no count; the other pairs take from zones that only lose and give
- * to zones that only gain. So each zone's count stays between its old and its new value, and no
- * intermediate row is worse than both ends. A slot whose member is gone is taken before one whose
- * member still lives: it needs its replica most.
+ * Why newcomers take slots in that order: a plan changes a row one slot at a time, in any order. A
+ * change within one zone alters no zone's count. The other changes take from zones that only lose
+ * and give to zones that only gain. Each zone's count thus stays between its old and its new value,
+ * and no intermediate row is worse than both ends. The slot of a member with weight 0 is taken
+ * before that of a member that stays in the cluster, because it needs its new replica most.
  *
- * The certificate: a member that has k slots more than before must have got k copies, so the sum of
- * those is a lower bound of what any table with these quotas moves. If `moved` equals it that is
- * seen at a glance; where the zone rule forces more, it is still the least possible.
+ * The lower bound: a member that gains k slots must receive k copies, so any table with these
+ * quotas moves at least the sum of the gains. If `moved` equals that sum, it is plainly minimal.
+ * Where the zone rule forces more moves, `moved` is still the least possible.
  */
 #include "server/core/placement/claim_impl.h"
 
@@ -84,7 +84,8 @@ static int sort_members(struct build *b)
     return 0;
 }
 
-/* The number of a member's zone, if one of the first n_before members by id has it as well. */
+/* The number of the member's zone, taken from one of the first n_before members (by id) that has
+ * the same zone and is usable or not as `usable` says. CLAIM_NONE if there is no such member. */
 static uint32_t find_zone(const struct build *b, uint32_t member, uint32_t n_before, bool usable)
 {
     const struct wire_member *members = b->in->members;
@@ -99,7 +100,8 @@ static uint32_t find_zone(const struct build *b, uint32_t member, uint32_t n_bef
     return CLAIM_NONE;
 }
 
-/* Zones are numbered as they first appear among usable members by id; then those of the others. */
+/* Numbers the zones in order of first appearance by id: first among usable members, then among the
+ * rest. */
 static void number_zones(struct build *b)
 {
     const struct claim_input *in = b->in;
@@ -121,7 +123,7 @@ static void number_zones(struct build *b)
     }
 }
 
-/* Nodes: usable members, zone by zone, by id inside. */
+/* Numbers the usable members as nodes: by zone, then by id. */
 static void number_nodes(struct build *b)
 {
     struct claim_cluster *c = &b->work.cluster;
@@ -171,7 +173,7 @@ static int list_nodes(struct build *b)
     return 0;
 }
 
-/* ---- the table of today ------------------------------------------------------------------ */
+/* ---- the current table ------------------------------------------------------------------- */
 
 static bool row_ok(const struct claim_input *in, const uint32_t *row)
 {
@@ -225,7 +227,8 @@ static const uint32_t *present_in(const struct build *b, uint32_t partition)
     return &table[(size_t)partition * b->in->n_slots];
 }
 
-/* Who left a slot: what the slots of a row are to a newcomer of a zone, the best first. */
+/* How well a slot suits a newcomer, by the member that left it; best first. GONE: that member has
+ * weight 0. */
 enum vacancy {
     VACANT_GONE_SAME_ZONE,
     VACANT_LIVE_SAME_ZONE,
@@ -251,7 +254,8 @@ static enum vacancy vacancy_of(const struct build *b, uint32_t partition, uint32
     return in->members[was].weight == 0 ? VACANT_GONE : VACANT_LIVE;
 }
 
-/* Seats the newcomers of a row that find a vacancy no worse than `worst`; lists the others. */
+/* Seats the newcomers of a row that find a vacancy no worse than `worst`. Leaves the others in
+ * `nodes` and returns their number. */
 static uint32_t seat_newcomers(struct build *b, uint32_t partition, uint16_t *nodes, uint32_t n,
                                enum vacancy worst)
 {
@@ -308,7 +312,7 @@ static int seat_rows(struct build *b)
     return 0;
 }
 
-/* ---- what it comes to -------------------------------------------------------------------- */
+/* ---- results ----------------------------------------------------------------------------- */
 
 static bool breaks_rule(const struct claim_work *w, const uint16_t *row, uint32_t n,
                         uint32_t sum_lo)
@@ -329,7 +333,7 @@ static bool breaks_rule(const struct claim_work *w, const uint16_t *row, uint32_
             }
         if (in_zone > c->cap[zone])
             return true;
-        reached += before < c->lo[zone]; /* one of those that the zone must have */
+        reached += before < c->lo[zone]; /* counts towards the zone's floor */
     }
     return reached < sum_lo;
 }
@@ -345,7 +349,7 @@ static uint32_t count_broken(const struct claim_work *w, const uint16_t *table, 
     return broken;
 }
 
-/* What each node would have if all were in one zone. */
+/* Computes the quotas that the nodes would have if all were in one zone. */
 static int count_without_zones(struct build *b, uint32_t *quota)
 {
     const struct claim_cluster *c = &b->work.cluster;
@@ -363,7 +367,7 @@ static int count_without_zones(struct build *b, uint32_t *quota)
     return claim_quotas(&free, b->work.before, &b->work.scratch, quota);
 }
 
-/* What must move at least, and whom the zone rule costs most. */
+/* Computes the lower bound of moves, and the member that the zone rule costs most. */
 static int fill_figures(struct build *b, struct claim *ret)
 {
     struct claim_work *w = &b->work;
@@ -375,7 +379,7 @@ static int fill_figures(struct build *b, struct claim *ret)
         uint32_t after = w->n_held_by[i], permille;
 
         ret->lower_bound += w->quota[i] > w->before[i] ? w->quota[i] - w->before[i] : 0;
-        if (after <= quota[i] + 1) /* what rounding does */
+        if (after <= quota[i] + 1) /* within rounding */
             continue;
         permille = after * 1000 / (quota[i] ? quota[i] : 1);
         if (permille > ret->zone_cost_permille) {

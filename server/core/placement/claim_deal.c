@@ -1,29 +1,32 @@
-/* claim_deal: seats that can be given away directly.
+/* claim_deal: assigns the seats that can be given to a node directly.
  *
- * Three passes. *Keep* seats those who were there before; where the zone rule lets not all of them
- * stay, the one that has most above its quota goes. *Fill* gives free seats to nodes below their
- * quota, round by round over the partitions in a scattered order. *Move* gives seats of nodes above
- * their quota to nodes below: the neediest node takes one from the richest that has a suitable one,
- * and so on in turn.
+ * There are three passes:
+ *   - *Keep* seats the current holders. If the zone rule does not let all of them stay, the holder
+ *     furthest above its quota goes.
+ *   - *Fill* gives free seats to nodes below their quota, in rounds over the partitions in a
+ *     scattered order.
+ *   - *Move* takes seats from nodes above their quota. The node furthest below its quota takes one
+ *     seat from the node with the largest surplus that has a suitable seat; this repeats.
  *
- * Which of many equal choices is taken decides how partners spread: two nodes that share many
- * partitions would repair each other alone when one dies. So fill and move look at some candidates,
- * and take the one whose co-holders it shares the least with (the growth of the sum of squares of
- * what pairs share). Fill looks first at how full the candidates are, in steps of 1/64: a node left
- * behind could not be placed at the end, when the same partition would have to seat it twice.
+ * Ties decide which nodes share partitions. If two nodes share many, then after the loss of one the
+ * other does most of the repair alone. So fill and move examine several candidates and take the one
+ * that shares the fewest partitions with the other holders of the row. (This minimises the growth
+ * of the sum of squares of the partitions shared by each pair.) Fill first compares how full the
+ * candidates are, in steps of 1/64 of their quota. A node that fell behind could not catch up at
+ * the end, because it cannot take two seats of one partition.
  *
- * Each seat that fill or move gives away is a shortest augmenting path of length one, so what is
- * left for claim_path.c starts from an optimal position, and the whole is minimal (claim_path.c
- * says why that holds whatever is chosen here).
+ * Each seat given by fill or move is a shortest augmenting path of length one. claim_path.c
+ * therefore starts from an optimal position, and the result is minimal whatever is chosen here
+ * (claim_path.c says why).
  */
 #include "server/core/placement/claim_impl.h"
 
 #include "proto/err.h"
 
-/* Candidates looked at for one seat: enough that one of them fits well. */
+/* Most candidates examined for one seat: enough that one of them fits well. */
 #define FILL_CANDIDATES 32u
 #define MOVE_CANDIDATES 64u
-/* Steps of fullness that fill tells apart. */
+/* Levels of fullness that fill distinguishes. */
 #define FILL_STEPS 64u
 
 /* ---- keep -------------------------------------------------------------------------------- */
@@ -42,7 +45,7 @@ static uint32_t kept_in_zone(const struct claim_work *w, const struct keep *k, u
     return n;
 }
 
-/* Too many: those that stay, with what zones below their floor must get, have not seats enough. */
+/* True if the kept holders leave too few seats for the zones that are below their floor. */
 static bool too_many(const struct claim_work *w, const struct keep *k)
 {
     uint32_t needed = 0;
@@ -55,7 +58,8 @@ static bool too_many(const struct claim_work *w, const struct keep *k)
     return k->n + needed > w->cluster.n_seats;
 }
 
-/* Of the nodes in zones with more than most[zone] the one with the greatest surplus; n: none. */
+/* Among the kept nodes in zones with more than most[zone] of them, the index of the node with the
+ * largest surplus; k->n if there is none. */
 static uint32_t find_offender(const struct claim_work *w, const struct keep *k,
                               const uint32_t *most)
 {
@@ -108,11 +112,12 @@ void claim_deal_keep(struct claim_work *w)
 struct deal {
     struct claim_work *w;
     uint32_t *needy, n_needy; /* nodes below their quota */
-    uint8_t *hopeless;        /* per pair of nodes, one bit: no seat of the one suits the other */
+    uint8_t *hopeless;        /* one bit per pair (from, to): no seat of `from` suits `to` */
 };
 
-/* What the sum of squares of shared partitions grows by, halved, when the node joins the row (less
- * `without`, or NOBODY). */
+/* The cost of adding the node to the row: the partitions that it shares with the row's holders,
+ * ignoring `without` (or NOBODY). This is half the growth of the sum of squares, up to a
+ * constant. */
 static int64_t pair_cost(const struct claim_work *w, uint32_t partition, uint32_t node,
                          uint32_t without)
 {
@@ -142,7 +147,7 @@ static uint32_t fullness(const struct claim_work *w, uint32_t node)
     return (uint32_t)((int32_t)quota + w->surplus[node]) * FILL_STEPS / quota;
 }
 
-/* The place in needy of the node that takes a free seat of the partition; n_needy: none can. */
+/* The index in `needy` of the node that takes a free seat of the partition; n_needy if none can. */
 static uint32_t choose_for_seat(const struct deal *d, uint32_t partition)
 {
     const struct claim_work *w = d->w;
@@ -185,7 +190,7 @@ static void fill(struct deal *d)
     list_needy(d);
     for (uint32_t round = 0; round < c->n_seats; round++)
         for (uint32_t i = 0; i < c->n_partitions; i++) {
-            /* odd, so that each comes up once: the number of partitions is a power of two */
+            /* an odd factor visits each partition once: their number is a power of two */
             uint32_t p = i * 0x9e3779b1u % c->n_partitions;
 
             if (d->w->n_held[p] < c->n_seats)
@@ -239,7 +244,7 @@ static uint32_t choose_partition(const struct deal *d, uint32_t from, uint32_t t
     return best;
 }
 
-/* The richest node that may have something for `to`, or CLAIM_NONE. */
+/* The node with the largest surplus that may have a seat for `to`, or CLAIM_NONE. */
 static uint32_t find_rich(const struct deal *d, uint32_t to)
 {
     uint32_t best = CLAIM_NONE;
@@ -270,7 +275,7 @@ static bool move_to(struct deal *d, uint32_t to)
     return false;
 }
 
-/* The place in needy of the node that lacks most. */
+/* The index in `needy` of the node furthest below its quota. */
 static uint32_t find_neediest(const struct deal *d)
 {
     uint32_t best = 0;

@@ -1,35 +1,38 @@
-/* claim_path: seats that change hands by way of others, so that as few as possible are moved.
+/* claim_path: moves seats via other nodes, so that as few seats as possible move in total.
  *
- * The table is a flow. A unit is a seat, and the network is, per partition p,
+ * The table is modelled as a flow in which one unit is one seat. Per partition p the network is
  *
  *     p  --[lo, cap of the zone]-->  (p, zone)  --[0, 1], price-->  node  --[quota]-->
  *
- * where n_seats units leave each p, and the price of node holding p is 0 if it held p before and 1
- * if p must be copied to it. The cheapest flow is the table with the fewest moves. It is found by
- * successive shortest paths, starting from those who stay (claim_deal.c): that costs nothing, so it
- * is the cheapest flow for what it delivers, and each path that is shortest leaves it so, until
- * each node has its quota. Sources are nodes above their quota and partitions with free seats;
- * sinks are nodes below. That a path exists is McNaughton's wrap-around rule: nodes listed zone by
- * zone and wrapped around the partitions on quota[i] consecutive cells make a legal table.
+ * n_seats units leave each p. The price of a node holding p is 0 if the node held p before, and 1
+ * if p must be copied to it. The cheapest flow is thus the table with the fewest moves.
  *
- * In the residual network a unit goes backward and forward through partitions:
+ * It is found by successive shortest paths. The start is the holders that stay (claim_deal.c). That
+ * flow costs nothing, so it is the cheapest of its size, and adding a shortest path keeps it the
+ * cheapest. Paths are added until every node has its quota. Sources are nodes above their quota and
+ * partitions with free seats; sinks are nodes below their quota. A path always exists, by
+ * McNaughton's wrap-around rule: list the nodes zone by zone, give node i the next quota[i] cells,
+ * wrapping around the partitions, and the result is a legal table.
  *
- *     a -> (p, zone of a)            a gives up p: 0, or -1 if p was only just given to it
- *     (p, zone) -> p                 if the zone has more than its floor here
- *     p -> (p, zone)                 if it has less than its cap
- *     (p, zone) -> b                 b gets p: 0 if it had p before, else 1
+ * In the residual network a unit passes backward and forward through partitions:
  *
- * A path passes each vertex once, so all that it does is legal together. Each vertex has a
- * *potential* (its distance when it was last reached, less that of the sinks) which makes all
- * prices in the search nonnegative, whole and small: the search is Dijkstra's with one bucket per
- * distance. Then as many shortest paths as do not meet are walked (claim_walk.c), and it searches
- * again.
+ *     a -> (p, zone of a)            a gives up p: 0, or -1 if a got p only in this claim
+ *     (p, zone) -> p                 if the zone is above its floor in p
+ *     p -> (p, zone)                 if the zone is below its cap in p
+ *     (p, zone) -> b                 b gets p: 0 if b held p before, else 1
  *
- * From (p, zone) an edge leads to nearly every node of the zone. They are not looked at one by one:
- * nodes that are not yet reached are listed by zone and potential, and a vertex makes an *offer* to
- * a whole list, to be taken up when its distance comes; who takes it leaves the list. So a search
- * looks at each seat and each node a few times, never at all pairs. A zone that has neither a
- * holder in p nor a floor is one with p: the offer goes to the lists of all such zones.
+ * A path visits each vertex once, so its changes are legal together. Each vertex has a *potential*:
+ * its distance when it was last reached, minus that of the sinks. Potentials make all prices in the
+ * search small nonnegative integers, so the search is Dijkstra's with one bucket per distance.
+ * After a search, claim_walk.c applies as many shortest paths as share no partition; then the next
+ * search begins.
+ *
+ * An edge leads from (p, zone) to nearly every node of the zone. These edges are not examined one
+ * by one. Unreached nodes are kept in lists by zone and potential, and a vertex queues one *offer*
+ * for a whole list. When the search reaches the offer's distance, the nodes that can take it leave
+ * the list. A search thus examines each seat and each node a few times, never all pairs. A zone
+ * with neither a holder in p nor a floor shares p's vertex, whose offer goes to the lists of all
+ * such zones.
  */
 #include "server/core/placement/claim_path_impl.h"
 
@@ -37,7 +40,7 @@
 
 #include <assert.h>
 
-#define OFFER 0x80000000u /* in a queue: the vertex makes its next offer */
+#define OFFER 0x80000000u /* flag in a queue entry: the vertex makes its next offer */
 
 /* ---- the queue --------------------------------------------------------------------------- */
 
@@ -122,7 +125,8 @@ static uint32_t group_zone(struct claim_path *path, uint32_t zone, uint32_t n_gr
     return n_groups;
 }
 
-/* Groups of one key in a row, the highest first; in a row by zone. Few keys exist. */
+/* Links the groups of each key into one level, in zone order, and sorts the levels by falling key.
+ * There are few distinct keys. */
 static void sort_levels(struct claim_path *path, uint32_t n_groups)
 {
     uint32_t n = 0;
@@ -172,7 +176,7 @@ static void settle(struct claim_path *path, uint32_t vertex)
     path->visited[path->n_visited++] = vertex;
 }
 
-/* A node gives up each of its seats. */
+/* Follows the edges by which a node gives up each of its seats. */
 static void settle_node(struct claim_path *path, uint32_t node)
 {
     const struct claim_work *w = path->w;
@@ -189,8 +193,8 @@ static void settle_node(struct claim_path *path, uint32_t node)
     }
 }
 
-/* An offer that seems to lower a price is one that nobody in its list can take: then it is made at
- * once, and passes. */
+/* Queues an offer. A negative price means that no node in the list can take the offer; it is then
+ * queued at the current distance and has no effect. */
 static void offer(struct claim_path *path, uint32_t vertex, int32_t potential)
 {
     int32_t price = 1 + path->w->potential[vertex] - potential;
@@ -198,8 +202,7 @@ static void offer(struct claim_path *path, uint32_t vertex, int32_t potential)
     push(path, path->distance[vertex] + (price > 0 ? price : 0), OFFER | vertex);
 }
 
-/* Those who held the partition before, and reach it through this vertex, would have it for nothing.
- */
+/* Reaches, at price 0, the former holders of the partition whose zone belongs to this vertex. */
 static void reach_old(struct claim_path *path, uint32_t partition, uint32_t vertex)
 {
     const struct claim_work *w = path->w;
@@ -282,7 +285,7 @@ static void settle_vertex(struct claim_path *path, uint32_t vertex)
         settle_zone(path, claim_vertex_partition(w, vertex), zone, vertex);
 }
 
-/* All of the group get the partition, but for those that hold it, which stay in the list. */
+/* Reaches all nodes of the group, except the holders of the partition, which stay in the list. */
 static void take_group(struct claim_path *path, struct group *group, uint32_t partition,
                        uint32_t vertex, int32_t distance)
 {
@@ -302,7 +305,7 @@ static void take_group(struct claim_path *path, struct group *group, uint32_t pa
     }
 }
 
-/* The same in all zones that are one with the partition. */
+/* take_group for every zone that shares the partition's own vertex. */
 static void take_level(struct claim_path *path, uint32_t level, uint32_t partition, uint32_t vertex,
                        int32_t distance)
 {
@@ -368,8 +371,8 @@ static void reach_sources(struct claim_path *path)
     path->n_unfilled = n;
 }
 
-/* Everything that is at one distance, in the order in which it was reached. Once there is a sink,
- * nothing farther from a source than that is looked at. */
+/* Visits all queue entries of one distance, in the order in which they were reached. Once a sink is
+ * found, entries at its depth or deeper are skipped. */
 static void visit(struct claim_path *path, int32_t distance)
 {
     while (path->head[distance] != NONE) {
@@ -403,9 +406,9 @@ static bool search(struct claim_path *path)
     return path->sink != NONE;
 }
 
-/* ---- what a search leads to -------------------------------------------------------------- */
+/* ---- applying a search ------------------------------------------------------------------- */
 
-/* Potentials become distances; only what is nearer than the sinks need be touched. */
+/* Adds the distances to the potentials. Only vertices nearer than the sink need a change. */
 static void set_potentials(struct claim_path *path)
 {
     int32_t limit = path->distance[path->sink];
@@ -434,12 +437,12 @@ void claim_path_all(struct claim_path *path)
         set_potentials(path);
         claim_path_walk(path);
     }
-    /* A legal table exists whatever the quotas are, so a path did as long as one lacked a seat. */
+    /* A legal table exists for any quotas, so there was a path as long as a node lacked a seat. */
     for (uint32_t i = 0; i < path->w->cluster.n_nodes; i++)
         assert(path->w->surplus[i] == 0);
 }
 
-/* ---- making ------------------------------------------------------------------------------ */
+/* ---- set-up ------------------------------------------------------------------------------ */
 
 static uint32_t *numbers(struct arena *a, size_t n)
 {
@@ -482,7 +485,7 @@ static bool alloc_groups(struct claim_path *path, struct arena *a)
            path->levels && path->level_key && path->unfilled;
 }
 
-/* Of each edge one entry at a time, and of each vertex one offer. */
+/* The queue holds at most one entry per edge and one offer per vertex at a time. */
 static bool alloc_queue(struct claim_path *path, struct arena *a)
 {
     const struct claim_work *w = path->w;

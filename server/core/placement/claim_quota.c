@@ -1,31 +1,32 @@
 /* claim_quota: how many seats each node gets.
  *
- * The zone rule. Let L be the least level at which zones, each filled with at most L of its nodes,
- * can hold the n_seats replicas of one partition. A zone then holds at most cap = min(nodes, L) of
- * them and at least lo = what is left when all other zones are at their cap, or min(nodes, L - 1).
- * So replicas spread over zones as evenly as the zones allow, and never more evenly than is
- * possible.
+ * The zone rule. Let L be the smallest number such that the zones can hold the n_seats replicas of
+ * a partition with at most L replicas per zone, one per node. A zone then holds at most cap =
+ * min(nodes, L) replicas. It holds at least lo: the larger of min(nodes, L - 1) and the replicas
+ * left over when all other zones are at their cap. Replicas thus spread over the zones as evenly as
+ * possible, and the rule can always be met.
  *
- * The share. Water-filling: one level lambda for all nodes, a node's share being lambda * weight
- * but at most one seat of each partition, a zone's being the sum clipped to [lo, cap] * partitions;
- * lambda is found by bisection so that the shares add up to all seats. Inside a clipped zone the
- * level is found again. The result is max-min fair under the rule.
+ * The share is found by water-filling. All nodes have one level, lambda. A node's share is lambda *
+ * weight, but at most one seat per partition. A zone's share is the sum over its nodes, clipped to
+ * [lo, cap] * partitions. Bisection finds the lambda at which the shares add up to all seats.
+ * Within a clipped zone the level is then found again. The result is max-min fair under the zone
+ * rule.
  *
- * The rounding. Zones first, nodes inside their zone second, each to the floor or the ceiling of
- * its share with exact sums. What is rounded up first: who holds more than the floor today, so that
- * it may keep that; then the largest remainder; then the lower number. A table that meets its
- * quotas therefore gets the same ones again.
+ * The rounding. Zones are rounded first, then the nodes within each zone, each down or up, so that
+ * the sums stay exact. First to be rounded up are those that now hold more than their rounded-down
+ * share, so that they keep those seats; then the largest remainder; then the lowest number. A table
+ * that meets its quotas therefore gets the same quotas again.
  *
- * Integers only (fixed point, 128 bits wide), so every compiler computes the same table. With Q
- * partitions <= 2^14, weights < 2^32 and 2^10 nodes the widest sum is 2^(14 + 60 + 32 + 10).
+ * All arithmetic is 128-bit fixed point, so every compiler computes the same table. With at most
+ * 2^14 partitions, weights below 2^32 and 2^10 nodes, the largest sum is 2^(14 + 60 + 32 + 10).
  */
 #include "server/core/placement/claim_impl.h"
 
 #include "proto/err.h"
 
 #define SHIFT 60
-/* Bisection leaves an error below weight * 2^-60; whatever is nearer to an integer than this is it.
- */
+/* Bisection leaves an error below weight * 2^-60. A share within EPSILON of an integer counts as
+ * that integer. */
 #define EPSILON_SHIFT (SHIFT - 24)
 #define EPSILON ((fixed)1 << EPSILON_SHIFT)
 
@@ -60,8 +61,8 @@ static uint32_t ceil_of(fixed v)
     return v > ((fixed)low << SHIFT) + EPSILON ? low + 1 : low;
 }
 
-/* How much of a share is beyond `given`; in steps of EPSILON: equal weights have equal remainders,
- * whatever the bisection's last bit says. */
+/* The part of a share above `given`, in units of EPSILON. The coarse unit gives equal weights equal
+ * remainders, whatever the last bit of the bisection. */
 static uint64_t remainder_of(fixed share, uint32_t given)
 {
     fixed whole = (fixed)given << SHIFT;
@@ -132,7 +133,7 @@ static fixed total_at(struct quota *q, fixed level)
 static void water_fill(struct quota *q)
 {
     const struct claim_cluster *c = q->c;
-    fixed highest = (fixed)c->n_partitions << SHIFT; /* any weight is then at its most */
+    fixed highest = (fixed)c->n_partitions << SHIFT; /* every node is full at this level */
     fixed want = c->n_seats * highest, low = 0, high = highest;
 
     while (low < high) {
@@ -162,7 +163,8 @@ static void water_fill(struct quota *q)
 
 /* ---- rounding ---------------------------------------------------------------------------- */
 
-/* The seats that a zone's nodes keep if each that holds more than its floor is rounded up. */
+/* The seats that a zone needs so that each node that now holds more than its rounded-down share can
+ * be rounded up. */
 static uint32_t zone_keeps(const struct quota *q, uint32_t zone)
 {
     uint32_t n = 0;
@@ -175,8 +177,7 @@ static uint32_t zone_keeps(const struct quota *q, uint32_t zone)
     return n;
 }
 
-/* Zones to the floor or ceiling of their share, within what their nodes' floors and ceilings allow.
- */
+/* Rounds each zone's share down or up, within what the rounding of its nodes allows. */
 static void round_zones(struct quota *q, uint32_t *keeps)
 {
     const struct claim_cluster *c = q->c;
@@ -199,7 +200,7 @@ static void round_zones(struct quota *q, uint32_t *keeps)
         uint64_t best_rest = 0;
 
         for (uint32_t z = 0; z < c->n_zones; z++) {
-            /* one more bit than a remainder has: who keeps seats by it comes first */
+            /* the top bit outranks any remainder: zones that would keep a seat come first */
             uint64_t rest = remainder_of(q->zone_share[z], q->zone_quota[z]) |
                             (uint64_t)(keeps[z] > q->zone_quota[z]) << 63;
 

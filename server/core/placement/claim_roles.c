@@ -1,17 +1,18 @@
-/* claim_roles: one primary per partition.
+/* claim_roles: chooses one primary per partition.
  *
- * A node's share of primaries is its weight's part of the partitions, from the floor to the ceiling
- * of that. What is minimised is, first, how far all nodes together are from there, and then the
- * greatest load for its weight, the second greatest and so on: so that what the rows do not let be
- * even is spread, and rounding favours the strong. Both grow convexly with a node's load, and then
- * a choice is the best possible as soon as no single path of hand-overs makes it better (path
- * elimination of optimal semi-matchings).
+ * A node's load is its number of primaries. Its share is its weight's part of the partitions,
+ * anywhere between that number rounded down (floor) and up (ceiling). The first aim is to minimise
+ * the total distance of all loads from their shares. The second is to minimise the greatest load
+ * per weight, then the second greatest, and so on. This spreads any imbalance that the rows force,
+ * and lets rounding favour nodes of higher weight. Both costs are convex in a node's load, so an
+ * assignment is optimal as soon as no single chain of hand-overs improves it (path elimination for
+ * optimal semi-matchings).
  *
- * A primary that still holds its partition stays; the others go to the holder with the least load
- * for its weight. Then nodes that lack primaries fetch them, the neediest first, along the shortest
- * path back to a node that can spare one; then nodes with too many hand them on, the fullest first.
- * When a node finds no path, then all nodes that it has reached have none either, now and later: so
- * searches that fail look at each partition once in all.
+ * A primary that still holds its partition stays. Each other partition goes to the holder with the
+ * least load per weight. Then nodes below their floor fetch primaries, neediest first, along the
+ * shortest path to a node that can spare one. Then nodes with too many hand primaries on, fullest
+ * first. If a node finds no path, no node that it reached has one either, now or later. All failed
+ * searches together therefore examine each partition once.
  */
 #include "server/core/placement/claim_impl.h"
 
@@ -29,15 +30,16 @@ struct roles {
     uint32_t *first, *next, *prev;
     /* partitions by holder: where each node's part of `held` begins */
     uint32_t *held_at, *held;
-    /* of a search: per node the neighbour it was reached from and by which partition */
+    /* for a search, per node: the node and the partition through which it was reached */
     uint32_t *from, *via, *queue;
-    bool *closed; /* per node: nothing can be gained here any more */
+    bool *closed; /* per node: no path from it improves the result */
 };
 
-/* What one primary more means to a node. Exact: load <= 2^14, weight < 2^32. */
+/* The cost of one more primary on a node; lower is better. Comparisons are exact: load <= 2^14,
+ * weight < 2^32. */
 struct gain {
     int step;              /* -1: nearer to the share, 0: inside it, 1: farther */
-    uint32_t load, weight; /* then the load that it has with it, for its weight */
+    uint32_t load, weight; /* breaks ties: the resulting load per weight */
 };
 
 static struct gain gain_at(const struct roles *r, uint32_t node, uint32_t load)
@@ -156,9 +158,9 @@ static void begin(struct roles *r, uint32_t start)
     r->queue[0] = start;
 }
 
-/* Breadth first over "holds what the other is primary of". Returns the first node met that can
- * spare a role and still have its floor, else the one that `start` gains most from, or NONE: then
- * all of the queue is closed. */
+/* Searches breadth first, from each node to the primaries of the partitions that it holds. Returns
+ * the first node above its floor; else the node from which a hand-over to `start` helps most; else
+ * NONE, after closing all nodes reached. */
 static uint32_t search_back(struct roles *r, uint32_t start)
 {
     uint32_t head = 0, tail = 1, best = NONE;
@@ -212,8 +214,9 @@ static uint32_t find_fullest(const struct roles *r)
     return best;
 }
 
-/* Breadth first over "is primary of what the other holds": the first node met that is below its
- * ceiling and gains by the role, else the one that gains most, or NONE. */
+/* Searches breadth first, from each node to the holders of the partitions that it is primary of.
+ * Returns the first node below its ceiling to which a hand-over helps; else the node to which it
+ * helps most; else NONE. */
 static uint32_t search_on(struct roles *r, uint32_t start)
 {
     uint32_t head = 0, tail = 1, best = NONE;
@@ -257,7 +260,7 @@ static void hand_on(struct roles *r)
             }
 }
 
-/* ---- making ------------------------------------------------------------------------------ */
+/* ---- set-up ------------------------------------------------------------------------------ */
 
 static void list_holders(struct roles *r)
 {

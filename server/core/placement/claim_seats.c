@@ -1,16 +1,19 @@
-/* claim_seats: the table in the making.
+/* claim_seats: the new table while it is being built.
  *
- * Rows of seats, and beside them what the steps of claim ask again and again: which partitions a
- * node holds (a list per node in one array, with each seat's place in it, so that both directions
- * are one look), how many partitions two nodes share, and how far each node is from its quota. A
- * node never holds more than it held at first or is to hold, which bounds its list.
+ * Besides the rows of seats, it maintains what the steps of claim look up repeatedly:
+ *   - The partitions that each node holds. The lists share one array, and each seat records its
+ *     index there, so both directions take one lookup. A node never holds more seats than the
+ *     larger of its old count and its quota, which bounds its list.
+ *   - The number of partitions that each pair of nodes shares.
+ *   - How far each node is from its quota.
  *
- * Rows are *extendable* at every moment: no zone is above its cap, and the free seats suffice for
- * all zones that are below their floor. The two legality checks keep that.
+ * Every row is always *extendable*: no zone is above its cap, and the free seats suffice for all
+ * zones below their floor. claim_seats_may_add and claim_seats_may_swap preserve this.
  *
- * The potentials of claim_path.c belong to vertices that change with a row: a zone without a floor
- * has a vertex of its own only while it has a holder here (that of its lowest seat), and is one
- * with its partition's vertex otherwise. So seats hand potentials on as they change hands.
+ * The potentials of claim_path.c belong to vertices, and vertices change with the row. A zone
+ * without a floor has its own vertex (that of its lowest seat) only while it has a holder in the
+ * row; otherwise it shares the partition's vertex. So when a seat changes hands, the zone's
+ * potential is copied to the zone's new vertex.
  */
 #include "server/core/placement/claim_impl.h"
 
@@ -77,7 +80,7 @@ uint32_t claim_seats_needed(const struct claim_work *w, uint32_t partition)
     return needed;
 }
 
-/* A zone has room for one more, beside the seats that it needs anyway. */
+/* True if a zone with n seats in a row may get one more beyond its floor. */
 static bool has_room(const struct claim_work *w, uint32_t zone, uint32_t n)
 {
     return n < w->cluster.cap[zone] && w->cluster.lo[zone] < w->cluster.cap[zone];
@@ -135,7 +138,7 @@ uint32_t claim_vertex_zone(const struct claim_work *w, uint32_t partition, uint3
     return seat < w->cluster.n_seats ? first + 1 + seat : first;
 }
 
-/* The holder of the seat is about to go: the zone's potential stays with the zone's next seat. */
+/* Called before the seat's holder leaves: passes the zone's potential to the zone's next seat. */
 static void leave_zone(struct claim_work *w, uint32_t partition, uint32_t seat)
 {
     uint32_t first = claim_vertex(w, partition), zone = w->cluster.zone[row_of(w, partition)[seat]];
@@ -150,7 +153,7 @@ static void leave_zone(struct claim_work *w, uint32_t partition, uint32_t seat)
         }
 }
 
-/* A node of the zone is about to have the seat. */
+/* Called before a node of the zone takes the seat: copies the zone's potential to that seat. */
 static void enter_zone(struct claim_work *w, uint32_t partition, uint32_t seat, uint32_t zone)
 {
     uint32_t vertex = claim_vertex_zone(w, partition, zone);
@@ -183,7 +186,7 @@ static void list_partition(struct claim_work *w, uint32_t partition, uint32_t se
     w->place[(size_t)partition * w->cluster.n_seats + seat] = at;
 }
 
-/* The last of the list takes the place. */
+/* Removes the partition from the node's list; the last entry fills the gap. */
 static void unlist_partition(struct claim_work *w, uint32_t partition, uint32_t seat, uint32_t node)
 {
     uint32_t at = w->place[(size_t)partition * w->cluster.n_seats + seat];
@@ -196,7 +199,7 @@ static void unlist_partition(struct claim_work *w, uint32_t partition, uint32_t 
             w->place[(size_t)last * w->cluster.n_seats + s] = at;
 }
 
-/* The first seat of the node; there is one. */
+/* The first seat that holds `node`, which must be in the row. */
 static uint32_t seat_of(const struct claim_work *w, uint32_t partition, uint32_t node)
 {
     const uint16_t *row = row_of(w, partition);
@@ -242,7 +245,7 @@ void claim_seats_swap(struct claim_work *w, uint32_t partition, uint32_t from, u
     take_seat(w, partition, seat, to);
 }
 
-/* ---- making ------------------------------------------------------------------------------ */
+/* ---- set-up ------------------------------------------------------------------------------ */
 
 static int list_floors(struct claim_work *w)
 {

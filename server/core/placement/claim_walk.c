@@ -1,20 +1,20 @@
-/* claim_walk: the shortest paths that a search has found, as many as do not meet.
+/* claim_walk: applies the shortest paths that a search has found, as many as share no partition.
  *
- * A search leaves for each vertex its distance from the sources and its depth, the number of edges.
- * Edges that cost nothing by the new potentials and lead one deeper make a layered graph of
- * shortest paths. Here they are walked depth first, as in Dinic's algorithm: an edge that led
- * nowhere is not tried again, a vertex with no edge left is closed, and so one search serves for
- * many paths at the price of about one more look at each edge. A partition that was part of a path
- * is left alone until the next search, because its row is another one now; nodes may be on many
- * paths.
+ * A search gives each vertex a distance from the sources and a depth, the number of edges on the
+ * way. The edges that cost 0 under the new potentials and lead one level deeper form a layered
+ * graph of shortest paths. It is walked depth first, as in Dinic's algorithm: an edge that led
+ * nowhere is not tried again, and a vertex without edges left is closed. One search thus yields
+ * many paths for about one more look at each edge. A partition that was on a path is not used again
+ * until the next search, because its row has changed. A node may be on many paths.
  *
- * The nodes that get a partition are again in lists, by zone and depth, from which closed ones go.
+ * As in the search, the nodes that can receive a partition are kept in lists, here by zone and
+ * depth. Closed nodes are removed from the lists.
  */
 #include "server/core/placement/claim_path_impl.h"
 
 /* ---- edges ------------------------------------------------------------------------------- */
 
-/* May a path go from one vertex to the other at this price? */
+/* True if the edge from `from` to `to`, at this price, is part of the layered graph and unused. */
 static bool leads(const struct claim_path *path, uint32_t from, uint32_t to, int32_t price)
 {
     const struct claim_work *w = path->w;
@@ -40,7 +40,7 @@ static uint32_t edge_of_node(struct claim_path *path, uint32_t node)
     return NONE;
 }
 
-/* From a partition to its zones, and back. */
+/* `leads` for the edges from a partition to its zones, and back. */
 static bool zone_leads(const struct claim_path *path, uint32_t partition, uint32_t zone,
                        uint32_t from, uint32_t to)
 {
@@ -54,7 +54,8 @@ static bool zone_leads(const struct claim_path *path, uint32_t partition, uint32
     return leads(path, from, to, 0);
 }
 
-/* Edge k of those from a partition's vertex to another of it; false: there is none at this k. */
+/* Edge number k from a partition's vertex to another vertex of the same partition; false if that
+ * edge is not usable. */
 static bool inner_edge(const struct claim_path *path, uint32_t vertex, uint32_t k, uint32_t *ret)
 {
     const struct claim_work *w = path->w;
@@ -164,7 +165,8 @@ static uint32_t edge_of_partition(struct claim_path *path, uint32_t vertex)
 
 /* ---- paths ------------------------------------------------------------------------------- */
 
-/* A path from the source to a node below its quota, in the stack; its length, 0: there is none. */
+/* Finds a path from the source to a node below its quota, and leaves it in the stack. Returns its
+ * length, or 0 if there is none. */
 static uint32_t find_path(struct claim_path *path, uint32_t source)
 {
     uint32_t n_nodes = path->w->cluster.n_nodes, n = 0;
@@ -186,8 +188,8 @@ static uint32_t find_path(struct claim_path *path, uint32_t source)
     return 0;
 }
 
-/* Every node on the path hands a seat to the one behind it. From the end: room is made before it is
- * used. */
+/* Each node on the path hands a seat to the next. Works from the end, so that a node has room
+ * before it takes a seat. */
 static void walk(struct claim_path *path, uint32_t n)
 {
     struct claim_work *w = path->w;

@@ -1,16 +1,16 @@
-/* job: the ring that follows, edited in place.
+/* job: edits a copy of a ring into the ring of the next epoch.
  *
- *   step      waits              has begun                                done
+ *   step      waiting            begun                                    done
  *   MOVE      slot: X READY      the same; the step has an incarnation    slot: Y READY
  *   REPLACE   slot: X READY      slot: Y REPLACING, fence + 1             slot: Y READY
  *   GROW      slot: none         slot: Y JOINING, fence + 1               slot: Y READY, fence + 1
  *
- * A node may miss any ring and read the one after it, so two edits in one ring mean the same as one
- * ring for each. What must not happen at once (two steps of a partition under way, two voters
- * changed) does not happen in any ring either; whoever edits sees to that (rebalancer_drive.c).
+ * A node may miss any ring and see only the next one, so two changes in one ring mean the same as
+ * two rings with one change each. No ring may have two steps of one partition under way, or change
+ * two voters; the caller ensures that (rebalancer_drive.c).
  *
- * The table is copied with each edit: at 16384 partitions that takes less time than the check and
- * the way to disk that follow.
+ * Each edit copies the table. At 16384 partitions that takes less time than the check and the disk
+ * write that follow.
  */
 #include "server/core/placement/job.h"
 
@@ -20,7 +20,7 @@
 
 /* ---- opening and closing ----------------------------------------------------------------- */
 
-/* Room for n elements, the first `n_from` copied; NULL: no memory. */
+/* Allocates n elements and copies the first n_from; NULL if out of memory. */
 static void *copy(struct arena *arena, const void *from, size_t n_from, size_t n, size_t size)
 {
     uint8_t *to = arena_alloc(arena, n * size);
@@ -94,7 +94,8 @@ struct wire_job *job_of(struct job_edit *e)
     return last && !wire_job_has_ended(last) ? last : NULL;
 }
 
-/* The plan lists members in an order of its own, newcomers among them. */
+/* Takes the plan's member list, which includes newcomers and has its own order. ret_number maps old
+ * member indices to new ones. */
 static int take_members(struct job_edit *e, const struct plan *plan, uint32_t *ret_number)
 {
     e->members =
@@ -113,7 +114,7 @@ static int take_members(struct job_edit *e, const struct plan *plan, uint32_t *r
     return 0;
 }
 
-/* The table, with as many slots as the plan wants, and its members in their new numbers. */
+/* Rebuilds the table with n_slots columns and the new member indices. */
 static int take_slots(struct job_edit *e, uint32_t n_slots, const uint32_t *number)
 {
     struct wire_ring from = e->next;
@@ -142,7 +143,7 @@ static enum wire_step_kind kind_of(enum plan_step_kind kind)
     return kind == PLAN_STEP_MOVE ? STEP_MOVE : kind == PLAN_STEP_GROW ? STEP_GROW : STEP_REPLACE;
 }
 
-/* Those that are left of the job before, then the plan's. */
+/* Builds the list of steps: those kept from the previous job, then the plan's. */
 static int take_steps(struct job_edit *e, const struct plan *plan, const uint32_t *number)
 {
     const struct wire_step *old = e->steps;
@@ -166,7 +167,7 @@ static int take_steps(struct job_edit *e, const struct plan *plan, const uint32_
     return 0;
 }
 
-/* The oldest is forgotten if the ring remembers enough of them. */
+/* Appends a job; drops the oldest if the ring already has LIMIT_JOBS_MAX. */
 static struct wire_job *new_job(struct job_edit *e)
 {
     size_t n = e->next.n_jobs;
@@ -179,8 +180,8 @@ static struct wire_job *new_job(struct job_edit *e)
     return &e->jobs[n];
 }
 
-/* The job under way makes room for the next one. What that takes over of it: steps that the plan
- * keeps, their part of the bytes, its bounds, and the weights from before it. */
+/* Ends the job under way, if any. Returns what the new job inherits: the number of kept steps,
+ * their share of the bytes, the bounds, and the earlier weights. */
 static struct wire_job replace_job(struct job_edit *e, const struct plan *plan, uint64_t wall_ms)
 {
     struct wire_job *old = job_of(e);
@@ -258,7 +259,7 @@ void job_cancel(struct job_edit *e, const bool *up)
             drop(e, i);
 }
 
-/* As claim.h has them for the table that has come about. Where it has no answer they stay. */
+/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. */
 static void share_roles(struct job_edit *e)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
@@ -308,8 +309,8 @@ static void put_slot(struct job_edit *e, const struct wire_step *step, enum wire
     e->slot_state[at] = state;
 }
 
-/* To a slot that is READY, of a node that is up if there is one; in turn, or the first slot would
- * get all. */
+/* Makes another READY slot the primary, on a node that is up if possible. The search starts at a
+ * slot that depends on the partition; otherwise the first slot would get every role. */
 static void hand_on_role(struct job_edit *e, const struct wire_step *step, const bool *up)
 {
     size_t first = (size_t)step->partition * e->next.n_slots;

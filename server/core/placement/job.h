@@ -1,15 +1,16 @@
-/* job: what a job does to the ring. Pure.
+/* job: the changes that a job makes to the ring. Pure.
  *
- * A ring is changed as a whole, so all that is due at a time goes into one: open an edit of the
- * decided ring, change it, close it. What comes out is the ring of the next epoch, in the arena; it
- * borrows texts from the ring that it follows and from the plan.
+ * A ring is replaced as a whole, so all changes that are due go into one new ring: open an edit of
+ * the decided ring, change it, close it. The result is the ring of the next epoch. It lives in the
+ * arena, and borrows strings from the base ring (the one that was opened) and from the plan.
  *
  *     job_open(&edit, ring, &arena);
  *     job_finish(&edit, 3);
  *     job_begin(&edit, 7, up);
  *     next = job_close(&edit);
  *
- * Steps are named by their place in the ring's list, which stays until the edit is closed.
+ * A step is named by its index in the ring's list of steps. Finishing or dropping a step changes no
+ * index until the edit is closed.
  */
 #ifndef QUOIT_CORE_JOB_H
 #define QUOIT_CORE_JOB_H
@@ -18,86 +19,89 @@
 #include "server/core/value/ring.h"
 #include "server/core/value/voters.h"
 
-/* What an edit may allocate: the largest ring, its table and steps twice where members change, and
- * a claim of its primaries. */
+/* Bytes that an edit may allocate: the largest ring, a second copy of its table and steps if
+ * members change, and a claim of its primaries. */
 #define JOB_ARENA_BUDGET (48u << 20)
 
 struct job_edit {
-    const struct ring *ring; /* that it follows */
+    const struct ring *ring; /* the base ring */
     struct arena *arena;
-    struct wire_ring next; /* shows these arrays as they are: */
+    struct wire_ring next; /* the new ring; points to the arrays below */
     struct wire_member *members;
     uint32_t *voters, *fence, *primary, *slot_member, *slot_state;
     uint64_t *slot_incarnation;
-    struct wire_step *steps; /* STEP_NONE: it is done, or dropped */
+    struct wire_step *steps; /* kind STEP_NONE: the step is done or dropped */
     struct wire_job *jobs;
-    size_t n_left;  /* steps */
-    bool is_edited; /* something is other than in the ring that it follows */
+    size_t n_left;  /* steps that are neither done nor dropped */
+    bool is_edited; /* the edit differs from the base ring */
 };
 
-/* 0, -ERR_NO_MEMORY. The ring lives at least as long as the edit. */
+/* Opens an edit of `ring`, which must outlive it. Returns 0 or -ERR_NO_MEMORY. */
 int job_open(struct job_edit *e, const struct ring *ring, struct arena *arena);
-/* Steps that are done or dropped go; the rest stays as it is. */
+/* Removes the steps that are done or dropped, and returns the new ring. */
 const struct wire_ring *job_close(struct job_edit *e);
 
-/* The plan as a new job: its members, its slots, its steps in their order. The plan is of the ring
- * that is followed. A job that is under way ends by it: what the plan keeps of its steps goes on in
- * front of the new ones, what else had begun is given up, and its bounds stay. text: what was asked
- * for; by: by whom. 0, -ERR_NO_MEMORY. */
+/* Starts a new job with the plan's members, slots and steps. The plan must have been made for the
+ * base ring. A job under way ends: its steps that the plan keeps continue ahead of the new steps,
+ * its other begun steps are given up, and its bounds carry over. text: the operator's request; by:
+ * who made it. Returns 0 or -ERR_NO_MEMORY. */
 int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, struct slice by,
                uint64_t wall_ms);
-/* The job under way, to be changed; NULL: there is none. */
+/* The job under way, for editing; NULL if there is none. */
 struct wire_job *job_of(struct job_edit *e);
 void job_set_state(struct job_edit *e, enum wire_job_state state);
 void job_set_bounds(struct job_edit *e, struct wire_job_bounds bounds);
-/* Drops what has not begun, and takes back what was wished of members: they have the weights again
- * that they had before the job. up: per member; one that is down and has nothing left leaves. A
- * newcomer stays, with what it has got. */
+/* Drops the steps that have not begun, and restores the weights that members had before the job.
+ * up: one flag per member. A member that is down and has neither a slot nor a vote keeps its new
+ * weight, and so leaves if that is 0. A newcomer stays, with the slots that it has received. */
 void job_cancel(struct job_edit *e, const bool *up);
 
-/* up: per member; a role of primary is handed on to one of those, if there is one. */
+/* Begins a step. If a REPLACE hits the primary's slot, another READY slot becomes primary, on a
+ * node that is up if possible. up: one flag per member. */
 void job_begin(struct job_edit *e, size_t step, const bool *up);
 void job_finish(struct job_edit *e, size_t step);
-/* What was filled so far does not count. A MOVE waits again, and its source serves. */
+/* Restarts a begun step; the data copied for it is discarded. A MOVE goes back to waiting, and its
+ * source serves. */
 void job_begin_anew(struct job_edit *e, size_t step);
-/* It has begun, and is not to be finished. The slot of a GROW is none again; that of a REPLACE
- * stays as it is, for the next plan to replace. */
+/* Drops a begun step unfinished. A GROW's slot is removed. A REPLACE's slot stays REPLACING, for
+ * the next plan to replace. */
 void job_give_up(struct job_edit *e, size_t step);
 
-/* Where a member is. Borrowed until the ring is packed. */
+/* Sets a member's addresses. The strings are borrowed until the ring is packed. */
 void job_set_addresses(struct job_edit *e, uint32_t member, struct slice client, struct slice peer);
 
 void job_vote(struct job_edit *e, struct voters_step change);
-/* Who has weight 0, nothing, no vote, and is to get nothing, is no member any more. Whoever voted
- * in the ring before stays one ring longer: it may be asked about this one. Returns how many stay
- * for that alone. */
+/* Removes the members that have weight 0, no slot and no vote, and are the target of no step. A
+ * voter of the base ring stays for one more ring, because it may be asked to accept this one.
+ * Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);
-/* No step is left. Primaries are shared out anew. */
+/* Ends the job, which must have no step left, and balances the primaries. */
 void job_end(struct job_edit *e, uint64_t wall_ms);
 
-/* ---- job_weights.c: what a job has changed of members -------------------------------------- */
+/* ---- job_weights.c: weights from before a job ---------------------------------------------- */
 
-/* Those members that weigh something else in the edit than before the job, as the job remembers
- * them. before: the list of the job whose place this one takes. 0, -ERR_NO_MEMORY. */
+/* Builds the job's list of earlier weights: one entry for each member whose weight in the edit
+ * differs from its weight before the job. before: the list of the job being replaced. Returns 0 or
+ * -ERR_NO_MEMORY. */
 int job_note_weights(struct job_edit *e, struct slice before, struct slice *ret);
-/* As they were before the job under way; see job_cancel. */
+/* Restores the weights from before the job under way; see job_cancel. */
 void job_restore_weights(struct job_edit *e, const bool *up);
 
 /* ---- job_wait.c: what a step waits for ---------------------------------------------------- */
 
 enum job_wait {
     JOB_WAIT_NOT = 0,
-    JOB_WAIT_TARGET, /* it is down */
-    JOB_WAIT_SOURCE, /* MOVE: it is down */
-    JOB_WAIT_OTHERS, /* too few of the partition's other holders are up: one that is not */
+    JOB_WAIT_TARGET, /* the target is down */
+    JOB_WAIT_SOURCE, /* MOVE: the source is down, or its slot is not READY */
+    JOB_WAIT_OTHERS, /* too few other holders are up; *ret_member is one that is missing */
     JOB_WAIT_ENTRY   /* another step has to come first */
 };
 
-/* Whether the step could begin in this ring if nothing else of its partition were under way. What
- * it waits for is a member, told in *ret_member. */
+/* Whether the step could begin in this ring if no other step of its partition were under way.
+ * *ret_member is the member that the step waits for. */
 enum job_wait job_waits(const struct wire_ring *ring, const struct wire_step *step, const bool *up,
                         uint32_t *ret_member);
-/* Whether a step that has begun can come to its end with the nodes that are up. */
+/* Whether a begun step can finish with the nodes that are up. */
 bool job_can_end(const struct wire_ring *ring, const struct wire_step *step, const bool *up);
 
 #endif

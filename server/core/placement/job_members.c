@@ -1,7 +1,7 @@
-/* job_members: who votes, and who leaves.
+/* job_members: edits the voters and the members of a ring.
  *
- * Both change the numbers by which a ring names its members, so both go through everything that has
- * such numbers: voters, slots, steps.
+ * A ring names members by index. Removing a member shifts the indices, so they are rewritten
+ * everywhere: in voters, slots and steps.
  */
 #include "server/core/placement/job.h"
 
@@ -33,7 +33,7 @@ void job_vote(struct job_edit *e, struct voters_step change)
     e->next.n_voters = n;
 }
 
-/* Members that the ring cannot do without. */
+/* Marks the members that must stay: those with a weight, a vote or a slot, and targets of steps. */
 static void mark_needed(const struct job_edit *e, bool *needed)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;

@@ -1,11 +1,11 @@
-/* job_wait: whether a step can begin, and end, with the nodes that are up. The same is asked of
- * each step when a plan is made (plan_steps.c); between then and its turn hours may go by. */
+/* job_wait: whether a step can begin, and end, with the nodes that are up. The plan checks the same
+ * for each step (plan_steps.c), but hours may pass before the step's turn comes. */
 #include "server/core/placement/job.h"
 
 struct row {
-    uint32_t n_counted, n_up; /* READY, and its node is up */
-    uint32_t down;            /* a holder that is not; n_members: none */
-    bool has_target;          /* it holds another slot of the partition */
+    uint32_t n_counted, n_up; /* slots that quorums count; READY slots on nodes that are up */
+    uint32_t down;            /* another holder that is down or not READY; n_members: none */
+    bool has_target;          /* the step's target already holds a slot of the partition */
 };
 
 static struct row read_row(const struct wire_ring *ring, const struct wire_step *step,
@@ -22,7 +22,7 @@ static struct row read_row(const struct wire_ring *ring, const struct wire_step 
             continue;
         row.n_counted += state != SLOT_JOINING;
         row.has_target |= member == step->member &&
-                          (s != step->slot || state != SLOT_REPLACING); /* it may try again */
+                          (s != step->slot || state != SLOT_REPLACING); /* a retry is allowed */
         if (state == SLOT_READY && up[member])
             row.n_up++;
         else if (s != step->slot)
@@ -53,14 +53,14 @@ enum job_wait job_waits(const struct wire_ring *ring, const struct wire_step *st
         is_enough = row.n_up == row.n_counted;
     else if (step->kind == STEP_REPLACE)
         is_enough = n_others >= quorum;
-    else /* while it is sealed the others serve alone, if they ever could */
+    else /* while the source is sealed the others must make a quorum, if there are enough slots */
         is_enough = row.n_up >= quorum && (row.n_counted - 1 < quorum || n_others >= quorum);
     *ret_member = row.down;
     return is_enough ? JOB_WAIT_NOT : JOB_WAIT_OTHERS;
 }
 
-/* A MOVE needs its source and nobody else; a slot that is made anew needs those that it is to copy:
- * a majority for a lost one, all for one more. */
+/* Besides its target, a MOVE needs only its source. The other steps need the replicas that they
+ * copy from: a majority for REPLACE, all for GROW. */
 bool job_can_end(const struct wire_ring *ring, const struct wire_step *step, const bool *up)
 {
     size_t at = (size_t)step->partition * ring->n_slots + step->slot;

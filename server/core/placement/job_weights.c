@@ -1,13 +1,13 @@
-/* job_weights: what members weighed before a job, so that cancelling it takes its wish back.
+/* job_weights: remembers the members' weights from before a job, so that a cancel restores them.
  *
- * A plan gives members their new weights as soon as it is committed; 0 makes a member leave. Were
- * that to stay when the job is cancelled, any later plan would go on with what nobody wants any
- * more. So a job remembers the weights that it has changed, until it has ended: a cancelled one
- * that has any lets those vote again who did. One that takes the place of another goes on with
- * that one's wishes, and remembers what was before both.
+ * Committing a plan sets the new weights at once; weight 0 makes a member leave. If those weights
+ * stayed after a cancel, every later plan would continue the cancelled change. So a job keeps the
+ * old value of each weight that it changed, until it ends. A cancelled job with such a list also
+ * restores the earlier voters. A job that replaces another keeps that job's changes, and remembers
+ * the weights from before both.
  *
- * The list is written as bytes (struct wire_job): of each member its id and its weight. Numbers of
- * members would change with each that comes or leaves.
+ * The list is stored as bytes (struct wire_job): per member, its id and its weight. Member indices
+ * would not do, because they change whenever a member joins or leaves.
  */
 #include "server/core/placement/job.h"
 
@@ -20,7 +20,7 @@ static void write_entry(uint8_t *to, const struct wire_id *id, uint32_t weight)
         to[WIRE_ID_BYTES + k] = (uint8_t)(weight >> (24 - 8 * k));
 }
 
-/* False: the job has not changed it. */
+/* Returns false if the job has not changed the member's weight. */
 static bool find_weight(struct slice weights, const struct wire_id *id, uint32_t *ret)
 {
     for (size_t at = 0; at + ENTRY_BYTES <= weights.len; at += ENTRY_BYTES) {
@@ -47,7 +47,7 @@ int job_note_weights(struct job_edit *e, struct slice before, struct slice *ret)
         uint32_t weight;
 
         if (old < 0)
-            continue; /* a newcomer has none to go back to */
+            continue; /* a newcomer has no earlier weight */
         weight = w->members[old].weight;
         find_weight(before, &e->members[i].id, &weight);
         if (weight != e->members[i].weight)
@@ -57,7 +57,7 @@ int job_note_weights(struct job_edit *e, struct slice before, struct slice *ret)
     return 0;
 }
 
-/* A slot, or a vote. */
+/* True if the member has a slot or a vote. */
 static bool is_needed(const struct job_edit *e, uint32_t member)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;

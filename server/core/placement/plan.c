@@ -1,17 +1,18 @@
-/* plan: the order of work, and reasons to refuse it.
+/* plan: makes a plan in four stages.
  *
- *   target   the wished members, and the table that they should have    plan_target.c
- *   settle   where a job that is under way leaves off                   plan_settle.c
+ *   target   the new members, and the table that they should have       plan_target.c
+ *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
- *   checks   what the whole comes to: zones and disks                   here
+ *   checks   voters, zones and disks, for the plan as a whole           here
  *
- * Disks. What comes in is written before what goes out is dropped, so a node needs room for all
- * that comes in beside what it has. Most plans have the fewest steps that their shares allow, and
- * then no node both gives and takes, so that this is exact and the order of steps does not matter.
+ * Disks. Incoming slots are written before outgoing slots are dropped, so a node needs room for all
+ * incoming bytes on top of its current data. Most plans have the fewest steps that their shares
+ * allow. Then no node both gives and takes slots, so this estimate is exact, in any order of steps.
  */
 #include "server/core/placement/plan_impl.h"
 
-/* Tables of the largest ring, claims of it and ranked steps: 16384 partitions x 8. */
+/* Scratch memory for the tables, claims and ranked steps of the largest ring: 16384 partitions x
+ * 8. */
 #define SCRATCH_BYTES (32u << 20)
 
 void plan_refuse(struct plan_work *w, enum plan_reason reason, uint32_t member, uint32_t partition,

@@ -8,16 +8,16 @@
 
 struct plan_work {
     const struct plan_input *in;
-    const struct wire_ring *ring; /* that of the input, or the one below */
-    struct wire_ring settled;     /* what the job under way has begun has ended in it */
+    const struct wire_ring *ring; /* the input's ring, or `settled` */
+    struct wire_ring settled;     /* the ring after the kept steps of the job under way */
     struct arena *arena, scratch;
     struct plan plan;
-    bool *dead; /* per member: down and to leave, so its slots are replaced and not moved */
-    /* [n_partitions * n_slots]: there is no copy in the slot: the job that was to replace a lost
-     * one has been given up. */
+    bool *dead; /* per member: down and leaving, so its slots are replaced, not moved */
+    /* [n_partitions * n_slots]: the slot holds no copy, because the step that was to rebuild it has
+     * been given up. */
     bool *hollow;
-    /* Tables of n_slots (the plan's) columns, of members or PLAN_NONE: today's, the one to come,
-     * and the one in which the steps so far have been done. */
+    /* Tables with plan.n_slots columns of members or PLAN_NONE: the current table, the final one,
+     * and the one after the steps checked up to now. */
     uint32_t *before, *after, *now;
 };
 
@@ -26,26 +26,28 @@ static inline uint32_t *plan_row(const struct plan_work *w, uint32_t *table, uin
     return &table[(size_t)partition * w->plan.n_slots];
 }
 
-/* Counts `n` more of a reason; those of one reason and member are one refusal. */
+/* Adds a refusal with figure n. If one with the same reason and member exists, adds n to its figure
+ * instead (never for PLAN_NONE). */
 void plan_refuse(struct plan_work *w, enum plan_reason reason, uint32_t member, uint32_t partition,
                  uint64_t n, uint64_t limit);
 
-/* ---- plan_target.c: the wished members and table ------------------------------------------ */
+/* ---- plan_target.c: the new members and table --------------------------------------------- */
 
-/* In the plan's list, or PLAN_NONE. */
+/* The member's index in the plan's list, or PLAN_NONE. */
 uint32_t plan_member_of(const struct plan_work *w, const struct wire_id *id);
-/* Fills the plan's members, dead and the tables before and after. 1: the request makes no sense,
- * which refusals tell; -ERR_NO_MEMORY. */
+/* Fills the plan's members, `dead`, `before` and `after`. Returns 0, 1 if the request is invalid
+ * (the refusals say why), or -ERR_NO_MEMORY. */
 int plan_target(struct plan_work *w);
 
 /* ---- plan_settle.c: the job under way ------------------------------------------------------ */
 
-/* Decides what goes on of it, and lets the plan begin after that. Needs the wished members. */
+/* Decides which steps of the job under way are kept, and makes the plan start after them. The
+ * plan's members must be filled in. */
 int plan_settle(struct plan_work *w);
 
-/* ---- plan_steps.c: what leads there ------------------------------------------------------- */
+/* ---- plan_steps.c: the steps -------------------------------------------------------------- */
 
-/* Fills steps; refuses those that cannot be done with the nodes that are up. */
+/* Fills the plan's steps, and adds refusals for those that the nodes that are up cannot do. */
 int plan_steps(struct plan_work *w);
 
 #endif

@@ -1,26 +1,26 @@
-/* plan_settle: where a job that is under way leaves off when a plan takes its place.
+/* plan_settle: decides which steps of a job under way are kept when a plan replaces that job.
  *
- *     step of the job            the plan begins with
- *     has not begun              the slot as it is
- *     has begun, and can end     the slot at its new holder: it goes on, in front of all others
- *     has begun, and cannot      MOVE: the slot as it is. GROW: none. REPLACE: one without a copy
+ *     step of the job        the plan starts from
+ *     not begun              the slot as it is
+ *     begun, can end         the slot at its new holder; the step is kept, ahead of all others
+ *     begun, cannot end      MOVE: the slot as it is. GROW: no slot. REPLACE: a slot without a copy
  *
- * A step cannot end while a node that it needs is down, which may be what the plan is about. One
- * towards a node that is to leave is given up as well: the slot would have to move on at once, and
- * a node that takes in nothing could never be got rid of.
+ * A step cannot end while a node that it needs is down; that node may be the reason for the plan. A
+ * step towards a node that is to leave is given up too: the slot would have to move again at once,
+ * and a node that cannot take in data could never be removed.
  *
- * Nor does a MOVE go on where a copy is lost that the plan makes anew: that comes first. Should the
- * MOVE have to begin anew, it would wait for that copy, and the copy for the MOVE.
+ * A MOVE is also given up if the plan rebuilds a lost copy of the same partition, because the
+ * rebuild comes first. If the MOVE were kept and had to restart, each would wait for the other.
  *
- * Whose copies the job had given up as lost are lost still, unless the node is back: the operator
- * has said so once.
+ * A node whose copies the job treated as lost still counts as lost, unless it is up again: the
+ * operator need not say so twice.
  */
 #include "server/core/placement/job.h"
 #include "server/core/placement/plan_impl.h"
 
-/* Members, in the ring's numbers. */
+/* Indexed by the ring's member indices. */
 struct seen {
-    uint32_t number[LIMIT_MEMBERS_MAX]; /* the plan's */
+    uint32_t number[LIMIT_MEMBERS_MAX]; /* the member's index in the plan */
     bool up[LIMIT_MEMBERS_MAX];
 };
 
@@ -32,7 +32,7 @@ static void look_at_members(const struct plan_work *w, struct seen *ret)
     }
 }
 
-/* What follows edits the copy, and reads the ring. */
+/* Copies the ring's slots. plan_settle edits the copy and reads the original. */
 static int copy_slots(struct plan_work *w, uint32_t **ret_member, uint32_t **ret_state)
 {
     size_t bytes = (size_t)w->ring->n_partitions * w->ring->n_slots * sizeof(uint32_t);
@@ -54,7 +54,7 @@ static void count_kept(struct plan_work *w, uint32_t partition, uint32_t to)
         w->plan.shares[to].begun_bytes += w->in->partition_bytes[partition];
 }
 
-/* Those whose copies the job was still to make anew. */
+/* Marks as dead the members that are down and whose copies the job had yet to rebuild. */
 static void find_lost(struct plan_work *w, const struct seen *seen)
 {
     const struct wire_ring *ring = w->ring;
@@ -69,7 +69,7 @@ static void find_lost(struct plan_work *w, const struct seen *seen)
     }
 }
 
-/* A copy that the plan makes anew. */
+/* True if the partition has a lost copy that the plan rebuilds. */
 static bool has_lost(const struct plan_work *w, const struct seen *seen, uint32_t partition)
 {
     size_t first = (size_t)partition * w->ring->n_slots;

@@ -1,36 +1,42 @@
 /* plan_steps: which slots change, in which order, and whether they can.
  *
- * claim keeps who stays in its slot and seats newcomers in slots of their own zone first, so the
- * steps of a partition are simply the slots whose member differs. Any order of them is legal; the
- * one chosen is the one that an operator would want if the plan were stopped at any point:
+ * A claim leaves holders that stay in their slots, and puts newcomers in slots of their own zone
+ * first. The steps of a partition are therefore simply the slots whose member differs, and any
+ * order of them is legal. The order chosen does the most urgent work first, in case the plan is
+ * stopped:
  *
- *   1. slots that have lost their replica or never had it, partitions with the fewest live replicas
- *      first;
- *   2. slots of nodes that are to be emptied;
+ *   1. slots that have lost their replica or never had one, partitions with the fewest live
+ *      replicas first;
+ *   2. slots of nodes that are being drained;
  *   3. the rest, scattered over the partitions, so that no node is the target of many in a row.
  *
- * Then the list is gone through as if it were done, one step at a time. That finds out what cannot
- * be: a node on either side that is down, or a partition in which too few others are up to fence
- * and copy (REPLACE: a quorum of those that stay; GROW: all), or that would be without a quorum
- * while its slot changes hands, though it would not be if all were up. It also deals out the
- * sources of copies whose own is lost, to the holder that reads least.
+ * The list is then simulated step by step. A step is refused if:
+ *   - its target is down, or it is a MOVE and its source is down;
+ *   - too few holders of its partition are up to fence and copy (GROW needs all, the others a
+ *     quorum);
+ *   - it is a MOVE, and the partition would have no quorum while the slot changes hands, although
+ *     it would have one with all nodes up.
+ *
+ * The simulation also picks a source for each REPLACE and GROW: the holder with the fewest copies
+ * read from it.
  */
 #include "server/core/placement/plan_impl.h"
 
 #include <stdlib.h>
 
-/* A step with what it is ordered by. */
+/* A step with its sort keys. */
 struct ranked {
     struct plan_step step;
     uint32_t urgency;
     uint64_t scatter; /* of the partition */
 };
 
-/* Urgency: live replicas of what lacks one, then these. */
+/* Lower urgency comes first. For REPLACE and GROW it is the number of live replicas; for a MOVE it
+ * is one of these. */
 #define URGENCY_DRAIN (LIMIT_SLOTS_MAX + 1)
 #define URGENCY_BALANCE (LIMIT_SLOTS_MAX + 2)
 
-/* splitmix64's finish */
+/* The finalizer of splitmix64. */
 static uint64_t scatter(uint64_t z)
 {
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
@@ -50,7 +56,7 @@ static bool is_hollow(const struct plan_work *w, uint32_t partition, uint32_t sl
     return w->hollow[(size_t)partition * w->plan.n_slots + slot];
 }
 
-/* Slots of a row that have a copy, on a node that is up, and how many there are at all. */
+/* The number of slots in a row that have a copy on a node that is up. *ret_slots: all its slots. */
 static uint32_t count_up(const struct plan_work *w, uint32_t *table, uint32_t partition,
                          uint32_t *ret_slots)
 {
@@ -75,7 +81,8 @@ static enum plan_step_kind kind_of(const struct plan_work *w, uint32_t partition
     return w->dead[from] || is_hollow(w, partition, slot) ? PLAN_STEP_REPLACE : PLAN_STEP_MOVE;
 }
 
-/* Appends the steps of one kind; what lacks a replica has one more after each. */
+/* Appends a partition's steps of one kind. Each REPLACE or GROW adds a live replica, so the next
+ * one is less urgent. */
 static uint32_t list_kind(struct plan_work *w, uint32_t partition, enum plan_step_kind kind,
                           struct ranked *list, uint32_t live)
 {
@@ -144,7 +151,7 @@ static int list_steps(struct plan_work *w)
     return 0;
 }
 
-/* ---- going through it -------------------------------------------------------------------- */
+/* ---- simulating the steps ---------------------------------------------------------------- */
 
 static uint32_t first_down(const struct plan_work *w, const uint32_t *row, uint32_t besides)
 {
@@ -154,7 +161,7 @@ static uint32_t first_down(const struct plan_work *w, const uint32_t *row, uint3
     return PLAN_NONE;
 }
 
-/* Whether enough others are up. */
+/* Refuses the step if too few holders of its partition are up. */
 static void check_row(struct plan_work *w, const struct plan_step *step)
 {
     const uint32_t *row = plan_row(w, w->now, step->partition);
@@ -182,7 +189,8 @@ static void check_step(struct plan_work *w, const struct plan_step *step)
     check_row(w, step);
 }
 
-/* Of those that hold the partition and are up the one that others read from least so far. */
+/* The source of a step. For REPLACE and GROW: the holder that is up and has the fewest copies read
+ * from it by earlier steps. */
 static uint32_t choose_source(const struct plan_work *w, const struct plan_step *step)
 {
     const uint32_t *row = plan_row(w, w->now, step->partition);

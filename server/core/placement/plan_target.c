@@ -1,14 +1,14 @@
-/* plan_target: the wished members, and the table that they should have.
+/* plan_target: the new members, and the table that they should have.
  *
- * First the changes are put to the members: each names one, none is named twice. Who leaves stays
- * in the list with weight 0, because its slots must go somewhere and its zone still counts on the
- * way.
+ * First the changes are applied to the members. Each change names one member, and no member may be
+ * named twice. A member that leaves stays in the list with weight 0, because its slots must go
+ * somewhere and its zone still counts meanwhile.
  *
- * Then the table. A newcomer that replaces a dead node takes exactly its slots. If nothing else is
- * asked for that is all: whoever replaces a broken machine wants as little as possible to happen,
- * at that moment most of all, and what it leaves unbalanced is told. With any other change, and
- * with none at all, the table is claimed anew (claim.h), from the one in which the replaced are
- * replaced.
+ * Then the table is computed. A newcomer that replaces a dead node takes exactly that node's slots.
+ * If the request has only replacements, nothing else moves: an operator who replaces a broken
+ * machine wants as little as possible to happen. The plan reports the imbalance that remains. With
+ * any other change, or with no change at all, the replacements are entered first and the table is
+ * then claimed anew (claim.h).
  */
 #include "server/core/placement/plan_impl.h"
 
@@ -38,7 +38,7 @@ static bool brings_member(const struct plan_change *change)
     return change->kind == PLAN_CHANGE_ADD || change->kind == PLAN_CHANGE_REPLACE;
 }
 
-/* Those of the ring, then the newcomers of sense. */
+/* Lists the ring's members and the newcomers, which have been checked, sorted by id. */
 static int list_members(struct plan_work *w)
 {
     const struct plan_input *in = w->in;
@@ -93,7 +93,7 @@ static bool newcomer_ok(const struct wire_member *m)
            m->peer_address.len <= LIMIT_ADDRESS_BYTES;
 }
 
-/* A lost node whose place another takes, or that is given up: its name is free. */
+/* True if the request replaces or removes the member, which frees its name. */
 static bool gives_up_name(const struct plan_work *w, const struct wire_member *member)
 {
     for (size_t k = 0; k < w->in->n_changes; k++) {
@@ -235,8 +235,8 @@ static bool is_taken(const struct plan_work *w, struct slice name)
     return false;
 }
 
-/* NAME.lost, or NAME.lost2 and so on: the one that took its place may be lost in its turn before
- * the first has left. */
+/* Renames a lost member to NAME.lost, or NAME.lost2 and so on: its replacement may be lost too
+ * before the first has left. */
 static int name_lost(struct plan_work *w, struct wire_member *m)
 {
     char *text = arena_alloc(w->arena, LIMIT_NAME_BYTES + 1), suffix[16] = ".lost";
@@ -259,7 +259,7 @@ static int name_lost(struct plan_work *w, struct wire_member *m)
     return 0;
 }
 
-/* While both are in the ring, the lost one of two that have one name is called otherwise. */
+/* Renames each lost member whose name a newcomer takes: for a while both are in the ring. */
 static int rename_lost(struct plan_work *w)
 {
     for (size_t k = 0; k < w->in->n_changes; k++) {
@@ -303,7 +303,7 @@ static uint32_t *copy_table(struct plan_work *w, const uint32_t *from, uint32_t 
     return table;
 }
 
-/* The ring's table, in the plan's numbers of members. */
+/* The ring's table, with the plan's member indices. */
 static uint32_t *read_ring(struct plan_work *w)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * w->ring->n_slots;
@@ -320,7 +320,8 @@ static uint32_t *read_ring(struct plan_work *w)
     return table;
 }
 
-/* Newcomers in the places of those that they replace. True: there is another change, or none. */
+/* Enters newcomers in the slots of the members that they replace. Returns true if the table must be
+ * claimed: the request has another kind of change, or no change at all. */
 static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * n_columns;
@@ -382,10 +383,10 @@ static int count_violations_now(struct plan_work *w)
         table[k] = w->ring->slot_state[k] == SLOT_NONE ? CLAIM_NONE : w->ring->slot_member[k];
     in.table = table;
     r = claim_violations(&in, &w->plan.violations_before);
-    return r == -ERR_CONFIG ? 0 : r; /* nobody is usable today: there is no rule */
+    return r == -ERR_CONFIG ? 0 : r; /* no usable member now: no zone rule applies */
 }
 
-/* Slots that members have more than before: what any plan to these shares must copy. */
+/* Sums the slots that members gain: any plan with these shares must copy at least that number. */
 static void count_bound(struct plan_work *w)
 {
     for (size_t i = 0; i < w->plan.n_members; i++) {

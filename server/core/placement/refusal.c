@@ -1,12 +1,11 @@
-/* refusal: see refusal.h. Each sentence says what is in the way, with a name and a figure, and then
- * what helps. They stand alone: a client prints them one below the other.
- */
+/* refusal: see refusal.h. Each sentence names the obstacle, with a node and a figure, and then the
+ * remedy. Each must make sense alone: a client prints them one per line. */
 #include "server/core/placement/refusal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Whom it is about. */
+/* The name of the node that a refusal concerns. */
 static struct slice subject_of(const struct plan_input *in, const struct plan *plan,
                                const struct plan_refusal *r)
 {
@@ -24,7 +23,7 @@ static struct slice subject_of(const struct plan_input *in, const struct plan *p
     return i < 0 ? slice_str("a node") : ring_wire(in->ring)->members[i].name;
 }
 
-/* Those that begin with the name: what follows it, and what follows the figure, if there is one. */
+/* A sentence that begins with a node's name: NAME front, or NAME front FIGURE back. */
 struct sentence {
     const char *front, *back;
 };
@@ -90,7 +89,7 @@ static int tell_node(struct slice name, struct sentence s, uint64_t figure, char
                     s.front, figure, s.back);
 }
 
-/* Who could stay, and is up; NULL: nobody is to leave but by this plan. */
+/* A member that is up and is leaving because of an earlier plan, so it could be kept; or NULL. */
 static const struct wire_member *find_leaver(const struct plan *plan)
 {
     for (size_t i = 0; i < plan->n_members; i++)

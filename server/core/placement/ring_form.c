@@ -1,12 +1,10 @@
-/* ring_form: the first ring of a cluster, from its members.
+/* ring_form: builds the first ring of a cluster from its members.
  *
  * A pure function: the same members in any order give the same ring, byte for byte, with every
- * compiler, so any node can check what another one computed. Members are sorted by id; those of
- * weight 0 are in the ring and hold nothing. Who owns what is a claim (claim.h) on an empty table.
- *
- * Voters: those that voters.h wants.
- *
- * Incarnations are numbered through the table; fence versions start at 1.
+ * compiler, so any node can check another node's result. Members are sorted by id; those of weight
+ * 0 are in the ring but hold no slot. The slots are a claim (claim.h) on an empty table, and
+ * voters.h chooses the voters. Incarnations are numbered from 1 in table order; fence versions
+ * start at 1.
  */
 #include "server/core/placement/claim.h"
 #include "server/core/value/ring.h"

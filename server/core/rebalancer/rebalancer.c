@@ -1,4 +1,4 @@
-/* rebalancer: events to its parts, and who is up.
+/* rebalancer: passes events to the parts of the rebalancer, and tracks which nodes are up.
  *
  *      RING, SEEN                FILLING            REPORT               ORDER
  *          |                        |                 |                    |
@@ -9,8 +9,8 @@
  *                                   +--- answered ----------- /   \ ------ outcome
  *                                                          CHANGE, READ
  *
- * Each event is noted first; then every part goes on as far as it can. So nothing depends on the
- * order in which events come, and whatever is lost is made good by the next one.
+ * A step first records its event; then every part advances as far as it can. So nothing depends on
+ * the order of events, and a later event makes up for a lost one.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -57,7 +57,8 @@ bool rebalancer_drives(const struct rebalancer *r)
     return driver && wire_id_equal(driver, &r->self);
 }
 
-/* Room for one more: of who is gone and no member, if need be; NULL: all are needed. */
+/* An entry for a new peer. If the table is full, reuses the entry of a non-member that is down;
+ * NULL if there is none. */
 static struct rebalancer_peer *new_peer(struct rebalancer *r)
 {
     if (r->n_peers < LIMIT_NODES_MAX)
@@ -108,9 +109,9 @@ static void recv_ring(struct rebalancer *r, struct ring *ring)
     ring_ref(ring);
     ring_unref(r->ring);
     r->ring = ring;
-    r->put.n_vain = 0; /* it was decided */
+    r->put.n_vain = 0; /* the register has decided a ring */
     for (size_t i = 0; i < ring_wire(ring)->n_members; i++) {
-        r->up[i] = r->cut[i] = false; /* unless it was heard of */
+        r->up[i] = r->cut[i] = false; /* unless `peers` says otherwise */
         r->since_ms[i] = r->started_ms;
     }
     for (uint32_t i = 0; i < r->n_peers; i++)

@@ -1,25 +1,25 @@
-/* rebalancer: carries out a job, step by step. Pure; one in the control of each node.
+/* rebalancer: carries out a job, step by step. Pure; the control thread of each node runs one.
  *
  *     void     rebalancer_step(r, event, effects)
  *     uint64_t rebalancer_deadline_ms(r)              when it next wants a REBALANCER_TICK
  *
- * A job is in the ring: its steps, and which of them have begun. What changes it is a newer ring,
- * put to the register (register.h), so that it survives the restart of every node and needs nobody
- * in particular. Five things are done here:
+ * A job is stored in the ring: its steps, and which of them have begun. Every change to a job is a
+ * new ring, proposed to the register (register.h). A job therefore survives the restart of every
+ * node and depends on no particular node. The rebalancer has five duties:
  *
- *   orders     an operator commits a plan, pauses, goes on, cancels, sets bounds. Whichever node
- *              is asked puts the ring that says so to the register.
- *   reports    this node's slots that are being filled (fill.h) tell how they come on; whoever
- *              drives is told.
- *   driving    the voter with the lowest id of those that are up begins steps, lets the ring say
- *              that filled slots are READY, moves votes, and ends the job. It folds all that waits
- *              into one new ring. That two nodes take themselves for the driver does no harm: each
- *              ring follows the one that it was computed from, or is not decided.
- *   addresses  a member that has moved lets the ring say where it is.
- *   level      an operator raises the level of the cluster (proto/level.h): all members mark their
- *              directories for it, and then the ring says so.
+ *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job. The node
+ *              that gets the order proposes the ring for it.
+ *   reports    This node reports the progress of the slots that it fills (fill.h) to the driver.
+ *   driving    The driver is the voter with the lowest id among those that are up. It begins
+ *              steps, marks filled slots READY, changes voters and ends the job, and combines all
+ *              pending changes into one ring. Two drivers at once do no harm: a ring is decided
+ *              only as the successor of the ring that it was computed from.
+ *   addresses  A member whose addresses have changed proposes a ring with the new ones.
+ *   level      An operator raises the level of the cluster (proto/level.h). All members mark their
+ *              directories with the new level; then a ring records it.
  *
- * Who is up decides who drives, what is begun and what is begun anew; never who owns what.
+ * Which nodes are up determines the driver, and which steps begin or restart. It never determines
+ * which node owns a slot.
  */
 #ifndef QUOIT_CORE_REBALANCER_H
 #define QUOIT_CORE_REBALANCER_H
@@ -31,24 +31,24 @@
 
 enum rebalancer_event_type {
     REBALANCER_TICK = 1,
-    /* A decided ring is served by this node: newer than the last, or of the same epoch with other
-     * bytes (register.h) */
+    /* This node now serves a decided ring: a newer one, or one of the same epoch with other bytes
+     * (register.h). */
     REBALANCER_RING,
-    REBALANCER_SEEN,    /* a node is up, or is not any more (gossip) */
-    REBALANCER_FILLING, /* of a worker of this node: EFFECT_FILLING */
-    /* Of a node, over its control link: PEER_REPORT, PEER_MARK, and the replies to both. */
+    REBALANCER_SEEN,    /* gossip reports that a node is up or down */
+    REBALANCER_FILLING, /* an EFFECT_FILLING from a worker of this node */
+    /* From another node, over its control link: PEER_REPORT, PEER_MARK, or a reply to either. */
     REBALANCER_MESSAGE,
-    REBALANCER_CHANGED, /* done: REBALANCER_CHANGE, REBALANCER_READ */
-    REBALANCER_MARKED,  /* done: REBALANCER_MARK */
+    REBALANCER_CHANGED, /* a REBALANCER_CHANGE or REBALANCER_READ has completed */
+    REBALANCER_MARKED,  /* a REBALANCER_MARK has completed */
     REBALANCER_ORDER
 };
 
 enum rebalancer_order {
-    ORDER_COMMIT = 1, /* the steps of a plan, as a new job, in the place of one under way */
+    ORDER_COMMIT = 1, /* start a plan as a new job; replaces a job under way */
     ORDER_PAUSE,
     ORDER_RESUME,
     ORDER_CANCEL,
-    ORDER_LIMIT, /* this and the next: one of the job's bounds */
+    ORDER_LIMIT, /* LIMIT, LEAST, SLOTS: set that field of struct wire_job_bounds */
     ORDER_LEAST,
     ORDER_SLOTS,
     ORDER_LEVEL /* raise the level of the cluster */
@@ -59,13 +59,13 @@ struct rebalancer_event {
     uint64_t now_ms;  /* monotonic */
     uint64_t wall_ms; /* since 1970 */
     union {
-        struct ring *ring; /* takes its own reference */
+        struct ring *ring; /* the rebalancer takes its own reference */
         struct {
             struct wire_id id;
             bool up;
             bool cut; /* up, but this node does not reach it */
         } seen;
-        struct wire_filling filling; /* FILL_PHASE_NONE: it has ended */
+        struct wire_filling filling; /* FILL_PHASE_NONE: the filling has ended */
         struct {
             struct wire_id from;
             const struct wire_peer *msg; /* borrowed */
@@ -76,34 +76,34 @@ struct rebalancer_event {
             const char *why; /* REGISTER_REFUSED */
         } changed;
         struct {
-            uint32_t level; /* of the effect */
-            int error;      /* 0: the mark is on disk; negative */
+            uint32_t level; /* as in the REBALANCER_MARK effect */
+            int error;      /* 0: the mark is on disk; else negative */
         } marked;
         struct {
             enum rebalancer_order order;
-            uint64_t id;             /* the caller's: comes back with the outcome */
-            uint64_t until_ms;       /* no outcome later than this */
-            const struct plan *plan; /* COMMIT; borrowed. Its members' texts as well */
-            struct slice text;       /* COMMIT: what was asked for; at most LIMIT_JOB_TEXT_BYTES */
-            struct slice by;         /* COMMIT: by whom; at most LIMIT_JOB_BY_BYTES */
-            uint32_t number;         /* else: of the job; 0: the one under way */
-            uint32_t value;          /* LIMIT, LEAST, SLOTS: as in struct wire_job_bounds;
-                                                    LEVEL: the one wanted */
+            uint64_t id;             /* chosen by the caller; returned with the outcome */
+            uint64_t until_ms;       /* deadline for the outcome */
+            const struct plan *plan; /* COMMIT; borrowed, as are its members' strings */
+            struct slice text;       /* COMMIT: the request; at most LIMIT_JOB_TEXT_BYTES */
+            struct slice by;         /* COMMIT: who made it; at most LIMIT_JOB_BY_BYTES */
+            uint32_t number;         /* other orders: the job; 0: the one under way */
+            uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
         } order;
     } u;
 };
 
 enum rebalancer_effect_type {
     REBALANCER_SEND = 1, /* msg to node `to`, over its control link; may be lost. Never this node */
-    /* Put the ring to the register: REGISTER_CHANGE, then REBALANCER_CHANGED with the outcome. One
-     * at a time, of this and the next. The ring that the register tells with the outcome, ours or
-     * another's, is to be served if it is newer: REBALANCER_RING comes as well, before or after. */
+    /* Propose the ring: pass REGISTER_CHANGE to the register, and report its outcome with
+     * REBALANCER_CHANGED. Only one CHANGE or READ is under way at a time. If the outcome carries a
+     * newer ring, ours or another node's, serve it and report REBALANCER_RING too, before or
+     * after. */
     REBALANCER_CHANGE,
-    REBALANCER_READ,   /* the same with REGISTER_READ: does the register answer? */
+    REBALANCER_READ,   /* the same with REGISTER_READ: tests that the register answers */
     REBALANCER_PERMIT, /* EVENT_PERMIT to all workers */
-    /* Mark the directory of this node for `level`: from then on no program starts on it that does
-     * not know this level. REBALANCER_MARKED once that is durable, or has failed. One at a time;
-     * the directory may have the mark already. */
+    /* Mark this node's directory with `level`, so that a program that does not know this level
+     * refuses to start on it. Report REBALANCER_MARKED once the mark is on disk or has failed. Only
+     * one is under way at a time. The directory may have the mark already. */
     REBALANCER_MARK,
     REBALANCER_DONE /* an order has its outcome */
 };
@@ -123,7 +123,7 @@ struct rebalancer_effect {
                                             is under way), -ERR_LEVEL (lower than the ring's, or
                                             higher than this program knows) */
     const char *why;           /* DONE: a sentence, or NULL; lives until the next step */
-    uint32_t job;              /* DONE: its number */
+    uint32_t job;              /* DONE: number of the job */
 };
 
 #define REBALANCER_EFFECTS_MAX 16u
@@ -137,17 +137,17 @@ struct rebalancer;
 
 struct rebalancer *rebalancer_new(const struct wire_id *self, uint64_t seed); /* NULL: no memory */
 void rebalancer_free(struct rebalancer *r);                                   /* accepts NULL */
-/* Where this node is: rings are made to say so. The texts live as long as r. Not told: nothing is
- * changed. */
+/* Sets this node's addresses; the rebalancer then proposes a ring whenever the served ring has
+ * others. The strings must live as long as r. Without this call, addresses are left alone. */
 void rebalancer_set_addresses(struct rebalancer *r, struct slice client, struct slice peer);
 void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
                      struct rebalancer_effects *out);
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r);
 
-/* Why a step of the job does not go on, and what to do if somebody has to do something, as a
- * sentence in static storage or in text[bytes]; NULL: it does. With no step: why the job does not
- * end though none is left. target: what the node that is to hold the slot says of itself; NULL: not
- * known. For whoever asks how the job comes on; any node can say it. */
+/* Explains why a step is held up, and what the operator must do, if anything. Returns a sentence,
+ * in static storage or in text[bytes], or NULL if the step is not held up. If step is NULL,
+ * explains why the job has not ended although no step is left. target: the load that the step's
+ * target reports, or NULL if unknown. For status requests; works on any node. */
 const char *rebalancer_why(const struct rebalancer *r, const struct wire_step *step,
                            const struct wire_load *target, char *text, size_t bytes);
 

@@ -1,13 +1,13 @@
-/* rebalancer_address: the ring says where this node is.
+/* rebalancer_address: keeps this node's addresses in the ring up to date.
  *
- * A machine that starts again may have another address. Whoever runs learns of it by gossip; who
- * starts later has only the ring to go by, and if all members had moved since it was decided,
- * nobody would find anybody. So each member that is served a ring with old addresses of its own
- * puts one with the present ones to the register, until a ring has them.
+ * A node may restart with another address. Running nodes learn the new address by gossip, but a
+ * node that starts later has only the ring. If all members had moved since the ring was decided, no
+ * node would find another. So a member that finds old addresses of its own in the served ring
+ * proposes a ring with the current ones, until a decided ring has them.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-/* This node's number in the ring if that has other addresses of it; -1: it has not. */
+/* This node's member index if the ring has outdated addresses for it; else -1. */
 static int misplaced(const struct rebalancer *r)
 {
     int member = r->ring && r->peer_address.len > 0 ? ring_member_of(r->ring, &r->self) : -1;

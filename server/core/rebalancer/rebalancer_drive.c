@@ -1,16 +1,17 @@
-/* rebalancer_drive: the next ring, if there is to be one.
+/* rebalancer_drive: the driver computes the next ring of a job.
  *
- *   settle   steps that are ready are done; those that are stuck, or whose target is gone while
- *            their source may be sealed, begin anew
- *   begin    in the list's order, one of a partition at a time, where enough nodes are up
- *   vote     one voter added or removed
- *   end      no step is left, who votes is as it should be, who has nothing has left
+ *   settle   Steps reported ready are finished. A step restarts if it is stuck, or if its target
+ *            is gone while its source may be sealed.
+ *   begin    Steps begin in list order, one per partition at a time, if enough nodes are up.
+ *   vote     At most one voter is added or removed.
+ *   end      The job ends when no step is left, the voters are the wanted ones, and the members
+ *            that were to leave have left.
  *
- * All of it goes into one ring. It is computed when something has been heard that may matter, and
- * once a second for what time alone changes; with nothing to change nothing is asked.
+ * All these changes go into one ring. It is computed after every event that may matter, and once a
+ * second for time-outs. If nothing changes, nothing is proposed.
  *
- * What was heard is of this node's time as the driver and is lost with it. A new one is told within
- * a second.
+ * The reported phases of steps are kept only in the driver's memory. A new driver gets fresh
+ * reports within a second.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -47,8 +48,8 @@ static void list_begun(struct rebalancer *r)
         qsort(r->begun, r->n_begun, sizeof(r->begun[0]), compare_begun);
 }
 
-/* What was heard of steps stays true while they have the same incarnation. One that was stuck and
- * has another now, or none, rests. */
+/* Carries the reported phase over to the steps that still have the same incarnation. If a stuck
+ * step has another incarnation now, or none, its partition pauses for REBALANCER_ANEW_MS. */
 static void take_over(struct rebalancer *r, const struct rebalancer_begun *old, uint32_t n_old)
 {
     uint32_t k = 0;
@@ -70,7 +71,7 @@ void drive_ring(struct rebalancer *r)
 
     list_begun(r);
     take_over(r, old, n_old);
-    /* By member: they are told again if their numbers have changed. */
+    /* `owed` is indexed by member, and indices may have changed. The nodes will report again. */
     memset(r->owed, 0, sizeof(r->owed));
     r->n_owed = 0;
     r->is_due = true;
@@ -82,11 +83,11 @@ struct drive {
     struct rebalancer *r;
     struct job_edit edit;
     uint32_t n_in[LIMIT_MEMBERS_MAX];
-    bool is_there[LIMIT_MEMBERS_MAX]; /* not down for long */
-    bool *taken;                      /* per partition: nothing of it begins in this ring */
-    struct wire_id voter;             /* that is added */
-    bool finishes;                    /* steps, among them sealed slots perhaps */
-    bool votes;                       /* who votes is changed in this ring */
+    bool is_there[LIMIT_MEMBERS_MAX]; /* up, or down for less than REBALANCER_DOWN_MS */
+    bool *taken;                      /* per partition: no further step begins in this ring */
+    struct wire_id voter;             /* the voter that this ring adds */
+    bool finishes;                    /* this ring finishes steps, perhaps of sealed slots */
+    bool votes;                       /* this ring changes the voters */
 };
 
 static bool is_down_for(const struct rebalancer *r, uint32_t member, uint32_t ms)
@@ -94,14 +95,15 @@ static bool is_down_for(const struct rebalancer *r, uint32_t member, uint32_t ms
     return !r->up[member] && r->now_ms - r->since_ms[member] >= ms;
 }
 
-/* Whoever drives needs the reports of targets and the promises of voters: these it has to reach
- * itself. Sources are the business of targets. */
+/* The driver needs the reports of targets and the promises of voters, so it must reach them itself.
+ * Sources need only be reached by their targets. */
 static bool is_reached(const struct rebalancer *r, uint32_t member)
 {
     return r->up[member] && !r->cut[member];
 }
 
-/* Its source may be sealed, for a target that does not come on. */
+/* True if the target of a MOVE has been unreachable for too long, while the source may be
+ * sealed. */
 static bool is_left_dark(const struct rebalancer *r, const struct wire_step *step,
                          enum wire_fill_phase phase)
 {
@@ -110,7 +112,7 @@ static bool is_left_dark(const struct rebalancer *r, const struct wire_step *ste
                (phase == FILL_COPYING ? REBALANCER_GONE_MS : REBALANCER_DOWN_MS);
 }
 
-/* No end is in sight: a cancelled job does not wait for it. */
+/* True if the step is stuck or lacks the nodes to end. A cancelled job does not wait for it. */
 static bool is_hopeless(const struct drive *d, const struct wire_step *step,
                         enum wire_fill_phase phase)
 {
@@ -162,7 +164,7 @@ static void begin_steps(struct drive *d)
 
         if (step->kind == STEP_NONE || d->taken[step->partition])
             continue;
-        d->taken[step->partition] = true; /* those after it wait for it, even if it cannot begin */
+        d->taken[step->partition] = true; /* those after it wait, even if this step cannot begin */
         if (d->n_in[step->member] >= n_max || r->cut[step->member] ||
             r->now_ms < r->rests_ms[step->partition] ||
             job_waits(&e->next, step, r->up, &member) != JOB_WAIT_NOT)
@@ -172,8 +174,9 @@ static void begin_steps(struct drive *d)
     }
 }
 
-/* Who is reached, and votes or has shown that it serves the ring, so that it will answer as a
- * voter; or nothing else is left to wait for. */
+/* Finds the members that will answer as voters: those that are reached and either vote already or
+ * hold a READY slot, which shows that they serve the ring. With no step left, being reached is
+ * enough. */
 static void find_settled(const struct drive *d, bool *ret)
 {
     const struct job_edit *e = &d->edit;
@@ -190,7 +193,8 @@ static void find_settled(const struct drive *d, bool *ret)
         ret[i] &= is_reached(d->r, (uint32_t)i);
 }
 
-/* A ring that its voters cannot decide holds up all others. */
+/* True if a majority of the voters is reached after the change. A ring that its voters cannot
+ * decide would block all later rings. */
 static bool has_majority(const struct drive *d, struct voters_step change)
 {
     const struct wire_ring *w = &d->edit.next;
@@ -204,7 +208,8 @@ static bool has_majority(const struct drive *d, struct voters_step change)
     return n_up > n / 2;
 }
 
-/* Whoever did not answer is tried again once nobody else is left. */
+/* The next change of voters. A member that did not answer is tried again only when no other
+ * candidate is left. */
 static struct voters_step next_change(const struct drive *d, const bool *can_vote)
 {
     struct rebalancer *r = d->r;
@@ -241,15 +246,15 @@ static void vote(struct drive *d)
         if (!can_vote[change.member] || d->r->now_ms < d->r->vote_ms)
             return;
         if (d->finishes && d->r->n_vain_votes > 0)
-            return; /* the ring may wait for that member, and nothing else is to wait with it */
+            return; /* the new voter may stall this ring; finished steps must not wait */
         d->voter = d->edit.members[change.member].id;
     }
     job_vote(&d->edit, change);
     d->votes = true;
 }
 
-/* A cancelled job lets those vote again who did before it, if it has changed that; it waits for
- * nobody who does not answer. */
+/* True if a cancelled job should restore the earlier voters: it has changed weights, and no new
+ * voter has failed to answer. */
 static bool restores_voters(struct drive *d)
 {
     return job_of(&d->edit)->weights.len > 0 && d->r->n_silent == 0;
@@ -283,7 +288,7 @@ static int compose(struct drive *d)
     return 0;
 }
 
-/* False: there is nothing to change, or no memory. */
+/* Computes and proposes the next ring. False if there is nothing to change, or no memory. */
 static bool put_next(struct rebalancer *r)
 {
     struct drive d = {.r = r};

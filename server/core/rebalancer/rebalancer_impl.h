@@ -1,12 +1,13 @@
 /* rebalancer_impl: what the parts of the rebalancer share. Private to rebalancer*.c.
  *
- *   rebalancer.c          the step, who is up, deadlines
- *   rebalancer_put.c      one operation of the register at a time
- *   rebalancer_orders.c   what operators want
- *   rebalancer_report.c   how fillings come on: told, heard, and permits
- *   rebalancer_drive.c    the next ring
- *   rebalancer_address.c  the same when this node has moved
- *   rebalancer_why.c      why a step does not go on
+ *   rebalancer.c          the step function, which nodes are up, deadlines
+ *   rebalancer_put.c      proposals and reads, one register operation at a time
+ *   rebalancer_orders.c   orders from operators
+ *   rebalancer_report.c   progress reports on fillings, and permits to seal
+ *   rebalancer_drive.c    the next ring of a job
+ *   rebalancer_address.c  the next ring when this node's addresses have changed
+ *   rebalancer_level.c    raising the level of the cluster
+ *   rebalancer_why.c      why a step is held up
  */
 #ifndef QUOIT_CORE_REBALANCER_IMPL_H
 #define QUOIT_CORE_REBALANCER_IMPL_H
@@ -15,44 +16,49 @@
 #include "server/core/placement/job.h"
 #include "server/core/rebalancer/rebalancer.h"
 
-/* Steps begun towards one node: enough that its filler, which copies a few at a time, never waits
- * for a ring, and few enough that a pause or a cancel is soon felt. */
+/* Most begun steps per target node. Enough that the node, which copies a few slots at a time, never
+ * waits for a ring; few enough that a pause or a cancel takes effect soon. */
 #define REBALANCER_BEGUN_MAX 32u
-/* Fillings are told again so often, and the driver looks again at what only time changes. */
+/* Interval between a node's regular reports on its fillings. */
 #define REBALANCER_REPORT_MS 1000u
-/* What is ready waits so long for what is sealed. */
+/* Longest delay of an urgent report while other slots are sealed, so that they share one ring. */
 #define REBALANCER_GATHER_MS 4u
+/* Interval at which the driver recomputes the next ring, for changes that time alone causes. */
 #define REBALANCER_LOOK_MS 1000u
-/* A slot may be sealed for so long after the register has answered (a sealed slot is dark
- * until the register decides); when less is left of it than the other, it is asked again. */
+/* A slot may be sealed for up to REBALANCER_SEAL_MS after the register last answered, because a
+ * sealed slot is unavailable until the register decides. If a node waits for a permit and less than
+ * REBALANCER_SEAL_LEAST_MS of that time is left, the driver reads the register again. */
 #define REBALANCER_SEAL_MS 1000u
 #define REBALANCER_SEAL_LEAST_MS 500u
-/* The target of a MOVE is down for so long: its source, which may be sealed, serves again. */
+/* Time for which the target of a MOVE may be unreachable. Then the step restarts, so that its
+ * source, which may be sealed, serves again. */
 #define REBALANCER_DOWN_MS 5000u
-/* The same if it was copying when last heard of: it may have gone on to seal and died before it
- * could tell, but most likely has not, and what it has copied is lost by this. */
+/* Replaces REBALANCER_DOWN_MS if the target last reported that it was copying. It may have sealed
+ * the source and died before reporting, but that is unlikely, and a restart discards what it has
+ * copied. */
 #define REBALANCER_GONE_MS 30000u
-/* A partition whose filling did not succeed rests before the next try. */
+/* Pause before a partition whose filling got stuck is tried again. */
 #define REBALANCER_ANEW_MS 5000u
-/* The driver's own changes: longer than the register needs with a voter that is slow. */
+/* Time-out of the rebalancer's own register operations: longer than the register needs with a slow
+ * voter. */
 #define REBALANCER_CHANGE_MS 5000u
-/* What the register has decided is served here by then, or it is asked again. */
+/* Longest wait for a decided ring to be served here; then the register is asked again. */
 #define REBALANCER_SERVED_MS 3000u
-/* Before the next try, half of it to one and a half times at random: the register was busy with
- * another's operation; it did not come to a decision; it refused. */
+/* Pause before the next proposal, multiplied by a random factor from 0.5 to 1.5. BUSY: the register
+ * had another operation. FAILED: it reached no decision. REFUSED: it refused the ring. */
 #define REBALANCER_BUSY_MS 20u
 #define REBALANCER_FAILED_MS 200u
 #define REBALANCER_REFUSED_MS 5000u
-/* A new voter did not answer: other changes are not held up by it for so long. */
+/* Pause before a voter is added after a new voter did not answer. Other changes go on meanwhile. */
 #define REBALANCER_VOTE_MS 5000u
-/* The ring has old addresses of this node: between two tries to change that, for which the register
- * is not kept from others. */
+/* Pause between two attempts to update this node's addresses in the ring. It leaves the register
+ * free for other changes. */
 #define REBALANCER_ADDRESS_MS 1000u
-/* Between two questions to a member that has not marked its directory for a new level. */
+/* Interval between requests to a member that has not marked its directory with a new level. */
 #define REBALANCER_MARK_MS 500u
-/* Nodes that are answered as soon as this one's directory is marked. Others ask again. */
+/* Most nodes that get a reply as soon as this node's directory is marked. Others ask again. */
 #define REBALANCER_ASKERS_MAX 4u
-/* The register's outcome comes this much before an order must have its own. */
+/* Time by which the register's deadline precedes the deadline of the order. */
 #define REBALANCER_MARGIN_MS 20u
 
 #define REBALANCER_NEVER UINT64_MAX
@@ -63,10 +69,10 @@ struct rebalancer_peer {
     uint64_t since_ms;
 };
 
-/* A step that has begun, and what was heard of it. */
+/* A begun step, and the phase that its target last reported. */
 struct rebalancer_begun {
     uint64_t incarnation;
-    uint32_t step; /* place in the ring's list */
+    uint32_t step; /* index in the ring's steps */
     uint32_t partition;
     enum wire_fill_phase phase;
 };
@@ -74,26 +80,26 @@ struct rebalancer_begun {
 enum put_kind {
     PUT_NOTHING = 0,
     PUT_CHANGE,
-    PUT_ORDER, /* a change that an order wants */
+    PUT_ORDER, /* a change made for an order */
     PUT_READ
 };
 
 struct rebalancer_put {
     enum put_kind kind;
-    uint64_t epoch;               /* that it wants to be */
-    struct wire_id voter;         /* that it adds; zero: none */
+    uint64_t epoch;               /* of the proposed ring */
+    struct wire_id voter;         /* the voter that the ring adds; zero: none */
     struct buf ring;              /* packed */
-    uint64_t rest_ms;             /* nothing is asked before */
-    uint64_t wait_epoch, wait_ms; /* nor before this ring is served here, or that time */
-    uint64_t answered_ms;         /* 0: never */
-    uint32_t n_vain;              /* operations in a row that came to no decision in time */
+    uint64_t rest_ms;             /* no operation starts before this time */
+    uint64_t wait_epoch, wait_ms; /* nor until this epoch is served here, or wait_ms */
+    uint64_t answered_ms;         /* last REGISTER_DECIDED; 0: never */
+    uint32_t n_vain;              /* operations in a row that timed out undecided */
 };
 
 enum order_phase {
     ORDER_NONE = 0,
-    ORDER_WAITING, /* for its turn, or for a newer ring */
-    ORDER_LOOKING, /* asks the register whether there is a ring that has its job */
-    ORDER_ASKED    /* its ring is put to the register */
+    ORDER_WAITING, /* for the register to be free, or for a newer ring */
+    ORDER_LOOKING, /* reading the register: a newer ring may have the job */
+    ORDER_ASKED    /* its ring has been proposed */
 };
 
 struct rebalancer_order_held {
@@ -101,30 +107,30 @@ struct rebalancer_order_held {
     enum rebalancer_order order;
     uint64_t id, until_ms;
     uint32_t number, value;
-    uint64_t begun_ms; /* COMMIT: of the job */
-    uint64_t epoch;    /* COMMIT, LEVEL: of the ring that was put to the register; 0: none yet */
-    struct buf ring;   /* COMMIT: that ring */
+    uint64_t begun_ms; /* COMMIT: start time of the job */
+    uint64_t epoch;    /* COMMIT, LEVEL: of the proposed ring; 0: none yet */
+    struct buf ring;   /* COMMIT: the ring to propose, packed */
     struct buf text;
     bool is_unknown; /* an attempt may yet be decided */
-    bool has_looked; /* the register has told which ring holds since the order came */
+    bool has_looked; /* the register has been read since the order came */
     char why[512];
 };
 
-/* The directory of this node, and the levels that it is marked for. */
+/* The level mark of this node's directory. */
 struct rebalancer_mark {
-    uint32_t level;   /* it is marked for this one, and all below; 0: not known since the start */
-    uint32_t writing; /* it is being marked for this one; 0: for none */
-    struct wire_id askers[REBALANCER_ASKERS_MAX]; /* nodes that wait for that */
+    uint32_t level;   /* marked for this level and all below; 0: unknown since the start */
+    uint32_t writing; /* the level being written; 0: none */
+    struct wire_id askers[REBALANCER_ASKERS_MAX]; /* nodes waiting for that write */
     uint32_t n_askers;
 };
 
-/* LEVEL: what the members of the ring served have said of their directories, by member. */
+/* ORDER_LEVEL: the replies to PEER_MARK, per member of the served ring. */
 struct rebalancer_raise {
     bool is_marked[LIMIT_MEMBERS_MAX];
-    int error[LIMIT_MEMBERS_MAX]; /* why it could not be marked; 0: nothing was said */
-    bool owed[LIMIT_MEMBERS_MAX]; /* a question, */
-    uint32_t n_owed;              /* to this many */
-    uint64_t ask_ms;              /* all whose directories are not marked are asked again */
+    int error[LIMIT_MEMBERS_MAX]; /* why marking failed; 0: no error reported */
+    bool owed[LIMIT_MEMBERS_MAX]; /* a PEER_MARK is still to be sent */
+    uint32_t n_owed;              /* number of `owed` flags set */
+    uint64_t ask_ms;              /* when all unmarked members are asked again */
 };
 
 struct rebalancer {
@@ -134,40 +140,41 @@ struct rebalancer {
     struct rebalancer_effects *out;
     struct ring *ring; /* served; NULL: none yet */
 
-    /* Of this node; borrowed. */
+    /* This node's addresses; borrowed. */
     struct slice client_address, peer_address;
-    uint64_t address_ms; /* the ring is not changed for their sake before */
+    uint64_t address_ms; /* earliest time of the next address proposal */
 
-    /* Who is up: all that were heard of, and by member of the ring. */
+    /* Which nodes are up: `peers` for all known nodes, the other arrays per member of the ring. */
     struct rebalancer_peer peers[LIMIT_NODES_MAX];
     uint32_t n_peers;
     bool up[LIMIT_MEMBERS_MAX];  /* by gossip */
-    bool cut[LIMIT_MEMBERS_MAX]; /* it is up, but this node does not reach it */
+    bool cut[LIMIT_MEMBERS_MAX]; /* up, but this node does not reach it */
     uint64_t since_ms[LIMIT_MEMBERS_MAX];
 
-    /* Of this node's slots. */
+    /* The slots that this node is filling. */
     struct wire_filling fillings[LIMIT_FILLINGS_MAX];
     uint32_t n_fillings;
     uint64_t report_ms;
-    struct wire_id driver;     /* told last */
-    struct fill_permit permit; /* the last one */
+    struct wire_id driver;     /* the last known driver */
+    struct fill_permit permit; /* the last permit given to the workers */
 
-    /* Of the job, by all nodes. Ascending by incarnation; the other list is the next one's. */
+    /* The job's begun steps, on all nodes, ascending by incarnation. `begun` points to one of the
+     * two lists; the next ring's steps are built in the other. */
     struct rebalancer_begun begun_lists[2][LIMIT_PARTITIONS_MAX], *begun;
     uint32_t n_begun;
-    uint32_t n_in[LIMIT_MEMBERS_MAX];        /* of them by target */
-    uint64_t rests_ms[LIMIT_PARTITIONS_MAX]; /* nothing begins before, in the partition */
+    uint32_t n_in[LIMIT_MEMBERS_MAX];        /* begun steps per target */
+    uint64_t rests_ms[LIMIT_PARTITIONS_MAX]; /* per partition: no step begins earlier */
 
     /* Driving. */
-    bool is_due;                  /* the next ring may differ */
-    uint64_t look_ms;             /* it may, for time alone */
-    uint64_t vote_ms;             /* no voter is added before */
-    bool owed[LIMIT_MEMBERS_MAX]; /* a permit, */
-    uint32_t n_owed;              /* so many */
-    /* Who did not answer as a new voter: all others have their turn first. */
+    bool is_due;                  /* the next ring must be computed */
+    uint64_t look_ms;             /* next periodic computation */
+    uint64_t vote_ms;             /* no voter is added before this time */
+    bool owed[LIMIT_MEMBERS_MAX]; /* the member waits for a permit */
+    uint32_t n_owed;              /* number of `owed` flags set */
+    /* Members that did not answer as new voters; all other candidates are tried first. */
     struct wire_id silent[LIMIT_VOTERS_MAX];
     uint32_t n_silent;
-    uint32_t n_vain_votes; /* times that all had their turn, and none answered */
+    uint32_t n_vain_votes; /* rounds in which no candidate answered */
 
     struct rebalancer_put put;
     struct rebalancer_order_held order;
@@ -178,13 +185,13 @@ struct rebalancer {
 /* ---- rebalancer.c */
 struct rebalancer_effect *rebalancer_emit(struct rebalancer *r, enum rebalancer_effect_type type);
 bool rebalancer_room(const struct rebalancer *r, uint32_t n);
-/* Who drives, as this node sees it: NULL if no voter is up. */
+/* The driver as this node sees it; NULL if no voter is up. */
 const struct wire_id *rebalancer_driver(const struct rebalancer *r);
 bool rebalancer_drives(const struct rebalancer *r);
 
 /* ---- rebalancer_put.c */
 bool put_is_free(const struct rebalancer *r);
-/* Packs the ring and asks. kind: CHANGE, ORDER. False: there is no memory. */
+/* Packs the ring and proposes it. kind: PUT_CHANGE or PUT_ORDER. False if out of memory. */
 bool put_ring(struct rebalancer *r, enum put_kind kind, const struct wire_ring *ring,
               uint64_t until_ms);
 void put_packed(struct rebalancer *r, enum put_kind kind, struct slice ring, uint64_t epoch,
@@ -193,31 +200,33 @@ void put_read(struct rebalancer *r);
 void put_rest(struct rebalancer *r, uint64_t ms);
 void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t epoch,
                  const char *why);
-void put_replaced(struct rebalancer *r);              /* as orders_replaced */
-uint64_t put_deadline_ms(const struct rebalancer *r); /* when it is free again, if time does it */
+void put_replaced(struct rebalancer *r);              /* called with orders_replaced */
+uint64_t put_deadline_ms(const struct rebalancer *r); /* when a pause or wait ends */
 
 /* ---- rebalancer_orders.c */
 void orders_recv(struct rebalancer *r, const struct rebalancer_event *in);
-void orders_ring(struct rebalancer *r); /* a newer one is served */
-/* Another one of the same epoch is served: what was computed from the last one is void. */
+void orders_ring(struct rebalancer *r); /* a new ring is served */
+/* A ring of the same epoch has replaced the served one: rings computed from the old bytes are
+ * void. */
 void orders_replaced(struct rebalancer *r);
 void orders_changed(struct rebalancer *r, enum register_outcome outcome, const char *why);
-/* The outcome of a READ, whoever wanted it. */
+/* Takes the outcome of any READ, also of one that no order asked for. */
 void orders_looked(struct rebalancer *r, enum register_outcome outcome);
 void orders_go_on(struct rebalancer *r);
 uint64_t orders_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_level.c */
-/* An order to raise the level has come. 0, or -ERR_LEVEL with a sentence in the order. */
+/* Starts an ORDER_LEVEL. Returns 0, or -ERR_LEVEL with a sentence in order.why. */
 int level_begin(struct rebalancer *r);
-/* Whether the ring served has the level that is wanted: 0; -ERR_NOT_YET; with a sentence -ERR_LEVEL
- * (it has a higher one), -ERR_REFUSED (it does not name this node, so nobody would listen). */
+/* Returns 0 if the served ring has the ordered level, -ERR_NOT_YET if its level is lower. With a
+ * sentence in order.why: -ERR_LEVEL if its level is higher; -ERR_REFUSED if this node is not a
+ * member, because the members would ignore its requests. */
 int level_judge(struct rebalancer *r);
-/* All members of the ring served have marked their directories. */
+/* True if all members of the served ring have marked their directories. */
 bool level_is_marked(const struct rebalancer *r);
-/* Writes into the order who has not, and why. */
+/* Writes to order.why which members have not marked their directories, and why. */
 void level_tell_missing(struct rebalancer *r);
-void level_ring(struct rebalancer *r, const struct ring *next); /* it is about to be served */
+void level_ring(struct rebalancer *r, const struct ring *next); /* before `next` is served */
 void level_recv(struct rebalancer *r, const struct wire_id *from, const struct wire_peer *msg);
 void level_recv_reply(struct rebalancer *r, const struct wire_id *from,
                       const struct wire_peer *msg);
@@ -235,12 +244,12 @@ void report_recv(struct rebalancer *r, const struct wire_id *from, const struct 
 void report_recv_reply(struct rebalancer *r, const struct wire_peer *msg);
 void report_ring(struct rebalancer *r);
 void report_go_on(struct rebalancer *r, bool is_tick);
-/* Somebody waits for a permit, and the register has not answered lately. */
+/* True if a node waits for a permit and the register's last answer is too old to give one. */
 bool report_wants_answer(const struct rebalancer *r);
 uint64_t report_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_drive.c */
-/* Steps that may have begun towards one node. */
+/* The job's limit of begun steps per target node. */
 uint32_t drive_begun_max(const struct wire_job *job);
 void drive_ring(struct rebalancer *r);
 void drive_go_on(struct rebalancer *r);

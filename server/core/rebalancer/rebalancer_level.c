@@ -3,20 +3,20 @@
  * A program must never meet a ring, a message or a file of a level that it does not know. So the
  * level is raised in two steps:
  *
- *   the node that is asked                 each member of the ring, the first node as well
- *    |-- MARK (level) ---------------------->|   again every half second, until it has answered
- *    |                                       |   it marks its directory: no program that does not
- *    |                                       |   know the level starts on it any more
- *    |<----------------- MARK_REPLY (level) -|   once the mark is on disk; or why it is not
+ *   the node that got the order            each member of the ring, that node included
+ *    |-- MARK (level) ---------------------->|   repeated every half second until it has marked
+ *    |                                       |   marks its directory: a program that does not
+ *    |                                       |   know the level no longer starts on it
+ *    |<----------------- MARK_REPLY (level) -|   once the mark is on disk, or with an error
  *    |
- *    '-- all have answered: the ring served, with the new level, is put to the register
+ *    '-- all have marked: proposes the served ring with the new level
  *
- * The register decides that ring only if it follows the one served, so its members are exactly
- * those that have answered. If another ring was quicker, its new members are asked as well, and the
- * ring with the new level is computed anew.
+ * The register decides that ring only as the successor of the served ring, so its members are
+ * exactly those that have marked. If another ring is decided first, its new members are asked too,
+ * and the ring with the new level is computed again.
  *
- * A mark is never taken back, so an answer stays true, and a raise that fails half way does no
- * harm: the members that are marked cannot go back to an older program, and the next order goes on.
+ * A mark is never removed, so a reply stays true. A raise that fails half way does no harm: the
+ * marked members cannot go back to an older program, and the next order continues the raise.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -25,7 +25,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Names in a sentence; of more members only the number is told. */
+/* Most members named in a sentence; further ones are only counted. */
 #define NAMES_MAX 4u
 
 static bool is_raising(const struct rebalancer *r)
@@ -43,7 +43,8 @@ static void reply(struct rebalancer *r, const struct wire_id *to, uint32_t level
     e->msg = (struct wire_peer){.type = PEER_MARK_REPLY, .error = error, .u.mark_level = level};
 }
 
-/* Unless it is being marked already: then whoever needs this level asks again. */
+/* Starts marking, unless a mark is being written: then the node that needs this level asks
+ * again. */
 static void mark_directory(struct rebalancer *r, uint32_t level)
 {
     if (r->mark.writing)
@@ -62,7 +63,7 @@ static void wait_for_mark(struct rebalancer_mark *mark, const struct wire_id *id
         mark->askers[mark->n_askers++] = *id;
 }
 
-/* Whoever is no member has no say about a step that cannot be taken back. */
+/* Requests from non-members are ignored, because a mark cannot be undone. */
 void level_recv(struct rebalancer *r, const struct wire_id *from, const struct wire_peer *msg)
 {
     uint32_t level = msg->u.mark_level;
@@ -212,7 +213,8 @@ static enum missing missing_of(const struct rebalancer *r, size_t member)
     return r->raise.error[member] == ERR_LEVEL ? MISSING_OLD : MISSING_FAILED;
 }
 
-/* "n2, n3 and n5". Returns how many they are; *ret_error: of the first. */
+/* Appends the members that are missing for this reason, as in "n2, n3 and n5". Returns their
+ * number; *ret_error is the error of the first. */
 static uint32_t add_names(const struct rebalancer *r, enum missing why, struct text *t,
                           int *ret_error)
 {
@@ -287,7 +289,8 @@ static void ask(struct rebalancer *r, const struct wire_id *id)
     e->msg = (struct wire_peer){.type = PEER_MARK, .u.mark_level = r->order.value};
 }
 
-/* As many as there is room for; the others in the next step, which is at once. */
+/* Sends as many requests as the effects have room for. The rest go in the next step, which is due
+ * at once. */
 void level_go_on(struct rebalancer *r)
 {
     struct rebalancer_raise *raise = &r->raise;

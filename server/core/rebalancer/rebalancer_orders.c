@@ -1,4 +1,4 @@
-/* rebalancer_orders: what an operator wants, one thing at a time.
+/* rebalancer_orders: carries out orders from operators, one at a time.
  *
  *            COMMIT, PAUSE ...
  *                  |
@@ -6,25 +6,25 @@
  *   +---------> WAITING ------------------------> ASKED
  *   |            ^ | |                              |
  *   |            | | '-- no such job --> LOOKING    |
- *   |            '-|------ a ring holds ----'       |
- *   |              | the ring shows it              | DECIDED
+ *   |            '-|--- register was read --'       |
+ *   |              | the ring shows the result      | DECIDED
  *   |              v                                |
  *   |            DONE <-----------------------------+
  *   |                                               |
  *   +-----------------------------------------------+ CONFLICT, UNKNOWN, BUSY, NOTHING
  *
- * PAUSE, RESUME, CANCEL and new bounds are computed anew from each newer ring until one shows what
- * was wanted. A job that this node does not know may have been committed elsewhere a moment ago:
- * the register is asked (LOOKING) before anybody hears that there is none.
+ * For PAUSE, RESUME, CANCEL and new bounds, the proposal is recomputed from each newer ring until a
+ * ring shows the result. A job that this node does not know may have just been committed on another
+ * node, so the register is read (LOOKING) before the order fails with ERR_NO_JOB.
  *
- * COMMIT is not computed anew: a plan is of one ring, and so is the ring that makes it a job.
- * Whether that one has won is seen in any later ring, by the job's number, text and time; until
- * there is one, the same bytes are put again, which cannot make two jobs of it. While a job is
- * under way each of its steps makes another ring, and the plan has lost against that as well
- * (STALE_PLAN): whoever asked makes it anew and orders it again.
+ * A COMMIT is never recomputed: a plan belongs to one ring, and so does the ring that turns it into
+ * a job. Any later ring shows whether the proposal won, by the job's number, text and start time.
+ * Until such a ring arrives the same bytes are proposed again, which cannot create two jobs. While
+ * a job is under way, each of its steps makes a new ring, and a plan can lose against those too
+ * (STALE_PLAN). The caller then makes a new plan and orders again.
  *
- * LEVEL is computed anew like the first ones, and put only once all members of the ring that it
- * follows have marked their directories (rebalancer_level.c).
+ * LEVEL is recomputed like PAUSE. It is proposed only once all members of the served ring have
+ * marked their directories (rebalancer_level.c).
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -67,7 +67,7 @@ static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, 
                                                             : wire_ring_pack(next, &o->ring);
 }
 
-/* 0, or why not. */
+/* Returns 0, or the negative error with which the order fails. */
 static int begin_commit(struct rebalancer *r, const struct rebalancer_event *in)
 {
     struct arena arena;
@@ -86,7 +86,8 @@ static int begin_commit(struct rebalancer *r, const struct rebalancer_event *in)
     return rc;
 }
 
-/* The ring served is as late as the one that makes the plan a job, so it tells what came of it. */
+/* Ends a COMMIT. The served ring has at least the proposed epoch, so it shows whether the proposal
+ * won. */
 static void judge_commit(struct rebalancer *r)
 {
     const struct rebalancer_order_held *o = &r->order;
@@ -102,7 +103,7 @@ static void judge_commit(struct rebalancer *r)
     finish(r, -ERR_STALE_PLAN, NULL);
 }
 
-/* ---- the others -------------------------------------------------------------------------- */
+/* ---- other orders ------------------------------------------------------------------------ */
 
 static const struct wire_job *find_job(const struct rebalancer *r, uint32_t number)
 {
@@ -119,7 +120,7 @@ static bool sets_bound(const struct rebalancer_order_held *o)
     return o->order >= ORDER_LIMIT && o->order <= ORDER_SLOTS;
 }
 
-/* As the order wants them. */
+/* The bounds with the order's value applied. */
 static struct wire_job_bounds new_bounds(const struct rebalancer_order_held *o,
                                          struct wire_job_bounds bounds)
 {
@@ -137,7 +138,7 @@ static bool has_bounds(const struct wire_job *job, struct wire_job_bounds bounds
     return memcmp(&job->bounds, &bounds, sizeof(bounds)) == 0;
 }
 
-/* The ring shows what was wanted. */
+/* True if the job already is as the order asks. */
 static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_job *job)
 {
     switch (o->order) {
@@ -200,7 +201,7 @@ static void put_edited(struct rebalancer *r)
 static void look_again(struct rebalancer *r)
 {
     if (!put_is_free(r))
-        return; /* or the ring that holds is about to be served here */
+        return; /* busy, or the current ring is about to be served here */
     if (r->order.has_looked && ring_epoch(r->ring) >= r->put.wait_epoch) {
         finish(r, -ERR_NO_JOB, NULL);
         return;
@@ -227,7 +228,8 @@ static void change_job(struct rebalancer *r)
         put_edited(r);
 }
 
-/* Any ring tells what came of it: the level never falls. False: it is to be raised yet. */
+/* Ends a LEVEL order if the served ring settles it; any ring can, because the level never falls.
+ * Returns false if the level has yet to be raised. */
 static bool judge_level(struct rebalancer *r)
 {
     int rc = level_judge(r);
@@ -309,7 +311,7 @@ void orders_changed(struct rebalancer *r, enum register_outcome outcome, const c
     struct rebalancer_order_held *o = &r->order;
 
     if (o->phase != ORDER_ASKED)
-        return; /* a ring has told before */
+        return; /* a served ring has already ended the order */
     o->phase = ORDER_WAITING;
     if (outcome == REGISTER_DECIDED) {
         finish(r, 0, NULL);
@@ -332,14 +334,14 @@ void orders_looked(struct rebalancer *r, enum register_outcome outcome)
     r->order.has_looked = outcome == REGISTER_DECIDED;
 }
 
-/* Its time is over. */
+/* Ends an order whose deadline has passed. */
 static void give_up(struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
     bool may_hold = o->is_unknown || o->phase == ORDER_ASKED;
 
     if (o->order == ORDER_LEVEL && ring_epoch(r->ring) >= o->epoch)
-        may_hold = false; /* another ring has that epoch, or none was put */
+        may_hold = false; /* another ring has that epoch, or none was proposed */
     if (may_hold) {
         finish(r, -ERR_UNKNOWN_OUTCOME, NULL);
     } else if (o->order == ORDER_LEVEL && !level_is_marked(r)) {

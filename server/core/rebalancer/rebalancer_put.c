@@ -1,18 +1,18 @@
-/* rebalancer_put: the register has one operation at a time, and so have we.
+/* rebalancer_put: proposes rings and reads the register, one operation at a time, as the register
+ * requires. After each outcome, the next operation waits:
  *
- *   free --CHANGE, READ--> asked --outcome--> free, once
- *
- *     DECIDED, CONFLICT   the ring of that epoch is served here: what is next follows it. Or the
- *                         one before it is, with other bytes than it was served with (register.h)
- *     UNKNOWN, NOTHING    a rest has passed. If our ring is decided later, it is served then, and
- *                         what is put meanwhile from the older ring loses against it
- *     BUSY, REFUSED       a rest has passed
+ *     DECIDED, CONFLICT   until the ring of that epoch is served here, because the next ring must
+ *                         follow it; or until the ring before it is served with corrected bytes
+ *                         (register.h). At most REBALANCER_SERVED_MS.
+ *     UNKNOWN, NOTHING    for a pause. If our ring is decided later, it is served then, and any
+ *                         ring proposed meanwhile from the older ring loses against it.
+ *     BUSY, REFUSED       for a pause.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <assert.h>
 
-#define VOTE_DOUBLINGS_MAX 3u /* to 40 s: it may have come to life */
+#define VOTE_DOUBLINGS_MAX 3u /* up to 40 s: the member may have recovered by then */
 
 static bool is_served(const struct rebalancer *r)
 {
@@ -74,8 +74,8 @@ void put_rest(struct rebalancer *r, uint64_t ms)
     r->put.rest_ms = r->now_ms + ms / 2 + prng_below(&r->prng, ms);
 }
 
-/* It may be up and have a disk that hangs. No ring is decided while it is asked: if nobody else is
- * left to be asked, that is to be seldom. */
+/* Notes a new voter that did not answer: it may be up with a hanging disk. No ring is decided while
+ * it is being asked, so if no other candidate is left, the pause between tries doubles. */
 static void pass_over(struct rebalancer *r)
 {
     uint32_t doublings =
@@ -93,7 +93,7 @@ void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t e
     enum put_kind kind = r->put.kind;
 
     if (kind == PUT_NOTHING)
-        return; /* nothing was asked */
+        return; /* no operation was under way */
     r->put.kind = PUT_NOTHING;
     if (outcome != REGISTER_BUSY)
         r->put.n_vain =
@@ -123,7 +123,7 @@ void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t e
     }
     if (!wire_id_is_zero(&r->put.voter) && outcome != REGISTER_DECIDED && outcome != REGISTER_BUSY)
         pass_over(r);
-    r->is_due |= outcome != REGISTER_DECIDED; /* else with the ring */
+    r->is_due |= outcome != REGISTER_DECIDED; /* DECIDED: set when the ring is served */
     if (kind == PUT_ORDER)
         orders_changed(r, outcome, why);
     else if (kind == PUT_READ)

@@ -1,24 +1,24 @@
-/* rebalancer_report: how the filling of slots comes on, from their nodes to whoever drives, and
- * back how long their sources may be sealed.
+/* rebalancer_report: nodes report the progress of their fillings to the driver. Its reply is a
+ * permit: the time within which they may seal their sources.
  *
  *   node                                              driver
- *    |-- REPORT (all that it fills) -------------------->|   when one is caught up, ready or stuck:
- *    |<------------------- REPORT_REPLY (seal_ms) -------|   at once, or with what is sealed
- *    |                                                   |   just then; else once a second
+ *    |-- REPORT (all its fillings) --------------------->|   once a second; and when a filling is
+ *    |<------------------- REPORT_REPLY (seal_ms) -------|   caught up, ready or stuck: at once,
+ *    |                                                   |   or shortly if others are sealed
  *    |                                                   |
  *    |<------------------- REPORT_REPLY (seal_ms) -------|   again, when the register has answered
  *
- * A report has all that the node fills, and an answer needs no question, so any of them may be
- * lost. Fillings are known by their incarnation; one that the ring does not know (any more) means
- * nothing.
+ * A report lists all fillings of the node, and a reply needs no matching report, so any of these
+ * messages may be lost. A filling is identified by its incarnation; one that is not in the ring is
+ * ignored.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <assert.h>
 
-/* ---- telling ----------------------------------------------------------------------------- */
+/* ---- sending reports --------------------------------------------------------------------- */
 
-/* The driver has to do something about it. */
+/* True for the phases on which the driver must act. */
 static bool is_news(enum wire_fill_phase phase)
 {
     return phase == FILL_CAUGHT_UP || phase == FILL_READY || phase == FILL_STUCK;
@@ -30,8 +30,8 @@ static void report_by(struct rebalancer *r, uint64_t ms)
         r->report_ms = ms;
 }
 
-/* They will be ready any moment, and had better be in the same ring: the next one waits for this
- * one to be decided. */
+/* True if a filling is sealed. It will be ready in a moment, and should go into the same ring: a
+ * further ring would have to wait until the first is decided. */
 static bool has_sealed(const struct rebalancer *r)
 {
     for (uint32_t i = 0; i < r->n_fillings; i++)
@@ -54,7 +54,7 @@ void report_filling(struct rebalancer *r, const struct wire_filling *filling)
     }
     if (i == r->n_fillings) {
         if (r->n_fillings == LIMIT_FILLINGS_MAX)
-            return; /* it is told of again, when there is room */
+            return; /* the worker reports it again, when there may be room */
         r->fillings[r->n_fillings++].phase = FILL_PHASE_NONE;
     }
     is_new = filling->phase != r->fillings[i].phase && is_news(filling->phase);
@@ -100,9 +100,9 @@ void report_ring(struct rebalancer *r)
     permit(r);
 }
 
-/* ---- hearing ----------------------------------------------------------------------------- */
+/* ---- receiving reports ------------------------------------------------------------------- */
 
-/* What is left of the time for which the register's last answer is good. */
+/* Milliseconds left in which the register's last answer permits sealing. */
 static uint32_t seal_left_ms(const struct rebalancer *r)
 {
     uint64_t ago_ms = r->now_ms - r->put.answered_ms;
@@ -148,7 +148,7 @@ static struct rebalancer_begun *find_begun(struct rebalancer *r, uint64_t incarn
     return NULL;
 }
 
-/* True: it waits for a permit. */
+/* Records a reported filling. Returns true if it waits for a permit. */
 static bool take_filling(struct rebalancer *r, uint32_t from, const struct wire_filling *filling)
 {
     struct rebalancer_begun *begun = find_begun(r, filling->incarnation);
@@ -203,7 +203,8 @@ static void send_report(struct rebalancer *r)
                                 .u.report = {.fillings = r->fillings, .n_fillings = r->n_fillings}};
 }
 
-/* Room for what else a step may want: an outcome and a change. */
+/* Sends the permits that are owed. Leaves room for the step's other effects: an outcome and a
+ * change. */
 static void pay_owed(struct rebalancer *r)
 {
     const struct wire_ring *w = ring_wire(r->ring);

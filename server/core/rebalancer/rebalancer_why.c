@@ -1,13 +1,15 @@
-/* rebalancer_why: why a step does not go on, in a sentence; after a colon, what to do if it does
- * not go on by itself. Any node can say most of it: that needs the ring, who is up, and what the
- * node that is to hold the slot tells everybody of itself. Whom the driver does not reach, and that
- * the voters come to no decision, only the driver can say.
+/* rebalancer_why: explains in one sentence why a step is held up. If the operator must act, the
+ * remedy follows after a colon.
+ *
+ * Any node can give most of the reasons, from the ring, the nodes that are up, and the load that
+ * the step's target announces. Only the driver knows which nodes it cannot reach, and that the
+ * voters come to no decision.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <stdio.h>
 
-/* Changes in a row that the register did not decide in time: one may be chance. */
+/* Register operations in a row that must time out before that is reported: one may be chance. */
 #define VAIN_LEAST 2u
 
 struct answer {
@@ -47,7 +49,7 @@ static const char *is_down(const struct rebalancer *r, uint32_t member, const ch
 
 /* ---- the cluster --------------------------------------------------------------------------- */
 
-/* Nothing can change hands. */
+/* Why no ring can be decided, or NULL. */
 static const char *why_undecided(const struct rebalancer *r, struct answer a)
 {
     const struct wire_ring *w = ring_wire(r->ring);
@@ -71,7 +73,8 @@ static const char *why_undecided(const struct rebalancer *r, struct answer a)
     return a.text;
 }
 
-/* No step is left: who votes is still to change, which needs those that vote before and after. */
+/* Why a job without steps has not ended, or NULL. The voters have yet to change, which needs both
+ * the old and the new voters. */
 static const char *why_unended(const struct rebalancer *r, struct answer a)
 {
     const struct wire_ring *w = ring_wire(r->ring);
@@ -89,7 +92,8 @@ static const char *why_unended(const struct rebalancer *r, struct answer a)
 
 /* ---- a step that has begun ----------------------------------------------------------------- */
 
-/* Who holds it is copied from, unless it is the slot itself that is lost. */
+/* True if the step copies from `slot`: a MOVE from its own slot, other steps from any READY
+ * slot. */
 static bool is_source(const struct wire_ring *w, const struct wire_step *step, uint32_t slot)
 {
     size_t at = (size_t)step->partition * w->n_slots + slot;
@@ -113,7 +117,8 @@ static const char *why_sources(const struct rebalancer *r, const struct wire_ste
     return "too few copies are left to make another one: start the nodes that are down";
 }
 
-/* A slot heals what a majority of all slots without it can tell (heal.c). */
+/* True if a slot can heal a damaged record: the other READY slots must be a majority of all counted
+ * slots (heal.c). */
 static bool can_be_healed(const struct wire_ring *w, uint32_t partition)
 {
     uint32_t n_ready = 0, n_counted = 0;
@@ -178,9 +183,9 @@ static const char *why_halted(const struct rebalancer *r, const struct wire_step
     return a.text;
 }
 
-/* ---- one that has not ---------------------------------------------------------------------- */
+/* ---- a step that has not begun ------------------------------------------------------------- */
 
-/* Of the same partition, before it in the list or under way. */
+/* True if another step of the same partition is earlier in the list or under way. */
 static bool has_another_first(const struct wire_ring *w, const struct wire_step *step)
 {
     bool is_before = true;
@@ -229,8 +234,9 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
                : NULL;
 }
 
-/* Who drives the job has to reach its voters and the targets of steps; who is filling a slot, those
- * that have it. To anybody else they are just up. */
+/* True if this node itself must reach the member. The driver must reach the voters and the targets
+ * of steps; a target must reach the holders of its partition. For other nodes, being up is
+ * enough. */
 static bool is_needed_here(const struct rebalancer *r, const struct wire_step *step,
                            uint32_t member)
 {

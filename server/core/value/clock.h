@@ -37,13 +37,12 @@
 
 #define CLOCK_LEASE_MS 1000u
 #define CLOCK_LEASE_MAX_MS 16000u
-/* Pause before a failed renewal is retried. A full disk refuses at once, so retries need a
- * pause. */
+/* Pause before a failed renewal is retried, because a full disk refuses at once. */
 #define CLOCK_AGAIN_MS 50u
 /* Longest wait, after a start, for the wall clock to pass the stored bound: one lease, plus the
  * time by which a stamp may have been ahead. */
 #define CLOCK_START_MS (CLOCK_LEASE_MS + LIMIT_CLOCK_AHEAD_MS)
-/* Bits of a stamp that hold the era. Each step back of the clock uses one era. An era can be reused
+/* Bits of a stamp that hold the era. Each use of the back rule takes one era. An era can be reused
  * once the time has passed its last stamp, so eras run out only if the clock keeps jumping back and
  * forth. The remaining bits allow 4096 stamps per millisecond, more than a worker makes. */
 #define CLOCK_ERA_BITS 4
