@@ -336,16 +336,18 @@ static void print_table(const struct team *team, const json_t *o)
     int i;
 
     text_show_count(s->reads.count + s->writes.count, count, sizeof(count));
-    printf("%s operations in %.1f s, %" PRIu64 " errors, %" PRIu64 " not found\n\n", count,
-           team->seconds, s->errors, s->not_found);
+    printf("%s operation%s in %.1f s, %" PRIu64 " error%s, %" PRIu64 " not found\n\n", count,
+           text_plural(s->reads.count + s->writes.count), team->seconds, s->errors,
+           text_plural(s->errors), s->not_found);
     printf("%-7s %12s %11s %10s %10s %10s %10s\n", "", "OPS", "OPS/S", "P50", "P99", "P99.9",
            "MAX");
     print_side("all", o);
     print_side("reads", json_object_get(o, "reads"));
     print_side("writes", json_object_get(o, "writes"));
-    printf("\n%" PRIu64 " keys of %" PRIu64 " bytes, %" PRIu64 " clients x %" PRIu64 ", %" PRIu64
+    printf("\n%" PRIu64 " key%s of %" PRIu64 " byte%s, %" PRIu64 " client%s x %" PRIu64 ", %" PRIu64
            " %% reads",
-           c->keys, c->value_size, c->clients, c->depth, c->reads);
+           c->keys, text_plural(c->keys), c->value_size, text_plural(c->value_size), c->clients,
+           text_plural(c->clients), c->depth, c->reads);
     if (c->rate)
         printf(", open loop at %" PRIu64 "/s", c->rate);
     printf("\nthis client used %.1f s of CPU\n", team->client_cpu);

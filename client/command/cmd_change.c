@@ -179,8 +179,9 @@ static void report_committed(const struct change *c, const struct quoit_plan *pl
     if (plan->n_steps == n_seen)
         return;
     text_show_bytes(plan->n_bytes, data, sizeof(data));
-    printf("Job %u had gone on meanwhile, so it is %zu slots now, %s.\n",
-           plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps, data);
+    printf("Job %u had gone on meanwhile, so it is %zu slot%s now, %s.\n",
+           plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
+           text_plural(plan->n_steps), data);
 }
 
 static int commit(struct change *c, uint64_t epoch, size_t n_seen)

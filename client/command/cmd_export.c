@@ -178,8 +178,10 @@ static int finish(struct export *ex)
     if (ex->broken)
         return CLI_ERROR; /* cli_finish says why; how far the readers had got means nothing */
     if (ex->unprintable > 0)
-        report("export: %" PRIu64 " records have a sort key and were left out; --jsonl has them",
-               ex->unprintable);
+        report("export: %" PRIu64 " %s left out; --jsonl has %s", ex->unprintable,
+               ex->unprintable == 1 ? "record has a sort key and was"
+                                    : "records have a sort key and were",
+               ex->unprintable == 1 ? "it" : "them");
     if (ex->failed_in_row >= EXPORT_FAILURES_MAX)
         report("export: INCOMPLETE: given up after %u of %u partitions", ex->first,
                ex->n_partitions);

@@ -229,7 +229,7 @@ static void print_bounds(const struct quoit_job *job)
     }
     if (job->slots_at_once) {
         print_label("At once");
-        printf("%u slots into each node\n", job->slots_at_once);
+        printf("%u slot%s into each node\n", job->slots_at_once, text_plural(job->slots_at_once));
     }
 }
 
@@ -246,8 +246,8 @@ static void print_progress(const struct job_view *v)
     print_label("Data");
     puts(text);
     print_label("Slots");
-    printf("%u of %u have changed hands, %u are under way\n", v->n_done, v->job->n_steps,
-           v->all->n_begun);
+    printf("%u of %u %s changed hands, %u %s under way\n", v->n_done, v->job->n_steps,
+           v->n_done == 1 ? "has" : "have", v->all->n_begun, v->all->n_begun == 1 ? "is" : "are");
     if (v->all->pause_us) {
         text_show_us(v->all->pause_us, pause, sizeof(pause));
         print_label("Pauses");
@@ -280,7 +280,7 @@ static void print_job(const struct job_view *v)
 
         text_show_bytes(v->job->n_bytes, data, sizeof(data));
         print_label("Planned");
-        printf("%u slots, %s\n", v->job->n_steps, data);
+        printf("%u slot%s, %s\n", v->job->n_steps, text_plural(v->job->n_steps), data);
         if (job_drained(v->job, drained, sizeof(drained))) {
             print_label("Left");
             printf("%s: can be switched off\n", drained);

@@ -71,9 +71,9 @@ static void explain_service(const struct quoit_status *s)
 
 static void explain(const struct quoit_status *s, const struct voters *v)
 {
-    printf("%zu of %zu voters are not up:%s. Nothing about the cluster can be\n"
+    printf("%zu of %zu voters %s not up:%s. Nothing about the cluster can be\n"
            "changed until %zu of them are.\n",
-           v->n - v->n_up, v->n, v->away, v->n / 2 + 1);
+           v->n - v->n_up, v->n, v->n - v->n_up == 1 ? "is" : "are", v->away, v->n / 2 + 1);
     explain_service(s);
     if (v->answers_older)
         printf("If the others run a newer version, this is an upgrade, and nothing is lost: start\n"

@@ -41,7 +41,7 @@ static bool misses_replica(const struct quoit_status *s)
 static const char *consequence(const struct quoit_status *s)
 {
     if (s->n_no_quorum > 0)
-        return "Requests for the keys there are refused (exit 8), but at `one`, while one "
+        return "Requests for the keys there are refused (exit 8), except at `one` while one "
                "replica is up.";
     if (s->n_no_write > 0)
         return "Gets and deletes go on; puts there are refused for want of space (exit 1), or "
@@ -289,7 +289,8 @@ static void print_job(const struct job_view *v)
         snprintf(text, sizeof(text), "%s   %.0f %%   %s", asked, v->fraction * 100, progress);
     printf("\n%-7s ", label);
     cli_words(text, 8);
-    printf("%8s%u slots under way, %u to go", "", v->all->n_begun, v->all->n_left);
+    printf("%8s%u slot%s under way, %u to go", "", v->all->n_begun, text_plural(v->all->n_begun),
+           v->all->n_left);
     text_show_us(v->all->pause_us, pause, sizeof(pause));
     if (v->all->pause_us)
         printf("; slot pause p99 %s", pause);

@@ -72,7 +72,7 @@ static size_t name_nodes(const struct quoit_upgrade *u, uint32_t level, char *re
         n++;
     }
     if (total > n)
-        snprintf(ret + len, size - len, " and %zu others", total - n);
+        snprintf(ret + len, size - len, " and %zu other%s", total - n, text_plural(total - n));
     return total;
 }
 

@@ -66,7 +66,8 @@ static int follow_end(struct follow *f, const struct job_view *v)
     text_show_seconds(ms / 1000, took, sizeof(took));
     text_show_bytes(v->job->n_bytes, data, sizeof(data));
     if (talk && done)
-        printf("Job %u is done: %u slots, %s, in %s.\n", f->number, v->job->n_steps, data, took);
+        printf("Job %u is done: %u slot%s, %s, in %s.\n", f->number, v->job->n_steps,
+               text_plural(v->job->n_steps), data, took);
     if (talk && job_drained(v->job, drained, sizeof(drained)))
         printf("Can be switched off: %s\n", drained);
     else if (talk && !done && v->job->replaced_by)

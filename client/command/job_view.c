@@ -96,7 +96,8 @@ void job_show(const struct job_view *v, char *ret, size_t size)
 
     text_show_sizes(v->bytes_done, "/", v->job->n_bytes, data, sizeof(data));
     if (v->job->state == QUOIT_JOB_CANCELLING) {
-        snprintf(ret, size, "cancelled: %u slots are finished first", v->all->n_left);
+        snprintf(ret, size, "cancelled: %u %s finished first", v->all->n_left,
+                 v->all->n_left == 1 ? "slot is" : "slots are");
     } else if (v->job->state == QUOIT_JOB_PAUSED) {
         snprintf(ret, size, "%s  paused", data);
     } else if (v->seconds_left) {

@@ -114,11 +114,12 @@ static void print_moves(const struct quoit_plan *p)
     if (p->n_steps == 0)
         snprintf(text, sizeof(text), "none: the data stays where it is");
     else if (p->n_steps <= p->lower_bound)
-        snprintf(text, sizeof(text), "%s slots, %s: the fewest that balance the ring", slots, data);
+        snprintf(text, sizeof(text), "%s slot%s, %s: the fewest that balance the ring", slots,
+                 text_plural(p->n_steps), data);
     else
         snprintf(text, sizeof(text),
-                 "%s slots, %s; %" PRIu64 " more than the fewest, for the zones", slots, data,
-                 (uint64_t)p->n_steps - p->lower_bound);
+                 "%s slot%s, %s; %" PRIu64 " more than the fewest, for the zones", slots,
+                 text_plural(p->n_steps), data, (uint64_t)p->n_steps - p->lower_bound);
     print_line("Moves", text);
 }
 
@@ -133,14 +134,15 @@ static void print_replaced(const struct quoit_plan *p)
         return;
     n_dropped = p->replaces->n_steps - p->n_replaces_moved;
     text_show(slice_str(p->replaces->text), what, sizeof(what));
-    snprintf(left, sizeof(left), "the other %u stay where they are unless this plan moves them",
-             n_dropped);
-    snprintf(text, sizeof(text),
-             "job %u (%s), which %s: %u of its %u slots have moved or are moving%s%s",
+    snprintf(left, sizeof(left), "the other %u %s", n_dropped,
+             n_dropped == 1 ? "stays where it is unless this plan moves it"
+                            : "stay where they are unless this plan moves them");
+    snprintf(text, sizeof(text), "job %u (%s), which %s: %u of its %u slot%s %s%s%s",
              p->replaces->number, what,
              p->replaces->state == QUOIT_JOB_PAUSED ? "is paused" : "goes on until you agree",
-             p->n_replaces_moved, p->replaces->n_steps, n_dropped ? "; " : "",
-             n_dropped ? left : "");
+             p->n_replaces_moved, p->replaces->n_steps, text_plural(p->replaces->n_steps),
+             p->n_replaces_moved == 1 ? "has moved or is moving" : "have moved or are moving",
+             n_dropped ? "; " : "", n_dropped ? left : "");
     print_line("Replaces", text);
 }
 
@@ -152,15 +154,16 @@ static void show_leaver(const struct quoit_share *s, char *ret, size_t size)
         snprintf(ret, size, "%s was to leave, and still does: this plan empties it", s->name);
     else if (!s->up)
         snprintf(ret, size,
-                 "%s is lost, and %u slots are still without the replica that it had: `quoit admin "
-                 "remove %s` has them made anew",
-                 s->name, s->slots_after, s->name);
+                 "%s is lost, and %u %s still without the replica that it had: `quoit admin "
+                 "remove %s` has %s made anew",
+                 s->name, s->slots_after, s->slots_after == 1 ? "slot is" : "slots are", s->name,
+                 s->slots_after == 1 ? "it" : "them");
     else
         snprintf(
             ret, size,
-            "%s was to leave, and stays a member with %u slots: `quoit admin drain %s` goes on "
+            "%s was to leave, and stays a member with %u slot%s: `quoit admin drain %s` goes on "
             "emptying it, `quoit admin weight %s 1` keeps it",
-            s->name, s->slots_after, s->name, s->name);
+            s->name, s->slots_after, text_plural(s->slots_after), s->name, s->name);
 }
 
 static void print_left(const struct quoit_plan *p)
@@ -177,8 +180,8 @@ static void print_left(const struct quoit_plan *p)
     }
     if (p->n_left == 0 || told)
         return;
-    snprintf(text, sizeof(text), "%u slots, which `quoit admin balance` would move afterwards",
-             p->n_left);
+    snprintf(text, sizeof(text), "%u slot%s, which `quoit admin balance` would move afterwards",
+             p->n_left, text_plural(p->n_left));
     print_line("Left", text);
 }
 
@@ -250,7 +253,7 @@ static void print_zones(const struct quoit_plan *p)
     size_t at;
 
     if (n < 2) {
-        print_line("Zones", "all nodes are in one: what ends it ends every replica");
+        print_line("Zones", "all nodes are in one: if that zone fails, every replica fails");
         return;
     }
     if (n == p->n_replicas_after)

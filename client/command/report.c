@@ -192,8 +192,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report("%s: %s%s%s%s.", head, text, *r->node ? " (" : "", r->node, *r->node ? ")" : "");
     }
     if (cli->verbose)
-        report("error %s, sent %u times, last to %s", quoit_error_name(r->code), r->attempts,
-               *r->node ? r->node : "nobody");
+        report("error %s, sent %u time%s, last to %s", quoit_error_name(r->code), r->attempts,
+               text_plural(r->attempts), *r->node ? r->node : "nobody");
     /* exit 6 would say that the write may have been stored */
     return r->code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(r->code);
 }

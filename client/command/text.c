@@ -349,6 +349,11 @@ void text_show(struct slice bytes, char *ret, size_t size)
     ret[at < size ? at : size - 1] = '\0';
 }
 
+const char *text_plural(uint64_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
 void text_show_bytes(uint64_t n, char *ret, size_t size)
 {
     static const char *const names[] = {"KiB", "MiB", "GiB", "TiB"};

@@ -39,6 +39,8 @@ int text_show_lines(struct slice bytes, struct buf *out);
 void text_show_bytes(uint64_t n, char *ret, size_t size);
 /* Two sizes in the unit of the larger: "48.0 -> 32.1 GiB", with " -> " between them. */
 void text_show_sizes(uint64_t a, const char *between, uint64_t b, char *ret, size_t size);
+/* The ending of a noun after the number n: "" for 1, else "s". */
+const char *text_plural(uint64_t n);
 /* "34,924" */
 void text_show_count(uint64_t n, char *ret, size_t size);
 /* "930 us", "2.6 ms", "1.3 s" */

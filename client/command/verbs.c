@@ -14,23 +14,23 @@
 
 /* What the verbs that change the cluster have in common. */
 #define ABOUT_CHANGE                                                                               \
-    "First comes the plan: what each node will hold, what is copied and how long that\n"           \
-    "takes. Nothing happens before you agree. Keys can be read and written all the\n"              \
-    "while. Ctrl-C leaves the job running. Several changes fit one plan:\n"                        \
+    "The command first shows the plan: what each node will hold, how much is copied\n"             \
+    "and how long that takes. Nothing changes until you confirm. Keys can be read\n"               \
+    "and written throughout. Ctrl-C leaves the job running. One plan can combine:\n"               \
     "add NODE... drain NODE... remove NODE... replace DEAD NEW weight NODE WEIGHT\n"               \
-    "One job at a time: a plan takes the place of the job under way, and says what\n"              \
-    "that had done."
+    "Only one job runs at a time: a new plan replaces the running job, and shows how\n"            \
+    "far that job got."
 #define CHANGE_TAKES                                                                               \
     .outputs = "table|json|jsonl", .options = OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_DETACH, OPT_END),  \
     .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_QUIET, OPT_END),                 \
-    .exits = "0 done, 1 not agreed to, 5 no node reachable, 6 outcome unknown,\n"                  \
+    .exits = "0 done, 1 not confirmed, 5 no node reachable, 6 outcome unknown,\n"                  \
              "      9 refused or out of date: nothing was changed, 10 cancelled or replaced,\n"    \
              "      130 Ctrl-C: a job that was committed goes on",                                 \
     .run = cmd_admin_change
 
 #define ABOUT_JOBS                                                                                 \
-    "The oldest first. What was asked for and by whom, when, how long it took, how\n"              \
-    "much moved."
+    "One line per job, oldest first: the change, who asked for it, when it began,\n"               \
+    "how long it took and how much data it moved."
 #define JOBS_TAKE                                                                                  \
     .outputs = "table|json|jsonl", .options = OPTIONS(OPT_END),                                    \
     .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),                            \
@@ -42,8 +42,8 @@ static const struct verb verbs[] = {
         .name = "get",
         .usage = "KEY",
         .summary = "Print the value of KEY.",
-        .about = "The bytes go to stdout exactly as stored. A terminal gets text: bytes\n"
-                 "that it would obey are shown in hexadecimal, and a newline is added.",
+        .about = "The bytes go to stdout exactly as stored. On a terminal, unprintable bytes are\n"
+                 "shown in hexadecimal and a newline is added.",
         .examples = "  quoit get user:42\n"
                     "  quoit get photo:7 > photo.jpg\n"
                     "  quoit get --hex 00ff10              a key that is not text\n"
@@ -63,8 +63,8 @@ static const struct verb verbs[] = {
         .name = "put",
         .usage = "KEY VALUE|-|@FILE",
         .summary = "Store VALUE under KEY, replacing what was there.",
-        .about = "Done means: as many replicas as --consistency asks for have it on disk, synced.\n"
-                 "Keys have up to 400 bytes, values up to 8 MiB.",
+        .about = "Success means that the replicas required by --consistency have synced the value\n"
+                 "to disk. A key has at most 400 bytes, a value at most 8 MiB.",
         .examples = "  quoit put user:42 Ada\n"
                     "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
                     "  date | quoit put now -              standard input, newline included\n"
@@ -86,7 +86,7 @@ static const struct verb verbs[] = {
         .name = "del",
         .usage = "KEY",
         .summary = "Delete KEY.",
-        .about = "Deleting a key that does not exist succeeds: afterwards it does not exist.",
+        .about = "Deleting a key that does not exist succeeds too.",
         .examples = "  quoit del user:42\n"
                     "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
@@ -105,24 +105,23 @@ static const struct verb verbs[] = {
         .usage = "FILE|-",
         .summary = "Store many records, read from a file or standard input.",
         .about =
-            "The name of FILE says what it holds, and .gz or .zst is unpacked:\n"
-            "*.csv    columns named key and value, or those of --key and --value; with\n"
-            "         --key alone the row as JSON. Separators , ; or TAB, with quotes\n"
-            "*.json   objects with key and value, or the members of --key and --value;\n"
-            "         one a line (*.jsonl), or as they come, or an array\n"
-            "@FILE    the same file is what `quoit export` prints, whatever its name says,\n"
-            "         unless --format, --key or the like is given\n"
-            "others, and standard input: what `quoit export` prints. One record a line: key,\n"
-            "TAB, value; inside them TAB, newline, CR and backslash are written \\t, \\n, \\r\n"
-            "and \\\\, and all other bytes stand for themselves. The last line needs its\n"
-            "newline, too: without, it may have been cut off.\n"
-            "--format says it if the name does not. With csv and tsv backslashes are data.\n"
-            "If nothing can be understood, nothing is stored. Otherwise the lines that\n"
-            "cannot be stored are named on stderr and the others are stored. When nothing\n"
-            "can be, for the timeout, it ends and says where to go on.\n"
-            "Of several lines with one key the last one wins.\n"
-            "An import that was interrupted is simply run again. It overwrites what others\n"
-            "have written to the same keys since; so may lost requests, which it repeats.",
+            "The name of FILE, or --format, gives the format; .gz and .zst are unpacked.\n"
+            "*.csv    columns named key and value, or those named by --key and --value; with\n"
+            "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
+            "         may be quoted. In csv and tsv a backslash is data\n"
+            "*.json   objects with members key and value, or those named by --key and\n"
+            "         --value; one per line (*.jsonl), in any other layout, or in an array\n"
+            "@FILE    read as an export whatever its name, unless --format, --key or a\n"
+            "         similar option is given\n"
+            "Other names, and standard input, are read as an export (`quoit export`): one\n"
+            "record per line, as key, TAB, value. TAB, newline, CR and backslash in them are\n"
+            "written \\t, \\n, \\r and \\\\; all other bytes stand for themselves. The last line\n"
+            "needs its newline too, or it counts as cut off.\n"
+            "A file with no readable record is refused. Otherwise bad lines are listed on\n"
+            "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
+            "import stops and names the line to go on from. Of several lines with the same\n"
+            "key, the last wins. Run an interrupted import again; that overwrites what\n"
+            "others have written to the same keys since, as may the retry of a lost request.",
         .examples = "  quoit import people.csv --key email --dry-run\n"
                     "  quoit import backup.tsv.gz\n"
                     "  quoit export | quoit -e other:7400 import -\n"
@@ -144,9 +143,9 @@ static const struct verb verbs[] = {
         .name = "export",
         .usage = "",
         .summary = "Print all records, in the format that import reads.",
-        .about = "Partition by partition, each read at --consistency. What is written meanwhile\n"
-                 "may be in it or not. Two exports of the same data have the same order.\n"
-                 "Of many records -o json means -o jsonl: an object a line.",
+        .about = "Reads partition by partition, each at --consistency. Records written during the\n"
+                 "export may or may not be in it. Two exports of the same data have the same\n"
+                 "order. -o json prints the same as -o jsonl: one object per line.",
         .examples = "  quoit export > backup.tsv\n"
                     "  quoit export --jsonl | jq .key\n",
         .outputs = "raw|json|jsonl",
@@ -195,13 +194,14 @@ static const struct verb verbs[] = {
         .name = "bench",
         .usage = "",
         .summary = "Put load on the cluster and measure it.",
-        .about = "Loads its own keys, warms up, then measures. Mixes after YCSB: a 50 % reads and\n"
-                 "50 % puts, b 95 / 5, c reads only, d 95 % reads of the newest keys and 5 %\n"
-                 "inserts, f reads and read-then-put in equal parts; a, b, c and f are zipf, d is\n"
-                 "latest. Without --rate each client sends the next request when an answer comes;\n"
-                 "with it, requests start on schedule and latency counts from then, so a stall is\n"
-                 "not hidden. Rates are successes per second of the window; with --rate, up to\n"
-                 "the last success if that came later. Failures stretch neither.",
+        .about = "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
+                 "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
+                 "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
+                 "the distribution latest, the others zipf.\n"
+                 "Without --rate, a client sends its next request when a reply arrives. With\n"
+                 "--rate, requests start on a schedule and latency counts from the scheduled\n"
+                 "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
+                 "with --rate, that time extends to the last success, but never to a failure.",
         .examples = "  quoit bench\n"
                     "  quoit bench --mix b --clients 16 --duration 30s\n"
                     "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
@@ -221,11 +221,10 @@ static const struct verb verbs[] = {
         .name = "admin status",
         .usage = "[NODE]",
         .summary = "Is the cluster healthy? If not, what to do.",
-        .about =
-            "The first word is the verdict. HEALTHY: every key has all its replicas.\n"
-            "DEGRADED: something is wrong, but every key can be read and written at quorum.\n"
-            "UNAVAILABLE: some cannot. Any node answers, as it sees things. With NODE, a name\n"
-            "or the beginning of an id, only what concerns that one.",
+        .about = "The first word is the verdict. HEALTHY: every key has all its replicas.\n"
+                 "DEGRADED: something is wrong, but every key can be read and written at quorum.\n"
+                 "UNAVAILABLE: some keys cannot. Any node can answer, and gives its own view.\n"
+                 "With NODE (a name, or the start of an id), only that node is shown.",
         .examples = "  quoit admin status\n"
                     "  quoit admin status n4\n"
                     "  quoit admin status --check -q       for a monitor: only the exit code\n"
@@ -270,8 +269,8 @@ static const struct verb verbs[] = {
         .usage = "NODE...",
         .summary = "Give up nodes that are down for good.",
         .about =
-            "What they held is copied from the other replicas to the nodes that stay.\n"
-            "To put a new node in the place of a lost one: quoit admin replace.\n" ABOUT_CHANGE,
+            "Their data is copied from the other replicas to the remaining nodes.\n"
+            "To put a new node in the place of a lost one, use quoit admin replace.\n" ABOUT_CHANGE,
         .examples = "  quoit admin remove n4 --dry-run\n"
                     "  quoit admin remove n4\n",
         CHANGE_TAKES,
@@ -307,10 +306,10 @@ static const struct verb verbs[] = {
     {
         .name = "admin balance",
         .usage = "",
-        .summary = "Even out what the nodes hold, if it is not even.",
-        .about = "Seldom needed: every other change balances as well. After a replacement, after\n"
-                 "a job that was cancelled, or to reach the replicas wanted with enough "
-                 "nodes.\n" ABOUT_CHANGE,
+        .summary = "Even out the data across the nodes.",
+        .about = "Seldom needed, since every other change balances too. Use it after a\n"
+                 "replacement or a cancelled job, or to reach the wanted number of replicas once\n"
+                 "there are enough nodes.\n" ABOUT_CHANGE,
         .examples = "  quoit admin balance --dry-run\n"
                     "  quoit admin balance\n",
         CHANGE_TAKES,
@@ -321,15 +320,16 @@ static const struct verb verbs[] = {
     {
         .name = "admin job",
         .usage = "[ID] [watch|pause|resume|cancel|limit N|least N|slots N]",
-        .summary = "How a change of the cluster comes on; orders to it.",
-        .about = "Without ID, the newest job: one at most is under way. When it is paused or\n"
-                 "cancelled, slots that are under way are finished; what has moved stays. Only\n"
-                 "what was being made anew on a node that is down is given up. A cancelled\n"
-                 "job takes back what it wanted: nodes that were to leave stay.\n\n"
-                 "A job slows down when requests begin to wait. `limit` is the MB/s that each\n"
-                 "node takes in at most, whatever else is said, `least` those that it takes in\n"
-                 "however long requests wait, so that the job ends. `slots` is how many slots\n"
-                 "each node fills at a time, 32 at most. 0 is the default of each.",
+        .summary = "Show or control a job: a change of the cluster.",
+        .about = "Without ID, the newest job is meant; only one runs at a time. After pause or\n"
+                 "cancel, slots that are being moved are finished, and moved slots stay. Only\n"
+                 "slots that were being rebuilt on a node that is down are given up. Cancelling\n"
+                 "also withdraws the request: nodes that were to leave stay.\n"
+                 "\n"
+                 "A job slows down when client requests begin to wait. `limit` is the most MB/s\n"
+                 "that each node takes in, and overrides all else. `least` is the MB/s that each\n"
+                 "node takes in however long requests wait, so that the job ends. `slots` is how\n"
+                 "many slots each node fills at a time, at most 32. 0 restores a default.",
         .examples = "  quoit admin job                     how far, how fast, what waits and why\n"
                     "  quoit admin job watch               follow it to its end\n"
                     "  quoit admin job limit 50            50 MB/s into each node at most\n"
@@ -348,7 +348,7 @@ static const struct verb verbs[] = {
     {
         .name = "admin jobs",
         .usage = "",
-        .summary = "The last changes of the cluster, a line each.",
+        .summary = "List the recent changes of the cluster.",
         .about = ABOUT_JOBS,
         .examples = "  quoit admin jobs\n"
                     "  quoit admin jobs -o json | jq '.jobs[-1].state'\n",
@@ -358,7 +358,7 @@ static const struct verb verbs[] = {
     {
         .name = "admin history",
         .usage = "",
-        .summary = "Who has changed the cluster, and when: quoit admin jobs.",
+        .summary = "Who changed the cluster, and when; the same as admin jobs.",
         .about = ABOUT_JOBS,
         .examples = "  quoit admin history\n",
         JOBS_TAKE,
@@ -367,20 +367,22 @@ static const struct verb verbs[] = {
     {
         .name = "admin upgrade",
         .usage = "[LEVEL]",
-        .summary = "Which versions the nodes run; raise the cluster's level.",
-        .about = "The level of a cluster says which formats and messages all its nodes know. To\n"
-                 "upgrade, start the new version on one node after the other. Each of them can\n"
-                 "go back to the older version until the level is raised.\n\n"
-                 "Without LEVEL: which levels each node knows, and what to do next. With LEVEL:\n"
-                 "raises the cluster to it. From then on no older version starts on the data\n"
-                 "directories of these nodes, and only a backup leads back.",
-        .examples = "  quoit admin upgrade                 who knows what, and what to do next\n"
-                    "  quoit admin upgrade 2               shows what follows, asks, raises\n"
-                    "  quoit admin upgrade 2 --yes         for scripts\n",
+        .summary = "Show the nodes' versions, or raise the cluster's level.",
+        .about = "A cluster's level says which formats and messages all its nodes know. To\n"
+                 "upgrade, start the new version on one node after another. Until the level is\n"
+                 "raised, each node can go back to the older version.\n"
+                 "\n"
+                 "Without LEVEL, shows which levels each node knows and what to do next. With\n"
+                 "LEVEL, raises the cluster to it. After that no older version starts on these\n"
+                 "nodes' data directories; the only way back is a backup.",
+        .examples =
+            "  quoit admin upgrade                 each node's levels, and what to do next\n"
+            "  quoit admin upgrade 2               shows the consequences, asks, raises\n"
+            "  quoit admin upgrade 2 --yes         for scripts\n",
         .outputs = "table|json|jsonl",
         .options = OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_END),
         .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_QUIET, OPT_END),
-        .exits = "0 told, raised, or at that level already; 1 not agreed to, or not in time;\n"
+        .exits = "0 shown, raised, or already at that level; 1 not confirmed, or timed out;\n"
                  "      5 no node reachable, 6 outcome unknown, 8 no quorum, 9 refused",
         .see_also = "quoit admin status",
         .min_args = 0,
@@ -391,13 +393,12 @@ static const struct verb verbs[] = {
         .name = "admin recover",
         .usage = "",
         .summary = "How to go on when most voters are lost for good.",
-        .about =
-            "Changes nothing: it tells whether the voters can decide, and if not, what to do on\n"
-            "which machine.",
+        .about = "Changes nothing. Tells whether a majority of the voters is up and, if not, what\n"
+                 "to do on which machine.",
         .examples = "  quoit admin recover\n",
         .options = OPTIONS(OPT_END),
         .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_END),
-        .exits = "0 told, 5 no node reachable, 6 timed out",
+        .exits = "0 shown, 5 no node reachable, 6 timed out",
         .see_also = "quoit admin status, quoitd(1)",
         .min_args = 0,
         .max_args = 0,
@@ -410,11 +411,11 @@ static const struct verb verbs[] = {
 static const char exit_codes[] =
     "  0  done\n"
     "  1  error; for a write: nothing was written\n"
-    "  2  the command line is not right; nothing was done\n"
+    "  2  wrong command line; nothing was done\n"
     "  3  not found\n"
     "  5  no node could be reached, or none serves; nothing was written\n"
     "  6  a read: no answer in time; a write: sent, and its OUTCOME is UNKNOWN\n"
-    "  8  refused for want of a quorum; nothing was written\n"
+    "  8  refused for lack of a quorum; nothing was written\n"
     "  9  refused by a safety check; nothing was done\n"
     " 10  done in part\n"
     " 11  an assertion failed (bench --assert, admin status --check)\n"
@@ -489,7 +490,7 @@ void verb_help(const struct verb *verb)
         print_option(*id, verb->outputs);
     for (id = verb->common; *id != OPT_END; id++)
         print_option(*id, verb->outputs);
-    printf("Common options have a twin in the environment: QUOIT_ENDPOINTS and so on.\n"
+    printf("Common options can be set in the environment: see `quoit help environment`.\n"
            "Exit: %s\nSee also: %s\n",
            verb->exits, verb->see_also);
 }
@@ -530,7 +531,7 @@ static void help_environment(void)
 {
     int id;
 
-    printf("Each of these is used when the option is not given:\n\n");
+    printf("Each variable is used when its option is not given:\n\n");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             printf("  %-20s --%-14s %s\n", opt_find((enum opt_id)id)->env,

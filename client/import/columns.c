@@ -340,11 +340,10 @@ static int refuse_separator(char separator, char *why, size_t size)
 
     if (separator != '\t')
         text_show(slice_of(&separator, 1), shown, sizeof(shown));
-    snprintf(
-        why, size,
-        "%s separates no columns in it: --separator names the character that does, and without "
-        "it the file is looked at",
-        shown);
+    snprintf(why, size,
+             "%s separates no columns in it: --separator names the character that does, and "
+             "without it the separator is detected",
+             shown);
     return -ERR_BAD_REQUEST;
 }
 

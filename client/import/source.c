@@ -225,7 +225,7 @@ static int make_text(struct source *s, struct buf *out)
     if (r == ENOMEM)
         return cannot(s, "out of memory");
     if (r != 0 || (s->plain_end && in.len > 0)) {
-        snprintf(s->why, sizeof(s->why), "it has bytes that are no %.40s",
+        snprintf(s->why, sizeof(s->why), "it has bytes that are not %.40s",
                  s->encoding ? s->encoding : "UTF-16");
         return -1;
     }

@@ -21,7 +21,8 @@ static void report_mistakes(const struct summary *s)
     text_show_count(m->n_refused, refused, sizeof(refused));
     if (m->n_unknown > 0)
         snprintf(unknown, sizeof(unknown), ", %" PRIu64 " of unknown outcome", m->n_unknown);
-    report("import: %s of %s lines stored, %s refused%s:", stored, all, refused, unknown);
+    report("import: %s of %s line%s stored, %s refused%s:", stored, all,
+           text_plural(s->sender->stored + mistakes_all(m)), refused, unknown);
     mistakes_print(m);
 }
 
@@ -30,7 +31,7 @@ static void report_end(const struct summary *s)
     if (s->is_lost)
         report("From line %" PRIu64 " on nothing was read.", s->line + 1);
     if (s->had_enough)
-        report("Ended at line %" PRIu64 ", as --stop-after wants.", s->line);
+        report("Ended at line %" PRIu64 ", because of --stop-after.", s->line);
 }
 
 /* The --rejects file lacks lines that were not read, or whose text is not known. */
@@ -44,8 +45,9 @@ static void report_advice(const struct summary *s)
                s->is_decoded ? ", without --encoding: it is UTF-8" : "");
     else
         report("Correct that%s and run it again: " AGAIN ".",
-               s->mistakes->rejects ? " in the file itself (--rejects has not all that is missing)"
-                                    : "");
+               s->mistakes->rejects
+                   ? " in the file itself (--rejects lacks some of the missing lines)"
+                   : "");
 }
 
 static void report_stop(const struct summary *s)
@@ -89,8 +91,9 @@ static void summary_line(const struct summary *s)
     text_show_count((uint64_t)((double)s->sender->stored / s->seconds), rate, sizeof(rate));
     text_show_us(histogram_quantile(s->sender->latency, 0.5) / 1000, p50, sizeof(p50));
     text_show_us(histogram_quantile(s->sender->latency, 0.99) / 1000, p99, sizeof(p99));
-    report("import: %s records, %.1f MB in %.1f s\n%s/s, p50 %s, p99 %s", count,
-           (double)s->sender->stored_bytes / 1e6, s->seconds, rate, p50, p99);
+    report("import: %s record%s, %.1f MB in %.1f s\n%s/s, p50 %s, p99 %s", count,
+           text_plural(s->sender->stored), (double)s->sender->stored_bytes / 1e6, s->seconds, rate,
+           p50, p99);
 }
 
 static int exit_code(const struct summary *s)
@@ -145,7 +148,8 @@ int summary_print_trial(const struct summary *s, uint64_t n_records)
     text_show_count(n_records, records, sizeof(records));
     text_show_count(s->mistakes->n_refused, refused, sizeof(refused));
     if (!s->cli->quiet || s->mistakes->n_refused > 0)
-        report("import: %s records can be stored, %s cannot; nothing was stored", records, refused);
+        report("import: %s record%s can be stored, %s cannot; nothing was stored", records,
+               text_plural(n_records), refused);
     if (s->mistakes->n_refused > 0) {
         mistakes_print(s->mistakes);
         report_end(s);

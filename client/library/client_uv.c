@@ -238,8 +238,7 @@ static void drain(struct link *l)
         r = answer(l, body);
     }
     if (r < 0) {
-        mark_broken(l,
-                    r == -ERR_NO_MEMORY ? "out of memory" : "what answers there is no quoit node");
+        mark_broken(l, r == -ERR_NO_MEMORY ? "out of memory" : "no quoit node answers there");
         return;
     }
     if (l->in_used < l->in.len) {

@@ -437,7 +437,7 @@ def a_job_is_shown_and_ordered():
         quoit(node, "job", "13", "resume", ok=NOT_FOUND)
         has(quoit(node, "job", "resume").stdout, "Job 12 goes on")
         has(quoit(node, "job", "cancel").stdout, "Job 12 ends early")
-        has(quoit(node, "job").stdout, "cancelled: 1 slots are finished first")
+        has(quoit(node, "job").stdout, "cancelled: 1 slot is finished first")
         has(quoit(node, "job", "watch", ok=PARTIAL).stdout, "was cancelled after 3 min 20 s")
         has(quoit(node, "job", "pause", ok=NOT_FOUND).stderr, "no such job under way")
         quoit(node, "job", "99", ok=NOT_FOUND)

@@ -78,7 +78,7 @@ static void test_rejects_are_imported_if_they_are_all_that_is_missing(void **sta
     s.had_enough = true;
     print(s, false);
     check_said(advice, false);
-    check_said("--rejects has not all that is missing", true);
+    check_said("--rejects lacks some of the missing lines", true);
     s.had_enough = false;
     s.is_lost = true;
     print(s, false);
@@ -99,7 +99,7 @@ static void test_a_trial_says_how_far_it_came(void **state)
     begin();
     mistakes_refused(&mistakes, 7, "no TAB", slice_str("a\n"));
     assert_int_equal(print(s, true), CLI_PARTIAL);
-    check_said("Ended at line 7, as --stop-after wants.", true);
+    check_said("Ended at line 7, because of --stop-after.", true);
     end();
     begin();
     s.had_enough = false;
