@@ -23,10 +23,16 @@ static struct slice subject_of(const struct plan_input *in, const struct plan *p
     return i < 0 ? slice_str("a node") : ring_wire(in->ring)->members[i].name;
 }
 
-/* A sentence that begins with a node's name: NAME front, or NAME front FIGURE back. */
+/* A sentence that begins with a node's name: NAME front, or NAME front FIGURE noun back. */
 struct sentence {
     const char *front, *back;
+    const char *one, *many; /* the noun after the figure 1, and after any other figure */
 };
+
+static struct sentence about_slots(const char *front, const char *back)
+{
+    return (struct sentence){.front = front, .back = back, .one = " slot", .many = " slots"};
+}
 
 static struct sentence about_node(enum plan_reason reason)
 {
@@ -57,36 +63,35 @@ static struct sentence about_node(enum plan_reason reason)
             .front = " is up, and only a node that is down for good is removed: `quoit admin "
                      "drain` moves its data to the others, and lets it leave"};
     case PLAN_TARGET_DOWN:
-        return (struct sentence){.front = " is down, and would get ",
-                                 .back = " slots: start it first"};
+        return about_slots(" is down, and would get ", ": start it first");
     case PLAN_SOURCE_DOWN:
-        return (struct sentence){.front = " is down, and ",
-                                 .back = " slots would be copied from it: start it, or, "
-                                         "if its machine is gone, remove or replace it"};
+        return about_slots(" is down, and ", " would be copied from it: start it, or, "
+                                             "if its machine is gone, remove or replace it");
     case PLAN_NO_QUORUM:
-        return (struct sentence){.front = " is down, and ",
-                                 .back = " slots would change hands where too few "
-                                         "replicas are up: start it first. If most replicas are "
-                                         "lost for good, `quoit export --consistency one` reads "
-                                         "what is left"};
+        return about_slots(" is down, and ",
+                           " would change hands where too few "
+                           "replicas are up: start it first. If most replicas are "
+                           "lost for good, `quoit export --consistency one` reads "
+                           "what is left");
     case PLAN_NO_SPARE:
-        return (struct sentence){.front = " is down, and ",
-                                 .back = " slots would change hands where no replica is "
-                                         "to spare: start or replace it first"};
+        return about_slots(" is down, and ", " would change hands where no replica is "
+                                             "to spare: start or replace it first");
     case PLAN_GROW_NEEDS_ALL:
-        return (struct sentence){.front = " is down, and ",
-                                 .back = " replicas are added only while all others of their "
-                                         "partitions are up: start it first"};
+        return (struct sentence){
+            .front = " is down, and ",
+            .one = " replica is added only while all others of its partition",
+            .many = " replicas are added only while all others of their partitions",
+            .back = " are up: start it first"};
     }
-    return (struct sentence){NULL, NULL};
+    return (struct sentence){0};
 }
 
 static int tell_node(struct slice name, struct sentence s, uint64_t figure, char *ret, size_t size)
 {
     if (!s.back)
         return snprintf(ret, size, "%.*s%s", (int)name.len, (const char *)name.data, s.front);
-    return snprintf(ret, size, "%.*s%s%" PRIu64 "%s", (int)name.len, (const char *)name.data,
-                    s.front, figure, s.back);
+    return snprintf(ret, size, "%.*s%s%" PRIu64 "%s%s", (int)name.len, (const char *)name.data,
+                    s.front, figure, figure == 1 ? s.one : s.many, s.back);
 }
 
 /* A member that is up and is leaving because of an earlier plan, so it could be kept; or NULL. */
@@ -104,8 +109,9 @@ static int tell_few_nodes(const struct plan *plan, const struct plan_refusal *r,
     const struct wire_member *leaver = find_leaver(plan);
     int n = snprintf(ret, size,
                      "only %" PRIu64 " %s would be left to hold data, and each key has %" PRIu64
-                     " replicas: add a node as well",
-                     r->figure, r->figure == 1 ? "node" : "nodes", r->limit);
+                     " %s: add a node as well",
+                     r->figure, r->figure == 1 ? "node" : "nodes", r->limit,
+                     r->limit == 1 ? "replica" : "replicas");
 
     if (leaver)
         n += snprintf(ret + n, size - (size_t)n, ", or keep one that is to leave: `weight %.*s 1`",
@@ -122,19 +128,20 @@ static int tell_rest(struct slice name, const struct plan_refusal *r, char *ret,
                         " is the limit: remove some first",
                         r->figure, r->limit);
     case PLAN_BUSY:
-        return snprintf(ret, size,
-                        "%" PRIu64 " partitions are being changed: wait until that job has ended",
-                        r->figure);
+        return snprintf(ret, size, "%" PRIu64 " %s being changed: wait until that job has ended",
+                        r->figure, r->figure == 1 ? "partition is" : "partitions are");
     case PLAN_ZONE_RULE:
         return snprintf(ret, size,
-                        "%" PRIu64 " partitions would have more replicas in one zone than need be, "
-                        "and %" PRIu64 " have now: add a node in another zone as well",
-                        r->figure, r->limit);
+                        "%" PRIu64 " %s would have more replicas in one zone than need be, "
+                        "and %" PRIu64 " %s now: add a node in another zone as well",
+                        r->figure, r->figure == 1 ? "partition" : "partitions", r->limit,
+                        r->limit == 1 ? "has" : "have");
     case PLAN_FEW_VOTERS:
         return snprintf(ret, size,
-                        "only %" PRIu64 " of %" PRIu64 " voters %s up, too few to decide it: start "
+                        "only %" PRIu64 " of %" PRIu64 " %s %s up, too few to decide it: start "
                         "the others; if they are lost for good, `quoit admin recover`",
-                        r->figure, r->limit, r->figure == 1 ? "is" : "are");
+                        r->figure, r->limit, r->limit == 1 ? "voter" : "voters",
+                        r->figure == 1 ? "is" : "are");
     case PLAN_DISK:
         return snprintf(ret, size,
                         "%.*s would be %" PRIu64 " %% full, and %" PRIu64

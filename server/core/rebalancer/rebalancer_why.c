@@ -86,7 +86,7 @@ static const char *why_unended(const struct rebalancer *r, struct answer a)
         return is_down(r, change.member, ", and is to vote", a);
     for (size_t i = 0; i < w->n_voters; i++)
         if (!a.up[w->voters[i]] && w->voters[i] != change.member)
-            return is_down(r, w->voters[i], ", and who votes cannot change without it", a);
+            return is_down(r, w->voters[i], ", and the voters cannot change without it", a);
     return NULL;
 }
 
@@ -218,7 +218,7 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
     case JOB_WAIT_OTHERS:
         if (member >= w->n_members)
             return "too few copies are left to make another one: start the nodes that are down";
-        return a.up[member] ? "another slot of the partition is to be made anew first"
+        return a.up[member] ? "another slot of the partition must be rebuilt first"
                             : is_down(r, member, ", and too few others are up", a);
     case JOB_WAIT_ENTRY:
         return "another slot of the partition is under way";
@@ -226,11 +226,12 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
         break;
     }
     if (r->n_in[step->member] >= drive_begun_max(ring_job(r->ring))) {
-        snprintf(a.text, a.bytes, "%.*s takes in as many as it may", NAME(r, step->member));
+        snprintf(a.text, a.bytes, "%.*s is filling as many slots as it may at a time",
+                 NAME(r, step->member));
         return a.text;
     }
     return r->now_ms < r->rests_ms[step->partition]
-               ? "it did not succeed, and rests before the next try"
+               ? "the copy failed, and is tried again after a pause"
                : NULL;
 }
 

@@ -205,7 +205,7 @@ const char *value_next_fault(const struct register_value *held, const struct reg
     const char *why;
 
     if (next->epoch != held->epoch + 1)
-        return "it does not follow the ring that holds";
+        return "it does not follow the current ring";
     if (set_distance(&held->voters, &next->voters) > 1)
         return "it changes more than one voter";
     if (unpack(blob_slice(held->bytes), &before) < 0)
