@@ -140,7 +140,7 @@ static void op_begin(struct worker *w, struct op *op, struct effects *out)
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     if (awaits_links(w, op)) {
-        op->stage = STAGE_MEET;
+        op_move(op, STAGE_MEET);
         op_arm(w, op, w->meet_until_ms < op->deadline_ms ? w->meet_until_ms : op->deadline_ms);
         return;
     }
@@ -256,6 +256,7 @@ void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire
 static bool is_answer_to(const struct op *op, enum wire_peer_type type)
 {
     switch ((enum op_stage)op->stage) {
+    case STAGE_NEW:
     case STAGE_STAMP:
     case STAGE_MEET:
         return false;

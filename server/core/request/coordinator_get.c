@@ -89,7 +89,7 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
 
 static void get_new_round(struct op *op, enum op_stage stage)
 {
-    op->stage = (uint8_t)stage;
+    op_move(op, stage);
     op->round++;
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         if (op->slots[i].phase == PHASE_ASKED) /* its answer will match nothing */
@@ -415,14 +415,14 @@ void get_forget(struct worker *w, struct op *op)
 {
     get_drop_state(w, op);
     op->held = HELD_NOT_ASKED;
-    op->stage = STAGE_READ;
+    op_move(op, STAGE_READ);
 }
 
 /* ---- start and review ---------------------------------------------------------------------- */
 
 void get_start(struct worker *w, struct op *op, struct effects *out)
 {
-    op->stage = STAGE_READ;
+    op_move(op, STAGE_READ);
     op->reread = false;
     op->held = HELD_NOT_ASKED;
     read_start(w, op, get_ask, out);

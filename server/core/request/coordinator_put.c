@@ -119,7 +119,7 @@ static void put_wait_for_clock(struct worker *w, struct op *op, int verdict, str
     if (stalls_ms)
         again_ms = w->now_ms + (stalls_ms - w->wall_ms);
     if (op->stage != STAGE_STAMP) {
-        op->stage = STAGE_STAMP;
+        op_move(op, STAGE_STAMP);
         list_append(&w->stamping, &op->stamping);
         worker_trace(out, TRACE_CLOCK_WAIT, w->clock.bound_ms, w->wall_ms);
     }
@@ -165,7 +165,7 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
         op_reply_error(w, op, ERR_NO_QUORUM, out);
         return;
     }
-    op->stage = STAGE_WRITE;
+    op_move(op, STAGE_WRITE);
     op->first_hand = true;
     put_review(w, op, out);
 }
@@ -174,7 +174,6 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
 {
     op->state.kind = STATE_LWW;
     op->state.deleted = op->kind == OP_DELETE;
-    op->stage = 0;
     if (!put_has_quorum(w, op)) {
         op_reply_error(w, op, ERR_NO_QUORUM, out);
         return;

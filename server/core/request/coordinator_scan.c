@@ -230,7 +230,7 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
 
 void scan_start(struct worker *w, struct op *op, struct effects *out)
 {
-    op->stage = STAGE_SCAN;
+    op_move(op, STAGE_SCAN);
     op->reread = false;
     read_start(w, op, scan_ask, out);
 }

@@ -9,6 +9,37 @@
 #include <assert.h>
 #include <stdio.h>
 
+/* ---- stages -------------------------------------------------------------------------------- */
+
+/* An operation may end, with its reply, in any stage. Stages in brackets may be skipped.
+ *
+ *   NEW --> [MEET] --+-- put, delete --> [STAMP] --> WRITE
+ *                    +-- scan ---------> SCAN
+ *                    '-- get ----------> READ <--> [FETCH] --> BACK
+ *                                         ^---------------------'
+ *
+ * MEET, READ and FETCH may repeat.
+ */
+#define FIRST_STAGES                                                                               \
+    (1u << STAGE_MEET | 1u << STAGE_STAMP | 1u << STAGE_WRITE | 1u << STAGE_READ | 1u << STAGE_SCAN)
+
+static const uint16_t moves[] = {
+    [STAGE_NEW] = FIRST_STAGES,
+    [STAGE_MEET] = FIRST_STAGES,
+    [STAGE_STAMP] = 1u << STAGE_WRITE,
+    [STAGE_WRITE] = 0,
+    [STAGE_READ] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK,
+    [STAGE_FETCH] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK,
+    [STAGE_BACK] = 1u << STAGE_READ,
+    [STAGE_SCAN] = 0,
+};
+
+void op_move(struct op *op, enum op_stage to)
+{
+    assert(moves[op->stage] & 1u << to);
+    op->stage = (uint8_t)to;
+}
+
 /* ---- table --------------------------------------------------------------------------------- */
 
 struct op *op_new(struct worker *w)
@@ -27,6 +58,7 @@ struct op *op_new(struct worker *w)
     wheel_timer_init(&op->timer);
     list_init(&op->stamping);
     op->used = true;
+    op->stage = STAGE_NEW;
     op->round = 0;
     op->charged = 0;
     op->first_hand = false;

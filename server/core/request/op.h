@@ -73,13 +73,14 @@ enum op_held {
 };
 
 enum op_stage {
-    STAGE_STAMP = 1, /* put: waits for the clock; in worker.stamping */
-    STAGE_WRITE,     /* put: asked all slots */
-    STAGE_READ,      /* get: collecting answers */
-    STAGE_FETCH,     /* get: the newest state is held by a slot that sent its version alone */
-    STAGE_BACK,      /* get: writing the merged state back until W slots hold it */
-    STAGE_SCAN,      /* collecting pages */
-    STAGE_MEET       /* not begun: this node has no links to others yet */
+    STAGE_NEW,   /* admitted, not begun */
+    STAGE_STAMP, /* put: waits for the clock; in worker.stamping */
+    STAGE_WRITE, /* put: asked all slots */
+    STAGE_READ,  /* get: collecting answers */
+    STAGE_FETCH, /* get: the newest state is held by a slot that sent its version alone */
+    STAGE_BACK,  /* get: writing the merged state back until W slots hold it */
+    STAGE_SCAN,  /* collecting pages */
+    STAGE_MEET   /* not begun: this node has no links to others yet */
 };
 
 struct scan_answer {
@@ -128,6 +129,8 @@ struct op {
 
 struct op *op_new(struct worker *w);
 void op_free(struct worker *w, struct op *op);
+/* Changes the stage. Asserts that the table in op.c allows the move. */
+void op_move(struct op *op, enum op_stage to);
 /* When the operation wants to be looked at next; never after its deadline. */
 void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
 /* Takes the entry of the operation's partition from the present ring. */

@@ -20,6 +20,41 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* ---- stages -------------------------------------------------------------------------------- */
+
+/* Stages in brackets may be skipped. A comparison may end in any stage: it becomes FREE, by way of
+ * DRAIN if the store still has merges of it.
+ *
+ *   FREE --> LEAVES --> [GATE] --> COMPARE (repeats, down the tree)
+ *              |                      |
+ *              | the leaves to fetch  v
+ *              '--- are known ---> [REST] --> [SCAN] --> [GATE] --> PULL --> [MERGE]
+ *                                     ^------------ more leaves ----------------'
+ *
+ * REST and SCAN may repeat.
+ */
+#define NEXT_PULL                                                                                  \
+    (1u << COMPARISON_REST | 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL)
+
+static const uint16_t moves[] = {
+    [COMPARISON_FREE] = 1u << COMPARISON_LEAVES,
+    [COMPARISON_LEAVES] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_GATE] = 1u << COMPARISON_COMPARE | 1u << COMPARISON_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_COMPARE] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_SCAN] = 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL |
+                        1u << COMPARISON_FREE,
+    [COMPARISON_REST] = NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_PULL] = 1u << COMPARISON_MERGE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_MERGE] = NEXT_PULL | 1u << COMPARISON_DRAIN | 1u << COMPARISON_FREE,
+    [COMPARISON_DRAIN] = 1u << COMPARISON_FREE,
+};
+
+void comparison_move(struct comparison *s, enum comparison_stage to)
+{
+    assert(moves[s->stage] & 1u << to);
+    s->stage = (uint8_t)to;
+}
+
 /* ---- views --------------------------------------------------------------------------------- */
 
 const struct tree_view *tree_views_get(const struct worker *w, uint32_t partition)
@@ -112,10 +147,10 @@ static void comparison_free(struct worker *w, struct comparison *s)
     s->leaves = s->arcs_blob = NULL;
     if (n_merging > 0) {
         s->pull.n_merging = n_merging;
-        s->stage = COMPARISON_DRAIN;
+        comparison_move(s, COMPARISON_DRAIN);
         return;
     }
-    s->stage = COMPARISON_FREE;
+    comparison_move(s, COMPARISON_FREE);
     s->generation++;
     w->antientropy->n_comparisons--;
 }
@@ -180,7 +215,7 @@ static void ask_compare(struct worker *w, struct comparison *s, struct effects *
         msg.u.compare.arcs = s->arcs + s->at;
         msg.u.compare.n_arcs = s->n_asked;
     }
-    s->stage = COMPARISON_COMPARE;
+    comparison_move(s, COMPARISON_COMPARE);
     comparison_ask(w, s, &msg, out);
 }
 
@@ -188,7 +223,7 @@ void comparison_gate(struct worker *w, struct comparison *s, enum comparison_sta
                      struct effects *out)
 {
     if (s->lsn > w->durable_lsn) {
-        s->stage = COMPARISON_GATE;
+        comparison_move(s, COMPARISON_GATE);
         s->gate_stage = (uint8_t)stage;
         return;
     }
@@ -202,7 +237,7 @@ static void start(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_LEAVES);
 
-    s->stage = COMPARISON_LEAVES;
+    comparison_move(s, COMPARISON_LEAVES);
     s->begun_ms = w->now_ms;
     w->antientropy->n_comparisons++;
     e->u.leaves.cookie = comparison_cookie(w, s, 0);

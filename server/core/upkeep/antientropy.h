@@ -354,6 +354,8 @@ bool missed_next(struct antientropy *a, uint32_t *at, uint64_t now_ms, uint32_t 
 void missed_forget(struct antientropy *a);
 
 /* antientropy.c */
+/* Changes the stage. Asserts that the table in antientropy.c allows the move. */
+void comparison_move(struct comparison *s, enum comparison_stage to);
 /* Both slots are what they were when the comparison began. */
 bool comparison_holds(const struct worker *w, const struct comparison *s);
 /* Asks what `stage` asks (COMPARE, PULL), once what that reveals is durable. */

@@ -69,7 +69,7 @@ static void emit_scan(struct worker *w, struct comparison *s, struct effects *ou
     struct pull *p = &s->pull;
     struct effect *e = worker_emit(out, EFFECT_SCAN);
 
-    s->stage = COMPARISON_SCAN;
+    comparison_move(s, COMPARISON_SCAN);
     e->u.scan.cookie = comparison_cookie(w, s, 0);
     e->u.scan.range.first = leaf_first(w, s, s->arcs[p->scan_at]);
     e->u.scan.range.last = leaf_last(w, s, s->arcs[p->scan_end - 1]);
@@ -240,12 +240,12 @@ void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
         return;
     }
     if (s->filling && !s->sealed && fill_is_hushed(w)) {
-        s->stage = COMPARISON_REST;
+        comparison_move(s, COMPARISON_REST);
         s->until_ms = w->fills->hush_until_ms;
         return;
     }
     if (!s->sealed && is_ahead(w, spent_us)) {
-        s->stage = COMPARISON_REST;
+        comparison_move(s, COMPARISON_REST);
         s->until_ms = (spent_us + 999) / 1000;
         return;
     }
@@ -334,7 +334,7 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
         s->failed = true; /* what else differs stays */
         charge(w, s, ANTIENTROPY_DELETIONS_BYTES);
     }
-    s->stage = COMPARISON_PULL;
+    comparison_move(s, COMPARISON_PULL);
     comparison_ask(w, s, &msg, out);
 }
 
@@ -403,7 +403,7 @@ void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *m
     p->n_records = (uint32_t)n;
     p->n_emitted = 0;
     p->loads = s->filling && !s->sealed && charged >= w->antientropy->load_bytes;
-    s->stage = COMPARISON_MERGE; /* goes on in pull_merge */
+    comparison_move(s, COMPARISON_MERGE); /* goes on in pull_merge */
 }
 
 /* ---- merging ------------------------------------------------------------------------------- */

@@ -1,11 +1,5 @@
 /* fill: see fill.h for what it is about, and why it is safe.
  *
- *   WIPE -> FLOORS -> NOTE -> COPY ------------------------------------> READY
- *                              | ^                                         ^
- *   (MOVE)                     v | nobody may be sealed for a while        |
- *                             WAIT -> SEAL -> FINAL -> [TAKE] -------------'
- *                                               '--- too long: STUCK
- *
  * After a restart a fill whose fact is on disk goes on with COPY: its range was clean when it
  * began, and nothing but it has written there since. A MOVE begins with FLOORS, to hear whether its
  * source is sealed already: then it goes on with SEAL, and time presses as before.
@@ -34,8 +28,37 @@ static struct fill *fill_of(const struct worker *w, uint32_t partition)
     return NULL;
 }
 
+/* A fill may become STUCK in any stage before READY, and ENDED in any stage.
+ *
+ *   NEW --> WIPE --> FLOORS --> NOTE --> COPY ----- the slot joins ------> READY
+ *    |                 ^         |       ^ ^                                 ^
+ *    '-- restart ------+---------|-------' | MOVE                            |
+ *                                |         v                                 |
+ *               the source is    |        WAIT <--> SEAL --> FINAL --> [TAKE]
+ *               sealed already   '-------------------^
+ *
+ * WAIT returns to COPY while no slot may be sealed. SEAL returns to WAIT if the source refuses.
+ */
+#define STUCK_OR_ENDED (1u << FILL_STAGE_STUCK | 1u << FILL_STAGE_ENDED)
+
+static const uint16_t moves[] = {
+    [FILL_STAGE_NEW] = 1u << FILL_STAGE_WIPE | 1u << FILL_STAGE_FLOORS | 1u << FILL_STAGE_COPY,
+    [FILL_STAGE_WIPE] = 1u << FILL_STAGE_FLOORS | STUCK_OR_ENDED,
+    [FILL_STAGE_FLOORS] = 1u << FILL_STAGE_NOTE | STUCK_OR_ENDED,
+    [FILL_STAGE_NOTE] = 1u << FILL_STAGE_COPY | 1u << FILL_STAGE_SEAL | STUCK_OR_ENDED,
+    [FILL_STAGE_COPY] = 1u << FILL_STAGE_WAIT | 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
+    [FILL_STAGE_WAIT] = 1u << FILL_STAGE_COPY | 1u << FILL_STAGE_SEAL | STUCK_OR_ENDED,
+    [FILL_STAGE_SEAL] = 1u << FILL_STAGE_WAIT | 1u << FILL_STAGE_FINAL | STUCK_OR_ENDED,
+    [FILL_STAGE_FINAL] = 1u << FILL_STAGE_TAKE | 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
+    [FILL_STAGE_TAKE] = 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
+    [FILL_STAGE_READY] = 1u << FILL_STAGE_ENDED,
+    [FILL_STAGE_STUCK] = 1u << FILL_STAGE_ENDED,
+    [FILL_STAGE_ENDED] = 0,
+};
+
 void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage)
 {
+    assert(moves[f->stage] & 1u << stage);
     f->stage = (uint8_t)stage;
     f->asked = false;
     f->due_ms = w->now_ms;
@@ -79,6 +102,7 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     }
     f = &fs->list[fs->n++];
     *f = (struct fill){.partition = partition,
+                       .stage = FILL_STAGE_NEW,
                        .slot = home->slot,
                        .incarnation = home->incarnation,
                        .moves = home->stay == STAY_FOLLOWS};
@@ -249,7 +273,7 @@ void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
     if (msg->error) { /* it has not heard of the ring yet, most likely */
         f->damaged = msg->error == ERR_CORRUPT;
         if (f->stage == FILL_STAGE_SEAL && (f->damaged || msg->error == ERR_NOT_YET)) {
-            f->stage = FILL_STAGE_WAIT; /* it serves: time does not press */
+            fill_enter(w, f, FILL_STAGE_WAIT); /* it serves: time does not press */
             f->sealed_ms = 0;
             w->fills->was_refused = true;
         }
@@ -455,6 +479,7 @@ static enum wire_fill_phase phase_of(const struct fill *f)
         return FILL_READY;
     case FILL_STAGE_STUCK:
         return FILL_STUCK;
+    case FILL_STAGE_NEW:
     case FILL_STAGE_ENDED:
         break;
     }
@@ -544,6 +569,7 @@ static void go_on(struct worker *w, struct fill *f, struct effects *out)
         memset(f->n_whole, 0, sizeof f->n_whole);
         ask(w, f, FILL_SEAL, out);
         break;
+    case FILL_STAGE_NEW:
     case FILL_STAGE_READY:
     case FILL_STAGE_STUCK:
     case FILL_STAGE_ENDED:

@@ -114,7 +114,8 @@ enum fill_stage {
     FILL_STAGE_TAKE,
     FILL_STAGE_READY,
     FILL_STAGE_STUCK,
-    FILL_STAGE_ENDED /* the ring has decided; told once, then forgotten */
+    FILL_STAGE_ENDED, /* the ring has decided; told once, then forgotten */
+    FILL_STAGE_NEW    /* only while the entry is being added */
 };
 
 struct fill {

@@ -1,12 +1,5 @@
 /* heal: a record that fails its checksum is replaced by what the other replicas have.
  *
- *   damaged (a get, a merge, a scan, the scrub)
- *      |
- *      v
- *    FIND --> WAIT --> ASK all other slots --enough answers--> MERGE with `heal` --> done
- *               ^         |
- *               '--later--'  too few
- *
  * A damaged record may have held the only newest version that this slot has acknowledged: for its
  * key this slot has lost its memory. So it answers *error* until the state was merged from a
  * majority of all slots without this one (of three: both others), all of one fence version; then
@@ -33,6 +26,28 @@
 /* Where nothing is known of a key: older than whatever is written. */
 #define HEAL_LOWEST_HLC 1u
 
+/* A get, a merge, a scan or the scrub finds the damage. A heal may end (FREE) in any stage.
+ *
+ *   FREE --> WAIT --> ASK the other slots --enough replies--> MERGE --> FREE
+ *            ^  ^      | too few                                | error
+ *            |  '------+----------------------------------------'
+ *            v
+ *            FIND the key, if only its token is known
+ */
+static const uint16_t moves[] = {
+    [HEAL_FREE] = 1u << HEAL_WAIT,
+    [HEAL_FIND] = 1u << HEAL_WAIT | 1u << HEAL_FREE,
+    [HEAL_WAIT] = 1u << HEAL_FIND | 1u << HEAL_ASK | 1u << HEAL_FREE,
+    [HEAL_ASK] = 1u << HEAL_MERGE | 1u << HEAL_WAIT | 1u << HEAL_FREE,
+    [HEAL_MERGE] = 1u << HEAL_WAIT | 1u << HEAL_FREE,
+};
+
+static void heal_move(struct heal *h, enum heal_stage to)
+{
+    assert(moves[h->stage] & 1u << to);
+    h->stage = (uint8_t)to;
+}
+
 static uint64_t heal_cookie(const struct worker *w, const struct heal *h)
 {
     return id_make(OWNER_HEAL, (uint64_t)h->generation << 32 | (uint64_t)(h - w->heals->list));
@@ -55,7 +70,7 @@ static void heal_end(struct worker *w, struct heal *h)
 {
     worker_bury(w, h->value);
     h->value = NULL;
-    h->stage = HEAL_FREE;
+    heal_move(h, HEAL_FREE);
     h->generation++;
     w->heals->n--;
 }
@@ -75,7 +90,7 @@ static void heal_later(struct worker *w, struct heal *h)
     worker_bury(w, h->value);
     h->value = NULL;
     h->generation++; /* answers that are still under way are not for the next round */
-    h->stage = HEAL_WAIT;
+    heal_move(h, HEAL_WAIT);
     h->until_ms = w->now_ms + (ms < HEAL_AGAIN_MAX_MS ? ms : HEAL_AGAIN_MAX_MS);
 }
 
@@ -132,7 +147,7 @@ void heal_token(struct worker *w, uint64_t token)
     struct heal *h = heal_new(w, token, (struct slice){0});
 
     if (h)
-        h->stage = HEAL_WAIT;
+        heal_move(h, HEAL_WAIT);
 }
 
 void heal_record(struct worker *w, struct slice store_key)
@@ -146,7 +161,7 @@ void heal_record(struct worker *w, struct slice store_key)
         return;
     memcpy(h->store_key, store_key.data, store_key.len);
     h->store_key_len = store_key.len;
-    h->stage = HEAL_WAIT;
+    heal_move(h, HEAL_WAIT);
 }
 
 void heal_fetch(struct worker *w, struct slice store_key, uint32_t slot)
@@ -158,7 +173,7 @@ void heal_fetch(struct worker *w, struct slice store_key, uint32_t slot)
     memcpy(h->store_key, store_key.data, store_key.len);
     h->store_key_len = store_key.len;
     h->source = 1 + slot;
-    h->stage = HEAL_WAIT;
+    heal_move(h, HEAL_WAIT);
 }
 
 void heal_freeze(struct worker *w, uint32_t partition)
@@ -197,7 +212,7 @@ static void find(struct worker *w, struct heal *h, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_SCAN);
 
-    h->stage = HEAL_FIND;
+    heal_move(h, HEAL_FIND);
     e->u.scan.cookie = heal_cookie(w, h);
     e->u.scan.range = (struct store_range){h->token, h->token};
     e->u.scan.cursor = (struct slice){0};
@@ -219,7 +234,7 @@ void heal_recv_scanned(struct worker *w, const struct event *in)
     }
     memcpy(h->store_key, page->cursor, page->cursor_len);
     h->store_key_len = page->cursor_len;
-    h->stage = HEAL_WAIT;
+    heal_move(h, HEAL_WAIT);
 }
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -275,7 +290,7 @@ static void ask(struct worker *w, struct heal *h, struct effects *out)
     h->state = (struct state){0};
     h->floor = 0;
     h->closed = floor_closed(w, h->partition);
-    h->stage = HEAL_ASK;
+    heal_move(h, HEAL_ASK);
     h->until_ms = w->now_ms + HEAL_ANSWER_MS;
     for (uint32_t i = 0; i < h->entry.n_slots; i++)
         if (i != (uint32_t)own && h->entry.slots[i].state == SLOT_READY &&
@@ -401,7 +416,7 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
                                    .state = dead ? deleted : h->state,
                                    .heal = !h->source};
     floor_note_entry(w, h->partition, e->u.store.state.version);
-    h->stage = HEAL_MERGE;
+    heal_move(h, HEAL_MERGE);
 }
 
 void heal_recv_stored(struct worker *w, const struct event *in)

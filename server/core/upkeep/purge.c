@@ -21,6 +21,24 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* The stage says what a round waits for. Each step (OPEN to CLOSE) takes ASKED once or more.
+ *
+ *   INFO <--> IDLE --a round is worth it--> WAITING <--> ASKED (repeats)
+ *              ^----- closed or abandoned -----'-----------'
+ */
+static const uint16_t moves[] = {
+    [PURGE_IDLE] = 1u << PURGE_INFO | 1u << PURGE_WAITING,
+    [PURGE_INFO] = 1u << PURGE_IDLE,
+    [PURGE_ASKED] = 1u << PURGE_ASKED | 1u << PURGE_WAITING | 1u << PURGE_IDLE,
+    [PURGE_WAITING] = 1u << PURGE_ASKED | 1u << PURGE_IDLE,
+};
+
+void purge_round_move(struct purge_round *r, enum purge_stage to)
+{
+    assert(moves[r->stage] & 1u << to);
+    r->stage = (uint8_t)to;
+}
+
 static uint64_t question_of(const struct purge_round *r, uint32_t slot)
 {
     return id_make(OWNER_PURGE, r->question << 3 | slot);
@@ -45,7 +63,7 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
     pu->stats.n_abandoned += !closed;
     if (closed)
         pu->turns[r->partition].n_passed = 0;
-    r->stage = PURGE_IDLE;
+    purge_round_move(r, PURGE_IDLE);
 }
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -89,7 +107,7 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
 static void ask_all(struct worker *w, struct purge_round *r, struct effects *out)
 {
     forget_lists(w, r);
-    r->stage = PURGE_ASKED;
+    purge_round_move(r, PURGE_ASKED);
     r->question = ++w->purge->n_questions;
     r->until_ms = w->now_ms + answer_ms(w, r);
     r->error = 0;
@@ -237,7 +255,7 @@ static void again(struct worker *w, struct purge_round *r, bool afresh)
         for (uint32_t i = 0; i < r->entry.n_slots; i++)
             r->slots[i].listed = false;
     }
-    r->stage = PURGE_WAITING;
+    purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms + PURGE_AGAIN_MS;
 }
 
@@ -323,7 +341,7 @@ void purge_round_open(struct worker *w, struct purge_round *r)
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = 0;
     memset(r->slots, 0, sizeof r->slots);
-    r->stage = PURGE_WAITING;
+    purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;
 }
 

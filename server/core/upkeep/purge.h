@@ -141,6 +141,8 @@ void purge_go_on(struct worker *w, struct effects *out);
 
 /* ---- between purge.c, which makes rounds, and purge_turns.c, which begins them ---- */
 
+/* Changes the stage. Asserts that the table in purge.c allows the move. */
+void purge_round_move(struct purge_round *r, enum purge_stage to);
 /* The slots are asked from now on; what the round goes by is in `drives`, `entry`, `partition`. */
 void purge_round_open(struct worker *w, struct purge_round *r);
 void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *out);

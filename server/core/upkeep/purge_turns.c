@@ -130,7 +130,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
     struct effect *e = worker_emit(out, EFFECT_INFO);
     uint64_t zone = UINT64_MAX / STORE_ZONES;
 
-    r->stage = PURGE_INFO;
+    purge_round_move(r, PURGE_INFO);
     r->question = ++w->purge->n_questions;
     e->u.info.cookie = id_make(OWNER_PURGE, r->question);
     e->u.info.range = partition_range(w, r->partition);
@@ -173,7 +173,7 @@ void purge_recv_info(struct worker *w, const struct event *in)
         r++;
     if (r == end)
         return;
-    r->stage = PURGE_IDLE;
+    purge_round_move(r, PURGE_IDLE);
     if (!in->u.info.error)
         take_info(w, r, &in->u.info.info);
     purge_note_due(w);
@@ -233,7 +233,7 @@ static void end_all(struct worker *w)
 
     for (uint32_t i = 0; i < pu->n_rounds; i++)
         if (pu->rounds[i].stage == PURGE_INFO)
-            pu->rounds[i].stage = PURGE_IDLE;
+            purge_round_move(&pu->rounds[i], PURGE_IDLE);
         else if (pu->rounds[i].stage != PURGE_IDLE)
             purge_round_end(w, &pu->rounds[i], false);
     pu->n_rounds = 0;

@@ -1,14 +1,28 @@
-/* tidy: see tidy.h.
- *
- *   IDLE --due--> COUNT --there are records--> WIPE --> IDLE
- *                   '------ none --------------------->
- */
+/* tidy: removes the records of slots that have left this node. See tidy.h. */
 #include "server/core/upkeep/tidy.h"
 
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 
+#include <assert.h>
 #include <stdlib.h>
+
+/* The stages, for one partition at a time:
+ *
+ *   IDLE --due--> COUNT --records, or an error--> WIPE --> IDLE
+ *                   '------------- no records --------------^
+ */
+static const uint16_t moves[] = {
+    [TIDY_IDLE] = 1u << TIDY_COUNT,
+    [TIDY_COUNT] = 1u << TIDY_WIPE | 1u << TIDY_IDLE,
+    [TIDY_WIPE] = 1u << TIDY_IDLE,
+};
+
+static void tidy_move(struct tidy *t, enum tidy_stage to)
+{
+    assert(moves[t->stage] & 1u << to);
+    t->stage = (uint8_t)to;
+}
 
 static bool is_left_behind(const struct worker *w, uint32_t partition)
 {
@@ -50,7 +64,7 @@ static void next(struct worker *w, uint64_t again_ms)
 
     if (t->partition < t->n && t->due_ms[t->partition] && t->due_ms[t->partition] <= w->now_ms)
         t->due_ms[t->partition] = again_ms ? w->now_ms + again_ms : 0;
-    t->stage = TIDY_IDLE;
+    tidy_move(t, TIDY_IDLE);
     t->look_ms = w->now_ms + TIDY_PAUSE_MS;
 }
 
@@ -64,7 +78,7 @@ void tidy_recv_info(struct worker *w, const struct event *in)
         next(w, 0);
         return;
     }
-    t->stage = TIDY_WIPE;
+    tidy_move(t, TIDY_WIPE);
     t->look_ms = w->now_ms;
 }
 
@@ -78,7 +92,7 @@ static void count(struct worker *w, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_INFO);
 
-    w->tidy->stage = TIDY_COUNT;
+    tidy_move(w->tidy, TIDY_COUNT);
     w->tidy->look_ms = UINT64_MAX;
     e->u.info.cookie = id_make(OWNER_TIDY, w->tidy->partition);
     e->u.info.range = partition_range(w, w->tidy->partition);
