@@ -1,27 +1,29 @@
-/* coordinator: takes clients' requests, keeps one operation for each, and sees it to its answer.
+/* coordinator: admits clients' requests, keeps an operation for each, and hands it replies and
+ * timers.
  *
- * Here: admission, and the dispatch of answers and timers. The table of operations stands in op.c;
- * what each kind does with its slots in coordinator_put, _get and _scan. All three are "ask slots,
- * count answers, decide":
+ * The table of operations is in op.c. What each kind of operation does is in coordinator_put.c,
+ * coordinator_get.c and coordinator_scan.c. Each kind asks slots, counts their replies and decides,
+ * through three entry points:
  *
- *   start    choose slots, ask
- *   recv     an answer of a slot for the present round
- *   review   timer, a node came or went, a new ring: ask again whoever should be, give up if
- *            nothing can come of it any more
+ *   start    choose slots and ask them
+ *   recv     a slot has replied in the present round
+ *   review   a timer fired, a node came or went, or a ring was published: retry what is due, and
+ *            give up if the operation can no longer succeed
  *
- * An operation keeps the version of its write through all retries and the ring entry it goes by. On
- * a newer fence version it starts its round again, on a changed incarnation it asks that slot
- * again. It ends in exactly one reply; what arrives later finds another generation and is dropped.
+ * An operation keeps the version of its write through all retries, and a copy of the partition's
+ * ring entry. A newer fence version starts the round again; a slot with a new incarnation is asked
+ * again. An operation ends in exactly one reply. Later messages find another generation and are
+ * dropped.
  *
- * What an error says about a write: DEADLINE, NO_QUORUM, NO_SPACE, CLOCK, OVERLOADED ...: nothing
- * was written, no slot holds it. UNKNOWN_OUTCOME: some slot may hold it, now or later.
+ * Errors of a write: DEADLINE, NO_QUORUM, NO_SPACE, CLOCK, OVERLOADED and the like mean that no
+ * slot holds the write. UNKNOWN_OUTCOME means that some slot may hold it, now or later.
  */
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-/* Copies what of the request must outlive this step: key, then value or cursor. */
+/* Copies the bytes of the request that must outlive this step: key, then value or cursor. */
 static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_request *req)
 {
     struct slice tail = op->kind == OP_SCAN ? req->u.scan.cursor : req->value;
@@ -49,8 +51,8 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
     return 0;
 }
 
-/* A cursor is the place of a record. Behind one of another partition, or none, a scan would find
- * nothing, and say that the partition is done. */
+/* True if the cursor is the store key of a record in this partition. From any other cursor a scan
+ * would find nothing, and wrongly report the end of the partition. */
 static bool cursor_belongs(const struct worker *w, struct slice cursor, uint32_t partition)
 {
     uint64_t token;
@@ -74,7 +76,7 @@ static const char *scan_wrong(const struct worker *w, const struct wire_request 
     return NULL;
 }
 
-/* 0, or the refusal that the request deserves before anything is begun. */
+/* 0, or the error with which the request is refused before an operation is made. */
 static int request_refusal(const struct worker *w, const struct wire_request *req,
                            const char **ret_text)
 {
@@ -103,7 +105,8 @@ static bool overloaded(struct worker *w, const struct wire_request *req)
     return w->inflight_bytes + bytes > bytes_max && w->ops_used > 0;
 }
 
-/* Refusing must cost little: a line of the log each would cost more than the request. */
+/* Traces refusals at most once per COORDINATOR_TELL_MS: a log line for each would cost more than
+ * the request. */
 static void tell_overloaded(struct worker *w, struct effects *out)
 {
     w->n_refused++;
@@ -114,8 +117,9 @@ static void tell_overloaded(struct worker *w, struct effects *out)
     w->n_refused = 0;
 }
 
-/* So soon after its first ring, a node that has just become a member, or was started, knows nobody
- * to ask, and others are there all the same: that is no lack of a quorum yet. */
+/* True if the operation should wait for links instead of failing with NO_QUORUM. Shortly after its
+ * first ring, a node that has just started or joined has no links yet, although the others are
+ * up. */
 static bool awaits_links(const struct worker *w, const struct op *op)
 {
     uint32_t n_up = 0, n_unmet = 0;
@@ -247,7 +251,7 @@ void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire
         reply_ping(w, conn, req, out);
     else if (req->op == OP_RING)
         reply_ring(w, conn, req, out);
-    else /* the edge takes what control answers there, and never here */
+    else /* the edge passes control's operations to control, never to a worker */
         worker_reply_error(w, conn, req->id, ERR_UNSUPPORTED, out);
 }
 
@@ -284,7 +288,7 @@ void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_p
     s = &op->entry.slots[slot];
     if (s->node != node || msg->replica.partition != op->partition || msg->replica.slot != slot ||
         msg->replica.incarnation != s->incarnation || msg->replica.fence != op->entry.fence)
-        return; /* counted are answers of one fence version, one per slot and incarnation */
+        return; /* only replies of one fence version count, one per slot and incarnation */
     if (op->slots[slot].phase == PHASE_DONE)
         return; /* duplicated by the network */
     op->slots[slot].missing_bytes =
@@ -297,9 +301,9 @@ void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_p
         put_recv(w, op, slot, msg, out);
 }
 
-/* A slot that was filled in the place of a lost one counts from now on. What it has answered before
- * it had taken over all that is acknowledged is no ack: it may have stored what a newer version
- * hides by now. */
+/* True if a slot that replaced a lost one has become READY. Its earlier replies must not count as
+ * acks: it did not hold all acknowledged writes then, so it may have stored a write that a newer
+ * version supersedes. */
 static bool counts_anew(const struct op *op, const struct ring_entry *now)
 {
     for (uint32_t s = 0; s < now->n_slots; s++)
@@ -308,8 +312,8 @@ static bool counts_anew(const struct op *op, const struct ring_entry *now)
     return false;
 }
 
-/* Follows the ring: a newer fence, or a slot that counts anew, starts the round again; a changed
- * incarnation asks again. */
+/* Adopts the current ring. A newer fence version, or a replacement that has become READY, starts
+ * the round again. A slot with a new incarnation is asked again. */
 static void op_follow_ring(struct worker *w, struct op *op)
 {
     struct ring_entry now;
@@ -326,7 +330,7 @@ static void op_follow_ring(struct worker *w, struct op *op)
         op_enter(w, op);
         op->round++;
         op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
-        /* What was sent before may still be stored, whatever slot 0 answers from now on. */
+        /* Earlier messages may still be stored, whatever slot 0 replies from now on. */
         op->slots[0].maybe = op->slots[0].lost = maybe;
         return;
     }

@@ -1,40 +1,24 @@
-/* coordinator_get: reads of one key.
+/* coordinator_get: answers a client's get. It asks W slots for the key and replies with the newest
+ * version, after writing that version back to them if they disagree. (W is the number of slots that
+ * the request's level needs.)
  *
- *   READ --W answers agree, state at hand--> reply
- *     |    W answers agree, none whole ----> FETCH the state from a holder --> (as below)
- *     |    W answers disagree -------------> FETCH the newest if needed --> BACK: write it to slots
- *     |                                      until W hold it --> reply; READ if one has a newer one
- *     '--all absent------------------------> reply "not found"
+ *   READ    ask one slot for the value, the others for their version only
+ *   FETCH   if the slot with the newest version did not send the value, ask it for the value
+ *   BACK    if the slots disagree, write the newest state back until W slots hold it
+ *   reply   with the value, or "not found" if the key is absent or deleted
  *
- * One slot is asked for the whole state and the others for its version: equal versions are one
- * write, and what is on disk is checked when it is read. A get at quorum or all answers
- * a value only once W slots hold it: then no later quorum read can return an older one, although
- * the write that it saw may never have been acknowledged. What is written back is the state as it
- * is, under its own version: merging it anywhere is harmless. Slots beyond W get it after the
- * answer, within bounds: write_back.c.
+ * Why versions suffice: equal versions are the same write, and a record's checksum is verified when
+ * it is read.
  *
- * A slot without space refuses to be written to. Where so many refuse that the newest state cannot
- * have been acknowledged at quorum, nor answered by a read before, all slots are asked anew, and
- * the answer is the newest state that a majority holds (HELD_ASKED): a write that most slots lack
- * counts as one that is still under way. That takes no room, so a full cluster can be read however
- * long it is full. Where some slot cannot be asked, it may hold that state as well. Then the full
- * ones are asked once more to take it, and told that it is needed: they use some of what they keep
- * free for deletes. Else a full node would make unreadable what the others have acknowledged.
+ * Why the write-back comes before the reply: once W slots hold a value, no later quorum read can
+ * return an older one, even if the write itself was never acknowledged. The state is written back
+ * under its own version, so merging it anywhere is harmless. Slots beyond W get it too, but the
+ * client does not wait for them (write_back.c).
  *
- * A fetch that is slow is hedged like any read: the next slot is asked for its whole state in the
- * same round, and the announced one is still waited for. Only a slot that goes down or refuses is
- * given up.
- *
- * A slot that answers absent says up to where deletions are closed (quorum.c). A live value below
- * that was deleted and purged between the two answers; then all are asked anew. If it is so once
- * more, one of the slots has lost the record, or another has brought an old one back: that is
- * damage, and answered as such, not as "not found".
- *
- * A slot that answers "superseded" has a newer state, and never had the one that was written back
- * (../replica/kept.h). Its write may have been told so, and get another stamp for it: then this
- * state must not be shown under the old one. So all is read anew, which finds the newer one.
- *
- * Each change of stage starts a new round, so that answers to the stage before match nothing.
+ * Each change of stage starts a new round, so replies to the previous stage match nothing. The rare
+ * cases are explained where they are handled: slots without space (get_goes_without), a value below
+ * a purge floor (get_contradiction), a superseded write-back (get_recv), a slow fetch
+ * (get_review_fetch).
  */
 #include "server/core/request/hedge.h"
 #include "server/core/request/write_back.h"
@@ -43,7 +27,7 @@ static void get_decide(struct worker *w, struct op *op, struct effects *out);
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-/* Somebody has sent the whole state, or was asked for it a moment ago. */
+/* True if a slot has sent the whole state, or was asked for it and is not late yet. */
 static bool get_has_full(const struct worker *w, const struct op *op)
 {
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
@@ -69,7 +53,7 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
 
 /* ---- replying ------------------------------------------------------------------------------ */
 
-/* What is known and held by `replicas` slots. state may borrow from the event under way. */
+/* Replies with a state that `replicas` slots hold. state may borrow from the current event. */
 static void get_reply(struct worker *w, struct op *op, const struct state *state, uint32_t replicas,
                       struct effects *out)
 {
@@ -92,11 +76,11 @@ static void get_new_round(struct op *op, enum op_stage stage)
     op_move(op, stage);
     op->round++;
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
-        if (op->slots[i].phase == PHASE_ASKED) /* its answer will match nothing */
+        if (op->slots[i].phase == PHASE_ASKED) /* its reply will match nothing */
             op->slots[i].phase = PHASE_IDLE;
 }
 
-/* The slot that holds the newest state answered without the value: ask it for that. */
+/* Asks for the value of a slot that has sent only its version. */
 static void get_fetch(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     get_new_round(op, STAGE_FETCH);
@@ -118,8 +102,9 @@ static void get_back_ask(struct worker *w, struct op *op, uint32_t slot, struct 
     op_ask(w, op, slot, &msg, out);
 }
 
-/* Holders become DONE; of the slots that answered with less, as many as are needed are written to;
- * the rest stands by. holder: has the newest. */
+/* Begins the write-back. Slots that hold the newest state become DONE. Of the slots that replied
+ * with an older one, just enough to reach W are written to. holder: a slot with the newest
+ * state. */
 static void get_back(struct worker *w, struct op *op, uint32_t holder, struct effects *out)
 {
     uint32_t n = op->entry.n_slots;
@@ -146,7 +131,7 @@ static void get_back(struct worker *w, struct op *op, uint32_t holder, struct ef
     get_decide(w, op, out);
 }
 
-/* Keeps the state if it is the newest whole one so far. False: no room for it. */
+/* Keeps a copy of the state if it is the newest whole one seen. False: no room for it. */
 static bool get_keep(struct worker *w, struct op *op, const struct state *state)
 {
     struct blob *copy;
@@ -166,7 +151,7 @@ static bool get_keep(struct worker *w, struct op *op, const struct state *state)
     return true;
 }
 
-/* A slot that announced this version has been asked for the whole of it. */
+/* True if a slot that announced this version has been asked for its value. */
 static bool get_is_coming(const struct op *op, struct version newest)
 {
     for (uint32_t i = 0; op->stage == STAGE_FETCH && i < op->entry.n_slots; i++)
@@ -183,8 +168,8 @@ static void get_drop_state(struct worker *w, struct op *op)
     op->have_state = false;
 }
 
-/* Drops all answers, and reads anew. The state goes too: those that answer now may have an older
- * one, and would be taken for its holders. */
+/* Drops all replies and reads again. The kept state is dropped too: the slots that reply now may
+ * hold an older one, and would be mistaken for its holders. */
 static void get_again(struct worker *w, struct op *op, struct effects *out)
 {
     get_drop_state(w, op);
@@ -197,7 +182,10 @@ static void get_again(struct worker *w, struct op *op, struct effects *out)
     read_review(w, op, get_ask, out);
 }
 
-/* A live value and an absence that closes over it. */
+/* One slot has a live value, while another replies "absent" with a closed purge floor at or above
+ * that value's version (quorum.c). The key may have been deleted and purged between the two
+ * replies, so the get reads again. If it happens twice, one slot has lost the record or another has
+ * brought an old one back. That is reported as CORRUPT, not as "not found". */
 static void get_contradiction(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->reread) {
@@ -209,7 +197,7 @@ static void get_contradiction(struct worker *w, struct op *op, struct effects *o
     get_again(w, op, out);
 }
 
-/* The whole state that an answer tells of, if it is at hand. */
+/* The whole state of the version that `answer` names, or NULL if it is not at hand. */
 static const struct state *get_state_of(const struct op *op, const struct quorum_answer *answer,
                                         const struct state *fresh)
 {
@@ -219,8 +207,19 @@ static const struct state *get_state_of(const struct op *op, const struct quorum
                                                                                       : NULL;
 }
 
-/* ---- without room -------------------------------------------------------------------------- */
+/* ---- without space ------------------------------------------------------------------------- */
 
+/* A slot without space refuses a write-back. If fewer than W slots have not refused, the newest
+ * state cannot have been acknowledged at quorum, nor returned by an earlier read. Then all slots
+ * are read again (HELD_ASKED), and the reply is the newest state that a majority holds: a write
+ * that most slots lack counts as still under way. This needs no space, so a full cluster stays
+ * readable.
+ *
+ * A slot that cannot be asked may hold the newest state too, so the replies may not decide
+ * (HELD_UNKNOWN). Then the full slots are asked once more to store it, out of the space that they
+ * reserve for deletes (read_insists). Otherwise one full node would make unreadable what the others
+ * have acknowledged.
+ */
 bool get_goes_without(struct worker *w, struct op *op, struct effects *out)
 {
     uint32_t n_lacking = 0;
@@ -242,7 +241,7 @@ bool get_goes_without(struct worker *w, struct op *op, struct effects *out)
     return true;
 }
 
-/* Answers with what a majority holds, as soon as that is certain. */
+/* Replies with the state that a majority holds, as soon as that is certain. */
 static void get_decide_held(struct worker *w, struct op *op, const struct quorum_answer *answers,
                             const struct state *fresh, struct effects *out)
 {
@@ -304,7 +303,7 @@ static void get_decide_read(struct worker *w, struct op *op, const struct state 
         get_back(w, op, (uint32_t)view.newest, out);
 }
 
-/* READ and FETCH decide on answers, BACK on holders. */
+/* READ and FETCH decide by the slots' replies, BACK by the number of slots that hold the state. */
 static void get_decide(struct worker *w, struct op *op, struct effects *out)
 {
     struct op_tally t;
@@ -350,21 +349,22 @@ static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
         hedge_answered(w, op, slot);
     op->slots[slot].phase = PHASE_DONE;
     get_take(op, slot, msg);
-    /* The last answer goes out as it lies in the store's map or in the message; earlier ones wait
-     * for it in a copy. If all are asked anew, they may have less than this one did. */
+    /* The deciding reply's value goes out without a copy, from the store's map or the message.
+     * Earlier values are copied, unless the read has begun again: the new replies may be older than
+     * this one. */
     get_decide_read(w, op, whole ? state : NULL, out);
     if (whole && op->used && op->generation == generation && op->round == round &&
         op->stage == STAGE_READ)
-        get_keep(w, op, state); /* no room: it is fetched once it can go out at once */
+        get_keep(w, op, state); /* no room: it is fetched again when it can go out at once */
 }
 
 static void get_fetch_failed(struct worker *w, struct op *op, uint32_t slot, int err,
                              struct effects *out)
 {
-    /* The slot that held the newest state is of no use any more: W others must answer. */
+    /* The slot that held the newest state has failed: W other slots must reply. */
     op->slots[slot].answer.answered = false;
     get_new_round(op, STAGE_READ);
-    if (op->held == HELD_ASKED) { /* which counts all answers, not the first W */
+    if (op->held == HELD_ASKED) { /* this needs the replies of all slots, not the first W */
         op->slots[slot].phase = PHASE_DOWN;
         op->held = HELD_UNKNOWN;
         get_again(w, op, out);
@@ -376,7 +376,7 @@ static void get_fetch_failed(struct worker *w, struct op *op, uint32_t slot, int
     }
 }
 
-/* Those that are still to answer may have gone, and nothing else would decide then. */
+/* Decides a HELD_ASKED read if the slots still to reply have gone: no other event would. */
 static void get_settle_held(struct worker *w, struct op *op, uint32_t generation,
                             struct effects *out)
 {
@@ -396,9 +396,12 @@ void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_
         read_refused(w, op, slot, msg->error, op->stage == STAGE_BACK ? get_back_ask : get_ask,
                      out);
     } else if (op->stage == STAGE_BACK && msg->u.put_reply.outcome == OUTCOME_SUPERSEDED_FLOOR) {
-        read_refused(w, op, slot, ERR_NOT_YET, get_back_ask, out); /* it holds nothing */
+        read_refused(w, op, slot, ERR_NOT_YET, get_back_ask, out); /* it stored nothing */
     } else if (op->stage == STAGE_BACK && msg->u.put_reply.outcome == OUTCOME_SUPERSEDED) {
-        get_forget(w, op); /* it has something newer, and has never had this */
+        /* The slot has a newer state and never had ours (../replica/kept.h). The put that wrote
+         * ours may have got the same reply and been stamped anew, so our state must not be shown
+         * under its old version. Reading again finds the newer state. */
+        get_forget(w, op);
         get_again(w, op, out);
     } else if (op->stage == STAGE_BACK) {
         op->slots[slot].phase = PHASE_DONE;
@@ -409,8 +412,9 @@ void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_
     get_settle_held(w, op, generation, out);
 }
 
-/* Begins to read anew under another fence version. A state from before it must go too: it would be
- * taken for the newest of the new round, and slots that hold less for its holders. */
+/* Prepares to read again, under another fence version or after a superseded write-back. The kept
+ * state is dropped: it would be mistaken for the newest of the new round, and slots with an older
+ * one for its holders. */
 void get_forget(struct worker *w, struct op *op)
 {
     get_drop_state(w, op);
@@ -428,7 +432,9 @@ void get_start(struct worker *w, struct op *op, struct effects *out)
     read_start(w, op, get_ask, out);
 }
 
-/* Slots that went down take their announcements with them; then hedge, and ask again. */
+/* A slow fetch is hedged like any read: the next slot is asked for its whole state in the same
+ * round, and the first is still waited for. Only a slot that goes down or refuses is given up,
+ * together with the version that it announced. */
 static void get_review_fetch(struct worker *w, struct op *op, struct effects *out)
 {
     uint64_t next = op->deadline_ms;

@@ -1,42 +1,42 @@
-/* coordinator_put: put and delete.
+/* coordinator_put: answers a client's put or delete. It stamps a version, sends the write to all
+ * slots that are up (READY and JOINING), and replies when W READY slots have it on disk.
  *
  *   STAMP --(clock)--> WRITE --W acks--> reply
  *                        |--superseded, and no majority can have stored it--> stamp above the
  *                        |                highest seen, as state; WRITE again (next round)
  *                        |--too few slots left--> error
  *
- * The write goes to all slots that are up, READY and JOINING, and is acknowledged when W READY
- * slots have it durable. An acknowledged write is newer than every write acknowledged at quorum
- * before it began, whatever the clocks do:
+ * An acknowledged write is newer than every write acknowledged at quorum before it began, whatever
+ * the clocks do. There are two cases:
  *
- *   A majority has stored it. Each of these slots had nothing newer then, and one of them is in
- *   every other majority: so the stamp is good, and a newer record that other slots have is a
- *   concurrent write, as good as an ack.
- *   A majority never had it, and has newer records. Some clock is or was behind, or another write
- *   was quicker: it is stamped once more, above the highest version seen. After that, superseded
- *   by a record is a concurrent write.
+ *   1. A majority has stored it. None of these slots had anything newer then, and one of them is
+ *      in every other majority, so the version is good. A newer record on another slot is a
+ *      concurrent write, and counts as an ack.
+ *   2. A majority never had it, and has newer records: a clock is or was behind, or another write
+ *      was quicker. The write is stamped once more, above the highest version seen. After that,
+ *      "superseded" by a record means a concurrent write, and counts as an ack.
  *
- * Nobody must see a value, then another one, and then the first again. A get at quorum returns what
- * a majority has had, so a write of the first kind may have been read and keeps its stamp; one of
- * the second kind was not, and never will be under its old one. While neither is certain the slots
- * that are still to answer are waited for, as long as answers take. If one is silent for longer, or
- * cannot be reached, the write is stamped anew blindly (TRACE_RESTAMP_BLIND), and its value may
- * return. So it is at level one, which waits for nobody.
+ * No reader must see a value, then another, then the first again. A get at quorum returns only what
+ * a majority has held. So in case 1 the write may have been read, and keeps its version. In case 2
+ * it was not read under its old version and never will be. While neither case is certain, the
+ * remaining slots are waited for, as long as their replies usually take. If one stays silent or is
+ * unreachable, the write is stamped anew blindly (TRACE_RESTAMP_BLIND), and its value may reappear.
+ * The same holds at level one, which waits for no other slot.
  *
- * Superseded by a purge floor stored nothing and never counts: stamp again.
+ * "Superseded" by a purge floor means that nothing was stored. It never counts: stamp again.
  *
- * A slot that cannot be reached goes without. Its fellow replicas need not know of it: they may
- * reach it. So its node is told when we reach it again (worker.c), and compares what it has.
+ * A re-stamped write is sent as state, not first-hand: no replica's clock guard refuses it and no
+ * clock adopts its time. So a key poisoned by a clock that ran ahead stays writable.
  *
- * The re-stamped version goes out as state, which no replica's clock guard refuses and no clock
- * adopts: a key poisoned by a clock that ran ahead stays writable.
+ * An unreachable slot misses the write, and the other replicas may never notice an outage. So this
+ * worker tells the slot's node when it is reachable again (worker.c), and that node then compares.
  *
- * A client that will send a write again says `until` when it may be stamped, in our own time: the
- * next attempt is to get a version above that, and so to win however late this one comes to us, or
- * we to it. What is past it is refused, whether stamped for the first time or again. No clock may
- * make an exception, for a machine that was paused goes on with the time of before. Where a record
- * is in the way the refusal says which version the write would have needed, so that the client can
- * allow it: a poisoned key stays writable for it, too.
+ * A client that may retry a write sends `until`: the latest time, by our clock, with which the
+ * write may be stamped. Its next attempt is to get a version above that, and so wins however late
+ * this one is handled. A version past `until` is refused, at the first stamp or a later one. There
+ * is no exception, because a paused machine resumes with the time from before the pause. If a newer
+ * record is in the way, the refusal names the version that the write would have needed, so that the
+ * client can allow it: a poisoned key stays writable for that client too.
  */
 #include "server/core/request/op.h"
 
@@ -56,7 +56,7 @@ static void put_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
     op_ask(w, op, slot, &msg, out);
 }
 
-/* Asks every slot that has not answered and is due; returns when to look again. */
+/* Sends the write to every slot that has not replied and is due. Returns when the next is due. */
 static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out)
 {
     uint64_t next = op->deadline_ms;
@@ -123,8 +123,8 @@ static void put_wait_for_clock(struct worker *w, struct op *op, int verdict, str
         list_append(&w->stamping, &op->stamping);
         worker_trace(out, TRACE_CLOCK_WAIT, w->clock.bound_ms, w->wall_ms);
     }
-    /* A lease wakes us up when it is durable, unless it has to be asked for again; the wall clock
-     * must be looked at, each millisecond for the few hundred that this lasts after a start. */
+    /* A lease wakes the operation when it is durable, unless it must be requested again. The wait
+     * for the wall clock is polled each millisecond; it lasts a few hundred after a start. */
     op_arm(w, op, verdict == CLOCK_WAIT_START ? w->now_ms + 1 : again_ms);
 }
 
@@ -144,7 +144,7 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
 {
     int verdict;
 
-    /* When it came our clock may have been yet to be judged, and have taken over nothing. */
+    /* When the request came, our clock may not have been judged yet, and so adopted nothing. */
     clock_adopt(&w->clock, w->wall_ms, op->seen);
     verdict = clock_stamp(&w->clock, w->wall_ms, &op->state.version);
     if (verdict < 0) {
@@ -161,7 +161,7 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     list_remove(&op->stamping);
-    if (!put_has_quorum(w, op)) { /* it was there when the wait for the clock began */
+    if (!put_has_quorum(w, op)) { /* the quorum may have gone during the wait for the clock */
         op_reply_error(w, op, ERR_NO_QUORUM, out);
         return;
     }
@@ -178,17 +178,17 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
         op_reply_error(w, op, ERR_NO_QUORUM, out);
         return;
     }
-    if (!list_empty(&w->stamping)) { /* in turn: who came first is stamped first */
+    if (!list_empty(&w->stamping)) { /* first come, first stamped */
         put_wait_for_clock(w, op, CLOCK_WAIT_LEASE, out);
         return;
     }
     put_stamp(w, op, out);
 }
 
-/* A version just above `highest` that our clock cannot or must not reach. It must differ from every
- * other version of this key. From normal stamps it differs by its actor, which also names this
- * start of the node; from other forced ones by its low bits, a running number: a repetition takes
- * 65,536 re-stamped writes and the same millisecond. */
+/* A version just above `highest`, which our clock cannot or must not reach. It must differ from
+ * every other version of this key. It differs from normal versions by its actor, which also names
+ * this start of the node, and from other forced versions by a counter in its low bits: a repetition
+ * takes 65,536 re-stamped writes and the same millisecond. */
 static struct version put_force_version(struct worker *w, uint64_t highest)
 {
     uint64_t n = w->forced_n++;
@@ -200,8 +200,9 @@ static struct version put_force_version(struct worker *w, uint64_t highest)
                             .actor = w->forced_actor};
 }
 
-/* Above the highest version seen, and not below our own clock. 0, or why there is none. unseen: no
- * get can have returned the write under the stamp that it had. */
+/* Stamps the write above the highest version seen, and not below our own clock. Returns 0, or the
+ * error if there is no such version. unseen: no get can have returned the write under its previous
+ * version. */
 static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effects *out)
 {
     uint64_t highest = op->state.version.hlc;
@@ -249,8 +250,8 @@ static void put_reply(struct worker *w, struct op *op, uint32_t acks, struct eff
     op_reply(w, op, &res, out);
 }
 
-/* There was no version for another round, or none that the client allows: then it is told which,
- * and `last`, the highest that the write did get. */
+/* Replies when there is no version for another round. If the client's `until` forbade it, the reply
+ * names the version needed, and `last`, the highest version that the write did get. */
 static void put_reply_no_stamp(struct worker *w, struct op *op, int err, uint64_t last, bool maybe,
                                struct effects *out)
 {
@@ -271,8 +272,8 @@ static uint32_t put_majority(const struct op *op)
     return quorum_need(LEVEL_QUORUM, op->entry.n_counted);
 }
 
-/* Until when the slot is waited for since some have answered "superseded". At most half of the time
- * that is left: the next stamp needs some as well. */
+/* The time until which the slot is waited for after others have replied "superseded". Takes at most
+ * half of the remaining time, because the next round needs some too. */
 static uint64_t put_patience_ends_ms(const struct worker *w, const struct op *op, uint32_t slot)
 {
     uint64_t half_ms = (op->deadline_ms - op->split_ms) / 2;
@@ -281,12 +282,12 @@ static uint64_t put_patience_ends_ms(const struct worker *w, const struct op *op
     return op->split_ms + (ms < half_ms ? ms : half_ms);
 }
 
-/* What the slots have said of the write under its present stamp. */
+/* The slots' replies to the write under its present version. */
 struct put_answers {
     uint32_t stored; /* have it, or had it */
     uint32_t hidden; /* never had it, for they have a newer record */
     uint32_t never;  /* hidden, or below a purge floor; and no message to them went unanswered */
-    uint32_t late;   /* may yet answer in the time that this takes */
+    uint32_t late;   /* have not replied, and are still waited for */
 };
 
 static struct put_answers put_answers(const struct worker *w, const struct op *op)
@@ -311,17 +312,17 @@ static struct put_answers put_answers(const struct worker *w, const struct op *o
     return a;
 }
 
-/* Once the write is known to be newer than all that was acknowledged before it began, a newer
- * record is a concurrent write: as good as an ack. That is so when a majority has stored it, or
- * when it was stamped anew. (Not "from the second round on": a new ring begins a round under the
- * same stamp.) */
+/* Counts acks. A newer record on a slot counts too, as a concurrent write, once this write is known
+ * to be newer than all that were acknowledged before it began. That is known when a majority has
+ * stored it, or when it was stamped anew. (The round number does not tell: a new ring begins a
+ * round under the same version.) */
 static uint32_t put_acks(const struct op *op, const struct put_answers *a)
 {
     return a->stored + (!op->first_hand || a->stored >= put_majority(op) ? a->hidden : 0);
 }
 
-/* W acks cannot be had any more. If the only slots that may hold the write are still to answer,
- * they are waited for: their refusal turns "unknown" into "nothing was written". */
+/* Ends a write that can no longer get W acks. Returns false, and waits, if the only slots that may
+ * hold the write have yet to reply: their refusal turns "unknown" into "nothing was written". */
 static bool put_give_up(struct worker *w, struct op *op, const struct op_tally *t,
                         struct effects *out)
 {
@@ -340,15 +341,15 @@ static bool put_give_up(struct worker *w, struct op *op, const struct op_tally *
     return true;
 }
 
-/* No majority has the write under its present stamp, had it, or will have it. So no get at quorum
- * has returned it, nor will. */
+/* True if no majority has, had or will have the write under its present version. Then no get at
+ * quorum has returned it, and none will. */
 static bool put_is_unseen(const struct op *op, const struct put_answers *a)
 {
     return op->entry.n_counted - a->never < put_majority(op);
 }
 
-/* W slots have answered, and that is no ack. True: it is time for another stamp. At level one that
- * is at once. */
+/* Called when W slots have replied without W acks. True: stamp again now. If W is less than a
+ * majority, as at level one, that is at once. */
 static bool put_is_beaten(struct worker *w, struct op *op, struct put_answers *a)
 {
     if (op->need < put_majority(op))
@@ -383,15 +384,15 @@ static bool put_decide(struct worker *w, struct op *op, struct effects *out)
             put_reply_no_stamp(w, op, err, last, t.maybe, out);
         return err != 0;
     }
-    /* A superseded slot will take the next stamp. Slots that are down may come back within the
-     * deadline; as long as nobody can hold the write it is better to say so at once. */
+    /* A superseded slot will take the next version. Slots that are down may return within the
+     * deadline, but while no slot can hold the write it is better to fail at once. */
     if ((may_restamp ? t.done : acks) + t.asked + t.retry + t.idle + (t.maybe ? t.down : 0) <
         op->need)
         return put_give_up(w, op, &t, out);
     return false;
 }
 
-/* Asks who is due, and looks again then, or when the patience with a slot ends. */
+/* Sends what is due, and arms the timer for the next resend or the end of a wait for a slot. */
 static void put_go_on(struct worker *w, struct op *op, struct effects *out)
 {
     uint64_t next = put_ask_due(w, op, out);
@@ -416,8 +417,8 @@ void put_review(struct worker *w, struct op *op, struct effects *out)
         put_go_on(w, op, out);
 }
 
-/* A refusal before anything was stored. The slot may still hold the write from an earlier message,
- * but only if one went unanswered. */
+/* The slot refused before storing anything. It may still hold the write, but only if an earlier
+ * message went unanswered. */
 static void put_refused(struct op *op, uint32_t slot, int err)
 {
     struct op_slot *s = &op->slots[slot];

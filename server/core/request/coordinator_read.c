@@ -1,12 +1,11 @@
-/* coordinator_read: which slots a read asks, shared by get and scan.
+/* coordinator_read: asks slots for a get or a scan until W of them have replied.
  *
- * A read asks W slots, this node's own first and then those that are alive, near and primary
- * (hedge.c). A slot that goes down or refuses is replaced by the next; one that is slow is hedged:
- * after the recent p95 the next is asked as well and whoever answers counts; for one that stays
- * silent another is asked, or, when there is none, it again, for messages can be lost without their
- * node going down. When fewer than W answers
- * can still come, the read ends with NO_QUORUM or the most telling refusal. Reads have no effect,
- * so they may be asked anywhere, any number of times.
+ * A read asks W slots, in the order that hedge.c gives. A slot that goes down or refuses is
+ * replaced by the next. A slow slot is hedged: the next one is asked as well, and either reply
+ * counts. For a silent slot another is asked or, if there is none, the same again, because messages
+ * can be lost without their node going down. When W replies can no longer come, the read ends with
+ * NO_QUORUM or the most telling refusal. Reads have no effect, so they may be sent to any slot any
+ * number of times.
  */
 #include "server/core/request/hedge.h"
 #include <assert.h>
@@ -25,8 +24,8 @@ int read_pick(struct worker *w, const struct op *op)
     return best;
 }
 
-/* Slots that went down since they were asked, and refusals whose pause is over. Returns when the
- * next pause ends. */
+/* Updates the phases of slots that went down or came up, or whose pause before a retry is over.
+ * Returns when the next pause ends. */
 static uint64_t read_refresh(struct worker *w, struct op *op)
 {
     uint64_t next = op->deadline_ms;
@@ -109,14 +108,14 @@ void read_ask_instead(struct worker *w, struct op *op, uint32_t slot, read_ask_f
         return;
     }
     hedge_silent(w, op, slot);
-    s->asked_ms = w->now_ms; /* it may still answer; its turn comes again */
+    s->asked_ms = w->now_ms; /* it may still reply, and is timed afresh */
     if (s->tries < UINT8_MAX)
         s->tries++;
     ask(w, op, (uint32_t)other, out);
 }
 
-/* The slot was asked, and counts as silent by then. No slot does within COORDINATOR_RESEND_MS, so
- * most reads end before their slots' patience has to be computed. */
+/* True if the slot was asked and counts as silent at at_ms. No slot does within
+ * COORDINATOR_RESEND_MS, which is tested first to spare most reads the computation. */
 static bool is_silent_by(const struct worker *w, const struct op *op, uint32_t slot, uint64_t at_ms)
 {
     const struct op_slot *s = &op->slots[slot];
@@ -125,8 +124,8 @@ static bool is_silent_by(const struct worker *w, const struct op *op, uint32_t s
            read_silent_ms(w, op, slot) <= at_ms;
 }
 
-/* Asks others than the silent slots, or them again. Returns when the next one is due, or `next` if
- * that is sooner. */
+/* Calls read_ask_instead for each silent slot. Returns when the next slot falls silent, or `next`
+ * if that is sooner. */
 static uint64_t read_resend(struct worker *w, struct op *op, uint64_t next, read_ask_fn *ask,
                             struct effects *out)
 {
@@ -150,8 +149,8 @@ static struct op_tally read_ask_more(struct worker *w, struct op *op, read_ask_f
     return t;
 }
 
-/* A write-back may ask slots that have refused it for want of space once more, and say that it is
- * needed. Only when no others are left: what they keep free for deletes is not to be read away. */
+/* Lets a write-back ask slots that refused it with NO_SPACE once more, marked as needed. This is
+ * the last resort: gets must not use up the space that a full node reserves for deletes. */
 static bool read_insists(struct op *op)
 {
     bool insists = false;

@@ -1,12 +1,14 @@
-/* coordinator_scan: one page of a partition, merged from W slots.
+/* coordinator_scan: answers a client's scan with one page of a partition, merged from W slots.
  *
- * Each slot asked sends a page of its records in key order, tombstones included. Up to the least
- * key at which a page breaks off, every record that any of the W slots holds is known: the newest
- * version of each key up to there is the answer, and the cursor stands after the last key looked
- * at. Tombstones are left out, and so is what a page lacks whose purge floor is not below it: that
- * is deleted. A page of an answer is cut like a page of a slot (bytes, records), so it fits a frame
- * whatever the replicas send. A scan writes nothing back: it is for export and comparison, and each
- * key by itself is as fresh as a quorum get that started with the page.
+ * Each slot sends a page of its records in key order, tombstones included. Up to the lowest key at
+ * which one of these pages breaks off, all records of the W slots are known. The reply holds the
+ * newest version of each key up to there, and its cursor stands after the last key examined.
+ *
+ * Tombstones are left out. A live record that is absent from another slot's page, and not above
+ * that slot's closed purge floor, is a contradiction, handled as in a get. The merged page has the
+ * same limits as a slot's page (bytes, records), so it fits a frame whatever the replicas send. A
+ * scan writes nothing back: it is for export and comparison, and each key by itself is as fresh as
+ * a quorum get that started with the page.
  */
 #include "server/core/request/op.h"
 #include "server/core/value/records.h"
@@ -36,7 +38,7 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
 static int scan_keep(struct worker *w, struct op *op, struct scan_answer *answer,
                      const struct wire_record *records, size_t n)
 {
-    worker_bury(w, answer->blob); /* of an incarnation that is no more */
+    worker_bury(w, answer->blob); /* an earlier page of this slot */
     answer->blob = NULL;
     if (!op_charge(w, op, records_size(records, n)))
         return -ERR_OVERLOADED;
@@ -107,7 +109,7 @@ static int merge_least(const struct scan_merge *m)
 static void merge_take(struct scan_merge *m, int least)
 {
     const struct wire_record *newest = NULL;
-    uint64_t floor = 0; /* of those that lack it */
+    uint64_t floor = 0; /* highest floor of the slots that lack the key */
 
     m->last = m->heads[least];
     for (uint32_t i = 0; i < m->op->entry.n_slots; i++) {
@@ -152,7 +154,7 @@ static void merge_run(struct scan_merge *m)
     }
 }
 
-/* As in coordinator_get.c. */
+/* See get_contradiction in coordinator_get.c. */
 static void scan_contradiction(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->reread) {

@@ -1,24 +1,22 @@
-/* hedge: which slots a read asks first, and when it asks one more.
+/* hedge: which slots a read asks first, and when it asks one more (a hedged request).
  *
- * Order: nodes that answer before those that have been late of late, and those before suspects;
- * among equals this node's own slot, then the same zone, then the primary; then by lot. A node's
- * lot holds for one millisecond: the reads of a wake-up go to one node in one write, their answers
- * come back together, and over time readers spread evenly.
+ * Order: first nodes that reply in time, then nodes that were late recently, then suspects. Among
+ * equals: this node's own slot, then the same zone, then the primary, then by random lot. A node's
+ * lot holds for one millisecond, so the reads of one wake-up go to one node in one write and their
+ * replies come back together. Over time reads spread evenly.
  *
- * When: after the time in which the fastest slot not yet asked would almost surely have answered,
- * the recent 95th percentile of its node's answers. So it is not the slow node's own slowness that
- * is waited for, and a near slot is not hedged by a far one sooner than the way there takes. (Dean
- * and Barroso, "The tail at scale", 2013.) Hedges are a small share of the reads at most; a read
- * that gets none waits until the slot counts as silent.
+ * Delay: a read hedges after the recent 95th percentile of the fastest slot that it has not asked.
+ * So the delay does not grow with the slow node's latency, and a near slot is not hedged by a far
+ * one sooner than that round trip takes. (Dean and Barroso, "The tail at scale", 2013.) Only a
+ * small share of reads may hedge; the others wait until the slot counts as silent.
  *
- * A node that is slow for longer would use that share up and leave most reads waiting. So after
- * some late answers in a row it goes to the end of the order, but is tried again each second: a
- * replica that hangs costs a few reads a hedge, per second, and none a time-out. One of which only
- * a part hangs, a thread or the disk's syncs, goes on answering some reads at once; so after a
- * silence these do not count in its favour for a while.
+ * A node that stays slow would use that share up and leave most reads waiting. So after several
+ * late replies in a row it goes to the end of the order, and is tried again each second. A replica
+ * that hangs thus costs a few hedges per second and no time-out. If only one thread or the disk's
+ * syncs hang, a node still answers some reads at once; so for a while after a silence, timely
+ * replies do not count in its favour.
  *
- * Counted are first questions alone; whose answer it was that came after a second one, nobody can
- * tell (Karn's rule).
+ * Only first tries are timed: a reply after a resend may belong to either try (Karn's rule).
  */
 #include "server/core/request/hedge.h"
 

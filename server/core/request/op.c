@@ -1,8 +1,8 @@
-/* op: the table of operations, and what their kinds share: asking a slot, counting, replying.
+/* op: the table of operations, and what all kinds share: asking a slot, counting, replying.
  *
- * The table grows on demand up to its bound and reuses entries through a free list; a generation
- * per entry makes ids of the past worthless. Deadlines stand in the worker's wheel: one timer per
- * operation, armed for whatever comes first.
+ * The table grows on demand up to its bound and reuses entries through a free list. Each entry has
+ * a generation, so ids of its earlier uses match nothing. Each operation has one timer in the
+ * worker's wheel, armed for its next retry or its deadline, whichever comes first.
  */
 #include "server/core/request/op.h"
 #include "server/core/request/hedge.h"
@@ -223,7 +223,7 @@ uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t sl
     bool writes = op->stage == STAGE_WRITE || op->stage == STAGE_BACK;
     uint64_t ms = COORDINATOR_RESEND_MS;
 
-    if (node < WORKER_NODES_MAX) /* else no number was left for it */
+    if (node < WORKER_NODES_MAX) /* else the node got no handle */
         p95 = latency_p95_ms(writes ? &w->nodes[node].writes : &w->nodes[node].reads.latency);
 
     if (p95 != LATENCY_UNKNOWN && 2 * p95 > ms)
@@ -239,7 +239,7 @@ uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot
     return ms < COORDINATOR_RESEND_MAX_MS ? ms : COORDINATOR_RESEND_MAX_MS;
 }
 
-/* Which refusal tells the client most: causes before mere absence. */
+/* Ranks refusals by how much they tell the client: a specific cause ranks highest. */
 static int refusal_weight(int err)
 {
     switch (err) {
@@ -308,7 +308,8 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
     op_free(w, op);
 }
 
-/* Never reached since this node started, and not known to be down: it starts, or we do. */
+/* True if the slot's node was never reached since this node started, and is not known to be down:
+ * one of the two nodes is starting. */
 static bool is_awaited(const struct worker *w, const struct ring_slot *slot)
 {
     const struct node_state *n = slot->node < WORKER_NODES_MAX ? &w->nodes[slot->node] : NULL;
@@ -334,7 +335,8 @@ static void list_unreached(const struct worker *w, const struct op *op, char *te
     }
 }
 
-/* "1 of 3 replicas is up, 2 are needed. Down: n2, n3"; that nothing was written, the code says. */
+/* "1 of 3 replicas is up, 2 are needed. Down: n2, n3". The error code already says that nothing was
+ * written. */
 static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
 {
     char names[LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 2) + 1] = "", text[sizeof(names) + 128];

@@ -1,35 +1,35 @@
-/* op: a client's request under way, and what its slots have done for it. Private to server/core.
+/* op: a client's request in flight, and what each slot has replied. Private to server/core.
  *
  * An operation lives in its worker's table from admission to its one reply. coordinator.c admits it
- * and passes it answers and timers; coordinator_put, _get and _scan decide; what they share (the
- * table, asking a slot, counting, replying) is here and in op.c.
+ * and passes it replies and timers; coordinator_put.c, _get.c and _scan.c decide. W stands for the
+ * number of slots that the request's level needs (op.need).
  *
- * A message id names (operation index, generation, slot, round): an answer to an operation that has
- * ended, or to an earlier round, matches nothing.
+ * A message id names (operation index, generation, slot, round), so a reply to an operation that
+ * has ended, or to an earlier round, matches nothing.
  */
 #ifndef QUOIT_CORE_OP_H
 #define QUOIT_CORE_OP_H
 
 #include "server/core/seam/core.h"
 
-/* A whole state that was asked for and does not come is asked for elsewhere as well after this
- * long: it may be large. */
+/* Time after which a get that fetches a value also asks another slot. The value may be large. */
 #define COORDINATOR_FETCH_HEDGE_MS 50u
-/* What a slot has not answered is asked again (writes with their version: harmless) after this
- * long, or after twice what its node takes of late: questions repeated because a node is slow make
- * it slower. Then after twice as long, and so on. */
+/* Time after which an unanswered request is sent again (harmless: a write keeps its version). If
+ * twice the node's recent p95 is longer, that is used, because resending to a slow node slows it
+ * further. The time doubles with each try, up to the maximum. */
 #define COORDINATOR_RESEND_MS 250u
 #define COORDINATOR_RESEND_MAX_MS 2000u
-/* After NOT_YET, OVERLOADED and the like. */
+/* Pause before a retry after NOT_YET, OVERLOADED and the like. Doubles up to the maximum. */
 #define COORDINATOR_RETRY_MS 1u
 #define COORDINATOR_RETRY_MAX_MS 64u
-/* Between two traces of requests that were refused as too many. */
+/* Minimum time between two TRACE_OVERLOADED. */
 #define COORDINATOR_TELL_MS 1000u
-/* Times that one operation stamps anew after being superseded by a purge floor. */
+/* Rounds of one put after which it is not stamped anew. Purge floors can supersede it
+ * repeatedly. */
 #define COORDINATOR_ROUNDS_MAX 8u
-/* After the first ring links to its members come within some round trips, or, for a new member,
- * when they have that ring as well; requests wait for so long before it counts that there is none.
- */
+/* Time after the first ring during which requests wait for links instead of failing with NO_QUORUM.
+ * Links come up within some round trips or, for a new member, once the others have that ring
+ * too. */
 #define COORDINATOR_MEET_MS 2000u
 
 #define OP_INLINE_BYTES 128u
@@ -55,21 +55,21 @@ struct op_slot {
     uint8_t outcome; /* put: enum wire_outcome once DONE */
     bool maybe;      /* put: the slot may hold this write, in some version */
     bool lost;       /* put: an earlier message went unanswered, so a refusal clears nothing */
-    bool full;       /* get: asked for the whole state */
-    bool needed;     /* get, BACK: is full, and without it there is no quorum */
-    bool late;       /* get: has not answered when it should have: hedge.c */
+    bool full;       /* get: asked for the whole state, not only its version */
+    bool needed;     /* get, BACK: the slot is out of space, but the quorum needs it */
+    bool late;       /* get: its reply is overdue (hedge.c) */
     uint8_t tries;
     uint16_t refusal;       /* REFUSED, RETRY: err number */
-    uint64_t missing_bytes; /* refused for want of space: that must become free; 0: not known */
+    uint64_t missing_bytes; /* refused with NO_SPACE: bytes that must be freed; 0: unknown */
     uint64_t asked_ms;
     struct quorum_answer answer; /* get: once DONE. put: version, when superseded */
 };
 
-/* A get may leave the newest state out where no more slots have room for it: coordinator_get.c. */
+/* A get may ignore the newest state if too few slots have space for it: coordinator_get.c. */
 enum op_held {
-    HELD_NOT_ASKED, /* it has not come to that */
-    HELD_ASKED,     /* collecting answers of all slots: what does a majority hold? */
-    HELD_UNKNOWN    /* their answers do not tell */
+    HELD_NOT_ASKED, /* the normal case */
+    HELD_ASKED,     /* all slots are asked, to find the state that a majority holds */
+    HELD_UNKNOWN    /* their replies did not show which state that is */
 };
 
 enum op_stage {
@@ -77,7 +77,7 @@ enum op_stage {
     STAGE_STAMP, /* put: waits for the clock; in worker.stamping */
     STAGE_WRITE, /* put: asked all slots */
     STAGE_READ,  /* get: collecting answers */
-    STAGE_FETCH, /* get: the newest state is held by a slot that sent its version alone */
+    STAGE_FETCH, /* get: the slot with the newest state sent only its version */
     STAGE_BACK,  /* get: writing the merged state back until W slots hold it */
     STAGE_SCAN,  /* collecting pages */
     STAGE_MEET   /* not begun: this node has no links to others yet */
@@ -87,7 +87,7 @@ struct scan_answer {
     struct blob *blob; /* holds records and their bytes */
     const struct wire_record *records;
     size_t n;
-    uint64_t floor; /* what the page lacks is deleted up to here */
+    uint64_t floor; /* closed purge floor: keys absent from the page are deleted up to it */
     bool more;
 };
 
@@ -112,13 +112,13 @@ struct op {
     struct blob *bytes; /* key and value, unless they fit in `small` */
     size_t charged;     /* of worker.inflight_bytes */
     bool first_hand;    /* put: stamped for this client and not superseded yet */
-    uint64_t split_ms;  /* put: when W slots had answered, some of them "superseded"; 0: not yet */
+    uint64_t split_ms;  /* put: when W slots had replied, some with "superseded"; 0: not yet */
     uint32_t holder;    /* get, BACK: a slot that has the state */
-    bool reread;        /* get, scan: a live record lay below a floor, so all were asked anew */
+    bool reread;        /* get, scan: a live record lay below a floor; the read was repeated */
     uint8_t held;       /* get: enum op_held */
-    bool have_state;    /* get: state is what the newest answer seen holds, whole */
+    bool have_state;    /* get: `state` holds the newest whole state that was kept */
     uint64_t seen;      /* put: the highest time that the client knows of */
-    uint64_t until;     /* put: no version above it, by our clock; UINT64_MAX = any */
+    uint64_t until;     /* put: highest version time allowed, by our clock; UINT64_MAX: any */
     struct state state; /* put: what is written; get: newest full state known */
     struct blob *value; /* get: holds state.value */
     struct scan_answer scans[LIMIT_SLOTS_MAX];
@@ -131,40 +131,41 @@ struct op *op_new(struct worker *w);
 void op_free(struct worker *w, struct op *op);
 /* Changes the stage. Asserts that the table in op.c allows the move. */
 void op_move(struct op *op, enum op_stage to);
-/* When the operation wants to be looked at next; never after its deadline. */
+/* Sets the operation's timer to at_ms, or to its deadline if that is earlier. */
 void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
-/* Takes the entry of the operation's partition from the present ring. */
+/* Copies the partition's entry from the current ring, and resets all slots. */
 void op_enter(struct worker *w, struct op *op);
 uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slot);
-/* Fills the envelope of a message to a slot, but for its id and deadline. */
+/* Fills in the envelope of a message to a slot, except its id and deadline. */
 void op_address(const struct worker *w, const struct op *op, uint32_t slot, struct wire_peer *msg);
-/* Sends what is addressed. */
+/* Sends a message that op_address has prepared. */
 void op_send(struct worker *w, const struct op *op, uint32_t slot, const struct wire_peer *msg,
              struct effects *out);
-/* Addresses a message to a slot and sends it: a question of this round. */
+/* Sends a request of this round to a slot, and marks the slot ASKED. */
 void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
             struct effects *out);
-/* Counts of slots by what may still come of them. */
+/* Numbers of READY slots by phase. */
 struct op_tally {
     uint32_t done, asked, retry, down, idle;
     bool maybe;  /* put: some slot may hold it */
-    int refusal; /* the most telling refusal */
+    int refusal; /* the refusal that tells the client most */
 };
 struct op_tally op_tally(const struct op *op);
 bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot);
-/* Whether the refusal may pass within the deadline. */
+/* True if the refusal is temporary: a retry within the deadline may succeed. */
 bool op_refusal_passes(int err);
 uint64_t op_backoff_ms(const struct op_slot *slot);
-/* How long an answer of the slot may take before the slot counts as silent. */
+/* Time that the slot's reply may take before the slot counts as silent. */
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot);
-/* How long the slot's unanswered message is waited for before it is sent again. */
+/* Time after which the slot's unanswered request is sent again. */
 uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot);
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
 /* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_space.c) */
 struct blob *op_space_text(const struct worker *w, const struct op *op);
-/* Charges bytes that a read keeps to the worker's budget; they are given back with it. False: there
- * is no room, or writes are to find some (an operation that is alone always has some). */
+/* Charges bytes that a read keeps to the worker's budget, until the operation ends. False: the
+ * budget is used up, or the rest is reserved for writes. A worker's only operation always
+ * succeeds. */
 bool op_charge(struct worker *w, struct op *op, size_t bytes);
 /* The operation and slot that a message answers, or NULL. */
 struct op *op_of_message(struct worker *w, const struct wire_peer *msg, uint32_t *ret_slot);
@@ -175,16 +176,17 @@ void put_start(struct worker *w, struct op *op, struct effects *out);
 void put_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void put_review(struct worker *w, struct op *op, struct effects *out);
-/* The clock may stamp now. */
+/* Stamps a version and begins the write, or goes on waiting for the clock. */
 void put_stamp(struct worker *w, struct op *op, struct effects *out);
 
-/* Asks until `need` answers are there or on their way; see coordinator_read.c. */
+/* Sends one slot the request of a read. coordinator_read.c calls it until W slots have replied or
+ * been asked. */
 typedef void read_ask_fn(struct worker *w, struct op *op, uint32_t slot, struct effects *out);
 /* The next slot worth asking, or -1. */
 int read_pick(struct worker *w, const struct op *op);
-/* When it is no use to wait any longer for the slot's answer alone. */
+/* The time from which the slot counts as silent. */
 uint64_t read_silent_ms(const struct worker *w, const struct op *op, uint32_t slot);
-/* The slot has not answered by then: another is asked, or, when there is none, the same again. */
+/* For a silent slot: asks another slot, or the same one again if there is no other. */
 void read_ask_instead(struct worker *w, struct op *op, uint32_t slot, read_ask_fn *ask,
                       struct effects *out);
 void read_start(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out);
@@ -196,7 +198,7 @@ void get_start(struct worker *w, struct op *op, struct effects *out);
 void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void get_review(struct worker *w, struct op *op, struct effects *out);
-/* No more slots have room for the newest state. True: the get goes on without writing it. */
+/* Called when too few slots have space for a write-back. True: the get goes on without it. */
 bool get_goes_without(struct worker *w, struct op *op, struct effects *out);
 /* Drops what was read under an older fence version. */
 void get_forget(struct worker *w, struct op *op);

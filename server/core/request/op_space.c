@@ -1,4 +1,4 @@
-/* op_space: a refusal for want of space says where how much is missing, as far as that is known. */
+/* op_space: the text of a NO_SPACE error, with the bytes that each node lacks, where known. */
 #include "server/core/request/op.h"
 
 #include "server/core/value/amount.h"

@@ -1,14 +1,14 @@
-/* write_back: write-backs that no client waits for.
+/* write_back: sends the newest state of a get to the slots beyond the quorum. No client waits for
+ * it.
  *
- * A get whose answers disagreed replies as soon as W slots hold the merged state. The slots beyond
- * W get it as well, but nobody waits for that, and nobody asks again: a few of them may be under
- * way per worker (in number, and in bytes), each for WRITE_BACK_PATIENCE_MS at most, and what finds
- * no room is left to the replicas' own comparison in the background. So a replica that comes back
- * with much behind does not take the place of requests.
+ * A get whose slots disagreed replies as soon as W slots hold the newest state. The other slots get
+ * that state too, once and without retries. Each worker limits these write-backs in number and in
+ * bytes, and forgets each after WRITE_BACK_PATIENCE_MS. Those that do not fit are left to
+ * anti-entropy. So a replica that returns far behind does not crowd out clients' requests.
  *
- * Also slots that were not asked get it: one disagreement makes it likely that they miss the same
- * write, and a state that is there already costs them one look. A slot whose write-back is still
- * unanswered needs no second one.
+ * Slots that the get did not ask are written to as well: after one disagreement they probably lack
+ * the same write, and if they have it, it costs them one lookup. A slot that has not yet answered a
+ * write-back of this get is not sent a second one.
  */
 #include "server/core/request/write_back.h"
 #include "server/core/request/op.h"
@@ -27,7 +27,7 @@ static void write_back_free(struct worker *w, struct write_back *r)
     r->busy = false;
 }
 
-/* A place for a write of so many bytes, or NULL. A write that is alone always has one. */
+/* A free entry for a write-back of `bytes`, or NULL. If none is in flight, any size fits. */
 static struct write_back *write_back_new(struct worker *w, size_t bytes)
 {
     struct write_back *found = NULL;

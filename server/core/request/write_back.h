@@ -4,12 +4,12 @@
 
 #include "server/core/seam/core.h"
 
-/* How long the place of a write-back that is not answered stays taken. */
+/* Time after which the entry of an unanswered write-back is free again. */
 #define WRITE_BACK_PATIENCE_MS 1000u
 
-/* Sends the state of a get that has W holders to the other slots, as far as there is room. */
+/* Sends the state of a get, which W slots hold, to the other slots, as far as the limits allow. */
 void write_back_rest(struct worker *w, struct op *op, struct effects *out);
-/* The reply to a write-back has come: its place is free again. */
+/* Frees the entry of the write-back that this reply answers. */
 void write_back_recv(struct worker *w, const struct wire_peer *msg);
 
 #endif

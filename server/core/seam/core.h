@@ -1,4 +1,4 @@
-/* core: what the parts of a worker share. Private to server/core.
+/* core: the state that the parts of a worker share. Private to server/core.
  *
  *               client request          peer message (request)
  *                     |                        |
@@ -7,11 +7,12 @@
  *                     |                        |
  *                  reply                 reply on the link
  *
- * Units of work. A step handles its event and then drains what has become runnable: messages to
- * itself, expired timers, gated answers, operations that waited for a stamp, sweeps over all
- * operations. Each unit makes at most WORKER_UNIT_EFFECTS effects and starts only when the list has
- * that much room; what does not fit waits for EVENT_MORE. Messages to itself borrow bytes of the
- * unit that made them, so they are drained within that unit, always.
+ * A step handles its event and then runs the work that has become runnable: messages to itself,
+ * expired timers, replies that waited for the disk, operations that waited for a version, sweeps
+ * over all operations. This work is cut into units. A unit makes at most WORKER_UNIT_EFFECTS
+ * effects, and starts only when the list has room for that many; the remaining units wait for
+ * EVENT_MORE. A message to the worker itself borrows bytes of the unit that sent it, so it is
+ * always handled within that unit.
  */
 #ifndef QUOIT_CORE_CORE_H
 #define QUOIT_CORE_CORE_H
@@ -33,8 +34,8 @@
 #define WORKER_NODES_MAX LIMIT_NODES_MAX
 #define WORKER_GRAVES_MAX 1024u
 
-/* Write-backs that no client waits for, under way at a time, and their bytes (write_back.c). Small
- * beside what clients may have in flight. */
+/* Limits of one worker on write-backs in flight that no client waits for: their number and their
+ * bytes (write_back.c). Both are small beside the limits on clients' requests. */
 #define WRITE_BACKS_MAX 32u
 #define WRITE_BACK_BYTES_MAX (4u << 20)
 
@@ -51,32 +52,32 @@ struct fills;
 struct tidy;
 struct kept;
 
-/* What is known of a node's answers to reads: hedge.c. */
+/* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
     struct latency latency;
-    uint32_t n_late;          /* in a row */
-    uint64_t late_since_ms;   /* the first of them */
-    uint64_t slow_until_ms;   /* asked after the others until then */
-    uint64_t silent_until_ms; /* has left a read without an answer not long ago */
-    uint64_t lot, lot_ms;     /* among equals the highest lot is asked; when it was drawn */
+    uint32_t n_late;          /* late replies in a row */
+    uint64_t late_since_ms;   /* when the first of those reads was sent */
+    uint64_t slow_until_ms;   /* until then the node is asked after the others */
+    uint64_t silent_until_ms; /* until then a timely reply does not reset n_late */
+    uint64_t lot, lot_ms;     /* random tie-breaker (highest wins), and when it was drawn */
 };
 
 struct node_state {
-    struct latency writes; /* of its answers to puts */
+    struct latency writes; /* of its replies to puts */
     bool up;               /* there is a link */
-    bool met;              /* there has been one */
-    bool gone;             /* the cluster takes it for down or stopped, whatever the link says */
-    bool full;             /* it refuses puts for want of room */
+    bool met;              /* there has been a link since this node started */
+    bool gone;             /* membership says down or stopped, whatever the link says */
+    bool full;             /* it refuses puts for lack of space */
     bool missed;           /* puts that this worker coordinates may not have reached it */
     bool suspect;          /* asked last */
     bool near;             /* in our zone, by the ring */
     uint32_t n_workers;
-    uint64_t mute_ms; /* has not answered a comparison: is not asked for one before this */
+    uint64_t mute_ms; /* a comparison with it timed out: begin no other before this time */
     struct hedge_node reads;
 };
 
 struct write_back {
-    uint32_t number; /* of the place's uses */
+    uint32_t number; /* generation: counts the uses of this entry */
     bool busy;
     uint64_t sent_ms;
     size_t bytes;
@@ -87,7 +88,7 @@ struct self_message {
     struct blob *owner;
 };
 
-/* A walk over all operations because the world changed. */
+/* A walk over all operations, after a node came or went or a ring was published. */
 struct sweep {
     bool active;
     uint32_t next; /* operation index */
@@ -99,15 +100,15 @@ struct worker {
     struct blob *name, *software;
     struct prng prng;
     struct clock clock;
-    uint64_t forced_actor; /* of versions stamped above what the clock may reach */
-    uint64_t forced_n;     /* how many */
+    uint64_t forced_actor; /* actor of versions that are stamped ahead of the clock */
+    uint64_t forced_n;     /* number of such versions */
     struct ring *ring;
     bool stopping;
-    bool uprooted;            /* what is stored now is gone at the next start */
+    bool uprooted;            /* the data directory is gone: new writes would not last */
     uint64_t now_ms, wall_ms; /* of the step under way */
-    uint64_t tag;             /* of the request that is taken or answered just now */
+    uint64_t tag;             /* the edge's tag of the request being taken or answered */
     uint64_t durable_lsn;
-    uint64_t meet_until_ms; /* links to others may not have come yet: the first ring is as new */
+    uint64_t meet_until_ms; /* until then requests wait for first links: COORDINATOR_MEET_MS */
 
     struct op *ops;
     uint32_t ops_max, ops_free, ops_used, ops_high;
@@ -121,12 +122,14 @@ struct worker {
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;
     struct list gate;
-    size_t gated_bytes;  /* values and pages copied for it; at most inflight_bytes_max, or one */
-    struct list resting; /* pendings that read on at their rest_ms, soonest first */
+    size_t
+        gated_bytes; /* bytes copied for gated replies; beyond one reply, at most inflight_bytes_max */
+    struct list resting; /* pendings that resume reading at their rest_ms, soonest first */
 
     struct self_message self[WORKER_SELF_MAX];
     uint32_t self_n, self_at;
-    /* References given back at the start of the next step: effects may still point into them. */
+    /* Blob references that are dropped at the start of the next step, because effects of this step
+     * may point into the blobs. */
     struct blob *graves[WORKER_GRAVES_MAX];
     uint32_t graves_n;
 
@@ -137,9 +140,9 @@ struct worker {
     struct admission reads, writes;
     uint32_t n_writes;        /* of ops_used */
     size_t write_bytes;       /* of inflight_bytes */
-    struct latency front;     /* of answers to clients */
-    uint64_t refused_told_ms; /* a trace of refusals was made; 0: never */
-    uint64_t n_refused;       /* since */
+    struct latency front;     /* of replies to clients */
+    uint64_t refused_told_ms; /* time of the last TRACE_OVERLOADED; 0: never */
+    uint64_t n_refused;       /* requests refused since that trace */
 
     struct node_state nodes[WORKER_NODES_MAX];
     struct antientropy *antientropy;
@@ -154,7 +157,7 @@ struct worker {
 
 /* ---- emit.c ------------------------------------------------------------------------------ */
 
-/* Room for one more unit of work: its effects, and the blobs that it gives up. */
+/* True if one more unit of work fits: its effects, and the blobs that it buries. */
 static inline bool worker_room(const struct worker *w, const struct effects *out)
 {
     return EFFECTS_MAX - out->n >= WORKER_UNIT_EFFECTS &&
@@ -163,17 +166,18 @@ static inline bool worker_room(const struct worker *w, const struct effects *out
 
 struct effect *worker_emit(struct effects *out, enum effect_type type);
 void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_t b);
-/* Sends to any address; to itself through the self queue. owner: where the bytes lie, or NULL. */
+/* Sends a message to any address, to this worker through the self queue. owner: the blob that holds
+ * the message's bytes, or NULL. */
 void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, struct blob *owner,
                  struct effects *out);
-/* Gives up a reference once this step's effects are carried out. Accepts NULL. */
+/* Drops a reference after this step's effects have been carried out. Accepts NULL. */
 void worker_bury(struct worker *w, struct blob *blob);
-/* The worker of this node that owns the partition. */
+/* The worker that owns the partition, on a node with n_workers workers. */
 uint32_t worker_owner(const struct worker *w, uint32_t partition, uint32_t n_workers);
 bool worker_node_up(const struct worker *w, uint32_t node);
-/* Fills in what every answer to a client carries. */
+/* Replies to a client with an error and its standard text. */
 void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, struct effects *out);
-/* With a sentence of its own, which is static. */
+/* The same with another text, which must be static. */
 void worker_reply_refusal(struct worker *w, uint64_t conn, uint64_t id, int err, const char *text,
                           struct effects *out);
 void worker_reply(struct worker *w, uint64_t conn, struct wire_response *res, struct effects *out);

@@ -1,7 +1,7 @@
-/* emit: making effects, and what every part of a worker asks about its surroundings.
+/* emit: making effects and replies, and small queries that every part of a worker uses.
  *
- * References that a step gives up are buried, not dropped: effects of the same step may still point
- * into the bytes. The next step empties the graves.
+ * A step does not drop blob references at once, because its effects may still point into the bytes.
+ * It buries them, and the next step empties the graves.
  */
 #include "server/core/seam/core.h"
 #include <assert.h>

@@ -1,28 +1,28 @@
 /* event: what goes into the core and what comes out of it.
  *
- * The core (worker, control) is a set of values with one entry and one question:
+ * Each machine of the core (worker, control) is a plain value with two functions:
  *
  *     int      worker_step(worker, event, effects)   0, or STEP_MORE
  *     uint64_t worker_deadline_ms(worker)            when it next wants an EVENT_TICK
  *
- * An event carries the time. An effect is a value; the caller (server/edge, or the simulator)
- * carries the list out in order, then steps again with what came of it.
+ * An event carries the time. An effect is a value. The caller (server/edge, or the simulator)
+ * carries the effects out in order, then steps the machine again with their results.
  *
- * Who owns the bytes: an event's bytes are borrowed for the step. An effect's bytes live until the
- * next step of the same machine, so the caller sends or copies them at once. Exception both ways:
- * bytes that lie in `owner` may be kept by taking a reference (blob_ref).
+ * Ownership: an event's bytes are borrowed for the step. An effect's bytes live until the next step
+ * of the same machine, so the caller sends or copies them at once. In both directions, bytes that
+ * lie in `owner` may be kept by taking a reference (blob_ref).
  *
- * A full list is not an error: the step keeps what is left, returns STEP_MORE and wants to be
- * called again with EVENT_MORE once the list is carried out. Lists are never cleared, only n = 0.
+ * A full effect list is not an error. The step keeps the remaining work and returns STEP_MORE; the
+ * caller carries the list out and calls again with EVENT_MORE. Lists are never cleared, only n = 0.
  *
- * Deadlines. A message says how many milliseconds were left when it was sent, and its event how
- * long it has waited on this node since: in a sibling's mailbox, behind a connection's hold. What
- * has waited too long is not worked on. An effect that still waits somewhere when its time is over
- * (until_ms) need not be carried out: its done event says -ERR_DEADLINE.
+ * Deadlines: a message says how many milliseconds were left when it was sent. Its event says how
+ * long it has waited on this node since, in a sibling worker's mailbox or on a connection that was
+ * held. A message past its deadline is not worked on. An effect that is still queued at its
+ * until_ms need not be carried out: its done event then says -ERR_DEADLINE.
  *
- * Reads are effects with done events as well. The edge carries a read out inline, appends the done
- * event to a ring, and steps the worker with each after the effect list; a get that would wait for
- * the disk comes later, in any order. The simulator delays and reorders them all.
+ * Reads are effects with done events too. The edge carries a read out inline, queues the done
+ * event, and steps the worker with it after the effect list. The done event of a get that has to
+ * wait for the disk comes later, in any order. The simulator delays and reorders all done events.
  */
 #ifndef QUOIT_CORE_EVENT_H
 #define QUOIT_CORE_EVENT_H
@@ -33,11 +33,11 @@
 struct ring;
 struct floor_fact;
 
-/* How slots may be filled (fill.h). */
+/* What control allows the filling of slots (fill.h). */
 struct fill_permit {
-    uint64_t seal_until_ms; /* sources may be sealed until then */
-    uint64_t limit_per_s;   /* bytes that are taken in; 0: as many as clients allow */
-    uint64_t least_per_s;   /* however long these wait; 0: as fill.h says */
+    uint64_t seal_until_ms; /* sources may be sealed until this time */
+    uint64_t limit_per_s;   /* most bytes fetched per second; 0: as clients' latency allows */
+    uint64_t least_per_s;   /* least bytes per second, whatever clients' latency; 0: see fill.h */
 };
 
 /* Where a peer message comes from or goes to. */
@@ -64,16 +64,16 @@ enum event_type {
     EVENT_NODE_UP,   /* a node has its first link up, or its number of workers changed */
     EVENT_NODE_DOWN, /* a node's last link is gone: requests sent to it may be lost */
     EVENT_NODE_SEEN, /* how the cluster sees a node: membership.h */
-    EVENT_NODE_FULL, /* whether a node, this one too, refuses puts for want of room */
+    EVENT_NODE_FULL, /* whether a node, this one too, refuses puts for lack of space */
     EVENT_CLOCK,     /* our wall clock has been judged: membership.h */
-    EVENT_UPROOTED,  /* whether our data directory is gone from its place: refuse what is to last */
+    EVENT_UPROOTED,  /* whether our data directory is gone from its path: refuse writes */
     EVENT_PERMIT,    /* slots that are being filled may go on: fill.h */
     EVENT_GOT,       /* done: EFFECT_GET */
     EVENT_SCANNED,   /* done: EFFECT_SCAN */
     EVENT_LEAVES,    /* done: EFFECT_LEAVES */
     EVENT_INFO,      /* done: EFFECT_INFO */
     EVENT_DAMAGED,   /* a record of ours fails its checksum: heal.h */
-    EVENT_REMADE,    /* leaves of ours were wrong and are right now: antientropy.h */
+    EVENT_REMADE,    /* wrong leaves of our hash tree were rebuilt: antientropy.h */
     EVENT_STORED,    /* done: EFFECT_STORE, EFFECT_LOAD, EFFECT_PURGE, EFFECT_WIPE; durable */
     EVENT_DURABLE,   /* store.durable has moved */
     EVENT_RING,      /* a ring was published; newer than the last */
@@ -90,14 +90,14 @@ struct event {
             const struct wire_request *request;
             struct blob *owner; /* holds the request's bytes, or NULL */
             uint64_t waited_ms; /* on this node */
-            uint64_t tag;       /* the edge's: comes back with the reply */
+            uint64_t tag;       /* chosen by the edge; comes back with the reply */
         } request;
         struct {
             struct addr from; /* ADDR_LINK or ADDR_WORKER; replies go there */
-            uint32_t node;    /* which node said it (own node for a sibling) */
+            uint32_t node;    /* the sender's node (this node for a sibling) */
             const struct wire_peer *msg;
             struct blob *owner;
-            uint64_t waited_ms; /* on this node, since it came or a sibling sent it */
+            uint64_t waited_ms; /* on this node, since it arrived or a sibling sent it */
         } peer;
         struct {
             uint32_t node;
@@ -139,8 +139,8 @@ struct event {
             int error;
             const uint64_t *leaves; /* of the range, in order */
             uint32_t n;
-            uint64_t lsn;     /* what they reveal */
-            uint32_t cost_us; /* of this thread's time */
+            uint64_t lsn;     /* highest log position that the leaves reveal */
+            uint32_t cost_us; /* time that this thread spent reading them */
         } leaves;
         struct {
             uint64_t cookie;
@@ -159,7 +159,7 @@ struct event {
         } durable;
         struct {
             struct ring *ring; /* the worker takes its own reference */
-            /* Of all slots of this worker: floor_facts.h. */
+            /* The stored purge floors of all slots of this worker: floor_facts.h. */
             const struct floor_fact *facts;
             size_t n_facts;
         } ring;
@@ -175,7 +175,7 @@ enum effect_type {
     EFFECT_INFO,      /* count the records of a range -> EVENT_INFO */
     EFFECT_PURGE,     /* remove tombstones for good -> EVENT_STORED */
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
-    EFFECT_FILLING,   /* tell control how the filling of a slot comes on */
+    EFFECT_FILLING,   /* report the progress of a slot's filling to control */
     EFFECT_LOAD,      /* merge many records in one piece -> EVENT_STORED */
     EFFECT_STORE,     /* submit -> EVENT_STORED; all of one wake-up may go in one submit */
     EFFECT_TRACE      /* for the log and for tests; carries no meaning */
@@ -192,7 +192,7 @@ enum trace_type {
     TRACE_CONTRADICTION,   /* of replicas about a record; a = partition, b = token */
     TRACE_OVERLOADED,      /* requests were refused; a = in flight, b = how many, since the last */
     TRACE_HEDGE,           /* a slow slot was not waited for; a = partition, b = slot asked next */
-    TRACE_NO_ROOM          /* a get leaves out what too few slots have room for; a = partition */
+    TRACE_NO_ROOM          /* a get ignores a state that too few slots can store; a = partition */
 };
 
 struct effect {
@@ -236,11 +236,11 @@ struct effect {
             struct store_range range;
         } wipe;
         struct {
-            /* FILL_PHASE_NONE: it has ended: the slot is READY, or is not to be filled here any
-             * more. */
+            /* FILL_PHASE_NONE: the fill has ended. The slot is READY, or is no longer to be filled
+             * here. */
             struct wire_filling filling;
-            uint64_t pause_us; /* then, of a MOVE that has taken over: nobody served it so long */
-            bool damaged;      /* it waits: a record is damaged where it copies from */
+            uint64_t pause_us; /* after a completed MOVE: how long nobody served the slot */
+            bool damaged;      /* the fill waits: a record is damaged at its source */
         } filling;
         struct {
             uint64_t cookie;

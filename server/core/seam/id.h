@@ -6,8 +6,9 @@
  *     bits 63..60   the owner: the part of the worker that waits for the answer
  *     bits 59..0    the owner's own number, as a rule a generation and an index into its table
  *
- * worker.c switches on the owner. The owner then compares the whole id with the one that it waits
- * for, so a late answer matches nothing. Other nodes only echo ids: the form may change freely.
+ * worker.c switches on the owner. An owner with a table then compares the whole id with the one
+ * that it waits for, so a late answer matches nothing. Other nodes only echo ids: the form may
+ * change freely.
  */
 #ifndef QUOIT_CORE_ID_H
 #define QUOIT_CORE_ID_H
@@ -37,7 +38,7 @@ static inline uint64_t id_make(enum id_owner owner, uint64_t number)
     return (uint64_t)owner << ID_NUMBER_BITS | (number & (((uint64_t)1 << ID_NUMBER_BITS) - 1));
 }
 
-/* Of an id from the network this may be a value that the enum does not name. */
+/* An id from the network may yield a value that the enum does not name. */
 static inline enum id_owner id_owner(uint64_t id)
 {
     return (enum id_owner)(id >> ID_NUMBER_BITS);

@@ -1,6 +1,6 @@
-/* worker: one thread's share of a node: coordinator of the requests of its own client connections,
- * and replica of the partitions it owns. Pure; see event.h for the seam and worker.c for the parts.
- */
+/* worker: one thread's share of a node. A worker coordinates the requests of its own client
+ * connections, and is the replica for the partitions that it owns. It does no I/O: see event.h for
+ * events and effects, and worker.c for its parts. */
 #ifndef QUOIT_CORE_WORKER_H
 #define QUOIT_CORE_WORKER_H
 
@@ -8,30 +8,33 @@
 
 struct worker;
 
-/* Requests that a worker has in flight; beyond it OVERLOADED. Each costs about 1 KiB. */
+/* Client requests in flight per worker; more are refused with OVERLOADED. Each costs about 1
+ * KiB. */
 #define WORKER_OPS_MAX 8192u
-/* Answers of peers outstanding at the replica: bounded by what all peers may have in flight. */
+/* Peers' requests that a worker has taken and not answered. Sized for what all peers together may
+ * have in flight. */
 #define WORKER_PENDING_MAX 65536u
 
-/* A worker's share of the bytes in flight, and never less than four of the largest values: the
- * quarter that reads leave to writes, and writes to reads (admission.h), is to hold one. */
+/* Bytes in flight per worker: its share of the node's limit, but at least four values of the
+ * largest size. Reads leave a quarter to writes and writes a quarter to reads (admission.h), and
+ * that quarter must hold one value. */
 #define WORKER_INFLIGHT_BYTES(n_workers)                                                           \
     (LIMIT_INFLIGHT_BYTES / (n_workers) > 4 * LIMIT_VALUE_BYTES                                    \
          ? LIMIT_INFLIGHT_BYTES / (n_workers)                                                      \
          : 4 * LIMIT_VALUE_BYTES)
 
-/* Each pair of replicas of a partition is compared once in so many ms: within a minute all of a
- * quiet cluster, at a small part of a per cent of a core (tests/README.md). */
+/* Interval at which each pair of replicas of a partition is compared. A quiet cluster is checked
+ * completely within a minute, for a small fraction of a per cent of a core (tests/README.md). */
 #define WORKER_COMPARE_MS 45000u
-/* Tombstones are kept for at least so long: longer than any write is under way (purge.h). */
+/* Minimum age of a tombstone before it is purged: longer than any write is under way (purge.h). */
 #define WORKER_PURGE_AGE_MS 600000u
 
 struct worker_config {
     struct wire_id node_id;
-    uint32_t node;      /* own node handle */
-    uint32_t worker;    /* 0 .. n_workers - 1 */
-    uint32_t n_workers; /* of this node */
-    uint64_t boot;      /* of this start of the node: makes forced versions unique over restarts */
+    uint32_t node;           /* own node handle */
+    uint32_t worker;         /* 0 .. n_workers - 1 */
+    uint32_t n_workers;      /* of this node */
+    uint64_t boot;           /* number of this start of the node: keeps forced versions unique */
     uint64_t clock_bound_ms; /* durable clock bound found at start: nothing is stamped before it */
     uint64_t seed;           /* of the generator (choice of replicas, jitter) */
     struct slice name;       /* the node's, copied */
@@ -39,31 +42,30 @@ struct worker_config {
     uint32_t ops_max;        /* 0 = WORKER_OPS_MAX */
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
-    uint32_t purge_age_ms; /* tombstones older than that may go; 0: none do, of partitions that this
-                              worker would have to drive */
-    uint32_t compare_ms;   /* a round of comparisons with other replicas; 0: none are made */
-    uint32_t load_bytes;   /* 0 = ANTIENTROPY_LOAD_BYTES */
+    uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
+    uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
+    uint32_t load_bytes;       /* 0 = ANTIENTROPY_LOAD_BYTES */
 };
 
-/* Comparisons of replicas since start, and what they brought. */
+/* Counters since start: comparisons of replicas, and the records that they fetched. */
 struct worker_repair_stats {
     uint64_t n_compared, n_equal, n_failed; /* of pairs, by this worker; the rest differed */
-    uint64_t n_pulled, n_pulled_bytes;      /* records fetched and stored, their keys and values */
-    uint64_t n_told, n_told_bytes;          /* the same, given to others */
-    uint32_t n_pairs_differ;                /* as last compared */
-    uint64_t n_healed;                      /* records that had failed their checksum */
-    uint64_t n_heals_refused;               /* that found too many waiting; met again */
-    uint32_t n_damaged;                     /* that wait to be healed */
+    uint64_t n_pulled, n_pulled_bytes;      /* records fetched and stored; their keys and values */
+    uint64_t n_told, n_told_bytes;          /* records sent to replicas that asked for them */
+    uint32_t n_pairs_differ;                /* pairs that differed when last compared */
+    uint64_t n_healed;                      /* damaged records that were replaced */
+    uint64_t n_heals_refused;               /* heals not begun: the table was full */
+    uint32_t n_damaged;                     /* damaged records that wait to be healed */
 };
 
-/* Rounds that let tombstones go, since start. */
+/* Purge rounds since start. */
 struct worker_purge_stats {
     uint64_t n_closed, n_abandoned;
 };
 
 struct worker_stats {
     uint64_t n_peer_in, n_restamped, n_read_repairs, n_hedges, n_clock_refused, n_corrupt;
-    uint64_t n_dropped; /* of nodes: past their deadline before they were worked on, or answered */
+    uint64_t n_dropped; /* peers' requests dropped because their deadline had passed */
     uint32_t n_ops;     /* in flight now */
     size_t inflight_bytes;
 };
@@ -75,7 +77,8 @@ void worker_free(struct worker *w);
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
 /* Monotonic milliseconds; UINT64_MAX: never. */
 uint64_t worker_deadline_ms(struct worker *w);
-/* The ring that it goes by, or NULL: for whoever reads the facts of a newer one (floor_facts.h). */
+/* The ring that the worker uses, or NULL. Needed to read the facts for a newer ring
+ * (floor_facts.h). */
 const struct ring *worker_ring(const struct worker *w);
 void worker_stats(const struct worker *w, struct worker_stats *ret);
 void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret);
@@ -83,14 +86,15 @@ void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret);
 void worker_floors(const struct worker *w, uint32_t partition, uint64_t *ret_opened,
                    uint64_t *ret_closed);
 void worker_repair_stats(const struct worker *w, struct worker_repair_stats *ret);
-/* Replicas elsewhere that those here have not been equal to since this node was out of somebody's
- * reach; 0: what it missed meanwhile is here. Looks at all of them. */
+/* Number of reachable remote slots that may hold writes which this worker's slots missed, for
+ * instance while this node was unreachable. 0: it has caught up. Walks over all pairs. */
 uint32_t worker_n_behind(const struct worker *w);
-/* Nothing can be stamped until somebody sets the clock: clients are answered CLOCK. */
+/* True if no version can be stamped until somebody sets the clock: clients get the error CLOCK. */
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
 /* Nothing is in flight (used to stop). */
 bool worker_idle(const struct worker *w);
-/* How long whoever sent it waits for the answer, from then on: what it says, within bounds. */
+/* How long the client waits for the reply: the request's deadline or the default, at most
+ * LIMIT_DEADLINE_MAX_MS. */
 uint64_t worker_patience_ms(const struct wire_request *req);
 
 #endif
