@@ -1,19 +1,16 @@
-/* antientropy: one comparison of two slots, from its first question to its end.
+/* antientropy: one comparison of two slots, from its first request to its end.
  *
- *   LEAVES ----> COMPARE: "mine is D; yours?"          equal: end
- *   own tree        |
- *                   v   for each level, 32 arcs at a time
- *                COMPARE: "of these arcs, the parts?"   down to the leaves that differ
- *                   |
- *                   v   for some leaves at a time
- *                 SCAN own records -> PULL: "this is what I have of them" -> MERGE what came
- *                                                                                    |
- *                                          until all leaves are through <------------'
+ *   LEAVES    read our own leaves of the hash tree
+ *   COMPARE   send our digest, and end if the other slot's is equal. Otherwise descend the tree,
+ *             32 arcs per request, to the leaves that differ
+ *   SCAN      read our own records of some of those leaves
+ *   PULL      send their keys and versions; the reply holds the records that we lack
+ *   MERGE     store those records, and go on with the next leaves
  *
- * A comparison answers for nothing: it may end anywhere, and the pair is compared again later. What
- * it says reveals its own store, so it waits at a gate until that is durable. An answer counts only
- * if both slots are still what they were when the question was asked (same fence version, same
- * incarnations): what a slot had in an earlier life must not enter a later one by the back door.
+ * A comparison promises nothing: it may end at any point, and the pair is compared again later. Its
+ * requests reveal the content of our store, so they wait (GATE) until that content is durable. A
+ * reply counts only if the fence version and both incarnations are unchanged since the request:
+ * records of a slot's earlier incarnation must not enter a later one this way.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -102,7 +99,7 @@ struct store_range partition_range(const struct worker *w, uint32_t partition)
     return (struct store_range){first, first + (UINT64_MAX >> tree_partition_bits(n_partitions))};
 }
 
-/* generation, number, index of the comparison */
+/* Generation (28 bits), number (24), index of the comparison (8). */
 uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number)
 {
     uint64_t place = (uint64_t)number << 8 | (uint64_t)(s - w->antientropy->comparisons);
@@ -135,8 +132,8 @@ bool comparison_holds(const struct worker *w, const struct comparison *s)
            floor_closed(w, s->partition) == s->closed;
 }
 
-/* The place is taken until all that was given to the store has arrived: a purge floor may wait for
- * that. */
+/* The entry stays taken (DRAIN) until the store has finished all its merges, because a purge floor
+ * may wait for them. */
 static void comparison_free(struct worker *w, struct comparison *s)
 {
     uint32_t n_merging = s->pull.n_merging;
@@ -244,7 +241,8 @@ static void start(struct worker *w, struct comparison *s, struct effects *out)
     e->u.leaves.range = partition_range(w, s->partition);
 }
 
-/* Where we lack something is known: no descent. False: it is not, or there is no memory. */
+/* Skips the descent if a hint names the leaves in which we lack records. False: there is no hint,
+ * no room for another repair, or no memory. */
 static bool start_from_hint(struct worker *w, struct comparison *s, struct effects *out)
 {
     const struct hint *h = hint_for(w, s);
@@ -262,7 +260,7 @@ static bool start_from_hint(struct worker *w, struct comparison *s, struct effec
     return true;
 }
 
-/* All that has not been read yet: no descent. */
+/* For a fill: skips the descent, and pulls from all leaves that were not read yet. */
 static void start_reading(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint32_t n = (uint32_t)(s->leaves->len / sizeof(uint64_t)) - s->n_read;
@@ -279,7 +277,8 @@ static void start_reading(struct worker *w, struct comparison *s, struct effects
     pull_start(w, s, out);
 }
 
-/* Time spent on trees is a small share of all time: ours count, and those that others ask for. */
+/* Limits reading trees to a small share of the time. Our own comparisons count, and those of
+ * others. */
 void antientropy_charge(struct worker *w, uint32_t cost_us)
 {
     struct antientropy *a = w->antientropy;
@@ -333,7 +332,7 @@ static void note_parts(struct comparison *s, uint32_t bits, uint32_t arc, const 
             s->next[s->n_next++] = arc * n + i;
 }
 
-/* The first answer: what of the whole differs? 0, or negative: it is no answer. */
+/* Takes the first reply: notes which parts of the partition differ. 0, or a negative error. */
 static int recv_root(struct worker *w, struct comparison *s, const struct wire_peer *msg)
 {
     uint32_t bits = tree_partition_bits(ring_wire(w->ring)->n_partitions);
@@ -377,7 +376,7 @@ static void descend(struct worker *w, struct comparison *s, struct effects *out)
     s->at = s->n_next = 0;
     s->bits = tree_next_bits(s->bits);
     s->whole = s->n_arcs == 0;
-    if (s->whole) /* it has changed meanwhile */
+    if (s->whole) /* the difference has gone meanwhile */
         comparison_end(w, s, COMPARISON_DIFFERED);
     else if (s->bits < TREE_LEAF_BITS)
         ask_compare(w, s, out);
@@ -391,10 +390,10 @@ static void recv_compare_reply(struct worker *w, struct comparison *s, const str
     bool root = s->n_arcs == 0;
     int r;
 
-    if (msg->u.compare_reply.closed > s->closed) { /* it was closed while we were away */
+    if (msg->u.compare_reply.closed > s->closed) { /* we missed the closing of a floor */
         floor_close(w, s->partition, msg->u.compare_reply.closed);
         if (!floor_takes_in(w, s->partition))
-            return; /* which has ended this comparison */
+            return; /* floor_close has ended this comparison */
     }
     if (root && msg->u.compare_reply.digest == s->digest) {
         comparison_end(w, s, COMPARISON_EQUAL);
@@ -509,7 +508,7 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
     case COMPARISON_PULL:
         if (s->until_ms > w->now_ms)
             return true;
-        if (!worker_room(w, out)) /* it gives up its blobs */
+        if (!worker_room(w, out)) /* ending it buries its blobs */
             return false;
         w->nodes[s->node].mute_ms = w->now_ms + ANTIENTROPY_MUTE_MS;
         comparison_end(w, s, COMPARISON_FAILED);

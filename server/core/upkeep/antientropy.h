@@ -1,17 +1,16 @@
-/* antientropy: replicas find out in what they differ, and each fetches what it lacks.
+/* antientropy: replicas find out where they differ, and each fetches what it lacks.
  *
- * A worker compares, for each partition that it owns, its own slot with each other READY slot, by
- * the hash tree (tree.h), and pulls the records that the other has and it has not, or has in a
- * higher version. Nothing is ever pushed: both sides of a difference ask. What arrives is merged as
- * state, so it does not matter what else happens to the key meanwhile.
+ * For each partition that it owns, a worker compares its own slot with each other READY slot by
+ * their hash trees (tree.h). It then pulls the records that it lacks or holds in a lower version.
+ * This fetching is called repair. Nothing is ever pushed: each side of a difference asks for
+ * itself. Fetched records are merged as state, so concurrent writes to the key do no harm.
  *
- *   antientropy.c          comparisons: one comparison of a pair, from its first question to its
- * end
- *   antientropy_pairs.c    which pair is next, and when
- *   antientropy_missed.c   and in which order, when a node is back
+ *   antientropy.c          one comparison of a pair, from its first request to its end
+ *   antientropy_pairs.c    which pair is compared next, and when
+ *   antientropy_missed.c   the order of pairs after a node's return
  *   antientropy_pull.c     the part of a comparison that fetches records
- *   replica_compare.c      the other side: answers to COMPARE
- *   replica_pull.c         and to PULL
+ *   replica_compare.c      the other side: replies to COMPARE
+ *   replica_pull.c         the other side: replies to PULL
  *
  * Private to server/core.
  */
@@ -22,73 +21,81 @@
 #include "server/core/value/tree.h"
 #include <assert.h>
 
-/* Comparisons that one worker has under way: enough to hide the network's round trips, few enough
- * that their memory (a leaf vector each, 8 KiB of 1024 partitions) is nothing. Each kind has its
- * own, so that none waits for another: looks at pairs that were equal last time, which are one
- * question as a rule, and cost the less the more of them go out at one wake-up; repairs; slots that
- * are copied, of which most of the time goes into waiting for syncs; slots whose source is sealed,
- * which nobody serves meanwhile. */
+/* Comparisons that one worker runs at a time: enough to hide the network's round trips, at little
+ * memory (a leaf vector each, 8 KiB with 1024 partitions). Each kind has its own limit, so that no
+ * kind waits for another:
+ *
+ *   LOOKS     of pairs that were equal last time. Usually one request; cheaper when many go out
+ *             in one wake-up
+ *   REPAIRS   of pairs that differ
+ *   COPIES    of slots that are being filled. These mostly wait for syncs
+ *   FINALS    of slots whose source is sealed. Nobody serves these slots meanwhile
+ */
 #define ANTIENTROPY_LOOKS 32u
 #define ANTIENTROPY_REPAIRS 8u
 #define ANTIENTROPY_COPIES 40u
 #define ANTIENTROPY_FINALS 8u
 #define ANTIENTROPY_COMPARISONS                                                                    \
     (ANTIENTROPY_LOOKS + ANTIENTROPY_REPAIRS + ANTIENTROPY_COPIES + ANTIENTROPY_FINALS)
-/* Of these with one node. */
+/* Limits of the same kinds with any one node. */
 #define ANTIENTROPY_NODE_LOOKS 24u
 #define ANTIENTROPY_NODE_REPAIRS 6u
 #define ANTIENTROPY_NODE_COPIES 32u
-/* A question that is not answered so long will not be; the link that carries it is likely gone. */
+/* Time-out of a request. After this time its link is probably gone. */
 #define ANTIENTROPY_ANSWER_MS 5000u
-/* After that its node is not asked anything for a while. */
+/* After a time-out, no comparison with that node begins for this time, except FINALS. */
 #define ANTIENTROPY_MUTE_MS 10000u
-/* Versions younger than this are left to the write that is bringing them. Not on the first
- * comparison after a return: what is young there was missed. */
+/* Versions younger than this are not pulled, because their write may still be on its way. Urgent
+ * comparisons, as after a node's return, do pull them: those writes were missed. */
 #define ANTIENTROPY_QUIET_MS 5000u
-/* Pairs that differ and had nothing to pull are looked at again after so long, then after twice as
- * long and so on, up to a round. */
+/* Pause before a pair is compared again that differed but yielded nothing to pull. It doubles each
+ * time, up to the interval of a round. */
 #define ANTIENTROPY_AGAIN_MS 2000u
-/* Whoever hears that another slot differs from its own looks after so long: that one is likely to
- * be fetching what it lacks, and then both are equal. */
+/* Delay before a slot compares after hearing that another differs from it. The other is probably
+ * fetching what it lacks, and then both are equal. */
 #define ANTIENTROPY_ECHO_MS 500u
-/* After something was pulled, both should be equal: that is looked at soon. */
+/* Delay before a pair is compared again after a pull, to verify that it is equal now. */
 #define ANTIENTROPY_VERIFY_MS 100u
-/* A pair stays urgent until it is equal, or so many comparisons in a row brought nothing. */
+/* A pair stays urgent until it is equal, or this many comparisons in a row fetched nothing. */
 #define ANTIENTROPY_URGENT_TRIES 3u
-/* Where writes never cease, two slots are never equal. After so many comparisons that have fetched
- * all that they saw, nothing that was missed before is lacking: FILL_WHOLE, and one that may have
- * begun too early, or looked only where a hint told it to. */
+/* Number of complete comparisons (each fetched all that it saw) after which a slot has caught up.
+ * Needed because two slots under constant writes are never equal. It is FILL_WHOLE, plus one that
+ * may have begun too early or followed only a hint. */
 #define ANTIENTROPY_WHOLE 5u
-/* Pairs that become due so close together are begun at one wake-up. */
+/* Pairs that become due within this time are begun in one wake-up. */
 #define ANTIENTROPY_BATCH_MS 1000u
-/* What is due and cannot be begun is looked at again. */
+/* Pause before a due pair that could not be begun is tried again. */
 #define ANTIENTROPY_RETRY_MS 100u
-/* Bytes of keys and values pulled per second and worker: a fifth of what a disk of today takes. */
+/* Bytes of keys and values pulled per second and worker: a fifth of a current disk's write rate. */
 #define ANTIENTROPY_BYTES_PER_S (32u << 20)
-/* A question for deletions only counts as so much: values are read for it that are not sent. */
+/* Bytes charged for a pull of deletions only: the other slot reads values that it does not send. */
 #define ANTIENTROPY_DELETIONS_BYTES (1u << 20)
-/* However short a record, it counts as so many: for its place in the log and its share of a page,
- * the disk writes half a kilobyte and more. */
+/* Minimum bytes charged per record. For its log entry and its share of a page, the disk writes at
+ * least half a kilobyte. */
 #define ANTIENTROPY_RECORD_BYTES_MIN 512u
-/* So far ahead of its share pulling may be before it rests: timers are no finer, and small answers
- * would wait for one each. */
+/* Time by which pulling may run ahead of its rate before it rests. Timers are no finer, and
+ * otherwise each small reply would wait for one. */
 #define ANTIENTROPY_AHEAD_MS 10u
-/* An answer of so many bytes, so counted, for a slot that is being filled goes to the store in one
- * piece, past its log. With each piece the store writes a summary of some 8 KiB anew. */
+/* When a slot is being filled, a reply that is charged at least this many bytes is loaded into the
+ * store in one piece, bypassing the log. Each piece makes the store rewrite a summary of about 8
+ * KiB. */
 #define ANTIENTROPY_LOAD_BYTES (64u << 10)
-/* Of this worker's time, at most one part in so many goes into reading its own trees, while nobody
- * has just come back. */
+/* A worker spends at most 1/ANTIENTROPY_TIME_SHARE of its time reading its trees. Urgent pairs are
+ * not held back. */
 #define ANTIENTROPY_TIME_SHARE 20u
-/* All records under one partition key lie in one leaf, and both sides read them all whenever it
- * differs; reading so many takes a millisecond. Where that has brought nothing, no more than the
- * same share of the time goes into it, but it is done once in so many rounds. */
+/* All records under one partition key lie in one leaf, and both sides read them all whenever that
+ * leaf differs. ANTIENTROPY_RECORDS_PER_MS estimates the speed of that. If it yielded nothing, the
+ * pair rests long enough to keep within the same share of time, but at most ANTIENTROPY_REST_ROUNDS
+ * rounds. */
 #define ANTIENTROPY_RECORDS_PER_MS 1000u
 #define ANTIENTROPY_REST_ROUNDS 10u
-/* A store without room refuses what was fetched. Then nothing is, for so long, and then for twice
- * as long and so on, until it takes all of it again. */
+/* Pause after a full store has refused fetched records: only deletions are pulled meanwhile. It
+ * doubles with each further refusal, up to the maximum, until a comparison stores all that it
+ * fetched. */
 #define ANTIENTROPY_FULL_MS 1000u
 #define ANTIENTROPY_FULL_MAX_MS 60000u
-/* Leaf vectors that are kept for the second question about the same partition, so long. */
+/* Cache of leaf vectors for follow-up requests about the same partition: entries, and their
+ * lifetime. */
 #define ANTIENTROPY_VIEWS 48u
 #define ANTIENTROPY_VIEW_MS 2000u
 
@@ -97,7 +104,7 @@
 struct tree_view {
     uint32_t partition;
     uint64_t at_ms;
-    uint64_t lsn;        /* what they reveal */
+    uint64_t lsn;        /* highest log position that the leaves reveal */
     struct blob *leaves; /* uint64_t each; NULL: none */
 };
 
@@ -109,13 +116,14 @@ struct tree_views {
 /* Takes a copy. NULL: out of memory. */
 const struct tree_view *tree_views_put(struct worker *w, uint32_t partition, const uint64_t *leaves,
                                        size_t n, uint64_t lsn);
-/* One that is not old, or NULL. */
+/* The cached leaves of the partition; NULL if there are none, or they have expired. */
 const struct tree_view *tree_views_get(const struct worker *w, uint32_t partition);
 
 /* ---- hints ----------------------------------------------------------------------------------- */
 
-/* Whoever asks us for what it lacks tells what it has, and so where we lack something: the leaves,
- * kept for our own question to it, which then needs no descent. */
+/* A slot that pulls from us lists its own records, which may show leaves in which we lack
+ * something. A hint keeps those leaves, so that our own comparison with that slot needs no
+ * descent. */
 #define ANTIENTROPY_HINTS 16u
 #define ANTIENTROPY_HINT_LEAVES 512u
 
@@ -124,36 +132,36 @@ struct hint {
     uint32_t leaves[ANTIENTROPY_HINT_LEAVES];
 };
 
-/* leaves: growing. */
+/* Notes a hint. leaves: in ascending order. */
 void antientropy_hint(struct worker *w, uint32_t partition, uint32_t slot, const uint32_t *leaves,
                       uint32_t n);
 
 /* ---- pairs ----------------------------------------------------------------------------------- */
 
-/* This node's slot of a partition, and the other slot of that number. */
+/* This node's slot of a partition, paired with one other slot of that partition. */
 struct pair {
     uint64_t due_ms;
-    uint64_t missed_ms; /* we took a put that it did not get, its node being away; 0: none known */
+    uint64_t missed_ms; /* when we last took a put while the other's node was away; 0: never */
     bool urgent;        /* the other's node has just come back */
-    bool differs;       /* as of the last comparison, ours or theirs */
-    bool ours;          /* to ask, though the other slot is the lower: we may lack something */
-    uint8_t n_whole;    /* urgent or ours: comparisons since that have fetched all that they saw */
+    bool differs;       /* as of the last comparison, by either side */
+    bool ours;          /* we may lack something: ask even if the other slot's number is lower */
+    uint8_t n_whole;    /* complete comparisons since it became urgent or ours */
     uint8_t n_vain;
 };
 
-/* Urgent pairs that have missed something, the newest first. */
+/* An urgent pair whose other slot has missed a put. Sorted by missed_ms, the newest first. */
 struct missed_pair {
     uint64_t missed_ms;
     uint32_t pair; /* index into pairs */
 };
 
 struct missed {
-    bool anyone_gone; /* of the ring's members */
+    bool anyone_gone; /* some member of the ring is unreachable */
     struct missed_pair *list;
-    uint32_t n, at; /* what is before `at` is done with */
+    uint32_t n, at; /* entries before `at` are done */
 };
 
-/* Of the list, so many are looked at for one that can be begun. */
+/* One search examines at most this many entries of the missed list. */
 #define MISSED_LOOKS 64u
 
 /* ---- comparisons ----------------------------------------------------------------------------- */
@@ -161,13 +169,13 @@ struct missed {
 enum comparison_stage {
     COMPARISON_FREE,
     COMPARISON_LEAVES,  /* reads its own leaves */
-    COMPARISON_GATE,    /* what it is about to say is not durable yet */
+    COMPARISON_GATE,    /* waits until what its next request reveals is durable */
     COMPARISON_COMPARE, /* asked for parts */
     COMPARISON_SCAN,    /* reads its own records of leaves that differ */
-    COMPARISON_REST,    /* has pulled more than its share; goes on at until_ms */
+    COMPARISON_REST,    /* has pulled more than its rate allows; goes on at until_ms */
     COMPARISON_PULL,    /* asked for records */
     COMPARISON_MERGE,   /* gives them to the store */
-    COMPARISON_DRAIN    /* has ended; what it gave to the store has not all arrived */
+    COMPARISON_DRAIN    /* has ended; waits until the store has finished its merges */
 };
 
 /* A store key, or none. */
@@ -190,54 +198,53 @@ static inline void place_set(struct place *p, struct slice key)
         memcpy(p->key, key.data, key.len);
 }
 
-/* Where a comparison stands among the leaves that differ (comparison.arcs, by index). One question
- * is about the leaves at .. end - 1, of the first only what comes after `after`, of the last only
- * up to `until`. */
+/* A comparison's position among the leaves that differ (indexes into comparison.arcs). One request
+ * covers the leaves at .. end - 1, from after the store key `after` up to the store key `until`. */
 struct pull {
-    uint64_t rate;      /* bytes per second, when the question began */
-    uint32_t bytes_max; /* what it asks for at most, and has paid for; 0: nothing paid yet */
+    uint64_t rate;      /* bytes per second, when the request began */
+    uint32_t bytes_max; /* limit of the reply, charged in advance; 0: nothing charged */
     uint32_t at, end;
     struct place after, until;
-    uint32_t scan_at, scan_end; /* the scan for it covers scan_at .. scan_end - 1 */
-    struct place scanned;       /* and stands here */
+    uint32_t scan_at, scan_end; /* our own scan covers the leaves scan_at .. scan_end - 1 */
+    struct place scanned;       /* the position of that scan */
     struct blob *known_blob;
     struct wire_known *known;
     size_t n_known;
     struct blob *blob; /* records that came, and their bytes */
     const struct wire_record *records;
     uint32_t n_records, n_emitted, n_merging;
-    bool loads;         /* they go to the store in one piece, */
-    struct blob *items; /* which lies here; NULL: not on its way */
+    bool loads;         /* the records go to the store in one piece */
+    struct blob *items; /* the items of that load; NULL: none is under way */
 };
 
 struct comparison {
     uint8_t stage;
-    uint8_t gate_stage; /* GATE: which stage asked */
+    uint8_t gate_stage; /* GATE: the stage that follows, COMPARE or PULL */
     uint32_t generation;
     uint32_t partition, own_slot, slot, node, fence;
     uint64_t own_incarnation, incarnation;
-    uint64_t closed;  /* own purge floor when it began */
-    uint64_t filling; /* fill.h: as this incarnation; 0: the slot is READY */
+    uint64_t closed;  /* our closed purge floor when it began */
+    uint64_t filling; /* the incarnation being filled (fill.h); 0: our slot is READY */
     uint64_t begun_ms;
-    bool sealed; /* so is its source: it waits for nothing */
-    bool reads;  /* all leaves but the first n_read, whether they differ or not */
+    bool sealed; /* the source is sealed: the rate does not hold it back */
+    bool reads;  /* pulls all leaves after the first n_read, whether they differ or not */
     uint32_t n_read;
-    bool urgent;         /* what is young is fetched, too */
-    bool looks;          /* the pair was equal last time; at a difference this ends, or repairs */
-    bool young, differs; /* seen on the way */
-    bool damaged;        /* filling: so is a record of its source */
+    bool urgent;         /* young versions are fetched too */
+    bool looks;          /* a LOOK; on a difference it becomes a repair, or ends */
+    bool young, differs; /* young records were left out; leaves were found to differ */
+    bool damaged;        /* filling: a record of the source is damaged */
     bool whole;          /* all that differed was fetched */
     bool failed;         /* a record could not be merged */
-    bool no_space;       /* because the store is full */
-    uint64_t question;   /* id of the message that is to be answered */
-    uint64_t until_ms;   /* COMPARE, PULL: given up then */
-    uint64_t lsn;        /* what its questions reveal */
+    bool no_space;       /* a merge failed because the store is full */
+    uint64_t question;   /* id of the request that awaits its reply */
+    uint64_t until_ms;   /* COMPARE, PULL: the time-out. REST: its end */
+    uint64_t lsn;        /* highest log position that its requests reveal */
     uint64_t digest;     /* own, of the partition */
-    uint64_t salt;       /* of the question */
+    uint64_t salt;       /* of the present request */
     struct blob *leaves; /* own */
     struct blob *arcs_blob;
     uint32_t bits;         /* level of arcs */
-    uint32_t *arcs, *next; /* those that differ; and of the next level */
+    uint32_t *arcs, *next; /* arcs that differ, at this level and at the next */
     uint32_t n_arcs, at, n_asked, n_next;
     uint64_t n_looked; /* own records that were read */
     uint64_t n_pulled;
@@ -252,13 +259,13 @@ struct antientropy {
     uint32_t cursor;    /* is looked at next */
     struct missed missed;
     uint64_t look_ms;       /* when to look for due pairs */
-    uint64_t rest_us;       /* no further tree of a pair that is not urgent before this */
-    uint64_t pull_us;       /* what was pulled is its share up to here */
-    uint64_t fill_us;       /* the same of what was pulled for slots that are being filled */
-    uint64_t full_until_ms; /* nothing is fetched: the store is full */
-    uint32_t full_pause_ms; /* how long the last such pause was; 0: it has taken all since */
+    uint64_t rest_us;       /* only urgent pairs are begun before this time */
+    uint64_t pull_us;       /* the rate of repairs is used up until this time */
+    uint64_t fill_us;       /* the same for the rate of fills */
+    uint64_t full_until_ms; /* the store is full: only deletions are fetched until then */
+    uint32_t full_pause_ms; /* length of the last such pause; 0: no refusal since */
     uint64_t n_questions;
-    bool more_due; /* the last look did not go all the way round */
+    bool more_due; /* due pairs may be left: search again when a comparison ends */
     uint32_t n_comparisons;
     struct comparison comparisons[ANTIENTROPY_COMPARISONS];
     struct tree_views views;
@@ -267,57 +274,56 @@ struct antientropy {
     struct worker_repair_stats stats;
 };
 
-/* 0 or -ERR_NO_MEMORY. round_ms 0: only answers. */
+/* 0 or -ERR_NO_MEMORY. round_ms 0: begin no comparisons, only reply to those of others. */
 int antientropy_init(struct worker *w, uint64_t round_ms, uint32_t load_bytes);
 void antientropy_deinit(struct worker *w);
 void antientropy_recv_ring(struct worker *w);
 /* A node has come (back): compare with it at once. */
 void antientropy_node_back(struct worker *w, uint32_t node);
 void antientropy_node_gone(struct worker *w, uint32_t node);
-/* A slot of ours takes a put of a client. */
+/* Notes that a slot of ours takes a put, which slots on unreachable nodes miss. */
 void antientropy_note_put(struct worker *w, uint32_t partition);
-/* Somebody who coordinates could not reach us: the other slots may have what we have not. */
+/* A coordinator could not reach us: the other slots may have writes that we lack. */
 void antientropy_missed_puts(struct worker *w);
 /* The store had no room for a put that other slots may have taken. */
 void antientropy_refused_put(struct worker *w, uint32_t partition);
-/* Our own records there are not what they were, though nobody has written: compare them at once. */
+/* Our records in the range have changed without a write: compare them at once. */
 void antientropy_range_changed(struct worker *w, struct store_range range);
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_scanned(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_stored(struct worker *w, const struct event *in);
 void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out);
-/* Time was spent on reading a tree. */
+/* Charges time that was spent reading a tree. */
 void antientropy_charge(struct worker *w, uint32_t cost_us);
-/* Whoever asks us differs from us, or is equal. slot: theirs. */
+/* Notes whether a slot that compared itself with ours was equal. slot: the other's number. */
 void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool equal);
-/* Slots of others in reach that may have what ours lack, since we were told that we may have missed
- * puts, or refused some. */
+/* Number of reachable remote slots that may have records which ours lack, because we missed or
+ * refused puts, or our records changed. */
 uint32_t antientropy_n_behind(const struct worker *w);
-/* There is no room for what would be fetched. */
+/* True during the pause after the store refused fetched records for lack of space. */
 bool antientropy_is_full(const struct worker *w);
-/* Ends the partition's comparisons: no answer to what they asked is taken any more. */
+/* Ends the partition's comparisons. Replies to their requests are dropped. */
 void antientropy_freeze(struct worker *w, uint32_t partition);
 /* Records of the partition that were fetched are on their way into the store. */
 bool antientropy_is_merging(const struct worker *w, uint32_t partition);
-/* Whether this worker has something of the partition to fetch from another slot than that one, now
- * or soon. */
+/* True if this worker is fetching the partition from a slot other than `slot`, or soon will. */
 bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t slot);
-/* For fill.c: a comparison of the partition is under way, or ends; the node may be asked for one;
- * there is one that should begin. */
+/* For fill.c. True if a comparison of the partition is under way or draining. */
 bool antientropy_has_comparison(const struct worker *w, uint32_t partition);
-/* sealed: so is its source. */
+/* True if a fill may begin a comparison with the node. sealed: its source is sealed. */
 bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool sealed);
-/* Slots that are being filled have taken in more than their share for now. */
+/* True if fills have run ahead of their rate, and must rest. */
 bool antientropy_fills_rest(const struct worker *w);
-/* Something is being copied, or rests; records are being asked for, sent or stored. */
+/* has_copies: a comparison of kind COPIES exists. is_copying: one is reading, pulling or storing
+ * records, not just comparing or resting. */
 bool antientropy_has_copies(const struct worker *w);
 bool antientropy_is_copying(const struct worker *w);
-/* The hush is over (fill_pace.c), after so long. */
+/* Resumes copies after a hush (fill_pace.c) that lasted `ms`. */
 void antientropy_copy_on(struct worker *w, uint64_t ms);
-/* Their share is another one from now on: nothing is owed under the old one. */
+/* The rate of fills has changed: forgets what was charged under the old rate. */
 void antientropy_share_anew(struct worker *w);
 void antientropy_look(struct worker *w);
-/* Begins and goes on with what is due. False: no room for all of it. */
+/* Begins and continues the comparisons that are due. False: the effect list is full. */
 bool antientropy_drain(struct worker *w, struct effects *out);
 uint64_t antientropy_deadline_ms(const struct worker *w);
 
@@ -325,11 +331,11 @@ uint64_t antientropy_deadline_ms(const struct worker *w);
 
 enum comparison_end {
     COMPARISON_EQUAL,
-    COMPARISON_DIFFERED, /* and what there was to pull is pulled */
+    COMPARISON_DIFFERED, /* whatever could be pulled has been pulled */
     COMPARISON_FAILED
 };
 
-/* antientropy.c: all comparisons, views and hints. */
+/* antientropy.c: ends all comparisons, and drops all views and hints. */
 void antientropy_forget(struct worker *w);
 
 /* antientropy_pairs.c */
@@ -338,16 +344,16 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
 /* The hint for the comparison's pair; NULL: none. */
 const struct hint *hint_for(struct worker *w, const struct comparison *s);
 void hint_drop(struct worker *w, const struct hint *h);
-/* The next due pair as a comparison that is not begun; false: none. */
+/* Fills *s in for the next due pair, without starting it. False: none is due. */
 bool pair_next(struct worker *w, struct comparison *s);
-/* The comparison has found a difference, or knows of one. False: as many repairs are under way as
- * may be, or the store is full; it ends, and its pair is due again. */
+/* Turns a LOOK that found a difference into a repair. False: the limit of repairs is reached; the
+ * comparison must end, and its pair becomes due again. */
 bool comparison_may_repair(struct worker *w, struct comparison *s);
 
 /* antientropy_missed.c */
-/* After every change of the ring or of who is there. */
+/* Updates missed.anyone_gone. Call after each change of the ring or of a node's reachability. */
 void missed_look_who_is_gone(struct worker *w);
-/* Puts the pairs that are urgent now in order. */
+/* Builds the sorted list of urgent pairs that have missed a put. */
 void missed_sort(struct worker *w);
 /* The first due one at or after *at; false: none. */
 bool missed_next(struct antientropy *a, uint32_t *at, uint64_t now_ms, uint32_t *ret_pair);
@@ -356,14 +362,15 @@ void missed_forget(struct antientropy *a);
 /* antientropy.c */
 /* Changes the stage. Asserts that the table in antientropy.c allows the move. */
 void comparison_move(struct comparison *s, enum comparison_stage to);
-/* Both slots are what they were when the comparison began. */
+/* True if both slots, the fence version and our closed floor are unchanged since the comparison
+ * began, and our slot may take records in. */
 bool comparison_holds(const struct worker *w, const struct comparison *s);
-/* Asks what `stage` asks (COMPARE, PULL), once what that reveals is durable. */
+/* Sends the request of `stage` (COMPARE or PULL), as soon as what it reveals is durable. */
 void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
                      struct effects *out);
 struct store_range partition_range(const struct worker *w, uint32_t partition);
 void comparison_end(struct worker *w, struct comparison *s, enum comparison_end end);
-/* Of a comparison that has ended: the last of its merges has arrived. */
+/* Frees a comparison in DRAIN after its last merge. */
 void comparison_drained(struct worker *w, struct comparison *s);
 /* number: tells one effect of the comparison from another. */
 uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number);
@@ -372,14 +379,14 @@ struct comparison *comparison_of_cookie(struct worker *w, uint64_t cookie, uint3
 void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *msg,
                     struct effects *out);
 
-/* antientropy_pull.c: with s->arcs the leaves that differ. */
+/* antientropy_pull.c. Begins to pull; s->arcs holds the leaves that differ. */
 void pull_start(struct worker *w, struct comparison *s, struct effects *out);
-/* The next question, or the end. */
+/* Begins the next request, rests, or ends the comparison. */
 void pull_go_on(struct worker *w, struct comparison *s, struct effects *out);
 void pull_ask(struct worker *w, struct comparison *s, struct effects *out);
 void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                struct effects *out);
-/* False: no room. */
+/* False: the effect list is full. */
 bool pull_merge(struct worker *w, struct comparison *s, struct effects *out);
 void pull_free(struct worker *w, struct comparison *s);
 

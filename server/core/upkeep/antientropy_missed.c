@@ -1,12 +1,11 @@
-/* antientropy_missed: what was missed last is compared first.
+/* antientropy_missed: after a node's return, the partitions written last are compared first.
  *
- * While a node is away, each slot that takes a put notes for the slots on that node that they miss
- * it, and when. At its return those pairs are asked at once, whoever is the lower slot, the newest
- * first: what is written now is likely what is read now. The returned node does not know what it
- * has missed. It learns it from the hints that come with our questions, and takes hinted pairs
- * before others.
+ * While a node is away, each slot that takes a put notes the time in its pairs with that node. When
+ * the node returns, those pairs are compared at once, whichever slot has the lower number, and the
+ * newest first: what is written now is likely to be read now. The returned node does not know what
+ * it missed. It learns that from the hints in our requests, and takes hinted pairs before others.
  *
- * Only an order: nothing depends on it being complete. What no note speaks of is found as always.
+ * This is only an order, and need not be complete: ordinary comparisons find the rest.
  */
 #include "server/core/upkeep/antientropy.h"
 #include <stdlib.h>
@@ -65,7 +64,7 @@ void missed_sort(struct worker *w)
         return;
     a->missed.list = malloc(n * sizeof *a->missed.list);
     if (!a->missed.list)
-        return; /* in the order of partitions, then */
+        return; /* they are compared in the order of partitions instead */
     for (size_t i = 0; i < n_pairs; i++)
         if (belongs(&a->pairs[i]))
             a->missed.list[a->missed.n++] =

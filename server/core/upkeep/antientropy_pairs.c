@@ -1,17 +1,18 @@
 /* antientropy_pairs: which slots are compared next, and when.
  *
- *   quiet      once per round, spread over it; the lower slot of the two asks
- *   urgent     the other's node has come (back): at once, the lower slot asks, and whoever knows of
- *              something that the other has missed; that first (antientropy_missed.c)
- *   missed     somebody who coordinates reaches us again, and tells: with all others, at once. They
- *              may have been in reach all the time, and know of nothing
- *   refused    our store had no room for a put: soon, with all others
- *   differs    as seen by whoever asked last: both ask, soon, then ever less often while there is
- *              nothing to pull, up to once per round; or in ten, if so much had to be read for it
+ *   quiet      once per round, spread over the round. The slot with the lower number asks
+ *   urgent     the other's node has come (back): at once. The lower slot asks, and so does a slot
+ *              that took puts which the other missed; those go first (antientropy_missed.c)
+ *   missed     a coordinator that could not reach us says so: with all other slots, shortly. They
+ *              may have reached us all the time, and know of no outage
+ *   refused    our store had no space for a put: soon, with all other slots
+ *   differs    the last comparison found a difference: both sides ask, soon, then less and less
+ *              often while there is nothing to pull, down to once per round, or once in ten
+ *              rounds if many records had to be read
  *
  * Due times stand in one array over partitions and slots. It is walked only when something is due:
- * a lap that finds nothing notes the next time. One partition has one comparison at a time, so that
- * what two others have is not fetched twice.
+ * a lap that finds nothing notes the next due time. A partition has one comparison at a time, so
+ * that a record which two other slots have is not fetched twice.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -24,7 +25,7 @@ static size_t n_pairs(const struct antientropy *a)
     return (size_t)a->n_partitions * a->n_slots;
 }
 
-/* Of a partition and a slot that there are. */
+/* The partition and the slot must exist. */
 static struct pair *pair_at(struct worker *w, uint32_t partition, uint32_t slot)
 {
     struct antientropy *a = w->antientropy;
@@ -95,12 +96,12 @@ void antientropy_recv_ring(struct worker *w)
     a->stats.n_pairs_differ = 0;
     if (a->round_ms == 0)
         return;
-    a->pairs = calloc(n_pairs(a), sizeof *a->pairs); /* NULL: with the next ring */
+    a->pairs = calloc(n_pairs(a), sizeof *a->pairs); /* NULL: retried with the next ring */
     for (size_t i = 0; a->pairs && i < n_pairs(a); i++)
         a->pairs[i].due_ms = w->now_ms + prng_below(&w->prng, a->round_ms);
 }
 
-/* Slots of that node, in partitions of which this worker has one. */
+/* Calls fn for each pair of a slot of this worker with a slot of that node. */
 static void each_pair_with(struct worker *w, uint32_t node,
                            void (*fn)(struct worker *w, struct pair *p, uint32_t own,
                                       uint32_t slot))
@@ -148,7 +149,7 @@ void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool
 
     if (!p)
         return;
-    /* Else it has its time already: hearing the same again and again must not put it off. */
+    /* Otherwise the pair keeps its due time: repeated news of a difference must not postpone it. */
     if (!equal && (!p->differs || (p->n_vain == 0 && echo_ms < p->due_ms)))
         set_due(w->antientropy, p, echo_ms);
     if (equal) {
@@ -159,7 +160,7 @@ void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool
     set_differs(w->antientropy, p, !equal);
 }
 
-/* Our slots there, with all others. */
+/* Calls fn for each pair of this worker's slots in the range. */
 static void each_pair_in(struct worker *w, struct store_range range,
                          void (*fn)(struct worker *w, struct pair *p))
 {
@@ -202,7 +203,7 @@ void antientropy_range_changed(struct worker *w, struct store_range range)
     each_pair_in(w, range, has_changed);
 }
 
-/* A little later: who knows what we have missed tells us meanwhile, and that goes first. */
+/* Due after a short delay: slots that know what we missed send hints meanwhile, which go first. */
 static void may_have_missed(struct worker *w, struct pair *p)
 {
     make_ours(w, p, w->now_ms + ANTIENTROPY_ECHO_MS);
@@ -283,7 +284,7 @@ const struct hint *hint_for(struct worker *w, const struct comparison *s)
     struct hint *h = s->filling ? NULL : hint_of(w->antientropy, s->partition, s->slot);
     const struct pair *p = pair_of(w, s->partition, s->slot);
 
-    if (h && p && (p->urgent || p->ours) && p->n_whole > 0) { /* now it is to look everywhere */
+    if (h && p && (p->urgent || p->ours) && p->n_whole > 0) { /* this time compare the whole tree */
         h->n = 0;
         return NULL;
     }
@@ -314,7 +315,8 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
 
 /* ---- ends ---------------------------------------------------------------------------------- */
 
-/* After a comparison that was in vain, and of which nobody knows that it should not have been. */
+/* Minimum pause after a comparison that fetched nothing, by the number of records that it read. 0
+ * if we have reason to think that we lack something. */
 static uint64_t rest_ms(const struct antientropy *a, const struct pair *p,
                         const struct comparison *s)
 {
@@ -326,7 +328,8 @@ static uint64_t rest_ms(const struct antientropy *a, const struct pair *p,
     return ms < max_ms ? ms : max_ms;
 }
 
-/* Not all at the same time again: two that told each other "later" would do so for ever. */
+/* The pause before the next comparison. It has jitter: otherwise two slots that told each other
+ * "later" would do so for ever. */
 static uint64_t again_ms(struct worker *w, const struct pair *p, const struct comparison *s)
 {
     uint64_t ms = (uint64_t)ANTIENTROPY_AGAIN_MS << (p->n_vain < 16 ? p->n_vain : 16);
@@ -337,7 +340,8 @@ static uint64_t again_ms(struct worker *w, const struct pair *p, const struct co
     return ms / 2 + prng_below(&w->prng, ms / 2 + 1);
 }
 
-/* What was there to be had is here, though new writes keep the two from being equal. */
+/* Counts a complete comparison. After enough of them we have caught up, even if new writes keep the
+ * two slots from being equal. */
 static void note_whole(struct pair *p)
 {
     if (++p->n_whole >= ANTIENTROPY_WHOLE)
@@ -370,7 +374,7 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
         set_differs(a, p, true);
     if (s->whole && !s->failed && (p->urgent || p->ours))
         note_whole(p);
-    if (antientropy_is_full(w)) { /* it is not in vain for ever */
+    if (antientropy_is_full(w)) { /* try again after the pause; this does not count as in vain */
         set_due(a, p, a->full_until_ms);
         return;
     }
@@ -410,7 +414,7 @@ static enum comparison_kind kind_of(const struct comparison *s)
     return s->looks ? KIND_LOOK : KIND_REPAIR;
 }
 
-/* With the node, or with any (UINT32_MAX). */
+/* Counts comparisons of a kind with the node, or with any node (UINT32_MAX). */
 static uint32_t count_comparisons(const struct antientropy *a, enum comparison_kind kind,
                                   uint32_t node)
 {
@@ -444,7 +448,7 @@ bool comparison_may_repair(struct worker *w, struct comparison *s)
     return true;
 }
 
-/* Whether there is anybody to ask, and it is ours to ask. Fills in who. */
+/* True if the other slot is reachable and it is our turn to ask. Then fills *s in. */
 static bool pair_enter(struct worker *w, uint32_t partition, uint32_t slot, struct pair *p,
                        struct comparison *s)
 {
@@ -474,8 +478,8 @@ static bool pair_enter(struct worker *w, uint32_t partition, uint32_t slot, stru
     return true;
 }
 
-/* A pair that is due and not to be compared from here now is looked at again in a round: when its
- * node comes back, it is urgent. */
+/* A due pair that is not to be compared from here now becomes due again in a round. If its node
+ * returns before that, it becomes urgent. */
 static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
@@ -490,7 +494,7 @@ static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struc
     return w->nodes[s->node].mute_ms <= w->now_ms && has_room(a, kind_of(s), s->node);
 }
 
-/* Of those whose hints say where they differ. */
+/* The next urgent pair that has a hint. */
 static bool next_hinted(struct worker *w, struct comparison *s)
 {
     struct antientropy *a = w->antientropy;
@@ -526,7 +530,7 @@ bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool seale
 {
     const struct antientropy *a = w->antientropy;
 
-    if (sealed) /* whatever it was like before: time presses */
+    if (sealed) /* a sealed slot serves nobody: ignore earlier time-outs and a full store */
         return count_comparisons(a, KIND_FINAL, UINT32_MAX) < ANTIENTROPY_FINALS;
     return w->nodes[node].mute_ms <= w->now_ms && !antientropy_is_full(w) &&
            count_comparisons(a, KIND_COPY, UINT32_MAX) < ANTIENTROPY_COPIES &&
@@ -576,8 +580,8 @@ bool pair_next(struct worker *w, struct comparison *s)
         }
         next_ms = p->due_ms < next_ms ? p->due_ms : next_ms;
     }
-    /* Nothing now. What is due waits for a comparison to end, or until we may work again; what is
-     * not yet is begun together with others: wake-ups cost more than comparisons. */
+    /* Nothing can begin now. Due pairs wait for a comparison or the rest to end. Pairs that are not
+     * due yet are batched, because wake-ups cost more than comparisons. */
     a->more_due = waiting;
     wait_ms = waiting || resting ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
     a->look_ms = next_ms > w->now_ms + wait_ms ? next_ms : w->now_ms + wait_ms;

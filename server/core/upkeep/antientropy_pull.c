@@ -1,20 +1,19 @@
-/* antientropy_pull: fetching what differs in the leaves that a comparison has found.
+/* antientropy_pull: fetches the records that differ, in the leaves that a comparison has found.
  *
- * Some leaves at a time: read our own records of them, tell the other slot which keys we have in
- * which versions, and merge what it sends back, which is what we lack or have in a lower version.
- * A question is about a stretch of store keys, bounded by what it tells (LIMIT_PULL_KNOWN records);
- * an answer may stop early (its bytes), and the next question goes on after it. So a leaf may be of
- * any size.
+ * For some leaves at a time: read our own records, send the other slot their keys and versions, and
+ * merge its reply, which holds the records that we lack or have in a lower version. A request
+ * covers a range of store keys and lists at most LIMIT_PULL_KNOWN records. A reply may stop early
+ * at its limit of bytes, and the next request continues there. So a leaf may be of any size.
  *
- * Of a leaf whose digest is 0 we have nothing, so nothing is read. A record of ours that fails its
- * checksum is not told, so the other's comes; whether it may replace ours is the store's business.
+ * A leaf whose digest is 0 is empty here, and is not read. A record of ours that fails its checksum
+ * is not listed, so the other slot sends its own; the store decides whether that may replace ours.
  *
- * A store that is full refuses what comes, but for deletions. So from the first refusal on nothing
- * else is asked for, for a while: it would be the same again and again. What fills a slot ends.
+ * A full store refuses everything but deletions. So after a refusal only deletions are requested
+ * for a while, and a comparison that fills a slot ends.
  *
- * Whoever fills a slot fetches all of it. Through the log each record would be written three times,
- * and synced beside the clients' own; so large answers are loaded (store.h) in one piece. What is
- * fetched while a slot is sealed is little, and goes the quick way.
+ * A fill fetches a whole slot. Through the log each record would be written three times, and synced
+ * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
+ * fetched from a sealed source go through the log, which is quicker for them.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -39,7 +38,7 @@ static uint64_t leaf_last(const struct worker *w, const struct comparison *s, ui
     return leaf_first(w, s, leaf) + (UINT64_MAX >> TREE_LEAF_BITS);
 }
 
-/* The index of the token's leaf among those that differ, from `from` on; n_arcs: it is none. */
+/* The index of the token's leaf in s->arcs, searched from `from` on; n_arcs if it is not there. */
 static uint32_t index_of_token(const struct worker *w, const struct comparison *s, uint64_t token,
                                uint32_t from)
 {
@@ -77,7 +76,7 @@ static void emit_scan(struct worker *w, struct comparison *s, struct effects *ou
     e->u.scan.bytes_max = LIMIT_SCAN_PAGE_BYTES;
 }
 
-/* Neighbours are read in one go. */
+/* Scans the next run of adjacent leaves, or sends the request if it has all its leaves. */
 static void scan_next(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
@@ -124,7 +123,7 @@ void pull_start(struct worker *w, struct comparison *s, struct effects *out)
 
 /* ---- pace ---------------------------------------------------------------------------------- */
 
-/* Slots that are being filled have a share of their own. */
+/* Fills and repairs have separate rates. */
 static uint64_t *share_of(struct worker *w, const struct comparison *s)
 {
     return s->filling ? &w->antientropy->fill_us : &w->antientropy->pull_us;
@@ -135,7 +134,7 @@ static bool is_ahead(const struct worker *w, uint64_t spent_us)
     return spent_us > (w->now_ms + ANTIENTROPY_AHEAD_MS) * 1000;
 }
 
-/* In microseconds: an answer of a few small records is less than one millisecond's share. */
+/* Charges bytes to the rate, in microseconds: a small reply is worth less than a millisecond. */
 static void charge(struct worker *w, const struct comparison *s, uint64_t bytes)
 {
     uint64_t now_us = w->now_ms * 1000, *spent_us = share_of(w, s);
@@ -143,7 +142,7 @@ static void charge(struct worker *w, const struct comparison *s, uint64_t bytes)
     *spent_us = (*spent_us > now_us ? *spent_us : now_us) + bytes * 1000000 / s->pull.rate;
 }
 
-/* The share of slots that are being filled is spent up to fill_us, which has become less. */
+/* Lets resting fills go on sooner, after fill_us was lowered. */
 static void wake_fills(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
@@ -175,7 +174,7 @@ bool antientropy_has_copies(const struct worker *w)
     return false;
 }
 
-/* Comparing is not: it takes next to nothing. */
+/* Descending the tree does not count as copying: it costs next to nothing. */
 bool antientropy_is_copying(const struct worker *w)
 {
     for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
@@ -194,7 +193,7 @@ void antientropy_copy_on(struct worker *w, uint64_t ms)
     for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
         struct comparison *s = &w->antientropy->comparisons[i];
 
-        if (is_copy(s)) /* whether it was quick is judged without that */
+        if (is_copy(s)) /* the hush does not count towards FILL_QUICK_MS */
             s->begun_ms = s->begun_ms + ms < w->now_ms ? s->begun_ms + ms : w->now_ms;
     }
     wake_fills(w);
@@ -206,8 +205,8 @@ void antientropy_share_anew(struct worker *w)
     wake_fills(w);
 }
 
-/* What fills a slot is paid for before it is asked for: all that rest go on in the same moment, and
- * would together ask for many times of what may come. */
+/* Charges a fill's request before it is sent. All resting comparisons resume at the same moment,
+ * and would otherwise together request many times what the rate allows. */
 static void pay_ahead(struct worker *w, struct comparison *s)
 {
     s->pull.rate = s->filling ? fill_bytes_per_s(w) : ANTIENTROPY_BYTES_PER_S;
@@ -215,7 +214,7 @@ static void pay_ahead(struct worker *w, struct comparison *s)
     charge(w, s, s->pull.bytes_max);
 }
 
-/* The answer has brought so many bytes. */
+/* Corrects the advance charge to the bytes that the reply brought. */
 static void settle(struct worker *w, struct comparison *s, uint64_t bytes)
 {
     uint64_t paid = s->pull.bytes_max, *spent_us = share_of(w, s), back_us;
@@ -255,7 +254,8 @@ void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
 
 /* ---- what we have -------------------------------------------------------------------------- */
 
-/* False: the question is full; it ends with the record before. */
+/* Lists a record of ours in the request. False: the request is full, and ends with the previous
+ * one. */
 static bool tell_record(struct worker *w, struct comparison *s, const struct wire_record *r)
 {
     struct pull *p = &s->pull;
@@ -318,7 +318,7 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
     struct wire_peer msg = {.type = PEER_PULL};
 
     if (p->n_known < LIMIT_PULL_KNOWN)
-        p->until.len = 0; /* all of the last leaf was told */
+        p->until.len = 0; /* the last leaf was listed completely */
     msg.u.pull.slot = s->own_slot;
     msg.u.pull.quiet_ms = s->urgent ? 0 : ANTIENTROPY_QUIET_MS;
     msg.u.pull.leaves = s->arcs + p->at;
@@ -338,7 +338,7 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
     comparison_ask(w, s, &msg, out);
 }
 
-/* Where the next question begins. False: that is no progress. */
+/* Sets where the next request begins. False: the cursor makes no progress. */
 static bool advance(struct worker *w, struct comparison *s, struct slice cursor)
 {
     struct pull *p = &s->pull;
@@ -360,7 +360,8 @@ static bool advance(struct worker *w, struct comparison *s, struct slice cursor)
     return true;
 }
 
-/* They are of our partition, all of them: a record elsewhere would never be found again. */
+/* True if all records are of our partition. A record stored elsewhere would never be found
+ * again. */
 static bool records_belong(const struct worker *w, const struct comparison *s,
                            const struct wire_record *records, size_t n)
 {
@@ -419,15 +420,15 @@ static void emit_merge(struct worker *w, struct comparison *s, uint32_t number, 
                                    .key = r->key,
                                    .state = r->state,
                                    .owner = s->pull.blob,
-                                   /* A slot that is being filled has answered for nothing: what
-                                    * was damaged there meanwhile is as good as absent. */
+                                   /* A slot that is being filled has vouched for nothing yet: a
+                                    * damaged record there counts as absent. */
                                    .heal = s->filling != 0};
     s->pull.n_merging++;
     floor_note_entry(w, s->partition, r->state.version);
 }
 
-/* A tombstone that we have closed over, of a slot that has not yet. Where we have something older
- * all the same, which nothing but damage explains, it is needed. */
+/* True for a tombstone at or below our closed floor, from a slot that has not purged it yet. It is
+ * skipped, unless we hold an older record of its key, which only damage explains. */
 static bool is_buried(const struct comparison *s, const struct wire_record *r)
 {
     uint64_t hash;
@@ -441,7 +442,7 @@ static bool is_buried(const struct comparison *s, const struct wire_record *r)
     return true;
 }
 
-/* Without memory they go one by one. */
+/* Without memory for the items, the records are merged one by one. */
 static void emit_load(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
@@ -495,7 +496,7 @@ static void recv_refusal(struct worker *w, struct comparison *s, int error)
     struct antientropy *a = w->antientropy;
     uint32_t twice_ms = 2 * a->full_pause_ms;
 
-    /* What is damaged here is healed otherwise, or not at all (heal.c). */
+    /* heal.c deals with damaged records of a READY slot. */
     s->failed |= s->filling || error != -ERR_CORRUPT;
     if (error != -ERR_NO_SPACE)
         return;
@@ -508,8 +509,8 @@ static void recv_refusal(struct worker *w, struct comparison *s, int error)
     a->full_until_ms = w->now_ms + a->full_pause_ms;
 }
 
-/* A load spares what is damaged, and does not say which it was: all go again, one by one, as those
- * that heal. */
+/* A load skips damaged records and does not say which. So all records are merged again one by one,
+ * with `heal` set. */
 static void recv_loaded(struct worker *w, struct comparison *s, int error)
 {
     struct pull *p = &s->pull;
@@ -581,7 +582,7 @@ bool pull_merge(struct worker *w, struct comparison *s, struct effects *out)
     return true;
 }
 
-/* The record in whose place it was to go is damaged, and the leaf did not show that we have one. */
+/* A pulled record met a damaged record of ours, which our leaf did not show. */
 static void heal_pulled(struct worker *w, const struct wire_record *r)
 {
     uint8_t key[STORE_CURSOR_BYTES_MAX];

@@ -1,11 +1,12 @@
-/* fill: see fill.h for what it is about, and why it is safe.
+/* fill: the stages of filling a slot. fill.h says what they are for, and why they are safe.
  *
- * After a restart a fill whose fact is on disk goes on with COPY: its range was clean when it
- * began, and nothing but it has written there since. A MOVE begins with FLOORS, to hear whether its
- * source is sealed already: then it goes on with SEAL, and time presses as before.
+ * After a restart, a fill whose fact is on disk goes on with COPY: its range was clean when it
+ * began, and only the fill has written there since. A MOVE goes on with FLOORS instead, to learn
+ * whether its source is sealed already. If it is, SEAL follows, and the time limit applies as
+ * before.
  *
- * Answers are only noted when they come; what follows from them is done in drain, where there is
- * room for it.
+ * Replies are only noted when they arrive. fill_drain acts on them, where there is room for
+ * effects.
  */
 #include "server/core/upkeep/fill.h"
 
@@ -64,7 +65,7 @@ void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage)
     f->due_ms = w->now_ms;
 }
 
-/* A job that is cancelled does not wait for what cannot be had. */
+/* When the job is being cancelled, a fill that cannot finish gives up instead of waiting. */
 static bool is_cancelled(const struct worker *w)
 {
     const struct wire_job *job = ring_job(w->ring);
@@ -109,7 +110,7 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     if (!floor || !floor->noted) {
         fill_enter(w, f, FILL_STAGE_WIPE);
     } else if (f->moves) {
-        f->sealed_ms = w->now_ms; /* perhaps */
+        f->sealed_ms = w->now_ms; /* the source may be sealed */
         fill_enter(w, f, FILL_STAGE_FLOORS);
     } else {
         fill_enter(w, f, FILL_STAGE_COPY);
@@ -117,7 +118,8 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     return 0;
 }
 
-/* The ring has decided: the slot is ours, or it is not to be filled here any more. */
+/* Ends the fills that the ring has decided: the slot is READY here, or no longer to be filled
+ * here. */
 static void end_decided(struct worker *w)
 {
     struct fills *fs = w->fills;
@@ -205,9 +207,9 @@ static bool may_ask(const struct worker *w, const struct ring_entry *e, uint32_t
     return s->state == SLOT_READY && s->node != w->node && worker_node_up(w, s->node);
 }
 
-/* A MOVE has one source, from which it copies until little changes. Else the first that has not
- * shown that it has nothing more, not always from the same one on: many partitions are filled at a
- * time. */
+/* A MOVE has one source. A joining slot takes the first source that it has not copied completely.
+ * The search starts at a slot that depends on the partition, to spread the many concurrent fills
+ * over the sources. */
 static bool choose_source(const struct worker *w, const struct fill *f, const struct ring_entry *e,
                           uint32_t *ret_slot)
 {
@@ -270,10 +272,10 @@ void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
 
     if (!f || !f->asked || f->question != msg->id)
         return;
-    if (msg->error) { /* it has not heard of the ring yet, most likely */
+    if (msg->error) { /* most likely the source does not have the ring yet */
         f->damaged = msg->error == ERR_CORRUPT;
         if (f->stage == FILL_STAGE_SEAL && (f->damaged || msg->error == ERR_NOT_YET)) {
-            fill_enter(w, f, FILL_STAGE_WAIT); /* it serves: time does not press */
+            fill_enter(w, f, FILL_STAGE_WAIT); /* the source still serves: no time limit applies */
             f->sealed_ms = 0;
             w->fills->was_refused = true;
         }
@@ -366,7 +368,7 @@ static bool compares(const struct fill *f)
     return f->stage == FILL_STAGE_COPY || f->stage == FILL_STAGE_FINAL;
 }
 
-/* Whether a comparison may begin now; then *s says which. */
+/* True if a comparison may begin now. Then fills *s in. */
 static bool may_compare(struct worker *w, const struct fill *f, struct comparison *s)
 {
     struct ring_entry e;
@@ -390,7 +392,7 @@ static bool may_compare(struct worker *w, const struct fill *f, struct compariso
     s->sealed = f->stage == FILL_STAGE_FINAL;
     s->urgent = true;
     s->n_read = f->n_read[slot];
-    /* Who has had its source sealed has read all before that, perhaps in an earlier life. */
+    /* A fill whose source is sealed has read all leaves already, perhaps before a restart. */
     s->reads = f->stage == FILL_STAGE_COPY && s->n_read < n_leaves(w);
     return true;
 }
@@ -407,7 +409,7 @@ bool fill_next(struct worker *w, struct comparison *s)
     return false;
 }
 
-/* Slots that have shown that they have nothing more. */
+/* Number of READY slots that have been copied completely. */
 static uint32_t count_whole(const struct fill *f, const struct ring_entry *e)
 {
     uint32_t n = 0;
@@ -417,8 +419,8 @@ static uint32_t count_whole(const struct fill *f, const struct ring_entry *e)
     return n;
 }
 
-/* One more needs what all have; one in the place of a lost one what a majority has, of those that
- * there were. */
+/* True if a joining slot has copied enough. An added slot needs all READY slots. A replacement
+ * needs a majority of the counted slots, which include the lost one. */
 static bool has_joined(const struct worker *w, const struct fill *f)
 {
     struct ring_entry e;
@@ -446,7 +448,7 @@ void fill_compared(struct worker *w, const struct comparison *s, bool equal, boo
         f->n_whole[s->slot] = FILL_WHOLE;
     else if (whole && f->n_whole[s->slot] < FILL_WHOLE)
         f->n_whole[s->slot]++;
-    /* What is damaged there is being healed. */
+    /* Records were left out: the source is healing them. */
     again_ms = s->young ? FILL_TELL_MS : FILL_AGAIN_MS;
     f->compare_ms = f->due_ms = equal || whole ? w->now_ms : w->now_ms + again_ms;
     if (!f->moves && has_joined(w, f))
@@ -471,7 +473,7 @@ static enum wire_fill_phase phase_of(const struct fill *f)
         return f->sealed_ms ? FILL_SEALED : FILL_COPYING;
     case FILL_STAGE_WAIT:
         return FILL_CAUGHT_UP;
-    case FILL_STAGE_SEAL: /* perhaps, or any moment */
+    case FILL_STAGE_SEAL: /* sealed already, or about to be */
     case FILL_STAGE_FINAL:
     case FILL_STAGE_TAKE:
         return FILL_SEALED;
@@ -506,11 +508,11 @@ static void tell(struct worker *w, struct fill *f, struct effects *out)
 
 /* ---- what becomes runnable ----------------------------------------------------------------- */
 
-/* Caught up: until it is its turn to be sealed (fill_pace.c). While that may not be it goes on
- * copying what changes. */
+/* The fill has caught up, and waits for its turn to seal (fill_pace.c). While sealing is not
+ * permitted, it returns to COPY from time to time. */
 static void wait_to_seal(struct worker *w, struct fill *f)
 {
-    if (f->asked && w->fills->permit.seal_until_ms <= w->now_ms) { /* in vain, for FILL_TELL_MS */
+    if (f->asked && w->fills->permit.seal_until_ms <= w->now_ms) { /* it has waited in vain */
         memset(f->n_whole, 0, sizeof f->n_whole);
         fill_enter(w, f, FILL_STAGE_COPY);
         return;
@@ -519,15 +521,16 @@ static void wait_to_seal(struct worker *w, struct fill *f)
     f->due_ms = w->now_ms + FILL_TELL_MS;
 }
 
-/* Sealed, or perhaps sealed, for too long. Before it has heard anything of its source (FLOORS) it
- * cannot tell. */
+/* True if the source has been sealed, or may have been, for FILL_FINAL_MS. In FLOORS the fill has
+ * not heard from its source yet, and cannot tell. */
 static bool is_stuck(const struct worker *w, const struct fill *f)
 {
     return f->stage > FILL_STAGE_FLOORS && f->stage < FILL_STAGE_READY && f->sealed_ms &&
            f->sealed_ms + FILL_FINAL_MS <= w->now_ms;
 }
 
-/* Of an earlier stay: it would come to lie in the range after it was wiped. */
+/* True if records of an earlier incarnation are under way. They would land in the range after the
+ * wipe. */
 static bool is_something_on_its_way(const struct worker *w, uint32_t partition)
 {
     return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition);
@@ -537,7 +540,7 @@ static void go_on(struct worker *w, struct fill *f, struct effects *out)
 {
     struct comparison s;
 
-    if (f->asked && f->stage != FILL_STAGE_WAIT) /* in vain */
+    if (f->asked && f->stage != FILL_STAGE_WAIT) /* timed out */
         f->asked = false;
     if (is_stuck(w, f))
         fill_enter(w, f, FILL_STAGE_STUCK);
@@ -559,7 +562,7 @@ static void go_on(struct worker *w, struct fill *f, struct effects *out)
     case FILL_STAGE_FINAL:
         if (may_compare(w, f, &s))
             antientropy_look(w);
-        later(w, f, FILL_AGAIN_MS); /* it may find no room, or end without a word */
+        later(w, f, FILL_AGAIN_MS); /* the comparison may find no room, or end unreported */
         break;
     case FILL_STAGE_WAIT:
         wait_to_seal(w, f);

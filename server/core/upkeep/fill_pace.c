@@ -1,17 +1,17 @@
-/* fill_pace: how fast slots are copied to this node, and when nothing is copied at all.
+/* fill_pace: how fast slots are copied to this node, and when copying pauses.
  *
- *   rate    moderate while clients are served, here or where the records come from, and less when
- *           they wait for longer than before; in between the bounds of the operator
- *   hush    copies --> asks for nothing more --> what was asked for is there --> seals those that
- *           have caught up --> they are done --> copies
+ *   rate    moderate while clients are served, here or at the sources, and lower when their latency
+ *           rises; always within the operator's bounds
+ *   hush    stop requesting copies --> wait for requests in flight --> seal the slots that have
+ *           caught up --> wait until they are done --> copy again
  *
- * A slot that is sealed serves nobody until its last differences are here and a ring is decided: a
- * chain of a dozen messages, syncs and wake-ups on three machines, each of which takes no time and
- * waits behind whatever is copied. So the two take turns. Some slots are sealed together, and
- * change hands by one ring; then some more, until none is left that has caught up.
+ * A sealed slot serves nobody until its last differences are here and a ring is decided. That is a
+ * chain of a dozen messages, syncs and wake-ups on three machines, each short, but each queued
+ * behind any copying. So copying and sealing take turns. A batch of slots is sealed together and
+ * changes hands by one ring; then the next batch, until no slot that has caught up is left.
  *
- * A turn is bounded: if rings cannot be decided just now, copying goes on all the same. Each worker
- * has its own turns; what the others of the node copy meanwhile has processors of its own.
+ * A hush is bounded: if no ring can be decided, copying goes on all the same. Each worker takes its
+ * own turns, because the node's other workers copy on other processors.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -27,7 +27,7 @@ void fill_heard_clients(struct worker *w, uint32_t p95_ms)
     fs->has_looked = false;
 }
 
-/* What one of 20 clients waits for, here or where the records come from. */
+/* Clients' p95 latency, here or at the sources, whichever is higher. */
 static uint32_t clients_wait_ms(const struct worker *w)
 {
     uint32_t ours_ms = latency_felt_ms(&w->front, w->now_ms);
@@ -45,7 +45,8 @@ static uint64_t least_per_s(const struct worker *w)
     return least > FILL_BYTES_PER_S_MIN ? least : FILL_BYTES_PER_S_MIN;
 }
 
-/* Nothing was filled lately. A long value is paid for over seconds, in which nobody asks. */
+/* True if nothing was filled lately. A large value is charged over seconds without any request,
+ * which do not count as idle. */
 static bool is_anew(const struct worker *w)
 {
     uint64_t paid_ms = w->antientropy->fill_us / 1000, since_ms = w->fills->pace_ms;
@@ -54,8 +55,8 @@ static bool is_anew(const struct worker *w)
     return !w->fills->rate || w->now_ms > since_ms + 10 * FILL_PACE_MS;
 }
 
-/* Halved at once when clients wait, then tried again step by step: whatever else uses the machine
- * and the disk, clients come first, and the filling still ends. */
+/* Adjusts the rate: halves it when clients' latency rises, then raises it step by step. Whatever
+ * else loads the machine and the disk, clients come first, and the filling still ends. */
 static void set_pace(struct worker *w)
 {
     struct fills *fs = w->fills;
@@ -70,7 +71,7 @@ static void set_pace(struct worker *w)
     } else if (w->now_ms - fs->pace_ms < FILL_PACE_MS) {
         return;
     }
-    if (wait_ms && (!fs->calm_ms || wait_ms < fs->calm_ms)) /* they may have come in its midst */
+    if (wait_ms && (!fs->calm_ms || wait_ms < fs->calm_ms)) /* clients may have come later */
         fs->calm_ms = wait_ms;
     if (!wait_ms) {
         fs->rate *= 4;
@@ -107,7 +108,7 @@ bool fill_is_hushed(const struct worker *w)
     return w->now_ms < w->fills->hush_until_ms;
 }
 
-/* One that was refused waits for its time first. */
+/* A fill whose seal was refused waits out its pause first. */
 static bool waits_to_seal(const struct worker *w, const struct fill *f)
 {
     return f->stage == FILL_STAGE_WAIT && w->fills->permit.seal_until_ms > w->now_ms &&
@@ -123,8 +124,8 @@ static uint32_t count_waiting(const struct worker *w)
     return n;
 }
 
-/* Sealed in this hush, and not the ring's yet. Those of an earlier one hang, and are not waited
- * for. */
+/* True if a slot sealed in this hush has not changed hands yet. Slots of an earlier hush hang, and
+ * are not waited for. */
 static bool is_dark(const struct worker *w)
 {
     for (uint32_t i = 0; i < w->fills->n; i++) {
@@ -137,9 +138,9 @@ static bool is_dark(const struct worker *w)
     return false;
 }
 
-/* How many more may be sealed now. Whoever is sealed waits for nothing, so under a limit it waits
- * before; then one after the other, and what comes beyond the limit is what clients have just
- * written into one slot. */
+/* Number of further sources that may be sealed now. The fetch from a sealed source ignores the
+ * rate. So under an operator's limit a fill waits for the rate before sealing, and only one is
+ * sealed at a time: the excess is what clients have just written into one slot. */
 static uint32_t count_free(const struct worker *w)
 {
     uint32_t n = 0, n_max = fill_is_limited(w) ? 1 : FILL_FINALS_MAX;
@@ -150,7 +151,7 @@ static uint32_t count_free(const struct worker *w)
     return n < n_max && !(fill_is_limited(w) && antientropy_fills_rest(w)) ? n_max - n : 0;
 }
 
-/* In turn: a source that refuses must not keep those of others from it. */
+/* Seals round-robin, so that a source that refuses does not block the fills from other sources. */
 static void seal_some(struct worker *w)
 {
     struct fills *fs = w->fills;
@@ -183,8 +184,8 @@ static void end_hush(struct worker *w)
     antientropy_copy_on(w, w->now_ms - w->fills->hush_ms);
 }
 
-/* One lot after the other, until none waits, none may be sealed, or the time is over. A source that
- * has refused one would refuse the next. */
+/* Seals one batch after another, until no fill waits, none may be sealed, or the time is over. A
+ * refusal ends the hush, because that source would refuse the next seal too. */
 static void go_on_hushed(struct worker *w)
 {
     struct fills *fs = w->fills;
@@ -203,7 +204,7 @@ static void go_on_hushed(struct worker *w)
     fs->turn_ms = fs->has_sealed ? fs->hush_until_ms : fs->hush_ms + FILL_DRAIN_MS;
 }
 
-/* Some more may catch up in time to change hands with those that wait. */
+/* True if the hush should wait: more fills may catch up in time for the same batch. */
 static bool is_copying_on(const struct worker *w)
 {
     const struct fills *fs = w->fills;

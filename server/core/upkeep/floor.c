@@ -1,16 +1,16 @@
-/* floor: see floor.h for what the numbers mean.
+/* floor: opening, freezing and closing purge floors. floor.h says what they mean.
  *
  *   floor_close -> closing --nothing of ours under way--> fact --durable--> closed -> purge
  *
- * A fact holds both numbers, and facts of one slot reach the disk in the order in which they were
- * made, so each says the highest that any before it has said.
+ * A fact holds both floors. The facts of one slot reach the disk in the order in which they were
+ * made, so each is at least as high as all before it.
  *
- * After a start, tombstones are removed again of whatever was closed: the purge may not have come
- * to its end, and a log that is replayed may have brought some back. Zones without any cost
+ * After a start, tombstones up to each closed floor are purged again: the purge may not have
+ * finished, and replaying the log may have brought some back. Zones without tombstones cost
  * nothing.
  *
- * A ring of another shape begins with what the facts say. No such ring is made yet; whoever splits
- * partitions has to write the facts of the new ones first.
+ * A ring with another number of partitions starts from the stored facts. No such ring is made yet;
+ * code that splits partitions must write the facts of the new partitions first.
  */
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/antientropy.h"
@@ -82,7 +82,7 @@ void floors_look(struct worker *w)
 
 /* ---- rings --------------------------------------------------------------------------------- */
 
-/* A table for so many partitions; operations that were made may still point into the old one. */
+/* Makes a table for n partitions. The old one is kept: store operations may still point into it. */
 static int new_shape(struct worker *w, uint32_t n)
 {
     struct floors *fl = w->floors;
@@ -111,7 +111,8 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
         return;
     fl->n_due -= wants_to_close(f) + f->purge;
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
-    /* Of no other start of this node: whoever remembers the number must see that we do not. */
+    /* A random start, so that a round which remembers the count from before a restart sees a
+     * change. */
     if (incarnation)
         f->entered = prng_next(&w->prng);
 }
@@ -233,7 +234,8 @@ bool floor_open(struct worker *w, uint32_t partition, uint64_t floor, uint64_t c
     return floor_note(w, partition, cookie, out);
 }
 
-/* What we have asked for is not taken any more; what came may be on its way into the store. */
+/* Drops our own requests for records. False: fetched records are still on their way into the
+ * store. */
 static bool drop_requests(struct worker *w, uint32_t partition)
 {
     antientropy_freeze(w, partition);
@@ -311,7 +313,7 @@ static void begin_close(struct worker *w, uint32_t partition, struct effects *ou
     struct floor *f = &w->floors->list[partition];
 
     if (f->writing || !drop_requests(w, partition))
-        return; /* it is looked at again when that has come */
+        return; /* retried when that write or merge is done */
     if (write_fact(w, partition, f->closing, floor_cookie(WORK_CLOSE, partition, f->incarnation),
                    out))
         f->writing = f->closing;
@@ -344,7 +346,7 @@ bool floors_drain(struct worker *w, struct effects *out)
     for (uint32_t p = 0; p < fl->n && fl->n_due > 0; p++) {
         struct floor *f = &fl->list[p];
 
-        /* What is being filled would keep all others waiting: it is purged afterwards. */
+        /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
         if (!wants_to_close(f) && (!f->purge || fill_is_under_way(w, p)))
             continue;
         if (!worker_room(w, out)) {

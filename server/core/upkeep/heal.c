@@ -1,20 +1,19 @@
 /* heal: a record that fails its checksum is replaced by what the other replicas have.
  *
- * A damaged record may have held the only newest version that this slot has acknowledged: for its
- * key this slot has lost its memory. So it answers *error* until the state was merged from a
- * majority of all slots without this one (of three: both others), all of one fence version; then
- * every write that was acknowledged at a quorum is in what was merged. With two slots there is no
- * such majority: the record stays an error until somebody writes the key again.
+ * A damaged record may have been the newest version that this slot acknowledged: for that key the
+ * slot has lost its memory. So it replies with an error until it has merged the state from a
+ * majority of all slots, not counting itself (of three: both others), all of one fence version.
+ * Every write acknowledged at quorum is in that merge. With two slots there is no such majority:
+ * the record stays an error until somebody writes the key again.
  *
- * If all of them know nothing of the key, nothing was acknowledged at a quorum, or it is deleted
- * for good: a tombstone of the lowest version, or of their closed floor, takes its place.
+ * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
+ * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.
  *
- * A record that is whole, but older than what a get has found elsewhere, is fetched by the same
- * steps from the one slot that the get has named, when a purge floor forbids to push it here
- * (floor.h): what comes as the answer to a question of ours is no straggler. If that fails, nobody
- * tries again: whoever needs it names it again.
+ * The same steps fetch a single record when a purge floor refuses a get's write-back (floor.h).
+ * They then ask only the slot that the get named: a reply to our own request cannot be a stale
+ * push. Such a fetch is not retried; the next get that needs it names it again.
  *
- * No answer counts that was asked for before the slot's floor was frozen or closed.
+ * No reply counts whose request was sent before the slot's floor was frozen or closed.
  */
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/antientropy.h"
@@ -23,7 +22,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Where nothing is known of a key: older than whatever is written. */
+/* Version of the tombstone for a key that no slot knows: older than any write. */
 #define HEAL_LOWEST_HLC 1u
 
 /* A get, a merge, a scan or the scrub finds the damage. A heal may end (FREE) in any stage.
@@ -89,7 +88,7 @@ static void heal_later(struct worker *w, struct heal *h)
         h->n_vain++;
     worker_bury(w, h->value);
     h->value = NULL;
-    h->generation++; /* answers that are still under way are not for the next round */
+    h->generation++; /* replies still under way must not count in the next try */
     heal_move(h, HEAL_WAIT);
     h->until_ms = w->now_ms + (ms < HEAL_AGAIN_MAX_MS ? ms : HEAL_AGAIN_MAX_MS);
 }
@@ -130,8 +129,9 @@ static struct heal *heal_new(struct worker *w, uint64_t token, struct slice stor
     return NULL;
 }
 
-/* Else the key itself is damaged: whose record it was is not known, the others would refuse to be
- * asked for it here, and what they have of it would be put where nobody looks for it. */
+/* True if the key hashes to its stored token. Otherwise the key itself is damaged: the other slots
+ * would refuse a request for it in this partition, and their record would be stored where no read
+ * looks for it. */
 static bool is_of_its_token(const struct worker *w, struct slice store_key)
 {
     uint64_t token;
@@ -141,7 +141,7 @@ static bool is_of_its_token(const struct worker *w, struct slice store_key)
            ring_token(w->ring, &key) == token;
 }
 
-/* Both begin in drain: whoever meets a damaged record may be short of room for effects. */
+/* Heals only begin in heal_drain: the caller that meets the damage may have no room for effects. */
 void heal_token(struct worker *w, uint64_t token)
 {
     struct heal *h = heal_new(w, token, (struct slice){0});
@@ -219,7 +219,7 @@ static void find(struct worker *w, struct heal *h, struct effects *out)
     e->u.scan.bytes_max = LIMIT_SCAN_PAGE_BYTES;
 }
 
-/* The scan stops at a damaged record and names it, after what is whole before it. */
+/* The scan stops at a damaged record and names it. */
 void heal_recv_scanned(struct worker *w, const struct event *in)
 {
     struct heal *h = heal_of_cookie(w, in->u.scanned.cookie);
@@ -229,7 +229,7 @@ void heal_recv_scanned(struct worker *w, const struct event *in)
         return;
     if (in->u.scanned.error != -ERR_CORRUPT || !page || page->cursor_len == 0 ||
         !is_of_its_token(w, slice_of(page->cursor, page->cursor_len))) {
-        heal_end(w, h); /* whole by now, or beyond help, or after whole ones: met again */
+        heal_end(w, h); /* whole by now, beyond help, or behind whole records: met again later */
         return;
     }
     memcpy(h->store_key, page->cursor, page->cursor_len);
@@ -267,7 +267,7 @@ static void ask_slot(struct worker *w, struct heal *h, uint32_t slot, const stru
     worker_send(w, to, &msg, NULL, out);
 }
 
-/* Answers that make a majority of all slots without this one. */
+/* Replies needed: a majority of all slots, not counting this one; 1 for a fetch. */
 static uint32_t answers_needed(const struct heal *h)
 {
     return h->source ? 1 : h->entry.n_counted / 2 + 1;
@@ -368,7 +368,7 @@ void heal_recv_reply(struct worker *w, const struct wire_peer *msg)
 
 /* ---- merging ------------------------------------------------------------------------------- */
 
-/* Both the slot that asks and those that answered are what they were. */
+/* True if the fence version and all slots are unchanged since the requests. */
 static bool still_holds(const struct worker *w, const struct heal *h)
 {
     struct ring_entry e;

@@ -1,19 +1,25 @@
-/* purge: the driver's side of a round; see purge.h for the steps, replica_purge.c for the slots'.
+/* purge: the driver's side of a round. purge.h explains the steps, replica_purge.c has the slots'
+ * side.
  *
  *   IDLE --due--> INFO --worth it--> OPEN -> LIST -> [DETAIL ...] -> FREEZE -> CLOSE -> IDLE
  *                   |                 |        ^__________|____________|  entered since, or busy
- *                   '--------------<--'--<-----|  no answer, an error, another ring
+ *                   '--------------<--'--<-----|  no reply, an error, another ring
  *
- * Answers are only noted when they come; what follows from them is done in drain, where there is
- * room for it.
+ * Replies are only noted when they arrive. purge_go_on acts on them, where there is room for
+ * effects.
  *
- * What was tried on a model of this protocol (tests/spin/purge.pml: one key, three slots, every
- * order of pushes, slow pulls, two rounds side by side): each of the following brings a deleted
- * value back. A round of a majority; one that leaves out a slot that is down; a floor that is not
- * synced; repair that pushes; lists that are believed although something has entered since; absent
- * answers that do not carry the closed floor; no freeze, while answers asked for before the closing
- * are still taken. That a frozen slot thaws by itself, as it does after a while and at a restart,
- * brings nothing back.
+ * A model of this protocol (tests/spin/purge.pml) covers one key, three slots, every order of
+ * pushes, slow pulls, and two rounds side by side. In it, each of these mistakes brings a deleted
+ * value back:
+ *
+ *   - a round of only a majority, or one that leaves out a slot that is down
+ *   - a floor that is not synced
+ *   - repair that pushes
+ *   - trusting a list although a record has entered since
+ *   - "absent" replies that do not carry the closed floor
+ *   - no freeze, while replies to requests from before the closing are still taken
+ *
+ * A frozen slot that thaws by itself, after a time-out or a restart, brings nothing back.
  */
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/antientropy.h"
@@ -231,8 +237,8 @@ void purge_node_gone(struct worker *w, uint32_t node)
 
 /* ---- deciding ------------------------------------------------------------------------------ */
 
-/* Our slot with all others, which then know whether they lack something. Once per round: slots that
- * are about to fetch put off whoever wants to compare with them. */
+/* Has our slot compared with all others soon, which shows them whether they lack something. Done
+ * once per round only: slots that are about to fetch put off others' comparisons with them. */
 static void compare_soon(struct worker *w, const struct purge_round *r)
 {
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
@@ -240,7 +246,8 @@ static void compare_soon(struct worker *w, const struct purge_round *r)
             antientropy_heard(w, r->partition, i, false);
 }
 
-/* From the first list on, after a pause; or the end. */
+/* Repeats the step after a pause (afresh: from the first LIST), or abandons the round after
+ * PURGE_TRIES. */
 static void again(struct worker *w, struct purge_round *r, bool afresh)
 {
     if (++r->n_tries > PURGE_TRIES) {
@@ -259,7 +266,7 @@ static void again(struct worker *w, struct purge_round *r, bool afresh)
     r->until_ms = w->now_ms + PURGE_AGAIN_MS;
 }
 
-/* The leaves that differ, of all or of those that were asked for. */
+/* Narrows r->leaves to the leaves that differ. */
 static void note_differing(struct purge_round *r)
 {
     uint32_t n = r->n_leaves ? r->n_leaves : r->n_all, k = 0;
@@ -333,8 +340,8 @@ uint64_t purge_age_ms(const struct purge *pu, uint32_t partition)
                                                                              : pu->age_ms;
 }
 
-/* By our own clock, though others say that it is behind: of two nodes the one that is ahead says so
- * as well, and no floor may come to lie in the future. */
+/* The floor comes from our own clock, even if others say that it is behind. Of two nodes, the one
+ * that is ahead says so too, and no floor may lie in the future. */
 void purge_round_open(struct worker *w, struct purge_round *r)
 {
     r->floor = version_hlc_from_ms(w->wall_ms - purge_age_ms(w->purge, r->partition));
@@ -350,7 +357,8 @@ void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *
     if (r->stage == PURGE_ASKED && all_answered(r))
         decide(w, r, out);
     else if (r->stage == PURGE_ASKED)
-        purge_round_end(w, r, r->step == PURGE_CLOSE); /* who missed it learns it by comparison */
+        purge_round_end(w, r,
+                        r->step == PURGE_CLOSE); /* a slot that missed CLOSE learns it later */
     else if (purge_round_holds(w, r))
         ask_all(w, r, out);
     else

@@ -1,76 +1,74 @@
-/* purge: rounds that let the tombstones of a partition go.
+/* purge: rounds in which the slots of a partition agree to remove tombstones.
  *
- * A tombstone may go when no older value of its key can come back: when every slot of the partition
+ * A tombstone may go when no older value of its key can come back: every slot of the partition
  * holds it (or something newer), and refuses everything older from then on. A round makes sure of
- * both. Any one owner drives it; here the primary's:
+ * both. Any one owner could drive it; the node of the primary slot does.
  *
- *   INFO     are there tombstones worth a round?
- *   OPEN     every slot refuses what is pushed at or below the floor, which is now minus an age
- *   LIST     every slot says what it holds; leaves in which not all are equal are asked for again,
- *   DETAIL   now without what lies above the floor: that may go on changing
- *   FREEZE   every slot drops its own requests, and says whether anything at or below the floor has
- *            come in since it was asked for its list
- *   CLOSE    all equal, all frozen, nothing came in: tombstones up to the floor may go
+ *   INFO     count tombstones: are they worth a round?
+ *   OPEN     every slot refuses pushed records at or below the floor, which is now minus an age
+ *   LIST     every slot sends the digests of its leaves
+ *   DETAIL   leaves that differ are listed again without the records above the floor, which may go
+ *            on changing
+ *   FREEZE   every slot drops its own requests, and says whether a record at or below the floor has
+ *            entered since its list
+ *   CLOSE    all equal, all frozen, nothing entered: tombstones up to the floor may go
  *
- * Everything is bound to the slots, incarnations and fence version with which the round began: a
- * ring that changes the partition's entry abandons it, as does a slot that is down or does not
- * answer. An abandoned round costs nothing but its work: slots thaw by themselves, and a floor that
- * stays opened refuses only what is older than the age. Rounds of two drivers side by side do no
- * harm. What a slot missed of CLOSE it learns from its next comparison with another.
+ * A round is bound to the slots, incarnations and fence version with which it began. It is
+ * abandoned if a ring changes the partition's entry, or a slot is down or does not reply. That
+ * costs only the work done: slots thaw by themselves, and a floor that stays opened refuses only
+ * records older than the age. Rounds of two drivers side by side do no harm. A slot that missed
+ * CLOSE learns the floor in its next comparison with another.
  *
- * Lists that differ are not mended here: that is antientropy's work, which is told to look soon;
- * then the slots are asked again, of the leaves in which they still differ. An agreement on a leaf
- * holds as long as nothing at or below the floor enters, whatever is written above it.
+ * A round does not mend differences. It tells anti-entropy to compare soon, and then asks the slots
+ * again for the leaves that differed. An agreement on a leaf holds as long as nothing at or below
+ * the floor enters, whatever is written above it.
  *
- * The age only keeps floors out of the way of writes that are under way; nothing depends on it, or
- * on any clock being right. So where a node has no room for puts the age is much shorter: small
- * records take nearly as much room deleted as they did before, and whoever has made room by deletes
- * wants to have it. A write that is under way for longer than that is refused by the floor and
- * stamped anew.
+ * The age only keeps floors out of the way of writes in flight. Safety depends neither on it nor on
+ * any clock being right. So the age is much shorter where a node has no space for puts: a small
+ * record's tombstone is nearly as large as the record, and a user who deletes to make space wants
+ * that space soon. A write in flight for longer than the age is refused by the floor and stamped
+ * anew.
  *
- * A round is mostly waiting: for syncs, and for slots that have other work. So a worker drives some
- * of them side by side, of different partitions, which know nothing of each other. How fast they
- * are begun follows from the age, so that each partition has its turn once in it.
+ * A round mostly waits, for syncs and for busy slots. So a worker drives several independent rounds
+ * of different partitions at a time. They are begun at a pace that gives each partition one turn
+ * per age.
  *
- * The order of the steps, and what goes wrong without each, was found with a model: purge.c.
- * Private to server/core.
+ * purge.c lists what goes wrong without each step, as found with a model. Private to server/core.
  */
 #ifndef QUOIT_CORE_PURGE_H
 #define QUOIT_CORE_PURGE_H
 
 #include "server/core/seam/core.h"
 
-/* A round reads the whole zone to find its tombstones, so it waits until one record in so many is
- * one, or for PURGE_PERIODS_MAX periods: a day by default. */
+/* A round reads the whole zone to find its tombstones. So it waits until one record in PURGE_SHARE
+ * is a tombstone, or for PURGE_PERIODS_MAX turns: a day by default. */
 #define PURGE_SHARE 16u
 #define PURGE_PERIODS_MAX 144u
-/* Of partitions that a full node holds: age, time between two turns, and share of tombstones. */
+/* For partitions with a slot on a full node: the age, the time between two turns, and the share. */
 #define PURGE_PRESSED_AGE_MS 5000u
 #define PURGE_PRESSED_TURN_MS 5000u
 #define PURGE_PRESSED_SHARE 64u
-/* Between two rounds of them that are begun by one worker: clients can put nothing anyway. */
+/* Pause between the starts of two such rounds of one worker. Short: clients cannot put anyway. */
 #define PURGE_PRESSED_PAUSE_MS 2u
-/* All answers to a step. Shorter than FLOOR_FREEZE_MS. */
+/* Time-out for all replies to a step. Shorter than FLOOR_FREEZE_MS. */
 #define PURGE_ANSWER_MS 2000u
-/* Lists of leaves, which are read beside other work: all records under one partition key lie in one
- * leaf, and a queue leaves millions of tombstones there. So they have half an age, and this at
- * least. */
+/* Least time-out for detailed lists; it is half the age if that is longer. They are read beside
+ * other work, all records under one partition key lie in one leaf, and a queue leaves millions of
+ * tombstones there. */
 #define PURGE_LIST_MS 30000u
-/* Before slots that differed, or were busy, are asked again; and how often. */
+/* Pause before slots that differed or were busy are asked again, and the number of such retries. */
 #define PURGE_AGAIN_MS 500u
 #define PURGE_TRIES 10u
-/* Leaves that may differ: more than writes under way explain. */
+/* Most leaves that are listed in detail: more than writes in flight explain. */
 #define PURGE_DIFFER_MAX LIMIT_PULL_LEAVES
-/* Rounds side by side of one worker: as long as each waits for three syncs and a busy peer, enough
- * to give a hundred partitions their turn in a second; and few enough that what they ask for at
- * once is little beside what clients do. */
+/* Rounds that one worker drives at a time. Each waits for three syncs and a busy peer, so this
+ * serves a hundred partitions per second, and their requests are few beside those of clients. */
 #define PURGE_ROUNDS 8u
-/* Between two that are begun by one worker; less where the age leaves less to each partition. */
+/* Pause between the starts of two rounds of one worker. Shorter if the age, divided among all
+ * partitions, leaves less. */
 #define PURGE_PAUSE_MS 50u
-/* Turns that come so close together are taken at one wake-up. */
+/* Turns that become due within this time are taken in one wake-up. */
 #define PURGE_BATCH_MS 1000u
-
-/* Cookies of EFFECT_INFO need no marks: nobody else asks. */
 
 enum purge_stage {
     PURGE_IDLE,
@@ -81,7 +79,7 @@ enum purge_stage {
 
 struct purge_slot {
     bool answered, listed;
-    uint64_t entered; /* as of its first list */
+    uint64_t entered; /* the slot's count of entered records at its first list */
 };
 
 struct purge_round {
@@ -92,11 +90,11 @@ struct purge_round {
     uint64_t until_ms; /* ASKED and WAITING: goes on then; at once when all have answered */
     uint64_t floor;
     uint32_t n_tries;
-    bool drives; /* the round of the partition is ours; else it is only looked at */
+    bool drives; /* we drive the round; else we only check for leftover tombstones */
     struct ring_entry entry;
     struct purge_slot slots[LIMIT_SLOTS_MAX];
-    int error;              /* of an answer to this step */
-    bool entered_since;     /* by an answer to this step */
+    int error;              /* from a reply to this step */
+    bool entered_since;     /* a reply to this step showed that a record has entered */
     struct blob *reference; /* the first list of this step */
     bool *differs;          /* [n_all] */
     uint32_t n_differ;
@@ -108,7 +106,7 @@ struct purge_round {
 struct purge_turn {
     uint64_t due_ms;
     uint32_t n_passed; /* turns since the last round */
-    bool pressed;      /* a node that holds it was full, and there may be tombstones left since */
+    bool pressed;      /* a node that holds it was full, and tombstones may be left */
 };
 
 struct purge {
@@ -117,7 +115,7 @@ struct purge {
     struct purge_turn *turns;
     uint32_t cursor;
     uint64_t look_ms; /* for the next turn */
-    uint64_t due_ms;  /* the least of all that waits for a time: each step of the worker asks */
+    uint64_t due_ms;  /* the earliest time of all rounds and turns; cached for each step */
     uint64_t n_questions;
     bool *differs; /* of all rounds */
     uint32_t n_rounds;
@@ -133,25 +131,25 @@ void purge_recv_info(struct worker *w, const struct event *in);
 void purge_recv_reply(struct worker *w, const struct wire_peer *msg);
 /* A node is full, or not any more. */
 void purge_room_changed(struct worker *w);
-/* Its answers are not waited for. */
+/* Stops waiting for that node's replies. */
 void purge_node_gone(struct worker *w, uint32_t node);
 uint64_t purge_deadline_ms(const struct worker *w);
-/* When that has come: one unit of work. Others may be due as well. */
+/* Does one unit of work, once purge_deadline_ms has come. More may be due. */
 void purge_go_on(struct worker *w, struct effects *out);
 
-/* ---- between purge.c, which makes rounds, and purge_turns.c, which begins them ---- */
+/* ---- between purge.c, which runs rounds, and purge_turns.c, which begins them -------------- */
 
 /* Changes the stage. Asserts that the table in purge.c allows the move. */
 void purge_round_move(struct purge_round *r, enum purge_stage to);
-/* The slots are asked from now on; what the round goes by is in `drives`, `entry`, `partition`. */
+/* Begins the step OPEN. The caller has set `drives`, `entry` and `partition`. */
 void purge_round_open(struct worker *w, struct purge_round *r);
 void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *out);
 void purge_round_end(struct worker *w, struct purge_round *r, bool closed);
-/* What is older may be purged: the age, or less where a full node holds the partition. */
+/* The age from which the partition's tombstones may be purged: shorter if a full node holds it. */
 uint64_t purge_age_ms(const struct purge *pu, uint32_t partition);
-/* Rounds or turns have changed. */
+/* Recomputes purge.due_ms. Call after rounds or turns have changed. */
 void purge_note_due(struct worker *w);
-/* The slots are still those with which it began. */
+/* True if the partition's slots are unchanged since the round began, all up, and none is moving. */
 bool purge_round_holds(const struct worker *w, const struct purge_round *r);
 
 #endif

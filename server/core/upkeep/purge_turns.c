@@ -1,13 +1,12 @@
-/* purge_turns: whose turn it is to let tombstones go, and when; see purge.h.
+/* purge_turns: which partition has its purge round next, and when. See purge.h.
  *
- * Each partition has a turn once in an age. At its turn the one that drives its rounds counts what
- * is there, and begins a round if that is worth it; the others look whether their last purge has
- * left something. Turns lie where chance has put them, spread over the age, so that there is
- * nothing to be paced as a rule; those that come late, or all at once, wait for one of
- * PURGE_ROUNDS places, and for each other.
+ * Each partition has one turn per age. At its turn the driver counts its tombstones, and begins a
+ * round if they are worth it. The other nodes check whether their last purge left tombstones
+ * behind. Turns are spread at random over the age, so they rarely need pacing. Turns that come late
+ * or together wait for one of the PURGE_ROUNDS entries, and for a pause after each other.
  *
- * When a node is full, all partitions that it holds have their turn at once, and again every few
- * seconds, until none of them has tombstones that are worth a round.
+ * When a node is full, all its partitions have their turn at once, and again every few seconds,
+ * until none has tombstones that are worth a round.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -17,7 +16,8 @@
 
 /* ---- the next ------------------------------------------------------------------------------ */
 
-/* Ours to drive, and all slots are there: none is being filled, moved, or down. */
+/* True if we drive the partition's rounds, our clock is not off, and no slot is being filled,
+ * moved, or down. */
 static bool may_begin(const struct worker *w, uint32_t partition, struct ring_entry *entry)
 {
     if (ring_move(w->ring, partition))
@@ -42,7 +42,7 @@ static bool is_under_way(const struct purge *pu, uint32_t partition)
     return false;
 }
 
-/* A node that holds it is full. */
+/* True if a node that holds the partition is full. */
 static bool is_on_full_node(const struct worker *w, uint32_t partition)
 {
     struct ring_entry entry;
@@ -68,8 +68,8 @@ void purge_room_changed(struct worker *w)
     purge_note_due(w);
 }
 
-/* Whether there is something to do for it. What the last round has allowed to go is not counted
- * again before it is gone. */
+/* True if the partition's turn has work to do. On a full node, tombstones that the last round
+ * released are not counted again before they are gone. */
 static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partition)
 {
     struct purge *pu = w->purge;
@@ -83,7 +83,8 @@ static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partitio
     return r->drives || floor_wants_look(w, partition);
 }
 
-/* So that all have their turn within an age, even if all have waited. */
+/* Pause after a turn: short enough for all partitions to have theirs within an age, even if all are
+ * due at once. */
 static uint64_t pause_ms(const struct purge *pu, const struct purge_turn *turn)
 {
     uint64_t share_ms = pu->age_ms / pu->n;
@@ -123,8 +124,8 @@ static bool next_turn(struct worker *w, struct purge_round *r)
 
 /* ---- is it worth it? ----------------------------------------------------------------------- */
 
-/* Of partitions that are smaller than a zone, the zone is counted, which is cheap; what else lies
- * in it is likely to be of the same kind. */
+/* Counts the partition's records. For a partition smaller than a zone the whole zone is counted,
+ * which is cheap; its other partitions are probably alike. */
 static void ask_info(struct worker *w, struct purge_round *r, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_INFO);
@@ -147,8 +148,9 @@ static bool is_worth_it(const struct purge_turn *turn, const struct store_info *
            (info->n_tombstones * share >= info->n_records || turn->n_passed >= PURGE_PERIODS_MAX);
 }
 
-/* A floor is for good, so it is taken from no clock that may be wrong. Nor from one that was set
- * less than an age ago, or while we were away: what is seconds old would be taken for older. */
+/* A floor is permanent, so it is never taken from a clock that may be wrong, or that was set less
+ * than an age ago or while this node was down: records that are seconds old would pass for
+ * older. */
 static void take_info(struct worker *w, struct purge_round *r, const struct store_info *info)
 {
     struct purge *pu = w->purge;
@@ -239,7 +241,7 @@ static void end_all(struct worker *w)
     pu->n_rounds = 0;
 }
 
-/* Places for rounds, and turns at any time within an age. */
+/* Sets up the rounds, and gives each partition a turn at a random time within an age. */
 static void take_shape(struct worker *w, uint32_t n)
 {
     struct purge *pu = w->purge;

@@ -44,7 +44,7 @@ void tidy_recv_ring(struct worker *w, const struct ring *held)
     if (afresh) {
         free(t->due_ms);
         t->due_ms = calloc(n, sizeof *t->due_ms);
-        t->n = t->due_ms ? n : 0; /* no memory: with the next ring */
+        t->n = t->due_ms ? n : 0; /* no memory: retried with the next ring */
     }
     for (uint32_t p = 0; p < t->n; p++) {
         if (!is_left_behind(w, p))
@@ -56,8 +56,8 @@ void tidy_recv_ring(struct worker *w, const struct ring *held)
     }
 }
 
-/* The present one is done with, unless it has come and gone again meanwhile. again_ms 0: for
- * good. */
+/* Finishes with the present partition, unless its slot has come and gone again meanwhile. again_ms:
+ * the pause before a retry; 0: none. */
 static void next(struct worker *w, uint64_t again_ms)
 {
     struct tidy *t = w->tidy;
@@ -98,7 +98,7 @@ static void count(struct worker *w, struct effects *out)
     e->u.info.range = partition_range(w, w->tidy->partition);
 }
 
-/* Unless the slot has come back meanwhile. */
+/* Wipes the partition, unless its slot has come back meanwhile. */
 static void wipe(struct worker *w, struct effects *out)
 {
     struct effect *e;

@@ -1,12 +1,12 @@
-/* tidy: records of partitions of which this node has no slot any more are removed.
+/* tidy: removes the records of partitions in which this node no longer has a slot.
  *
- * A slot that was moved away leaves its records behind, and so do a move that was given up and a
- * node that was stopped in the middle of removing them. Nobody asks for them, they only take room.
- * They stay for a while after the ring has taken the slot away: if it is sent back soon, that costs
- * no less, but whoever has made a mistake with a cluster is glad of every copy.
+ * Such records are left by a slot that moved away, by a move that was given up, and by a stop in
+ * the middle of tidying. Nobody reads them; they only take space. They are kept for TIDY_GRACE_MS
+ * after the ring took the slot away. That does not make a move back cheaper, but an operator who
+ * has made a mistake is glad of every copy.
  *
- * One partition at a time, slowly. After a start, each that is not ours is looked at once. A slot
- * that is to be filled is none of this one's business: fill.h begins with an empty range by itself.
+ * Partitions are tidied slowly, one at a time. After a start, each partition that is not ours is
+ * checked once. Slots that are to be filled are left alone: a fill wipes its own range (fill.h).
  * Private to server/core.
  */
 #ifndef QUOIT_CORE_TIDY_H
@@ -15,14 +15,14 @@
 #include "server/core/seam/core.h"
 
 #define TIDY_GRACE_MS 60000u
-/* Between two partitions. */
+/* Pause between two partitions. */
 #define TIDY_PAUSE_MS 20u
-/* After the store could not do it. */
+/* Pause before a retry after the store failed to wipe. */
 #define TIDY_AGAIN_MS 5000u
 
 enum tidy_stage {
     TIDY_IDLE,
-    TIDY_COUNT, /* is there anything? */
+    TIDY_COUNT, /* counts the partition's records */
     TIDY_WIPE
 };
 
@@ -30,7 +30,7 @@ struct tidy {
     uint32_t n;
     uint64_t *due_ms; /* [n] by partition; 0: nothing to do */
     uint8_t stage;
-    uint32_t partition; /* looked at, or wiped */
+    uint32_t partition; /* being counted or wiped */
     uint64_t look_ms;   /* when to look for the next; UINT64_MAX: with the next ring */
 };
 
