@@ -1,8 +1,9 @@
-/* worker: the step function; see core.h for how its parts divide the work.
+/* worker: the step function of a worker. It passes each event to the part that handles it; core.h
+ * says how the parts divide the work.
  *
- * The switch on the event type stands here and nowhere else. After the event, drain() runs whatever
- * became runnable as long as the effect list has room. Nothing in here waits: what needs time arms
- * a timer, what needs the disk or a peer comes back as an event.
+ * The switch on the event type stands here and nowhere else. After the event, drain() runs the work
+ * that has become runnable, as long as the effect list has room. Nothing in here waits: work that
+ * needs time arms a timer, and work that needs the disk or a peer comes back as an event.
  */
 #include "server/core/replica/kept.h"
 #include "server/core/replica/replica.h"
@@ -27,7 +28,7 @@ static void empty_graves(struct worker *w)
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
-/* Time of a peer: adopted within the guard. */
+/* Adopts a peer's or client's time, unless the clock's guard refuses it. */
 static void adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
 {
     if (hlc && !clock_adopt(&w->clock, w->wall_ms, hlc)) {
@@ -36,7 +37,7 @@ static void adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
     }
 }
 
-/* When it is too late for a message; 0: never. */
+/* The deadline of a message, in our monotonic time; 0: none. */
 static uint64_t until_ms_of(const struct worker *w, const struct wire_peer *msg, uint64_t waited_ms)
 {
     if (!msg->deadline_ms)
@@ -44,7 +45,8 @@ static uint64_t until_ms_of(const struct worker *w, const struct wire_peer *msg,
     return waited_ms < msg->deadline_ms ? w->now_ms + (msg->deadline_ms - waited_ms) : w->now_ms;
 }
 
-/* Told to one worker, it goes round: `id` says to how many more. */
+/* MISSED arrives at one worker and is passed round the others. `id` counts the workers still to get
+ * it. */
 static void recv_missed(struct worker *w, struct addr from, const struct wire_peer *msg,
                         struct effects *out)
 {
@@ -58,7 +60,8 @@ static void recv_missed(struct worker *w, struct addr from, const struct wire_pe
     antientropy_missed_puts(w);
 }
 
-/* A reply of another type than its owner asks for is dropped: its bytes mean something else. */
+/* Passes a reply to the owner of its id. An owner that reads the body gets only the types that it
+ * asks for, or checks the type itself. */
 static void recv_reply(struct worker *w, struct addr from, uint32_t node,
                        const struct wire_peer *msg, struct blob *owner, struct effects *out)
 {
@@ -106,7 +109,7 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
         replica_recv(w, from, msg, until_ms_of(w, msg, waited_ms), owner, out);
 }
 
-/* What the unit sent to this worker itself; each message may send more. */
+/* Handles the messages that the unit sent to this worker itself. Each may send more. */
 static void drain_self(struct worker *w, struct effects *out)
 {
     struct addr self = {.kind = ADDR_SELF, .node = w->node, .worker = w->index};
@@ -166,7 +169,7 @@ static bool drain_resting(struct worker *w, struct effects *out)
     return true;
 }
 
-/* Operations that wait for the clock, oldest first; the first that still has to wait stops it. */
+/* Stamps operations that wait for the clock, oldest first, until one has to go on waiting. */
 static bool drain_stamping(struct worker *w, struct effects *out)
 {
     while (!list_empty(&w->stamping)) {
@@ -204,7 +207,7 @@ static void start_sweep(struct worker *w)
     w->sweep.next = 0;
 }
 
-/* A round asks this worker, too. */
+/* A purge round also sends requests to this worker, hence drain_self. */
 static bool drain_purge(struct worker *w, struct effects *out)
 {
     while (purge_deadline_ms(w) <= w->now_ms) {
@@ -229,7 +232,7 @@ static int drain(struct worker *w, struct effects *out)
 
 /* ---- events -------------------------------------------------------------------------------- */
 
-/* From now on it gets all puts again. The first of its workers passes it on to the others. */
+/* Tells a node that is reachable again that it has missed puts. Its first worker passes that on. */
 static void tell_missed(struct worker *w, uint32_t node, struct effects *out)
 {
     struct addr to = {.kind = ADDR_NODE, .node = node};
@@ -240,7 +243,7 @@ static void tell_missed(struct worker *w, uint32_t node, struct effects *out)
     worker_send(w, to, &msg, NULL, out);
 }
 
-/* Whether it can be asked has changed, or its workers have. */
+/* The node's reachability or its number of workers has changed. */
 static void node_changed(struct worker *w, uint32_t node, struct effects *out)
 {
     w->nodes[node].mute_ms = 0;
@@ -261,7 +264,7 @@ static void recv_node(struct worker *w, uint32_t node, bool up, uint32_t n_worke
 {
     if (node >= WORKER_NODES_MAX || node == w->node)
         return;
-    w->nodes[node].missed |= w->nodes[node].up && !up; /* what was under way may be lost */
+    w->nodes[node].missed |= w->nodes[node].up && !up; /* messages under way may be lost */
     w->nodes[node].up = up;
     w->nodes[node].met |= up;
     if (up)
@@ -292,7 +295,7 @@ static void recv_full(struct worker *w, uint32_t node, bool full)
     purge_room_changed(w);
 }
 
-/* Who lives in this node's zone. */
+/* Marks the nodes in this node's zone. */
 static void note_zones(struct worker *w)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
@@ -314,7 +317,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     if (w->ring && ring_epoch(ring) <= ring_epoch(w->ring))
         return;
     if (floors_recv_ring(w, ring, in->u.ring.facts, in->u.ring.n_facts) < 0)
-        return; /* no memory: go by the old one */
+        return; /* no memory: keep the old ring */
     held = w->ring;
     if (!held)
         w->meet_until_ms = w->now_ms + COORDINATOR_MEET_MS;
@@ -322,7 +325,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);
-    (void)fill_recv_ring(w); /* no memory: with the next ring */
+    (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
     ring_unref(held);
     start_sweep(w);
@@ -496,8 +499,8 @@ uint64_t worker_deadline_ms(struct worker *w)
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-/* 48 bits of node id, 9 of the boot number, 1 for forced versions (coordinator_put.c), 6 of worker
- */
+/* An actor is 48 bits of node id, 9 of the boot number, 1 that marks forced versions
+ * (coordinator_put.c) and 6 of the worker. */
 static uint64_t actor_of(const struct worker_config *config, bool forced)
 {
     uint64_t actor = 0;

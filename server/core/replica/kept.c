@@ -1,5 +1,5 @@
-/* kept: see kept.h. A table of fingerprints, each in the one place that its hash names: a later
- * write takes the place of an earlier one. */
+/* kept: see kept.h. A direct-mapped table of fingerprints: a later write replaces an earlier one
+ * with the same index. */
 #include "server/core/replica/kept.h"
 #include "proto/err.h"
 #include <stdlib.h>

@@ -1,22 +1,23 @@
-/* kept: which writes the slots here had of late, also those that a newer one has hidden.
+/* kept: remembers which writes the slots here held recently, even if newer ones have replaced them.
  *
  * "Superseded" tells a coordinator that a slot never had its write. But the slot may have had it
- * for a moment: a get wrote it back, or an answer was lost, and then a newer write came. A write
- * that a majority has ever had may have been read, and must not return under a newer stamp; so such
- * a slot answers "duplicate" (coordinator_put.c).
+ * for a moment: a get wrote it back, or a reply was lost, and then a newer write came. A write that
+ * a majority has ever held may have been read, and must not reappear under a newer version. So such
+ * a slot replies "duplicate" instead (coordinator_put.c).
  *
- * Noted is what a slot stores, and what it shows to a get: that may have come by another way. What
- * it stored before it counted, while it was filled, is not among them: it may have lacked something
- * newer. Of many writes only the latest are known, and after a start none. */
+ * A write is noted when a slot stores it, and when the slot shows it to a get, since it may have
+ * come another way. Writes stored while the slot was being filled are not noted: it may have lacked
+ * a newer one then. Only the latest writes are remembered, and none over a restart.
+ */
 #ifndef QUOIT_CORE_KEPT_H
 #define QUOIT_CORE_KEPT_H
 
 #include "server/core/seam/core.h"
 
-/* Per worker, 8 bytes each: a second of its writes and more. */
+/* Entries per worker, 8 bytes each: more than a second of its writes. */
 #define KEPT_MAX 65536u
 
-/* What was stamped longer ago is no longer under way, and need not be noted when it is read. */
+/* A write older than this is no longer in flight, and is not noted when a get reads it. */
 #define KEPT_MS 10000u
 
 int kept_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */

@@ -1,28 +1,30 @@
-/* replica: answers for the slots that live here, in the partitions that this worker owns.
+/* replica: answers requests to the slots that live here, in the partitions that this worker owns.
  *
- * A request names (partition, slot, incarnation, fence). It is answered only for the incarnation
- * that the ring names as living here, under the same fence; NOT_YET if the sender knows a newer
- * ring, NOT_OWNER if it goes by an older one or the slot lives elsewhere; the check is repeated
- * when the store has answered. A request for a partition of a sibling worker is relayed to it.
+ * A request names (partition, slot, incarnation, fence version). It is served only if the ring
+ * names that incarnation as living here, under the same fence version. The refusal is NOT_YET if
+ * the sender knows a newer fence version, and NOT_OWNER if it uses an older one or the slot lives
+ * elsewhere. The check is repeated when the store has answered. A request for a sibling worker's
+ * partition is relayed to that worker.
  *
  *   request --check--> pending --effect--> store --done event--> check --> gate --> reply
  *
- * The gate: a read may show what a crash could still erase. Its reply carries the LSN that it
- * reveals, and waits, its bytes copied, until the store's durable LSN covers it; how much is copied
- * is bounded. Outcomes of puts come when they are durable, so they need no gate.
+ * The gate: a read may show a write that a crash could still erase. So its reply waits until the
+ * store's durable log position (LSN) covers what the read revealed. The bytes of waiting replies
+ * are copied, up to a bound. A put's done event comes only when it is durable, so puts need no
+ * gate.
  *
- * Deadlines: what nobody waits for any more is dropped before the store is asked, and a read that
- * comes back too late is not answered. Dropped means that nothing at all is said, least of all a
- * refusal: whoever sent a put goes on taking this slot for one that may hold it, and says so at its
- * own deadline. Only a sibling that relayed the request is told, to forget it. A put that the store
- * has taken is answered however late it is.
+ * Deadlines: a request past its deadline is dropped before the store is asked, and a read that
+ * finishes too late is not answered. Nothing at all is sent then, least of all a refusal: the
+ * coordinator of a put must go on assuming that this slot may hold it, and says so at its own
+ * deadline. Only a sibling that relayed the request is told, so that it frees its entry. A put that
+ * the store has taken is answered however late.
  *
- * Purge floors (floor.h): what is pushed is merged above the slot's opened floor only, which the
- * store looks at when it takes the operation. A write-back that was refused so names a slot that
- * holds the record; it is fetched from there, and the write-back answered NOT_YET meanwhile.
+ * Purge floors (floor.h): a pushed record is merged only above the slot's opened floor, which the
+ * store reads when it takes the operation. A write-back names a slot that holds its record. If the
+ * floor refuses it, the record is fetched from that slot, and the reply is NOT_YET meanwhile.
  *
- * First-hand puts (stamped by a coordinator for a client) from a clock too far ahead of ours are
- * refused; what arrives as state is merged whatever its time and moves no clock.
+ * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
+ * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/replica/kept.h"
@@ -35,7 +37,7 @@
 
 /* ---- pending table ------------------------------------------------------------------------- */
 
-/* The cookie of its store effects; of a relayed request, the id under which the sibling gets it. */
+/* The cookie of the entry's store effects or, for a relayed request, its id at the sibling. */
 uint64_t pending_cookie(const struct worker *w, const struct pending *p)
 {
     return id_make(p->kind == PENDING_RELAY ? OWNER_RELAY : OWNER_PENDING,
@@ -144,13 +146,13 @@ void pending_refuse(struct worker *w, struct pending *p, int err, struct effects
     pending_free(w, p);
 }
 
-/* A relaying sibling keeps an entry until it hears of it. */
+/* True if a sibling relayed the request. That sibling keeps an entry until it gets a reply. */
 static bool is_relayed(struct addr from, uint64_t id)
 {
     return from.kind == ADDR_WORKER && id_owner(id) == OWNER_RELAY;
 }
 
-/* Nobody waits for it any more. */
+/* Drops a request that is past its deadline. */
 static void drop(struct worker *w, struct addr from, const struct wire_peer *msg,
                  struct effects *out)
 {
@@ -175,7 +177,8 @@ void pending_drop(struct worker *w, struct pending *p, struct effects *out)
 
 /* ---- may we answer? ------------------------------------------------------------------------ */
 
-/* 0, or why not now. Only the worker that owns the partition knows; others pass the question on. */
+/* 0, or why the slot does not serve this purpose now. Only the worker that owns the partition
+ * knows; other workers let the request pass, and relay it. */
 static int check_use(const struct worker *w, uint32_t partition, const struct ring_slot *slot,
                      enum replica_use use)
 {
@@ -220,7 +223,7 @@ static enum replica_use use_of(const struct wire_peer *msg)
     }
 }
 
-/* The incarnation as which the asker fills a slot from ours; 0: it does not. */
+/* The incarnation that the sender is filling from our slot; 0 if the request is not for a fill. */
 static uint64_t filling_of(const struct wire_peer *msg)
 {
     return msg->type == PEER_FILL      ? msg->u.fill.incarnation
@@ -229,8 +232,9 @@ static uint64_t filling_of(const struct wire_peer *msg)
                                        : 0;
 }
 
-/* Nothing is given to it before our ring shows it: from then on no purge floor is agreed upon
- * (replica_purge.c), so that what it has got cannot be deleted behind its back. */
+/* False if the request is for a fill that our ring does not show yet. Such a fill gets nothing.
+ * Once the ring shows it, no purge floor is agreed (replica_purge.c), so no record that it has
+ * fetched can be purged without its knowledge. */
 static bool knows_filling(const struct worker *w, const struct wire_peer *msg)
 {
     const struct ring_move *move = ring_move(w->ring, msg->replica.partition);
@@ -255,8 +259,8 @@ int pending_check(const struct worker *w, const struct pending *p)
     return err;
 }
 
-/* The key's token lies in the partition that the request names: what is stored here stays findable.
- * Else it is refused. */
+/* Refuses the request, and returns false, unless the key's token lies in the partition that it
+ * names. A record stored elsewhere could not be found again. */
 static bool token_belongs(struct worker *w, struct addr from, const struct wire_peer *msg,
                           uint64_t token, struct effects *out)
 {
@@ -300,8 +304,8 @@ static struct blob *store_key_of(uint64_t token, const struct key *key)
     return blob_copy(slice_of(bytes, store_cursor_encode(token, key, bytes)));
 }
 
-/* What a slot stores before it has taken over all that is acknowledged shows nothing: a newer write
- * may have been there already. */
+/* True if our slot is still joining. That it stores a write proves nothing then: it may lack a
+ * newer write that was acknowledged. */
 static bool is_filling(const struct worker *w, const struct wire_replica *r)
 {
     return ring_home(w->ring, r->partition, w->node).stay == STAY_JOINS;
@@ -388,7 +392,7 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
     int err = replica_check(w, &msg->replica, use_of(msg));
 
     if (!peer_asks_slot(msg->type))
-        return; /* a message of the future */
+        return; /* a message of a later version */
     if (until_ms && until_ms <= w->now_ms) {
         drop(w, from, msg, out);
         return;
@@ -454,7 +458,7 @@ void replica_relayed(struct worker *w, const struct wire_peer *msg, struct blob 
 
     if (!p || p->kind != PENDING_RELAY)
         return;
-    if (msg->error != ERR_UNKNOWN_OUTCOME && msg->error != ERR_DEADLINE) { /* not answered there */
+    if (msg->error != ERR_UNKNOWN_OUTCOME && msg->error != ERR_DEADLINE) { /* else stay silent */
         copy.id = p->id;
         worker_send(w, p->from, &copy, owner, out);
     }
@@ -463,8 +467,8 @@ void replica_relayed(struct worker *w, const struct wire_peer *msg, struct blob 
 
 /* ---- the gate ------------------------------------------------------------------------------ */
 
-/* What must wait is copied out of the store. False: much waits already, for the disk is slow. Then
- * it is to be asked for again. */
+/* Reserves room for the copied bytes of a reply that must wait. False: too many bytes wait already,
+ * because the disk is slow; the sender has to retry. */
 static bool gate_takes(struct worker *w, struct pending *p, size_t bytes)
 {
     if (w->gated_bytes > 0 && w->gated_bytes + bytes > w->inflight_bytes_max)
@@ -474,7 +478,7 @@ static bool gate_takes(struct worker *w, struct pending *p, size_t bytes)
     return true;
 }
 
-/* 0 and the value of the answer copied, or the error to answer with. */
+/* Copies the reply's value out of the store. 0, or the error to reply with. */
 static int gate_value(struct worker *w, struct pending *p, struct wire_peer *reply)
 {
     struct slice value = reply->u.get_reply.state.value;
@@ -489,8 +493,8 @@ static int gate_value(struct worker *w, struct pending *p, struct wire_peer *rep
     return p->bytes ? 0 : ERR_NO_MEMORY;
 }
 
-/* The same of a page. To ask for it again would not do: where writes never cease, there is always
- * one that is not durable yet. */
+/* The same for a page. Refusing it until it is durable would not work: under constant writes, some
+ * record is always not durable yet. */
 static int gate_page(struct worker *w, struct pending *p, struct wire_peer *reply)
 {
     const struct wire_record *records = reply->u.scan_reply.records;
@@ -550,7 +554,7 @@ static void fill_get_reply(const struct worker *w, const struct pending *p,
     reply->u.get_reply.state.value = (struct slice){0};
 }
 
-/* Told here, on the node whose disk it is: whoever asked cannot say whose. */
+/* Reports the damage here, on the node that has the disk: the requester cannot tell whose it is. */
 static void tell_damaged(struct worker *w, const struct pending *p, struct effects *out)
 {
     w->stats.n_corrupt++;
@@ -632,8 +636,9 @@ void replica_scanned(struct worker *w, const struct event *in, struct effects *o
         pending_answer(w, p, &reply, page->lsn, out);
 }
 
-/* The record is not here, and must not be pushed. A tombstone that is closed over is as good as
- * here. False: the refusal stands. */
+/* Handles a write-back that the opened floor refused. A tombstone at or below the closed floor
+ * counts as held. Any other record is fetched from its source, and the reply is NOT_YET. True: that
+ * reply has been sent. False: the caller sends *reply. */
 static bool answer_below_floor(struct worker *w, struct pending *p, struct wire_peer *reply,
                                struct effects *out)
 {
@@ -696,8 +701,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     if (done->outcome == OUTCOME_STORED && p->counts)
         kept_note(w, &p->replica, p->token, p->version);
     if (replica_check(w, &p->replica, USE_WRITE)) {
-        /* Stored, and no answer for this slot any more: not a refusal. A sibling that relayed it is
-         * told to forget it. */
+        /* The write is stored, but we no longer answer for this slot. A refusal would be wrong, so
+         * nothing is sent, except to a sibling that relayed it and must free its entry. */
         if (is_relayed(p->from, p->id))
             pending_refuse(w, p, ERR_UNKNOWN_OUTCOME, out);
         else

@@ -1,5 +1,5 @@
-/* replica: requests of other nodes (and of this one) that are being answered. See replica.c.
- * Private to server/core. */
+/* replica: requests to this node's slots that are being answered. See replica.c. Private to
+ * server/core. */
 #ifndef QUOIT_CORE_REPLICA_H
 #define QUOIT_CORE_REPLICA_H
 
@@ -29,17 +29,18 @@ struct pending {
     struct addr from;
     uint64_t id;       /* as the requester sent it */
     uint64_t token;    /* GET, BRIEF, PUT */
-    uint64_t until_ms; /* nobody waits for the answer any more; 0: never */
+    uint64_t until_ms; /* the request's deadline; 0: none */
     struct wire_replica replica;
-    uint32_t n_partitions;  /* COMPARE, PULL, PURGE: of the ring when it came */
-    struct blob *bytes;     /* PUT that a purge floor may refuse: its store key; COMPARE, PURGE:
-                               what is asked; gated: what the answer consists of */
+    uint32_t n_partitions; /* COMPARE, PULL, PURGE: of the ring when it came */
+    /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE: the request. Gated: the
+     * bytes of the reply. */
+    struct blob *bytes;
     struct version version; /* PUT */
     uint64_t deleted_hlc;   /* PUT of a tombstone: its version's clock; else 0 */
-    bool counts;            /* PUT: the slot was not being filled when it came */
-    bool fills;             /* COMPARE, PULL: for a slot that is being filled */
-    uint32_t source;        /* PUT: 1 + the slot that holds it, as far as that was said */
-    struct pull_job *pull;  /* PULL: how far it is */
+    bool counts;            /* PUT: the slot was not joining when it came */
+    bool fills;             /* COMPARE, PULL, FILL: on behalf of a fill */
+    uint32_t source;        /* PUT, write-back: 1 + a slot that holds the record; else 0 */
+    struct pull_job *pull;  /* PULL: its progress */
     struct list gated;      /* in worker.gate, or in worker.resting */
     uint64_t rest_ms;       /* resting: until then */
     uint64_t lsn;           /* gated: answer when durable */
@@ -47,7 +48,7 @@ struct pending {
     size_t gated_bytes;     /* of worker.gated_bytes */
 };
 
-/* until_ms: when it is too late for it; 0: never. */
+/* Takes a request. until_ms: its deadline; 0: none. */
 void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct blob *owner, struct effects *out);
 void replica_got(struct worker *w, const struct event *in, struct effects *out);
@@ -58,38 +59,39 @@ void replica_release(struct worker *w, struct pending *p, struct effects *out);
 /* Hands a request on to the sibling that owns its partition. */
 void replica_relay(struct worker *w, struct addr from, const struct wire_peer *msg,
                    uint64_t until_ms, struct blob *owner, struct effects *out);
-/* The sibling's answer to such a request. */
+/* Passes the sibling's reply back to the requester. */
 void replica_relayed(struct worker *w, const struct wire_peer *msg, struct blob *owner,
                      struct effects *out);
 void replica_deinit(struct worker *w);
 
 /* ---- between the parts of replica ------------------------------------------------------------ */
 
-/* NULL: too many. */
+/* NULL: the table is full. */
 struct pending *pending_new(struct worker *w, enum pending_kind kind, struct addr from,
                             const struct wire_peer *msg);
 void pending_free(struct worker *w, struct pending *p);
 uint64_t pending_cookie(const struct worker *w, const struct pending *p);
 struct pending *pending_of(struct worker *w, uint64_t cookie);
-/* Nobody waits for it any more, so nothing is said; frees. */
+/* pending_is_late: true after the request's deadline. pending_drop then frees it without a
+ * reply. */
 bool pending_is_late(const struct worker *w, const struct pending *p);
 void pending_drop(struct worker *w, struct pending *p, struct effects *out);
 /* Answers with an error, and frees. */
 void pending_refuse(struct worker *w, struct pending *p, int err, struct effects *out);
-/* Sends the answer, or lets it wait until lsn is durable; its bytes lie in p->bytes. */
+/* Sends the reply, or gates it until lsn is durable. Its bytes must lie in p->bytes. */
 void pending_answer(struct worker *w, struct pending *p, const struct wire_peer *reply,
                     uint64_t lsn, struct effects *out);
-/* What a slot is asked for. One that is sealed, or not filled yet, does not serve everything. */
+/* Purpose of a request. A sealed or half-filled slot serves only some purposes. */
 enum replica_use {
     USE_READ,
     USE_WRITE,
-    USE_FILL /* by whoever fills a slot from it */
+    USE_FILL /* a request of a node that fills a slot from this one */
 };
 
-/* May the slot that is asked answer? 0, or the error to answer with. */
+/* 0 if the addressed slot may serve the request, else the error to reply with. */
 int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use);
-/* The same of COMPARE and PULL when their read is done: numbers of leaves must also mean what they
- * meant when it was asked. */
+/* The same check after the read of a COMPARE, PULL or PURGE. The number of partitions must be
+ * unchanged too, or the numbers of leaves would mean something else. */
 int pending_check(const struct worker *w, const struct pending *p);
 void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wire_peer_type type,
                         uint64_t id, const struct wire_replica *replica, int error);
@@ -104,7 +106,7 @@ void replica_leaves(struct worker *w, const struct event *in, struct effects *ou
 /* replica_purge.c */
 void replica_purge(struct worker *w, struct addr from, const struct wire_peer *msg,
                    uint64_t until_ms, struct effects *out);
-/* A list whose rest is over. */
+/* Resumes a LIST after its rest. */
 void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out);
 void replica_purge_stored(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
@@ -116,11 +118,11 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
 /* replica_pull.c */
 void replica_pull(struct worker *w, struct addr from, const struct wire_peer *msg,
                   struct effects *out);
-/* A page that the pull has asked for. */
+/* Takes a page that the pull has read. */
 void replica_pull_scanned(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
-/* The job itself lies in the blob that is returned: what is being sent may point into it. Accepts
- * NULL. */
+/* Ends a job and returns the blob in which it lies. The caller frees that later, because a reply
+ * being sent may point into it. Accepts NULL. */
 struct blob *pull_job_end(struct pull_job *job);
 
 #endif

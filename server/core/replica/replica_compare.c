@@ -1,19 +1,19 @@
-/* replica_compare: what a slot answers when another asks how their trees differ.
+/* replica_compare: a slot's replies to another slot that compares their hash trees.
  *
- * The first question, about the whole partition, reads the tree anew. The following ones, about
- * parts, are answered from what was read then, for a while: so a descent sees one moment of us, and
- * the tree of a partition under load, which takes milliseconds to read, is read once.
+ * The first request, about the whole partition, reads our tree. For a while, the following requests
+ * about its parts are answered from that copy. So a descent sees our slot at one moment, and the
+ * tree, which takes milliseconds to read under load, is read once.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
-/* What was asked, kept in pending.bytes. */
+/* The request, kept in pending.bytes. */
 struct compare_ask {
     uint64_t digest, salt;
     uint32_t slot, bits, n_arcs;
-    bool fills; /* the asker's slot: it holds nothing that we could lack */
+    bool fills; /* the asker is being filled: it holds nothing that we could lack */
     uint32_t arcs[LIMIT_COMPARE_ARCS];
 };
 
@@ -97,8 +97,8 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
     struct effect *e;
 
     if (!err && fills && heal_is_damaged(w, msg->replica.partition))
-        err = ERR_CORRUPT; /* our tree does not have all that we answer for */
-    floor_close(w, msg->replica.partition, msg->u.compare.closed); /* or it is so already */
+        err = ERR_CORRUPT; /* our tree lacks the damaged record */
+    floor_close(w, msg->replica.partition, msg->u.compare.closed); /* if we missed it */
     p = err ? NULL : pending_new(w, PENDING_COMPARE, from, msg);
     if (!p) {
         replica_refuse(w, from, msg, err ? err : ERR_OVERLOADED, out);

@@ -1,11 +1,11 @@
-/* replica_fill: what a slot answers to a node that fills a slot from it (fill.h).
+/* replica_fill: a slot's replies to a node that fills a slot from it (fill.h).
  *
- *   FLOORS   its purge floors
- *   SEAL     it serves nothing more from now on; the fact is on its way ----> durable ----> floors
+ *   FLOORS   reply with our purge floors
+ *   SEAL     stop serving at once, write that fact, and reply with the floors when it is durable
  *
- * The fact stands in the log behind every put that the slot has taken, and none is taken after it.
- * So when it is durable, what is read of the slot is all that it has ever acknowledged, and whoever
- * crashes and comes back finds it. Being sealed twice for the same is answered alike.
+ * The fact stands in the log behind every put that the slot has taken, and no put is taken after
+ * it. So once it is durable, a read of the slot sees all that it has ever acknowledged, and the
+ * seal survives a crash. A repeated SEAL for the same incarnation gets the same reply.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -34,17 +34,17 @@ static uint32_t count_sealed(const struct worker *w)
     return n;
 }
 
-/* 0, or why not: the slot serves then. */
+/* 0, or why the slot is not sealed, and goes on serving. */
 static int check_seal(const struct worker *w, const struct wire_peer *msg)
 {
     const struct ring_move *move = ring_move(w->ring, msg->replica.partition);
 
     if (!move || move->slot != msg->replica.slot || move->incarnation != msg->u.fill.incarnation)
-        return ERR_NOT_YET; /* the ring that says so, or the next one, is on its way */
+        return ERR_NOT_YET; /* one of us has an older ring */
     if (fill_is_sealed(w, msg->replica.partition))
         return 0;
     if (heal_is_damaged(w, msg->replica.partition))
-        return ERR_CORRUPT; /* what is damaged is in no tree, and would be waited for */
+        return ERR_CORRUPT; /* the fill would wait for that record with the slot sealed */
     return count_sealed(w) < FILL_SEALED_MAX ? 0 : ERR_NOT_YET;
 }
 
@@ -66,7 +66,7 @@ void replica_fill(struct worker *w, struct addr from, const struct wire_peer *ms
         return;
     }
     f->sealed_for = msg->u.fill.incarnation;
-    antientropy_freeze(w, partition); /* nothing more is taken in, by whatever way */
+    antientropy_freeze(w, partition); /* take in no repairs either */
     if (!floor_note(w, partition, pending_cookie(w, p), out))
         pending_refuse(w, p, ERR_NO_MEMORY, out);
 }

@@ -1,10 +1,9 @@
-/* replica_pull: what a slot sends to another that lacks something of certain leaves.
+/* replica_pull: a slot's reply to another slot that pulls the records of certain leaves.
  *
- * The asker tells what it has of them. We read the same stretch of keys and send what it does not
- * have, and what we have in a higher version; the rest needs no byte. Neighbouring leaves are read
- * in one scan, one scan after the other, until the answer is full or enough was looked at; the
- * cursor says up to where, and the asker goes on from there. A record of ours that fails its
- * checksum is left out: of it we know nothing.
+ * The asker lists the keys and versions that it has in those leaves. We read the same range of
+ * keys, and send only the records that it lacks or has in a lower version. Adjacent leaves are read
+ * in one scan. Scans go on until the reply is full or enough records were examined; the cursor says
+ * up to where, and the asker continues there. A record of ours that fails its checksum is left out.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -14,19 +13,19 @@
 #include "storage/merge.h"
 #include <stdlib.h>
 
-/* Records looked at for one answer: some milliseconds. */
+/* Most records examined for one reply (some milliseconds of work), and most records sent. */
 #define PULL_LOOKED_MAX 4096u
 #define PULL_RECORDS_MAX 1024u
 
 struct pull_job {
     struct blob *blob; /* in which it lies */
     uint32_t slot, quiet_ms, bytes_max;
-    bool deletions;             /* only those */
+    bool deletions;             /* send only tombstones */
     uint32_t at, end, n_leaves; /* leaves at .. end - 1 are being scanned */
     struct place after, until, looked;
     const uint32_t *leaves;
     const struct wire_known *known; /* by hash */
-    bool *had;                      /* which of them we have as well, or newer */
+    bool *had;                      /* per entry of `known`: we have that version or a newer one */
     size_t n_known, n_looked;
     struct wire_record *records; /* their slices' data are offsets into bytes */
     size_t n_records, cap;
@@ -54,7 +53,7 @@ static int by_hash(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* The question, copied. NULL: no memory. */
+/* Makes a job with a copy of the request. NULL: no memory. */
 static struct pull_job *job_new(const struct wire_peer *msg)
 {
     size_t n_known = msg->u.pull.n_known, n_leaves = msg->u.pull.n_leaves;
@@ -95,8 +94,8 @@ static struct pull_job *job_new(const struct wire_peer *msg)
 
 /* ---- which records ------------------------------------------------------------------------- */
 
-/* The write that made it may be on its way to the asker. What lies in the future was not made by a
- * good clock, and would never grow old. */
+/* True if the version's write may still be on its way to the asker. A version in the future comes
+ * from a bad clock, and is not young: it would never grow old. */
 static bool is_young(const struct worker *w, const struct pull_job *job, struct version v)
 {
     uint64_t ms = version_wall_ms(v.hlc);
@@ -120,9 +119,9 @@ static bool is_wanted(struct pull_job *job, const struct wire_record *r)
     return order > 0;
 }
 
-/* Of the whole stretch that was asked about, we lack something that the asker has. What is young is
- * on its way here, and would not be given: two slots that lack a young one of each other would ask
- * without end. */
+/* True if, in the whole range of the request, the asker has a record that we lack. Young records do
+ * not count: they are on their way here, and a pull would not get them. Otherwise two slots that
+ * each lack a young record of the other would pull without end. */
 static bool lacks_something(const struct worker *w, const struct pull_job *job)
 {
     for (size_t i = 0; i < job->n_known; i++)
@@ -256,19 +255,19 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
         pending_refuse(w, p, ERR_NO_MEMORY, out);
 }
 
-/* One is sent however long it is: else there were no progress. */
+/* The first record always fits, however long it is; otherwise there would be no progress. */
 static bool has_room(const struct pull_job *job, const struct wire_record *r)
 {
     return job->n_records == 0 || job->size + record_bytes(r) <= job->bytes_max;
 }
 
 enum page_end {
-    PAGE_READ,  /* all of it */
-    PAGE_FULL,  /* the answer is full */
-    PAGE_BEYOND /* what comes now is not asked for */
+    PAGE_READ,  /* the whole page was read */
+    PAGE_FULL,  /* the reply is full */
+    PAGE_BEYOND /* the rest lies beyond the request's range */
 };
 
-/* 0 and how far it came, or negative. */
+/* Adds the page's wanted records to the reply. 0, with *ret saying why it stopped, or negative. */
 static int read_page(struct worker *w, struct pull_job *job, const struct store_page *page,
                      enum page_end *ret)
 {
@@ -313,7 +312,7 @@ void replica_pull_scanned(struct worker *w, struct pending *p, const struct even
     if (!err && r == -ERR_CORRUPT && page && page->cursor_len > 0) {
         place_set(&job->looked, slice_of(page->cursor, page->cursor_len)); /* step over it */
         heal_record(w, place_slice(&job->looked));
-        job->young = job->damaged = true; /* this one is missing in the answer, too */
+        job->young = job->damaged = true; /* the reply lacks this record */
         emit_scan(w, p, place_slice(&job->looked), out);
         return;
     }

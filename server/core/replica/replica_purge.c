@@ -1,17 +1,17 @@
-/* replica_purge: what a slot does and answers in a round that lets tombstones go (purge.h).
+/* replica_purge: a slot's side of a purge round (purge.h).
  *
- *   OPEN     floor in force, fact on its way ----> durable ----> "opened"
- *   LIST     of all leaves: from the tree; of some: from their records at or below the floor ----->
- *            digests, once what they show is durable, and the number of entries before they were
- *            read: whatever enters after that shows in the number
- *   FREEZE   own requests dropped, nothing of them on its way into the store ----> the number now
- *   CLOSE    closed as soon as possible; nobody waits for it
+ *   OPEN     raise the opened floor at once, write that fact, and reply when it is durable
+ *   LIST     reply with digests: of all leaves, from the tree; of selected leaves, from their
+ *            records at or below the floor. The reply waits until what it shows is durable. It
+ *            carries the count of entered records from before the read, so a later entry shows
+ *   FREEZE   drop our own requests, and reply with the present count
+ *   CLOSE    close the floor as soon as possible; the reply does not wait for that
  *
- * A list or a freeze is refused, to be asked for again, while records that were fetched are on
- * their way into the store: they would enter behind the list's back.
+ * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
+ * those would enter without showing in the list or the count.
  *
- * Tombstones that are closed over count as absent in lists of records: one slot has removed them,
- * another has not.
+ * In digests of records, tombstones at or below the closed floor count as absent, because one slot
+ * may have removed them and another not yet.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -19,18 +19,18 @@
 #include "server/core/upkeep/heal.h"
 #include "storage/merge.h"
 
-/* Records of a list that are read in one go: some milliseconds. A leaf may be of any size, and this
- * thread has other work, which gets as much time. */
+/* A LIST reads this many records in one go (some milliseconds), then rests for about as long. A
+ * leaf may be of any size, and this thread has other work. */
 #define PURGE_LOOKED_MAX 4096u
 #define PURGE_REST_MS 4u
 
-/* What was asked, and how far it is; kept in pending.bytes. */
+/* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
     uint64_t floor, closed, entered;
     uint64_t lsn;
-    uint32_t n, at;     /* leaves, and which is being read; n 0: all, from the tree */
+    uint32_t n, at;     /* number of leaves (0: all, from the tree), and the one being read */
     uint32_t n_looked;  /* since the last rest */
-    struct place after; /* goes on behind it */
+    struct place after; /* the scan continues after this key */
     uint32_t leaves[LIMIT_PULL_LEAVES];
     uint64_t digests[LIMIT_PULL_LEAVES];
 };
@@ -118,7 +118,7 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
 
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)
         heal_record(w, slice_of(page->cursor, page->cursor_len));
-    if (err) { /* a damaged record: what it says is not known, so no round can end well */
+    if (err) { /* a damaged record's content is unknown, so no round can succeed */
         pending_refuse(w, p, err, out);
         return;
     }
@@ -166,12 +166,13 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
     if (!f || (n_leaves > 0 &&
                msg->u.purge.leaves[n_leaves - 1] >= tree_n_leaves(tree_partition_bits(n))))
         return ERR_BAD_REQUEST;
-    /* A driver that has not heard of it yet: whoever fills a slot from ours may have got what all
-     * others are about to forget (purge.h). What was agreed upon before may be closed. */
+    /* The driver has not heard of the move yet. The new slot may have fetched a value whose
+     * tombstone all others are about to forget (purge.h). A floor that was agreed before may still
+     * be closed. */
     if (msg->u.purge.step != PURGE_CLOSE && ring_move(w->ring, msg->replica.partition))
         return ERR_NOT_OWNER;
-    /* A floor in the future would have all puts stamped anew. A clock that is behind must not take
-     * for that what is past: no partition of its node would ever be purged. */
+    /* A floor in the future would make all puts be stamped anew. A clock known to be behind is
+     * allowed for: otherwise no partition of its node would ever be purged. */
     if (msg->u.purge.step == PURGE_OPEN &&
         version_wall_ms(msg->u.purge.floor) > w->wall_ms + w->clock.behind_ms)
         return ERR_CLOCK;
@@ -237,7 +238,7 @@ void replica_purge(struct worker *w, struct addr from, const struct wire_peer *m
         pending_refuse(w, p, ERR_NO_MEMORY, out);
 }
 
-/* The floor is opened, for good. */
+/* The opened floor is durable. */
 void replica_purge_stored(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out)
 {

@@ -209,11 +209,10 @@ static const struct state *get_state_of(const struct op *op, const struct quorum
 
 /* ---- without space ------------------------------------------------------------------------- */
 
-/* A slot without space refuses a write-back. If fewer than W slots have not refused, the newest
- * state cannot have been acknowledged at quorum, nor returned by an earlier read. Then all slots
- * are read again (HELD_ASKED), and the reply is the newest state that a majority holds: a write
- * that most slots lack counts as still under way. This needs no space, so a full cluster stays
- * readable.
+/* A slot without space refuses a write-back. If that leaves fewer than W slots, the newest state
+ * cannot have been acknowledged at quorum, nor returned by an earlier read. Then all slots are read
+ * again (HELD_ASKED), and the reply is the newest state that a majority holds: a write that most
+ * slots lack counts as still under way. This needs no space, so a full cluster stays readable.
  *
  * A slot that cannot be asked may hold the newest state too, so the replies may not decide
  * (HELD_UNKNOWN). Then the full slots are asked once more to store it, out of the space that they

@@ -122,8 +122,7 @@ struct worker {
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;
     struct list gate;
-    size_t
-        gated_bytes; /* bytes copied for gated replies; beyond one reply, at most inflight_bytes_max */
+    size_t gated_bytes;  /* of gated replies; at most inflight_bytes_max, or one reply */
     struct list resting; /* pendings that resume reading at their rest_ms, soonest first */
 
     struct self_message self[WORKER_SELF_MAX];

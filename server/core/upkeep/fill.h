@@ -20,7 +20,7 @@
  *                 which no count shows
  *   FLOORS, NOTE  takes over the source's purge floors, and notes on disk that it began clean
  *   COPY          compares and fetches until its sources have nothing more (MOVE: little more)
- *   WAIT          MOVE: waits for permission to seal, which is withheld while no ring can be decided
+ *   WAIT          MOVE: waits for permission to seal, withheld while no ring can be decided
  *   SEAL          MOVE: has asked the source to seal
  *   FINAL         MOVE: compares and fetches until nothing is missing
  *   TAKE          MOVE: notes the floors of the sealed slot on disk, if they have changed

@@ -4,9 +4,9 @@
  * would bring the key back. So each slot keeps two times beside its records, in the form of a
  * version's clock. Both only grow.
  *
- *   opened    A pushed record (a put, a write-back) at or below it is refused, unless the slot holds
- *             that key at that version or newer. A refused put is stamped anew; after a refused
- *             write-back the slot fetches the key itself.
+ *   opened    A pushed record (a put, a write-back) at or below it is refused, unless the slot
+ *             holds that key at that version or newer. A refused put is stamped anew; after a
+ *             refused write-back the slot fetches the key itself.
  *   closed    All slots of the partition held the same records up to it when it was closed, and
  *             nothing has come in since. So an absent key is deleted up to this time. "Absent"
  *             replies carry it, and tombstones up to it may be removed.

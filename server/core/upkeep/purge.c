@@ -357,8 +357,7 @@ void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *
     if (r->stage == PURGE_ASKED && all_answered(r))
         decide(w, r, out);
     else if (r->stage == PURGE_ASKED)
-        purge_round_end(w, r,
-                        r->step == PURGE_CLOSE); /* a slot that missed CLOSE learns it later */
+        purge_round_end(w, r, r->step == PURGE_CLOSE); /* a missed CLOSE is learned later */
     else if (purge_round_holds(w, r))
         ask_all(w, r, out);
     else
