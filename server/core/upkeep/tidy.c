@@ -51,7 +51,7 @@ void tidy_recv_ring(struct worker *w, const struct ring *held)
             t->due_ms[p] = 0;
         else if (afresh || (held && ring_home(held, p, w->node).stay != STAY_NONE))
             t->due_ms[p] = w->now_ms + TIDY_GRACE_MS;
-        if (t->due_ms[p])
+        if (t->due_ms[p] && t->stage == TIDY_IDLE) /* else choose() finds it afterwards */
             look_at(t, t->due_ms[p]);
     }
 }

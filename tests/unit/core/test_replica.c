@@ -1,5 +1,6 @@
 /* test_replica: what a slot answers to other nodes, told by effects (story.h). */
 #include "server/core/seam/id.h"
+#include "server/core/upkeep/tidy.h"
 #include "storage/merge.h"
 #include "tests/unit/core/story.h"
 #include "tests/unit/test.h"
@@ -500,6 +501,20 @@ static void raise_fences(struct story *s)
     free(fence);
 }
 
+/* Of four nodes this one lacks a quarter of the partitions, and counts their records to tidy. */
+static void test_a_ring_that_comes_while_tidy_counts_wakes_nobody(void **state)
+{
+    static struct story s;
+
+    story_start(&s, &(struct story_options){.n_nodes = 4});
+    story_pass(&s, TIDY_GRACE_MS);
+    assert_int_equal(s.effects.n, 1);
+    assert_int_equal(s.effects.list[0].type, EFFECT_INFO);
+    raise_fences(&s);
+    assert_true(worker_deadline_ms(s.worker) > s.now_ms);
+    story_end(&s);
+}
+
 static void test_who_relays_is_told_of_a_put_that_was_stored_under_an_old_fence(void **state)
 {
     struct story *s = begin();
@@ -717,6 +732,7 @@ int main(void)
         cmocka_unit_test(test_a_put_that_the_edge_dropped_is_no_refusal),
         cmocka_unit_test(test_that_puts_were_missed_goes_round_the_workers),
         cmocka_unit_test(test_a_relayed_request_has_less_time_and_its_end_is_told),
+        cmocka_unit_test(test_a_ring_that_comes_while_tidy_counts_wakes_nobody),
         cmocka_unit_test(test_who_relays_is_told_of_a_put_that_was_stored_under_an_old_fence),
         cmocka_unit_test(test_who_relays_is_told_of_a_drop_and_who_coordinates_is_not),
         cmocka_unit_test(test_scan_goes_on_only_behind_a_record_of_its_partition),
