@@ -427,7 +427,6 @@ void get_start(struct worker *w, struct op *op, struct effects *out)
 {
     op_move(op, STAGE_READ);
     op->reread = false;
-    op->held = HELD_NOT_ASKED;
     read_start(w, op, get_ask, out);
 }
 

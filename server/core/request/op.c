@@ -63,6 +63,7 @@ struct op *op_new(struct worker *w)
     op->charged = 0;
     op->first_hand = false;
     op->have_state = false;
+    op->held = HELD_NOT_ASKED;
     op->bytes = NULL;
     op->value = NULL;
     op->state = (struct state){0};
