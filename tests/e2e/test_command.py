@@ -706,8 +706,8 @@ class SlowLine:
 def an_import_over_a_slow_line_takes_its_time(n):
     """What is under way at once takes longer than the timeout."""
     lines = [b"slow%d\t%s\n" % (i, b"x" * 10_000) for i in range(400)]
-    line = SlowLine(n, 2_000_000)
-    out = quoit("-t", "700ms", "import", "-", "-o", "json", stdin=b"".join(lines),
+    line = SlowLine(n, 1_000_000)
+    out = quoit("-t", "1400ms", "import", "-", "-o", "json", stdin=b"".join(lines),
                 e=line.address).json()
     equal((out["records"], out["errors"]), (400, 0))
 
