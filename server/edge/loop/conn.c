@@ -1,7 +1,6 @@
 /* conn: one framed connection, of a client or of a peer.
  *
- *   dialled --> CONNECTING --> OPEN --conn_finish--> FINISHING --> CLOSING --> on_closed
- *   accepted -----------------^   \____________ conn_close ___________^
+ * The states of a connection are drawn above conn_set_state.
  *
  * In: bytes are read into the loop's shared buffer and whole frames are handled where they lie;
  * only an incomplete frame makes the connection own memory: a small one is kept in `in` and put in
@@ -55,6 +54,32 @@ struct conn_write {
 
 static void conn_read_start(struct conn *c);
 static size_t conn_left(const struct conn *c);
+
+/* ---- states -------------------------------------------------------------------------------- */
+
+/*
+ *   conn_dial                 conn_open
+ *       |                         |
+ *       v          connected      v    conn_finish
+ *   CONNECTING ---------------> OPEN ---------------> FINISHING
+ *       |                         |                       |
+ *       +-------------------------+-----------------------+
+ *                                 | conn_close
+ *                                 v
+ *                              CLOSING --> on_closed
+ */
+static const bool conn_moves[CONN_CLOSING + 1][CONN_CLOSING + 1] = {
+    [CONN_CONNECTING] = {[CONN_OPEN] = true, [CONN_CLOSING] = true},
+    [CONN_OPEN] = {[CONN_FINISHING] = true, [CONN_CLOSING] = true},
+    [CONN_FINISHING] = {[CONN_CLOSING] = true},
+};
+
+/* Every change of state after conn_begin goes through here. */
+static void conn_set_state(struct conn *c, enum conn_state to)
+{
+    assert(conn_moves[c->state][to]);
+    c->state = to;
+}
 
 /* ---- holds --------------------------------------------------------------------------------- */
 
@@ -646,7 +671,7 @@ static void on_connected(uv_connect_t *req, int status)
         conn_close(c, -ERR_UNREACHABLE);
         return;
     }
-    c->state = CONN_OPEN;
+    conn_set_state(c, CONN_OPEN);
     c->active_ms = loop_now_ms(c->loop);
     conn_tune(c);
     conn_read_start(c);
@@ -674,7 +699,7 @@ void conn_finish(struct conn *c)
         conn_close(c, 0);
     if (c->state != CONN_OPEN)
         return;
-    c->state = CONN_FINISHING;
+    conn_set_state(c, CONN_FINISHING);
     c->must_ms = loop_now_ms(c->loop) + CONN_LINGER_MS;
     c->frame_ms = 0;
     if (list_empty(&c->dirty))
@@ -701,7 +726,7 @@ void conn_close(struct conn *c, int error)
 {
     if (c->state == CONN_CLOSING)
         return;
-    c->state = CONN_CLOSING;
+    conn_set_state(c, CONN_CLOSING);
     c->error = error;
     conn_count_unsent(c);
     uv_close(&c->handle, on_close);

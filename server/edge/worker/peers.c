@@ -1,10 +1,6 @@
 /* peers: the other nodes, as one worker dials them.
  *
- *              timer                  name found            connected,          HELLO_REPLY
- *   WAITING ----------> LOOKING_UP -----------> DIALLING ---- hello sent ----> UP
- *      ^                     |                     |  refused, closed, timed out |
- *      +---------------------+---------------------+-----------------------------+
- *        retry after a jittered back-off of 20 ms .. 1 s, or at once when that node dials us
+ * Each link that this worker dials has a slot, whose phases are drawn above slot_set_phase.
  *
  * A node's first slot leads to its worker 0; its hello tells how many workers there are, and then
  * PEER_LINKS_MAX of them get a link of their own: those from the one with our number on. The first
@@ -21,6 +17,7 @@
 #include "server/core/value/ring.h"
 #include "server/edge/loop/lookup.h"
 #include "server/edge/worker/worker_loop.h"
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,6 +26,34 @@ static void dial_due(struct peers *p);
 static void on_dial_timer(uv_timer_t *timer)
 {
     dial_due(timer->data);
+}
+
+/* ---- phases -------------------------------------------------------------------------------- */
+
+/*
+ *            timer               address found             HELLO_REPLY accepted
+ *   WAITING -------> LOOKING_UP ---------------> DIALLING ----------------------> UP
+ *      ^                 | lookup failed             | refused, closed,           | closed
+ *      |                 |                           | timed out                  |
+ *      +-----------------+---------------------------+----------------------------+
+ *        retry after a jittered back-off of 20 ms .. 1 s, or at once when that node dials us
+ *
+ * When a node reports fewer workers than before, its surplus slots go to WAITING from any phase,
+ * WAITING included (set_workers). Only DIALLING can move to UP: a slot that returns to WAITING is
+ * detached from its link, and link.c passes on at most one HELLO_REPLY per link.
+ */
+static const bool dial_moves[DIAL_UP + 1][DIAL_UP + 1] = {
+    [DIAL_WAITING] = {[DIAL_LOOKING_UP] = true, [DIAL_WAITING] = true},
+    [DIAL_LOOKING_UP] = {[DIAL_DIALLING] = true, [DIAL_WAITING] = true},
+    [DIAL_DIALLING] = {[DIAL_UP] = true, [DIAL_WAITING] = true},
+    [DIAL_UP] = {[DIAL_WAITING] = true},
+};
+
+/* Every change of phase after peer_add goes through here. */
+static void slot_set_phase(struct peer_slot *slot, enum dial_phase to)
+{
+    assert(dial_moves[slot->phase][to]);
+    slot->phase = to;
 }
 
 /* ---- who is missed -------------------------------------------------------------------------- */
@@ -77,7 +102,7 @@ static void wait_again(struct peer_slot *slot)
 {
     struct worker_loop *wl = slot->peer->peers->wl;
 
-    slot->phase = DIAL_WAITING;
+    slot_set_phase(slot, DIAL_WAITING);
     backoff_failed(&slot->backoff, loop_now_ms(&wl->loop), &wl->loop.prng, PEER_BACKOFF_MIN_MS,
                    PEER_BACKOFF_MAX_MS);
 }
@@ -121,7 +146,7 @@ static void dial(struct peer_slot *slot, const struct sockaddr *to)
 {
     struct peer *peer = slot->peer;
 
-    slot->phase = DIAL_DIALLING;
+    slot_set_phase(slot, DIAL_DIALLING);
     slot->link = link_dial(peer->peers->wl, slot, peer->node, to);
     if (!slot->link)
         wait_again(slot);
@@ -150,7 +175,7 @@ static void slot_dial(struct peer_slot *slot)
 
     if (!directory_address(wl->node->directory, peer->node, &address))
         address = peer->address;
-    slot->phase = DIAL_LOOKING_UP;
+    slot_set_phase(slot, DIAL_LOOKING_UP);
     if (lookup_start(&wl->loop.uv, &address, slot->attempt++, on_looked_up, peer->peers, peer->node,
                      slot->worker) < 0)
         wait_again(slot);
@@ -272,7 +297,7 @@ void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
         return;
     }
     bool news = peer->n_up == 0 || peer->n_workers != msg->u.hello.n_workers;
-    slot->phase = DIAL_UP;
+    slot_set_phase(slot, DIAL_UP);
     slot->link->conn.must_ms = 0;
     slot->backoff.ms = 0;
     slot->refused = 0;
