@@ -5,8 +5,8 @@
  * An IPv6 address stands in brackets, as in URLs: without them "::1:7400" could mean two things, so
  * it is refused. Entries of a list are separated by commas, with blanks around them or without.
  *
- * An address stays text until it is used: rings carry text, and a name is looked up each time
- * somebody connects, so that a node that moves is found.
+ * An address stays text until it is used: rings carry text, and a name is looked up at each
+ * connect, so that a node that moves is found.
  */
 #include "proto/address.h"
 
@@ -32,7 +32,7 @@ static int port_parse(struct slice text, uint16_t *ret)
     return 0;
 }
 
-/* The text of it fits into LIMIT_ADDRESS_BYTES with brackets and any port. */
+/* Whether the host is valid and fits LIMIT_ADDRESS_BYTES with brackets and any port. */
 static int host_parse(struct slice text, struct address *ret)
 {
     if (text.len == 0 || text.len + 10 > LIMIT_ADDRESS_BYTES)

@@ -12,14 +12,14 @@ struct address {
 
 #define ADDRESS_TEXT_BYTES (LIMIT_ADDRESS_BYTES + 10)
 
-/* default_port: of an address that names none; 0: it has to name one. Port 0 is taken as it is:
- * whoever listens there gets a free one. 0 or -ERR_CONFIG. */
+/* default_port is used if the text has no port; 0: a port is required. An explicit port 0 is kept:
+ * a listener then gets a free port. 0 or -ERR_CONFIG. */
 int address_parse(struct slice text, uint16_t default_port, struct address *ret);
 /* "host:port", brackets added where needed. */
 void address_text(const struct address *a, char out[ADDRESS_TEXT_BYTES]);
 
-/* Cuts the first entry off a list that ends in NUL: 1 and the entry without the blanks around it, 0
- * at the end, -ERR_CONFIG when the entry is empty. *cursor moves behind it. */
+/* Takes the next entry of a NUL-terminated list and moves *cursor past it. Returns 1 with the entry
+ * trimmed of blanks, 0 at the end, -ERR_CONFIG for an empty entry. */
 int address_next(const char **cursor, struct slice *ret_entry);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum peer_thread {
     PEER_BY_NOBODY,
-    PEER_BY_LINK, /* the greeting: handled by the thread that has the connection */
+    PEER_BY_LINK, /* the hello: handled by the thread that owns the connection */
     PEER_BY_WORKER,
     PEER_BY_CONTROL
 };

@@ -1,12 +1,12 @@
-/* resolve: the addresses of a name, without blocking whoever asks.
+/* resolve: looks up a host name without blocking the caller.
  *
- * Rings and configurations carry names, and both ends look them up. The system's resolver blocks,
- * for half a minute if its servers are dead, and cannot be interrupted. A pool of threads that ends
- * with its owner, as libuv's does, would make a close, and the exit of the process, wait for it. So
- * each question gets a detached thread, which shares with the one who asks only a counted block:
- * under its lock there is either somebody to wake, or nobody for good. A thread whose question was
- * dropped ends when the resolver lets it, or with the process. How many there may be is up to the
- * one who asks.
+ * Rings and configurations carry names, and both server and client look them up. The system's
+ * resolver cannot be interrupted, and blocks for half a minute if its servers are dead. A thread
+ * pool that is joined by its owner, like libuv's, would delay a close or the exit of the process
+ * for that long. So each lookup gets a detached thread, which shares only a reference-counted block
+ * with the caller. Under the block's lock the wake callback is either set, or cleared for good. The
+ * thread of a dropped lookup ends when the resolver returns, or with the process. The caller limits
+ * the number of lookups.
  */
 #include "proto/resolve.h"
 
@@ -18,7 +18,7 @@
 
 struct resolve {
     pthread_mutex_t lock;
-    unsigned refs;      /* the thread, and who asked */
+    unsigned refs;      /* the thread and the caller */
     resolve_wake *wake; /* NULL: woken, or dropped */
     void *ctx;
     bool answered;
@@ -61,7 +61,7 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
-/* Detached, and deaf to signals: those are for the threads of the program. */
+/* Starts a detached thread with all signals blocked: signals are for the program's own threads. */
 static int thread_start(struct resolve *q)
 {
     sigset_t all, before;

@@ -1,10 +1,10 @@
 /* slice, buf, blob, arena: see slice.h for who owns what.
  *
- * The arena is a list of chunks, the newest first, from which allocations are cut by moving a mark.
- * Small ones share chunks of ARENA_CHUNK_BYTES; what would waste most of one gets a chunk of its
- * own, put *behind* the head, so that the half-filled head goes on serving. A reset keeps one
- * ordinary chunk: a message of usual size then costs no malloc at all. There is no free of single
- * allocations: a round is short and the budget bounds it.
+ * The arena is a list of chunks, newest first; an allocation advances a mark in a chunk. Small
+ * allocations share chunks of ARENA_CHUNK_BYTES. A large one gets its own chunk, placed *behind*
+ * the head, so that the half-filled head stays in use. A reset keeps one ordinary chunk, so a
+ * message of usual size needs no malloc. Single allocations are never freed: resets are frequent,
+ * and the budget bounds the memory between them.
  *
  *   head -> [ordinary, filling] -> [large, full] -> [ordinary, full] -> NULL
  *
@@ -120,7 +120,7 @@ struct blob *blob_copy(struct slice s)
 
 struct blob *blob_ref(struct blob *b)
 {
-    /* Relaxed: who takes a reference already holds one, so nothing is published here. */
+    /* Relaxed: the caller already holds a reference, so nothing is published here. */
     if (b)
         atomic_fetch_add_explicit(&b->refs, 1, memory_order_relaxed);
     return b;

@@ -1,4 +1,4 @@
-/* state: what a key must fulfil, wherever it comes from.
+/* state: the validity check of keys.
  *
  * The one check of keys that the edge, the client library and the wire share. The sort key counts
  * towards the limit because both lie in one stored key; only the partition key must not be empty,

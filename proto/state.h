@@ -21,7 +21,7 @@ struct key {
 enum state_kind {
     STATE_NONE = 0, /* absent */
     STATE_LWW = 1,  /* last writer wins: the newer version */
-    /* 2 siblings, 3 strong: later bucket kinds */
+    /* 2 (siblings) and 3 (strong) are reserved for other bucket kinds */
 };
 
 struct state {

@@ -21,8 +21,8 @@ struct token_space {
     uint8_t secret[TOKEN_SECRET_BYTES];
 };
 
-/* The leaves of the hash tree (storage/README.md) are arcs of so many bits, whatever the number of
- * partitions. */
+/* A leaf of the hash tree (storage/README.md) is the arc named by this many top bits of the token,
+ * whatever the number of partitions. */
 #define TREE_LEAF_BITS 20u
 
 /* partition_key.len <= LIMIT_KEY_BYTES. */

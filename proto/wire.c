@@ -88,7 +88,7 @@ int pb_unpack(const ProtobufCMessageDescriptor *type, struct slice body, struct 
 #define TAG_BYTES_MAX 5u
 #define TAG_TYPE_BITS 3u
 
-/* A field's number and type as a varint. */
+/* Writes a field's number and wire type as a varint. */
 static size_t write_tag(uint32_t number, uint32_t type, uint8_t out[TAG_BYTES_MAX])
 {
     uint64_t v = (uint64_t)number << TAG_TYPE_BITS | type;

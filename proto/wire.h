@@ -1,9 +1,9 @@
 /* wire: messages as plain structs, and their way into and out of frames.
  *
  * wire*.c are the only files that include generated protobuf code. Unpacking copies into an arena
- * with a budget, so the structs' slices live as long as the arena's round; packing appends one
- * whole frame (header included) to a buf. Nothing from the network is trusted: what unpack accepts
- * has its lengths checked (keys, ids, arrays), enums in range, and nothing else promised.
+ * with a budget, so the structs' slices live until the arena is reset. Packing appends one whole
+ * frame, header included, to a buf. Nothing from the network is trusted: unpacking checks lengths
+ * (keys, ids, arrays) and the range of enums, and promises nothing else.
  *
  * Ownership: every slice is borrowed. To keep bytes past the step, copy them (blob_copy).
  */
@@ -20,8 +20,8 @@
 #include "proto/version.h"
 
 #define WIRE_PROTOCOL 1u
-/* Between nodes. Compared exactly: other numbers do not talk to each other. What changes without a
- * new number is told by levels (level.h). */
+/* Version of the peer protocol. Nodes with different numbers do not talk to each other; compatible
+ * changes use levels (level.h) instead. */
 #define WIRE_PEER_PROTOCOL 2u
 #define WIRE_ID_BYTES 16
 
@@ -40,17 +40,17 @@ static inline bool wire_id_is_zero(const struct wire_id *a)
     return wire_id_equal(a, &zero);
 }
 
-/* Allocations that unpacking a frame of n bytes may make: the bytes once more, and the structs of
- * its messages, of which a full page of smallest records has the most (1.5 MiB). What exceeds it is
- * -ERR_NO_MEMORY. An arena allocates only what it hands out. */
+/* Arena budget for unpacking a frame of n bytes: a copy of the bytes, plus the structs of its
+ * messages. A full page of the smallest records needs the most structs (1.5 MiB). Exceeding the
+ * budget is -ERR_NO_MEMORY. An arena allocates only what it hands out. */
 #define WIRE_ARENA_BUDGET(n) (2 * (size_t)(n) + (4u << 20))
-/* A ring of 16384 partitions x 8 slots unpacks into 4 MiB, and into 11 with a step for each. */
+/* A ring of 16384 partitions x 8 slots unpacks into 4 MiB; with a step for each slot, 11 MiB. */
 #define WIRE_ARENA_BUDGET_RING (16u << 20)
 
 /* ---- the ring ---------------------------------------------------------------------------- */
 
-/* Of a struct here, `extra` holds the fields of its message that this version does not know, as
- * they came: they are told on with the others. */
+/* In the structs below, `extra` holds the packed fields that this version does not know. They are
+ * passed on unchanged with the known ones. */
 
 struct wire_member {
     struct wire_id id;
@@ -62,8 +62,8 @@ struct wire_member {
 enum wire_slot_state {
     SLOT_NONE = 0,
     SLOT_READY = 1,
-    SLOT_JOINING = 2,  /* being filled: one more than there were */
-    SLOT_REPLACING = 3 /* being filled: the one that it replaces is lost, and still counts */
+    SLOT_JOINING = 2,  /* being filled as an additional replica */
+    SLOT_REPLACING = 3 /* being filled to replace a lost one, which still counts */
 };
 
 enum wire_step_kind {
@@ -77,7 +77,7 @@ enum wire_step_kind {
 struct wire_step {
     enum wire_step_kind kind;
     uint32_t partition, slot;
-    uint32_t member;      /* who is to hold it */
+    uint32_t member;      /* the new holder */
     uint64_t incarnation; /* 0: not begun */
 };
 
@@ -90,11 +90,11 @@ enum wire_job_state {
     JOB_CANCELLING = 5 /* under way until the steps that have begun are done */
 };
 
-/* What an operator may change while the job runs. Of one node each; 0: the default. */
+/* Limits that an operator may change while the job runs. Each is per node; 0: the default. */
 struct wire_job_bounds {
-    uint32_t limit; /* MB/s that it takes in; stronger than the next */
-    uint32_t least; /* MB/s that it takes in however long clients wait */
-    uint32_t slots; /* that it fills at a time */
+    uint32_t limit; /* most MB/s that a node receives; overrides `least` */
+    uint32_t least; /* MB/s that a node receives even if clients suffer */
+    uint32_t slots; /* slots that a node fills at a time */
 };
 
 struct wire_job {
@@ -105,10 +105,10 @@ struct wire_job {
     uint32_t n_steps;
     uint64_t n_bytes;
     struct wire_job_bounds bounds;
-    uint64_t epoch;       /* of the ring that made it a job */
+    uint64_t epoch;       /* of the ring in which the job was committed */
     uint32_t replaced_by; /* CANCELLED: number of the job that took its place, or 0 */
-    struct slice by;      /* who asked for it: "ann@desk", or nothing */
-    struct slice weights; /* under way: of members, before it (placement/job_weights.c) */
+    struct slice by;      /* the requester, "ann@desk", or empty */
+    struct slice weights; /* while under way: former weights (placement/job_weights.c) */
     struct slice extra;
 };
 
@@ -166,8 +166,8 @@ struct wire_change {
 struct wire_plan_request {
     const struct wire_change *changes; /* at most LIMIT_CHANGES_MAX */
     size_t n_changes;
-    uint64_t commit_epoch; /* 0: only tell the plan */
-    struct slice by;       /* who asks */
+    uint64_t commit_epoch; /* 0: only return the plan */
+    struct slice by;       /* the requester */
 };
 
 enum wire_job_order {
@@ -192,7 +192,7 @@ struct wire_scan_request {
     uint32_t page_bytes;
 };
 
-/* Begins the sentence of a BAD_REQUEST; then it says which field is wrong. */
+/* Prefix of a BAD_REQUEST's text; the rest names the wrong field. */
 #define WIRE_MALFORMED "the request is malformed: "
 
 struct wire_request {
@@ -217,9 +217,9 @@ struct wire_request {
             uint32_t number; /* 0: the one under way */
             uint32_t value;  /* LIMIT, LEAST, SLOTS */
         } job;
-        uint32_t upgrade_level; /* 0: only tell */
+        uint32_t upgrade_level; /* 0: only report */
     } u;
-    const char *wrong; /* unpacked, and BAD_REQUEST: why, in a sentence; static */
+    const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
 };
 
 struct wire_error {
@@ -270,10 +270,10 @@ enum wire_load_flag {
     LOAD_CLOCK = 2,      /* its clock is off: it stamps nothing */
     LOAD_BEHIND = 4,     /* it was away, or full, and may lack what was written meanwhile */
     LOAD_HANGS = 8,      /* a worker or the disk does not answer */
-    LOAD_MAP = 16,       /* with NO_SPACE, LOW_SPACE: that of the map, not of the file system */
-    LOAD_UNREACHED = 32, /* in a status only: there, but the answering node has no link to it */
+    LOAD_MAP = 16,       /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
+    LOAD_UNREACHED = 32, /* in a status only: up, but the answering node has no link to it */
     LOAD_LOW_SPACE = 64, /* little room is left for writes, or none */
-    LOAD_UPROOTED = 128  /* its data directory is not in its place any more: it refuses writes */
+    LOAD_UPROOTED = 128  /* its data directory was moved or replaced: it refuses writes */
 };
 
 #define LOAD_DAMAGED_MAX 4u
@@ -291,7 +291,7 @@ struct wire_load {
     uint64_t damaged[LOAD_DAMAGED_MAX]; /* fillings, by incarnation; the first n_damaged */
     size_t n_damaged;
     uint32_t n_behind;
-    uint8_t extra[LIMIT_LOAD_EXTRA_BYTES]; /* as other fields of this name, kept by value */
+    uint8_t extra[LIMIT_LOAD_EXTRA_BYTES]; /* unknown fields, as above, but kept by value */
     size_t n_extra;
 };
 
@@ -300,7 +300,7 @@ enum wire_member_state {
     MEMBER_ALIVE = 1,
     MEMBER_SUSPECT = 2,
     MEMBER_DOWN = 3,
-    MEMBER_STOPPED = 4 /* it said so itself */
+    MEMBER_STOPPED = 4 /* it announced its shutdown */
 };
 
 enum wire_verdict {
@@ -317,8 +317,8 @@ enum wire_problem_kind {
     PROBLEM_NEVER_CAME = 3,
     PROBLEM_NO_SPACE = 4,
     PROBLEM_CLOCK = 5,
-    PROBLEM_MORE = 6,   /* than LIMIT_PROBLEMS_MAX */
-    PROBLEM_VOTERS = 7, /* most of them are not up, or they are too few */
+    PROBLEM_MORE = 6,   /* there are more than LIMIT_PROBLEMS_MAX */
+    PROBLEM_VOTERS = 7, /* no majority of voters is up, or they are too few */
     PROBLEM_BEHIND = 8,
     PROBLEM_HANGS = 9,
     PROBLEM_LEAVING = 10,
@@ -338,16 +338,16 @@ struct wire_problem {
 struct wire_member_status {
     struct wire_member member;
     enum wire_member_state state;
-    uint64_t state_ms; /* for so long */
-    uint64_t heard_ms; /* 1 + time since; 0: never */
+    uint64_t state_ms; /* time spent in this state */
+    uint64_t heard_ms; /* 1 + time since it was last heard; 0: never */
     bool voter;
     uint32_t n_slots, n_joining;
     uint64_t boot;
     struct slice software; /* empty: not known */
     struct wire_load load; /* number 0: not known */
-    /* These go into problems alone. */
+    /* Not sent; used only to word problems. */
     bool is_usurped; /* another cluster answers at its address */
-    bool is_foreign; /* it runs a version that the answering node does not talk to: `software` */
+    bool is_foreign; /* it runs an incompatible version, named in `software` */
 };
 
 /* The cluster as one node sees it. */
@@ -357,7 +357,7 @@ struct wire_status_result {
     struct wire_id node_id, cluster_id;
     uint64_t epoch;
     uint32_t n_partitions, n_replicas, n_up;
-    uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* partitions with so many replicas up */
+    uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* [n]: partitions with n replicas up */
     uint32_t n_no_quorum, n_no_write;
     const struct wire_member_status *members; /* as in the ring; at most LIMIT_MEMBERS_MAX */
     size_t n_members;
@@ -366,23 +366,24 @@ struct wire_status_result {
     const struct wire_member_status *candidates; /* at most LIMIT_CANDIDATES_MAX */
     size_t n_candidates;
     const struct wire_ring *ring; /* NULL unless asked for; then with the same members */
-    /* [ring->n_partitions] each, or all NULL: 1 + what the answering node's replica holds; 0: it
-     * has none, or did not count. And the root of its hash tree, which means nothing then. */
+    /* [ring->n_partitions] each, or all NULL. For the answering node's replica of each partition:
+     * 1 + its records, 1 + its tombstones, and the root of its hash tree. A count of 0: no replica,
+     * or not counted; the root is then meaningless. */
     const uint64_t *vnode_records, *vnode_tombstones, *vnode_digests;
     uint32_t level, level_possible; /* of the cluster; as in wire_upgrade_result */
 };
 
 /* One node in a plan. */
 struct wire_plan_share {
-    struct wire_member member; /* weight as wished; 0: it leaves */
+    struct wire_member member; /* with the requested weight; 0: it leaves */
     bool joins, up;
-    bool leaving; /* it was to leave before, and this plan does not name it */
+    bool leaving; /* an earlier plan made it leave, and this plan does not name it */
     uint32_t slots_before, slots_after, n_in, n_out;
     uint64_t bytes_before, bytes_after;
     uint64_t disk_bytes, disk_used_bytes, disk_peak_bytes;
 };
 
-/* A step as it is told: members are indices of shares. */
+/* A step of a plan; from and to are indices of shares. */
 struct wire_plan_step {
     enum wire_step_kind kind;
     uint32_t partition, slot, from, to; /* GROW: from = to */
@@ -402,7 +403,7 @@ struct wire_plan_result {
     const struct wire_plan_step *steps; /* at most LIMIT_STEPS_MAX */
     size_t n_steps;
     const struct wire_job *replaces; /* the job under way, whose place it takes, or NULL */
-    uint32_t replaces_moved;         /* of its slots: have changed hands, or do and are finished */
+    uint32_t replaces_moved;         /* slots of that job that have moved or will finish */
     uint32_t left_moves;             /* slots that balancing would move afterwards */
 };
 
@@ -442,7 +443,7 @@ struct wire_response {
     uint64_t id;
     uint64_t ring_epoch;
     uint64_t hlc;
-    uint64_t now; /* hlc that a write would get; 0 = not told */
+    uint64_t now; /* hlc that a write would get; 0 = not given */
     struct wire_error error;
     enum wire_result type;
     union {
@@ -464,16 +465,19 @@ struct wire_response {
 int wire_request_pack(const struct wire_request *req, struct buf *out);
 int wire_response_pack(const struct wire_response *res, struct buf *out);
 
-/* Unpack one frame body. 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY (budget), or for a request the typed
- * refusal of its content (-ERR_KEY_TOO_LARGE, -ERR_KEY_EMPTY, -ERR_VALUE_TOO_LARGE,
- * -ERR_UNSUPPORTED for an op this version does not know): then ret->id is valid, so that the
- * refusal can be answered, and ret->key / ret->value hold the offending lengths. BAD_REQUEST of a
- * request that could be parsed (level or scan out of range, no op) has its id as well; *ret is all
- * zero if it could not, but for ret->wrong, which every BAD_REQUEST has. */
+/* Unpack one frame body. 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY (budget exceeded).
+ *
+ * A request can also fail for its content: -ERR_KEY_TOO_LARGE, -ERR_KEY_EMPTY,
+ * -ERR_VALUE_TOO_LARGE, or -ERR_UNSUPPORTED for an unknown op. Then ret->id is valid, so that the
+ * request can be answered, and ret->key and ret->value hold the offending lengths.
+ *
+ * Every BAD_REQUEST of a request sets ret->wrong. If the request could be parsed (level or scan out
+ * of range, no op), ret->id is valid too; otherwise the rest of *ret is zero.
+ */
 int wire_request_unpack(struct slice body, struct arena *arena, struct wire_request *ret);
 int wire_response_unpack(struct slice body, struct arena *arena, struct wire_response *ret);
-/* Id and deadline of a request of which only the beginning is there, for a refusal. False: its id
- * does not stand there, where every protobuf library writes it. */
+/* Reads id and deadline from the start of an incomplete request, so that it can be refused. False:
+ * the id is not at the start, where every protobuf library writes it. */
 bool wire_request_peek(struct slice head, struct wire_request *ret);
 
 /* ---- peer protocol ----------------------------------------------------------------------- */
@@ -500,7 +504,7 @@ struct wire_hello {
     struct slice name, software;
     uint32_t n_workers;
     uint64_t ring_epoch;
-    uint32_t level_least, level_most; /* of clusters that it can live in */
+    uint32_t level_least, level_most; /* cluster levels that the sender supports */
     uint32_t ring_level;              /* of its ring; 0: it has none */
 };
 
@@ -549,7 +553,7 @@ struct wire_rumour {
     uint64_t boot;
     uint32_t refutation;
     enum wire_member_state state;
-    struct wire_id by;                  /* suspect; else zero */
+    struct wire_id by;                  /* SUSPECT: the node that suspects it; else zero */
     const struct wire_profile *profile; /* may be NULL; its member has the rumour's id */
     struct wire_load load;
 };
@@ -570,7 +574,7 @@ struct wire_gossip {
     uint64_t number;
     struct wire_id target; /* PING_REQUEST; else zero */
     uint64_t digest;
-    uint64_t wall_ms; /* ACK: the sender's wall clock; 0: it does not say */
+    uint64_t wall_ms; /* ACK: the sender's wall clock; 0: not given */
     struct wire_load load;
     const struct wire_rumour *rumours; /* at most LIMIT_RUMOURS_MAX */
     size_t n_rumours;
@@ -583,18 +587,18 @@ struct wire_ballot {
     uint64_t attempt;
 };
 
-/* All four messages of the register (peer.proto says which has what). */
+/* Body of all four register messages; peer.proto says which message uses which field. */
 struct wire_register {
     struct wire_ballot ballot;
     struct wire_ballot known;    /* PREPARE */
-    struct wire_ballot promised; /* replies: refused for this one */
+    struct wire_ballot promised; /* replies: the higher ballot that caused a refusal */
     struct wire_ballot accepted; /* PREPARE_REPLY */
-    struct slice ring;           /* PREPARE_REPLY, ACCEPT: packed, not looked into; or empty */
+    struct slice ring;           /* PREPARE_REPLY, ACCEPT: packed and unchecked; or empty */
     size_t n_before;             /* at most LIMIT_VOTERS_MAX */
     struct wire_id before[LIMIT_VOTERS_MAX];
 };
 
-/* A later ring, as made of an earlier one that the receiver has. */
+/* A newer ring, encoded as a difference from an older one that the receiver has. */
 struct wire_ring_patch {
     uint64_t from, from_hash;
     struct slice bytes;
@@ -628,7 +632,7 @@ enum wire_purge_step {
     PURGE_CLOSE = 4
 };
 
-/* What the asker of a PULL has: one record. On the wire three numbers, in this order. */
+/* One record that the sender of a PULL already holds. On the wire three numbers, in this order. */
 struct wire_known {
     uint64_t key_hash; /* merge_key_hash */
     struct version version;
@@ -658,12 +662,12 @@ struct wire_peer {
             struct state state;
             bool first_hand;
             uint32_t source; /* write-back: 1 + the slot that holds it; 0: none is named */
-            bool needed; /* write-back: a get fails without it, so it may use what is kept free */
+            bool needed;     /* write-back: a get fails without it, so it may use reserved space */
         } put;
         struct {
             enum wire_outcome outcome;
             struct version version;
-            uint64_t missing_bytes; /* ERR_NO_SPACE: that must become free; 0: not known */
+            uint64_t missing_bytes; /* ERR_NO_SPACE: bytes that must be freed; 0: not known */
         } put_reply;
         struct {
             struct slice cursor; /* a store key, or empty */
@@ -681,7 +685,7 @@ struct wire_peer {
             uint32_t slot;
             uint64_t digest;
             uint32_t bits;
-            const uint32_t *arcs; /* growing; at most LIMIT_COMPARE_ARCS */
+            const uint32_t *arcs; /* ascending; at most LIMIT_COMPARE_ARCS */
             size_t n_arcs;
             uint64_t salt;
             uint64_t closed;  /* purge floor */
@@ -697,14 +701,14 @@ struct wire_peer {
         struct {
             uint32_t slot;
             uint32_t quiet_ms;
-            const uint32_t *leaves; /* growing; at most LIMIT_PULL_LEAVES */
+            const uint32_t *leaves; /* ascending; at most LIMIT_PULL_LEAVES */
             size_t n_leaves;
             struct slice after, until;      /* store keys, or empty */
             const struct wire_known *known; /* at most LIMIT_PULL_KNOWN */
             size_t n_known;
-            uint64_t filling;   /* as above */
-            uint32_t bytes_max; /* of records, but for one; 0: as many as an answer may have */
-            bool deletions;     /* only those */
+            uint64_t filling;   /* as in compare */
+            uint32_t bytes_max; /* of records, but at least one is sent; 0: a full reply */
+            bool deletions;     /* send only tombstones */
         } pull;
         struct {
             const struct wire_record *records;
@@ -716,7 +720,7 @@ struct wire_peer {
         struct {
             enum wire_purge_step step;
             uint64_t floor;
-            const uint32_t *leaves; /* growing; at most LIMIT_PULL_LEAVES */
+            const uint32_t *leaves; /* ascending; at most LIMIT_PULL_LEAVES */
             size_t n_leaves;
         } purge;
         struct {
@@ -746,8 +750,8 @@ struct wire_peer {
 };
 
 int wire_peer_pack(const struct wire_peer *msg, struct buf *out);
-/* 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY, -ERR_LEVEL (a ring that makes no sense here, and need not:
- * its level is above ours). A message of the future yields type PEER_NONE: ignore. */
+/* 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY, or -ERR_LEVEL: a ring in it is invalid for this version and
+ * has a higher level than ours. A message of a later version yields PEER_NONE: ignore it. */
 int wire_peer_unpack(struct slice body, struct arena *arena, struct wire_peer *ret);
 
 /* The ring alone, for the disk. Pack appends the bare message (no frame header). */

@@ -1,8 +1,8 @@
-/* wire_admin: plans and jobs: what operators ask for, and what they are told.
+/* wire_admin: requests and results of plans and jobs.
  *
- * What is asked for comes from clients, so it is refused with a type where one helps (a kind of
- * change that this version does not know: UNSUPPORTED). Results are read by clients: good, or
- * BAD_REQUEST. Texts go to a terminal, so they are printable; indices of shares are in range.
+ * Requests come from clients, so they get a specific error where that helps (an unknown kind of
+ * change: UNSUPPORTED). Results are read by clients and are valid or BAD_REQUEST. Texts must be
+ * printable, because they go to a terminal; indices of shares must be in range.
  */
 #include "proto/wire_pb.h"
 

@@ -1,6 +1,5 @@
-/* wire_compare: messages of replicas that compare what they hold; see wire_peer.c for the trust
- * that peers get (none). Arrays of numbers go as they stand in memory, so packing copies nothing.
- */
+/* wire_compare: messages with which replicas compare their records. Peers are not trusted: see
+ * wire_peer.c. Arrays of numbers are packed from where they lie, without a copy. */
 #include "proto/wire_pb.h"
 
 /* A known record is three numbers in a row, in memory as in the message. */
@@ -9,7 +8,7 @@ _Static_assert(sizeof(struct wire_known) == KNOWN_NUMBERS * sizeof(uint64_t), "n
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
-/* protobuf-c wants what it only reads as if it might write it. */
+/* Casts away const: protobuf-c's structs have non-const pointers even for packing. */
 static void *lend(const void *array)
 {
     return (void *)(uintptr_t)array;
@@ -84,7 +83,7 @@ void pb_write_purge_reply(const struct wire_peer *msg, Quoit__Peer__PurgeReply *
 
 /* ---- unpacking ----------------------------------------------------------------------------- */
 
-/* Numbers of arcs or leaves, which must grow: then none comes twice. */
+/* Checks numbers of arcs or leaves: they must ascend, which rules out duplicates. */
 static int read_growing(const uint32_t *pb, size_t n, size_t most, const uint32_t **ret)
 {
     if (n > most)

@@ -1,8 +1,8 @@
-/* wire_data: gets and puts between nodes, and their answers.
+/* wire_data: gets and puts between nodes, and their replies.
  *
- * There is one of these for each replica of each request, and in protobuf's form they take nearly
- * half of the instructions of a get on three nodes. So they have a form of their own: numbers in
- * their places, little-endian, then bytes.
+ * Each request causes one of these per replica, and as protobuf they take nearly half of the
+ * instructions of a get on three nodes. So they have a fixed layout: little-endian numbers at fixed
+ * offsets, then bytes.
  *
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
@@ -17,9 +17,9 @@
  *             PUT_REPLY  u64 hlc, actor, missing_bytes
  *    key      u32 bucket; u16 length of the partition key, of the sort key; both
  *
- * A value takes the rest. So nothing can be added at the end: a later version makes another form,
- * and sends it at a level of the cluster that all nodes speak. A form that this one does not know
- * reads as PEER_NONE.
+ * A value takes the rest of the frame, so no field can be appended. A later version must define
+ * another form, and send it only at a cluster level that includes it. An unknown form reads as
+ * PEER_NONE.
  */
 #include "proto/wire_data.h"
 
@@ -235,7 +235,7 @@ static struct version take_version(const uint8_t **from)
     return (struct version){.hlc = hlc, .actor = take_u64(from)};
 }
 
-/* What is left at *from, up to end, begins with a key. */
+/* Reads a key from the bytes between *from and end. */
 static int take_key(const uint8_t **from, const uint8_t *end, struct key *ret)
 {
     size_t partition, sort;
@@ -313,7 +313,7 @@ static int take_put(const uint8_t *from, const uint8_t *end, unsigned flags, uns
     return take_state(version, flags, slice_of(len ? from : NULL, len), &ret->u.put.state);
 }
 
-/* An outcome must not be missing where there is no error: what was not said is not "stored". */
+/* A reply without an error must have an outcome: a missing one must not read as "stored". */
 static int take_put_reply(const uint8_t *from, const uint8_t *end, unsigned outcome,
                           struct wire_peer *ret)
 {

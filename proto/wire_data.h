@@ -1,6 +1,5 @@
-/* wire_data: PEER_GET, PEER_PUT and their answers, in a form of their own. Private to proto/:
- * wire_peer.c decides which form a message has.
- */
+/* wire_data: PEER_GET, PEER_PUT and their replies, in a fixed layout instead of protobuf. Private
+ * to proto/: wire_peer.c chooses the encoding of each message. */
 #ifndef QUOIT_PROTO_WIRE_DATA_H
 #define QUOIT_PROTO_WIRE_DATA_H
 
@@ -13,7 +12,7 @@ static inline bool wire_data_is(enum wire_peer_type type)
 
 /* As wire_peer_pack, for such a message. */
 int wire_data_pack(const struct wire_peer *msg, struct buf *out);
-/* As wire_peer_unpack, for a body that begins with a zero; *ret is all zero. */
+/* As wire_peer_unpack, for a body whose first byte is zero. *ret must be zeroed. */
 int wire_data_unpack(struct slice body, struct wire_peer *ret);
 
 #endif

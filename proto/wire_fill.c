@@ -1,6 +1,4 @@
-/* wire_fill: messages about slots that are being filled; see wire_peer.c for the trust that peers
- * get (none).
- */
+/* wire_fill: messages about slots that are being filled. Peers are not trusted: see wire_peer.c. */
 #include "proto/wire_pb.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* wire_gossip: messages about who is there; see wire_peer.c for the trust that peers get (none).
+/* wire_gossip: membership messages. Peers are not trusted: see wire_peer.c.
  *
- * A rumour is kept by its receiver and told on, so everything in it is checked here: a profile is
- * of the node that the rumour names, texts are printable and bounded, states are known. A rumour of
- * a kind that this version does not know makes the message malformed: peers of a later version must
- * not send it to us before they have learnt what we are.
+ * The receiver keeps a rumour and passes it on, so all of it is checked here: a profile belongs to
+ * the node that the rumour names, texts are printable and bounded, states are known. An unknown
+ * kind of rumour makes the message malformed: a later version must not send one before it knows
+ * that the receiver supports it.
  */
 #include "proto/wire_pb.h"
 

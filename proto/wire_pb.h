@@ -38,7 +38,7 @@ static inline ProtobufCBinaryData pb_id(const struct wire_id *id)
     return (ProtobufCBinaryData){.len = WIRE_ID_BYTES, .data = (uint8_t *)id->b};
 }
 
-/* Empty when zero, which says "none". */
+/* A zero id, which means "none", is packed as empty. */
 static inline ProtobufCBinaryData pb_id_or_none(const struct wire_id *id)
 {
     if (wire_id_is_zero(id))
@@ -52,9 +52,9 @@ int pb_read_id_or_none(ProtobufCBinaryData b, struct wire_id *ret);
 int pb_read_text(ProtobufCBinaryData b, size_t bytes_max, struct slice *ret);
 int pb_read_cursor(ProtobufCBinaryData b, struct slice *ret);
 
-/* Fields that the message's type does not have, as they came. 0, -ERR_BAD_REQUEST (more than
- * bytes_max), -ERR_NO_MEMORY. Packing borrows, and field has to live as long as msg: they all
- * travel as one, whose number is that of the first. */
+/* Read and write `extra`, the packed fields that the message's type does not know. Reading: 0,
+ * -ERR_BAD_REQUEST (more than bytes_max), -ERR_NO_MEMORY. Writing borrows the bytes and puts them
+ * all into *field, under the number of the first; *field must live as long as msg. */
 int pb_read_extra(const ProtobufCMessage *msg, size_t bytes_max, struct arena *arena,
                   struct slice *ret);
 void pb_write_extra(struct slice extra, ProtobufCMessageUnknownField *field, ProtobufCMessage *msg);
@@ -72,22 +72,23 @@ struct pb_ring {
 
 /* 0 or -ERR_NO_MEMORY; pb_free_ring afterwards, whatever is returned. */
 int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret);
-/* Of one that is all zero: does nothing. */
+/* Accepts a zeroed struct. */
 void pb_free_ring(struct pb_ring *ring);
-/* extra NULL: without what a later version has added. */
+/* extra NULL: unknown fields are left out. */
 void pb_write_member(const struct wire_member *member, Quoit__Member *ret,
                      ProtobufCMessageUnknownField *extra);
 
 /* A ring without its table (five empty arrays) is accepted only with table_optional. 0,
- * -ERR_BAD_REQUEST, -ERR_NO_MEMORY; -ERR_LEVEL: it makes no sense, and is of a level above ours. */
+ * -ERR_BAD_REQUEST, -ERR_NO_MEMORY, or -ERR_LEVEL: it is invalid and has a level above ours. */
 int pb_read_ring(const Quoit__Ring *pb, struct arena *arena, bool table_optional,
                  struct wire_ring *ret);
-/* arena NULL: without what a later version has added. 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY. */
+/* arena NULL: unknown fields are dropped. 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY. */
 int pb_read_member(const Quoit__Member *pb, struct arena *arena, struct wire_member *ret);
 
-/* wire_status.c. Packing a status: free() *ret_block and pb_free_ring(ring) afterwards, whatever is
- * returned; all zero before. 0 or -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
-/* A load: NULL: there is none; pb may be NULL. extra, arena NULL: without what was added. */
+/* wire_status.c. To pack a status, zero *ret_block and *ring first; afterwards free() the block and
+ * pb_free_ring(ring), even after a failure. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
+/* pb_write_load returns NULL if there is no load, and pb_read_load accepts NULL. With extra or
+ * arena NULL, unknown fields are left out. */
 Quoit__Load *pb_write_load(const struct wire_load *load, Quoit__Load *ret,
                            ProtobufCMessageUnknownField *extra);
 void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *ret);
@@ -153,7 +154,8 @@ int pb_write_register(const struct wire_peer *msg, struct pb_register *parts,
                       Quoit__Peer__Message *ret);
 int pb_read_register(const Quoit__Peer__Message *pb, struct arena *arena, struct wire_peer *ret);
 
-/* wire_compare.c: between the union of msg and its message. As above. */
+/* wire_compare.c, wire_fill.c: convert between msg->u and the generated message. Results as
+ * above. */
 void pb_write_compare(const struct wire_peer *msg, Quoit__Peer__Compare *ret);
 void pb_write_compare_reply(const struct wire_peer *msg, Quoit__Peer__CompareReply *ret);
 void pb_write_pull(const struct wire_peer *msg, Quoit__Peer__Pull *ret);

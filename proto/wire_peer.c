@@ -1,9 +1,9 @@
 /* wire_peer: messages between nodes.
  *
- * Peers are our own code, so there are no typed refusals: a message is good, or malformed and then
- * a reason to drop the link. Nevertheless nothing is believed: a peer may be a later version, a
- * damaged one, or no peer at all. A message whose body this version does not know reads as
- * PEER_NONE, to be ignored, so that a later version may add messages.
+ * Peers run our own code, so there are no specific errors: a message is valid, or malformed and a
+ * reason to drop the link. Still nothing is trusted: a peer may be a later version, damaged, or no
+ * peer at all. A message with an unknown body reads as PEER_NONE and is ignored, so that later
+ * versions can add messages.
  *
  * A reply that carries an error has its type and nothing else: its other fields read as zero.
  *

@@ -1,9 +1,9 @@
-/* wire_register: messages of the register that decides about rings; see wire_peer.c for the trust
- * that peers get (none).
+/* wire_register: messages of the register that decides on rings. Peers are not trusted: see
+ * wire_peer.c.
  *
- * The ring travels as bytes: the register compares, keeps and passes on what was accepted as it
- * came, and whoever uses it unpacks it like any ring (wire_ring_unpack). Its length is bounded
- * here. A ballot that is not there reads as counter 0.
+ * The ring travels as bytes: the register compares, stores and forwards it unchanged, and its user
+ * unpacks it with wire_ring_unpack. Only its length is checked here. An absent ballot reads as
+ * counter 0.
  */
 #include "proto/wire_pb.h"
 
@@ -114,7 +114,7 @@ static int read_ring(ProtobufCBinaryData ring, const ProtobufCBinaryData *before
     return 0;
 }
 
-/* A refusal says nothing else, and there are no bytes of what was never accepted. */
+/* A refusal carries no other field, and a ring comes only with an accepted ballot. */
 static int read_prepare_reply(const Quoit__Peer__RegisterPrepareReply *pb,
                               struct wire_register *ret)
 {

@@ -1,9 +1,9 @@
 /* wire_request: what clients ask for.
  *
- * A server cannot choose its clients, so a request is refused with a type: whatever could be parsed
- * stays in *ret, above all the id, so that the refusal reaches the right caller. What cannot be
- * parsed at all leaves no id: then only closing the connection is left. A BAD_REQUEST names the
- * field that is wrong (ret->wrong).
+ * A server cannot choose its clients, so a bad request gets a specific error. Whatever could be
+ * parsed stays in *ret, above all the id, so that the error reaches the right caller. An unparsable
+ * request has no id, and the connection must be closed. A BAD_REQUEST names the wrong field
+ * (ret->wrong).
  *
  *   parse fails                    -> BAD_REQUEST or NO_MEMORY, id 0
  *   no op, and nothing unknown     -> BAD_REQUEST
@@ -188,7 +188,7 @@ static int request_read_scan(const Quoit__ScanRequest *pb, struct wire_request *
     return 0;
 }
 
-/* An order of the future is refused with its name, like an op of the future. */
+/* An unknown order is UNSUPPORTED, like an unknown op. */
 static int request_read_job(const Quoit__JobRequest *pb, struct wire_request *ret)
 {
     ret->op = OP_JOB;
@@ -257,7 +257,7 @@ int wire_request_unpack(struct slice body, struct arena *arena, struct wire_requ
     return request_read_op(pb, arena, ret);
 }
 
-/* Takes it off the front. False: it does not end there. */
+/* Takes a varint off the front. False: it is incomplete. */
 static bool take_varint(struct slice *s, uint64_t *ret)
 {
     uint64_t value = 0;

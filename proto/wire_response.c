@@ -1,11 +1,11 @@
 /* wire_response: what clients are answered.
  *
- * A response is unpacked by a client, which has nobody to answer to: it is good or BAD_REQUEST. Two
- * exceptions look forward: an error code of a newer server is passed on as it came (its retryable
- * flag and text say what to do), and a result of a newer server reads as RESULT_NONE. An error's
- * text that is too long or could upset a terminal is replaced by the table's sentence.
+ * A client unpacks responses and has nobody to report to, so a response is valid or BAD_REQUEST.
+ * Two exceptions allow for newer servers: an unknown error code is passed on unchanged (its
+ * retryable flag and text say what to do), and an unknown result reads as RESULT_NONE. An error
+ * text that is too long or not printable is replaced by the sentence from err.h.
  *
- * Records of a page are deleted ones left out, so each is a last-writer-wins state with a value.
+ * A page omits deleted records, so each record is a last-writer-wins state with a value.
  */
 #include "proto/wire_pb.h"
 

@@ -1,10 +1,9 @@
 /* wire_ring: the ring as a message, for clients, for peers and for the disk.
  *
- * A ring is rare and large (a few MiB at 16384 partitions), so its checks are thorough: whoever
- * holds an unpacked ring may index its arrays by partition and slot, and members by slot_member of
- * slots that exist, without looking. What needs more than one field of several entries to judge
- * (distinct ids, a READY primary, one slot per node) is left to server/core/value/ring.c, which
- * refuses it there.
+ * A ring is rare and large (a few MiB at 16384 partitions), so it is checked thoroughly. The user
+ * of an unpacked ring may index its arrays by partition and slot, and its members by slot_member of
+ * existing slots, without further checks. Rules that span several entries (distinct ids, a READY
+ * primary, one slot per node) are checked by server/core/value/ring.c.
  *
  * While a cluster forms, nodes also exchange a ring without its table: the five arrays are then
  * empty, and NULL in the plain struct.
@@ -197,7 +196,7 @@ static bool pb_ring_has_no_table(const Quoit__Ring *pb)
            pb->n_slot_incarnation == 0 && pb->n_slot_state == 0;
 }
 
-/* Every index in range, so that readers need not look. */
+/* Checks that every index is in range, so that readers need not. */
 static bool pb_ring_table_ok(const Quoit__Ring *pb)
 {
     size_t n = (size_t)pb->n_partitions * pb->n_slots;

@@ -1,9 +1,9 @@
 /* wire_status: the cluster as one node sees it, for operators; and the loads it is made of.
  *
- * A status is checked like everything else that crosses a wire: texts are printable and bounded,
- * for they go to a terminal; a problem names a member that is there. Verdicts and states that this
- * version does not know are refused, since whoever acts on them would act on a guess; a problem of
- * a kind not known is kept, for its texts say what it is.
+ * A status is checked like every message: texts are printable and bounded, because they go to a
+ * terminal, and a problem names an existing member. Unknown verdicts and states are refused,
+ * because acting on them would be a guess. A problem of unknown kind is kept, because its texts
+ * explain it.
  */
 #include "proto/wire_pb.h"
 
@@ -144,7 +144,7 @@ int pb_write_status(const struct wire_status_result *status, Quoit__StatusResult
 
 /* ---- unpacking ----------------------------------------------------------------------------- */
 
-/* What is more than later versions may add is left out: it is nothing to go by. */
+/* Unknown fields beyond LIMIT_LOAD_EXTRA_BYTES are dropped. */
 static void read_load_extra(const Quoit__Load *pb, struct arena *arena, struct wire_load *ret)
 {
     struct slice extra;
