@@ -1,5 +1,4 @@
-/* quoitd: one node. Reads the configuration, sets the process up, and leaves the rest to start.
- */
+/* quoitd: one node. Reads the configuration, sets up the process and calls node_run (start.c). */
 #include "server/edge/process/config.h"
 #include "server/edge/recover.h"
 #include "server/edge/start.h"
@@ -12,12 +11,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-/* Free memory at the end of the heap stays with the process up to this. What is beyond goes back to
- * the kernel, which clears each page of it when it is wanted again: with malloc's own bound, twice
- * the largest block that was freed, a node that is filled spends half of its time on that. Tables
- * that are not needed any more give all of it back. */
+/* Free bytes at the end of the heap that the process keeps. The rest goes back to the kernel, which
+ * zeroes each page when it is needed again. With malloc's default (twice the largest freed block) a
+ * node that is being filled spends half of its time on that. When tables are no longer needed, all
+ * of it is given back. */
 #define HEAP_KEPT_BYTES (16 << 20)
-/* Larger blocks get pages of their own. Those of tables, and messages with many records, do not. */
+/* Blocks larger than this get their own mapping. The blocks of tables and of messages with many
+ * records stay below it. */
 #define HEAP_BLOCK_BYTES (4 << 20)
 
 static void set_up_heap(void)
@@ -26,8 +26,8 @@ static void set_up_heap(void)
     mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES);
 }
 
-/* Whoever started us may have closed standard descriptors. The next file that is opened would get
- * their numbers: the log would be written into it. */
+/* Opens /dev/null on any closed standard descriptor. Otherwise the next file opened would get that
+ * number, and the log could be written into it. */
 static void fill_standard_descriptors(void)
 {
     int null;
@@ -39,8 +39,8 @@ static void fill_standard_descriptors(void)
         close(null);
 }
 
-/* A write to a closed socket, or past the size that files may have, is an error code, nobody types
- * at us, and each connection is a descriptor. */
+/* Turns SIGPIPE and SIGXFSZ into error codes, detaches stdin, and raises the descriptor limit,
+ * because each connection needs a descriptor. */
 static void set_up_process(void)
 {
     struct rlimit limit;

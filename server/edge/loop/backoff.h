@@ -1,16 +1,16 @@
-/* backoff: when to try again: pauses that double from `min_ms` to `max_ms`, each with jitter of a
- * half, so that those who lost one node do not all come back to it at once. */
+/* backoff: when to retry. The pause doubles from `min_ms` to `max_ms`, with a jitter of +-50 %, so
+ * that all who lost a node do not dial it again at the same moment. */
 #ifndef QUOIT_EDGE_BACKOFF_H
 #define QUOIT_EDGE_BACKOFF_H
 
 #include "server/base/prng.h"
 
 struct backoff {
-    uint64_t retry_ms; /* not before; 0: at once */
-    uint32_t ms;       /* the next pause; 0: the shortest */
+    uint64_t retry_ms; /* earliest time of the next attempt; 0: at once */
+    uint32_t ms;       /* the next pause; 0: min_ms */
 };
 
-/* It has failed. */
+/* Records a failed attempt and sets retry_ms. */
 static inline void backoff_failed(struct backoff *b, uint64_t now_ms, struct prng *prng,
                                   uint32_t min_ms, uint32_t max_ms)
 {

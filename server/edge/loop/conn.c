@@ -10,25 +10,26 @@
  * Out: frames are appended to `out`; the loop's flush writes what a wake-up collected with one
  * call. What the kernel does not take moves into a write request and `out` starts anew behind it.
  *
- * Back-pressure: while a hold is set the connection is not read, so the other side's writes stall
- * and nothing is buffered for it here but what the last read brought: where many connections wait
- * with that, reads become small. Releasing puts it on the loop's resume list; the flush then first
- * handles what had been read already. What was asked before the hold is still answered, so a
- * hold comes early: by the number of answers owed times the size that answers had of late. A burst
- * that came before any answer told its size is what conn_takes_answer is for. Volume alone never
- * closes a connection: whoever closed there would make a client that repeats itself start anew. But
- * when all connections together have too much unsent, those that take it slowest are ended, so that
- * the others go on.
+ * Back-pressure: a connection on hold is not read, so the other side's writes stall. Only the bytes
+ * of the last read stay buffered here, and reads become small when many connections buffer input.
+ * Releasing the last hold puts the connection on the loop's resume list; the flush then handles the
+ * buffered bytes first. Requests read before a hold are still answered, so the hold is set early,
+ * by the number of replies owed times the size of recent replies. conn_takes_answer covers a burst
+ * that arrives before any reply size is known.
  *
- * Turns: a connection is read again and again while the kernel has more of it, and small requests
- * can cost a lot. When its turn is over the rest waits here until others had theirs.
+ * Volume alone never closes a connection: a client that retries would only start over. But when the
+ * whole loop has too many unsent bytes, the slowest readers are closed so that the rest go on.
+ *
+ * Turns: libuv reads a connection repeatedly while the kernel has data, and small requests can be
+ * expensive. After CONN_TURN_NS the remaining frames wait until other connections had their turn.
  *
  * Large frames: conn_large.c.
  *
- * Time: conn_sweep closes what sends a frame too slowly, takes answers too slowly, or is idle.
+ * Time-outs: conn_sweep closes a connection that sends a frame too slowly, reads its replies too
+ * slowly, or is idle.
  *
- * conn_close may be called at any time, also inside callbacks of this very connection: memory goes
- * only in libuv's close callback.
+ * conn_close may be called at any time, even inside a callback of the same connection: memory is
+ * freed only in libuv's close callback.
  */
 #include "server/edge/loop/conn.h"
 #include "proto/err.h"
@@ -49,7 +50,7 @@ struct conn_write {
     uint8_t *data;
     size_t len;
     uint64_t begun_ms;
-    size_t begun_left; /* conn_left then */
+    size_t begun_left; /* conn_left at begun_ms */
 };
 
 static void conn_read_start(struct conn *c);
@@ -128,14 +129,15 @@ bool conn_takes_answer(const struct conn *c, size_t size)
         return true;
     if (all > c->loop->bounds.unsent_bytes_refuse)
         return c->unsent + size <= CONN_OUT_RESUME_BYTES;
-    if (all > c->loop->bounds.unsent_bytes) /* not the fault of who takes its answers */
+    /* a connection that reads its replies is not to blame */
+    if (all > c->loop->bounds.unsent_bytes)
         return c->unsent <= CONN_OUT_RESUME_BYTES;
     return c->unsent <= CONN_OUT_REFUSE_BYTES;
 }
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* In each wake-up a connection has one, however often it is read. */
+/* A connection gets one turn per wake-up, however often it is read. */
 static void turn_begin(struct conn *c)
 {
     uint64_t now_ms = loop_now_ms(c->loop);
@@ -186,8 +188,8 @@ static void conn_break(struct conn *c, int rc, struct slice at)
     conn_finish(c);
 }
 
-/* Handles the whole frames at the front of `in`; returns the bytes done with. *ret_want: the size
- * of the incomplete frame that follows, 0 if unknown. */
+/* Handles the whole frames at the front of `in`; returns the bytes consumed. *ret_want: the size of
+ * the incomplete frame that follows, 0 if unknown. */
 static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
 {
     size_t at = 0;
@@ -217,7 +219,7 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
     return c->state == CONN_OPEN ? at : in.len;
 }
 
-/* `rest` was not consumed: keep it for the next read. `used`: something before it was. */
+/* Keeps the unconsumed `rest` for the next read. used: bytes before it were consumed. */
 static void conn_keep(struct conn *c, struct slice rest, size_t want, bool used)
 {
     if (rest.len == 0)
@@ -335,7 +337,7 @@ size_t conn_unsent(const struct conn *c)
     return c->out.len + (c->writing ? uv_stream_get_write_queue_size(&c->stream) : 0);
 }
 
-/* Keeps the loop's sum, in bytes of memory: what the kernel took a part of is held whole. */
+/* Updates loop.unsent_bytes. It counts memory, so a partly written buffer counts in full. */
 static void conn_count_unsent(struct conn *c)
 {
     size_t unsent = c->out.len + (c->writing ? c->writing->len : 0);
@@ -466,8 +468,8 @@ void conn_flush(struct conn *c)
 
 /* ---- limits in time ------------------------------------------------------------------------ */
 
-/* What the other side has not taken of a write that waits. With what lies in the kernel: that makes
- * room in steps of a MiB, for which a slow reader needs long. */
+/* Bytes of the pending write that the other side has not taken, including those in the kernel's
+ * buffer: the kernel frees room in steps of a MiB, too coarse to show a slow reader's progress. */
 static size_t conn_left(const struct conn *c)
 {
     uv_os_fd_t fd;
@@ -499,25 +501,25 @@ static void conn_end_slow(struct conn *c, uint64_t limit_ms, uint64_t actual_ms)
     conn_finish(c);
 }
 
-/* What `len` bytes that come or go together may take. */
+/* Time limit for receiving or sending `len` bytes. */
 static uint64_t bytes_limit_ms(const struct conn *c, size_t len)
 {
     return c->loop->limits.frame_ms + ((uint64_t)len * CONN_FRAME_MS_PER_MIB >> 20);
 }
 
-/* What a frame that was begun may take. */
+/* Time limit of the frame being received. */
 static uint64_t frame_limit_ms(const struct conn *c)
 {
     return bytes_limit_ms(c, c->large ? c->large->len : 0);
 }
 
-/* What the first `done` of them may have taken while others wait. */
+/* Time limit for the first `done` of `len` bytes while other connections wait. */
 static uint64_t pace_limit_ms(const struct conn *c, size_t done, size_t len)
 {
     return CONN_PACE_GRACE_MS + bytes_limit_ms(c, len) * done / len;
 }
 
-/* Held, or released and not read since: its time has not begun again. */
+/* On hold, or released and not yet resumed: the frame's time limit is not running. */
 static bool conn_waits(const struct conn *c)
 {
     return c->holds || !list_empty(&c->resume);
@@ -536,7 +538,7 @@ void conn_sweep_unsent(struct conn *c, uint64_t polled_ms)
     done = left < w->begun_left ? w->begun_left - left : 0;
     if (polled_ms <= w->begun_ms + pace_limit_ms(c, done, w->begun_left))
         return;
-    log_warn(c->loop->log, "closed a connection that takes its answers slowly, for want of memory",
+    log_warn(c->loop->log, "closed a connection that reads its replies too slowly: memory is short",
              "unsent_bytes=%zu all_bytes=%zu", c->unsent, c->loop->unsent_bytes);
     conn_close(c, -ERR_SLOW);
 }
@@ -547,7 +549,7 @@ void conn_sweep_large(struct conn *c, uint64_t polled_ms)
 
     if (c->state != CONN_OPEN || !c->large || c->handler->trusted)
         return;
-    if (c->holds & HOLD_OUT) /* it cannot send, and has itself to blame if it does not read */
+    if (c->holds & HOLD_OUT) /* it is not read, but only because it does not read its replies */
         conn_sweep_unsent(c, polled_ms);
     if (conn_waits(c))
         return;
@@ -558,7 +560,7 @@ void conn_sweep_large(struct conn *c, uint64_t polled_ms)
     conn_large_drop(c);
 }
 
-/* Something has come that this thread has not read yet. */
+/* The kernel holds input that this thread has not read yet. */
 static bool conn_has_unread(const struct conn *c)
 {
     uv_os_fd_t fd;
@@ -580,7 +582,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     if (c->must_ms && now_ms >= c->must_ms) {
         conn_close(c, c->state == CONN_FINISHING ? c->error : -ERR_SLOW);
     } else if (conn_stalled(c, now_ms)) {
-        log_warn(c->loop->log, "closed a connection that takes nothing",
+        log_warn(c->loop->log, "closed a connection that has stopped reading",
                  "peer=%d unsent_bytes=%zu answers=%u", c->handler->peer, conn_unsent(c),
                  c->n_answers);
         conn_close(c, -ERR_SLOW);

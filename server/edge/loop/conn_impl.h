@@ -6,12 +6,12 @@
 
 /* ---- conn.c */
 
-/* Why c is not read; when the last reason is gone it goes on. */
+/* Add or remove a reason not to read c. Reading resumes when no reason is left. */
 void conn_hold(struct conn *c, enum conn_hold why);
 void conn_release(struct conn *c, enum conn_hold why);
-/* After each frame: whether its turn is over. */
+/* Call after each frame: puts c on hold if its turn is over. */
 void conn_turn_check(struct conn *c);
-/* Gives back c->in. */
+/* Frees c->in. */
 void conn_in_drop(struct conn *c);
 
 /* ---- conn_large.c */
@@ -19,11 +19,11 @@ void conn_in_drop(struct conn *c);
 /* The incomplete frame at the front of `rest` will have `want` bytes in all. Returns true if its
  * bytes have moved into a buffer of its own. */
 bool conn_large_begin(struct conn *c, struct slice rest, size_t want);
-/* n more bytes of it are there. */
+/* n more bytes of the large frame have arrived. */
 void conn_large_received(struct conn *c, size_t n);
-/* Gives the buffer back, if there is one, and its room to those who wait. */
+/* Frees the large frame's buffer, if any, and passes its room on to waiting connections. */
 void conn_large_drop(struct conn *c);
-/* c waits for room. Refuses its frame if it is time to. */
+/* Call while c waits for room: refuses its frame if on_crowded decides so. */
 void conn_large_crowded(struct conn *c, uint64_t now_ms);
 
 #endif

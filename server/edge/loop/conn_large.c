@@ -1,13 +1,13 @@
 /* conn_large: frames that are received into a buffer of their own.
  *
- * Room for large frames is given by the length announced, so that whoever has begun can finish.
- * Those who find their room full wait in its line, and whoever comes then stands at the end of it.
- * While anybody waits, those in that room who will miss their frame's time limit, by their pace so
- * far, are ended at once. Links need no room: what comes along them was let in by another node.
+ * Room is reserved for a frame's announced length, so that a frame once begun can finish. A
+ * connection whose room is full, or has a queue, joins the end of that queue. While the queue is
+ * not empty, frames in the room that would miss their time limit at their present pace are ended at
+ * once. Links need no room: another node has already admitted their data.
  *
- * Whoever waits so long that its client is about to give up is refused (on_crowded): the rest of
- * the frame is read and thrown away. Not before, because sending it again costs the line more than
- * the wait.
+ * A waiting frame is refused (on_crowded) just before its client would give up; the rest of the
+ * frame is then read and discarded. It is not refused earlier, because resending costs the network
+ * more than waiting.
  */
 #include "proto/err.h"
 #include "proto/frame.h"
@@ -20,8 +20,7 @@ bool conn_is_waited_for(const struct conn *c)
            !list_empty(&frame_room_of(c->loop->rooms, c->large->len)->waiting);
 }
 
-/* The incomplete frame at the front of `rest` gets a buffer for its `len` bytes; those that are
- * there move into it. */
+/* Allocates `len` bytes for the incomplete frame at the front of `rest` and copies its start. */
 static void large_take(struct conn *c, struct slice rest, size_t len)
 {
     c->large = blob_new(len);
@@ -53,13 +52,14 @@ static bool large_take_waiting(struct conn *c)
     return true;
 }
 
-/* Room goes to the first that waits, at once: nobody can come in between. */
+/* Hands free room to the head of the queue at once, so that no newcomer can take it first. */
 static void room_pass_on(struct frame_room *room)
 {
     while (!list_empty(&room->waiting)) {
         struct conn *first = list_entry(room->waiting.next, struct conn, room);
 
-        /* One that does not take its answers would keep the room unread: it queues again later. */
+        /* Under HOLD_OUT a connection would occupy room without being read: it queues again
+         * later. */
         if (first->state == CONN_OPEN && !(first->holds & HOLD_OUT) && !large_take_waiting(first))
             return;
         list_remove(&first->room);

@@ -1,13 +1,12 @@
 /* frame_room: memory for the large frames that clients have begun to send.
  *
- * A loop holds 96 MiB of incomplete large frames; more of them wait unread in the kernel. A client
- * may take 18 seconds for a frame of 8 MiB, so a dozen of them could keep everybody else waiting.
- * Hence there are several rooms, each for frames of about one size: whoever waits, waits for frames
- * that are hardly larger than its own. Each room has place for eight or more of its largest, or for
- * two where memory is short.
+ * A loop holds up to 96 MiB of incomplete large frames; further ones wait unread in the kernel. A
+ * client may take 18 seconds for a frame of 8 MiB, so a dozen such clients could block all others.
+ * Hence the memory is split into rooms by frame size, and a frame waits only for frames of about
+ * its own size. Each room holds at least eight of its largest frames, or two if memory is short.
  *
- * The borders lie between round sizes: a value of such a size and the envelope around it are on the
- * same side.
+ * The size limits lie between round numbers, so that a value of a round size falls into the same
+ * room with and without its envelope.
  */
 #include "server/edge/loop/frame_room.h"
 #include "proto/limits.h"

@@ -9,18 +9,18 @@
 #define FRAME_ROOMS 3u
 
 struct frame_room {
-    size_t frame_bytes_max; /* its largest frame */
+    size_t frame_bytes_max; /* largest frame that this room takes */
     size_t bytes_max;
-    size_t bytes;        /* of the frames in it, as announced */
-    struct list waiting; /* connections whose frame found no place, in the order they came */
+    size_t bytes;        /* sum of the announced lengths of its frames */
+    struct list waiting; /* connections whose frame did not fit, oldest first */
 };
 
-/* All rooms together, where memory is not short. */
+/* Bytes of all rooms together, unless memory is short. */
 #define FRAME_ROOMS_BYTES (96u << 20)
 
-/* percent: of FRAME_ROOMS_BYTES; 25 at least, so that two frames of each size have place. */
+/* percent: share of FRAME_ROOMS_BYTES; at least 25, so that two frames of each size fit. */
 void frame_rooms_init(struct frame_room *rooms, unsigned percent);
-/* That for frames of this length, LIMIT_FRAME_BYTES at most. */
+/* The room for a frame of this length, which is at most LIMIT_FRAME_BYTES. */
 struct frame_room *frame_room_of(struct frame_room *rooms, size_t frame_len);
 bool frame_room_fits(const struct frame_room *room, size_t frame_len);
 

@@ -1,19 +1,19 @@
 /* listener: the listening sockets of one address on a loop.
  *
- * A host name may stand for several socket addresses, "localhost" for ::1 and 127.0.0.1: clients
- * try any of them, so all are bound, to one port. Those that this machine does not have (::1, where
- * IPv6 is off) are left out. One that somebody else listens on fails the whole: half of the clients
- * would talk to that process. [::] takes IPv4 as well.
+ * A host name may stand for several socket addresses, "localhost" for ::1 and 127.0.0.1. Clients
+ * may try any of them, so all are bound, on one port. Addresses that this machine lacks (::1 with
+ * IPv6 off) are skipped. If another process listens on one, the whole bind fails, because some
+ * clients would reach that process. [::] accepts IPv4 as well.
  *
  * The clients' address is bound once per worker with SO_REUSEPORT: the kernel spreads connections
  * over the workers. Since SO_REUSEPORT would also let a second quoitd of the same user share the
  * port and steal half of the connections, the address is first bound once without it, which fails
  * if anybody listens there.
  *
- * Accepting is done with accept4 behind uv_poll instead of uv_listen: a connection is a plain file
- * descriptor until somebody wants it (it may belong to another worker), and running out of
- * descriptors is seen: the listener then rests for a moment and says so, instead of spinning or of
- * closing connections unheard.
+ * Accepting uses accept4 behind uv_poll, not uv_listen, for two reasons. A connection stays a plain
+ * descriptor until a loop adopts it (it may belong to another worker). And running out of
+ * descriptors is visible: the listener logs it and pauses, instead of spinning or silently closing
+ * connections.
  */
 #include "server/edge/loop/listener.h"
 #include "proto/err.h"
@@ -21,8 +21,7 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-/* A port that the system chose for the first answer may be taken on the next one: then it chooses
- * again, at most this often. */
+/* Attempts to bind port 0: the port chosen for the first address may be taken on the next one. */
 #define PORT_TRIES_MAX 16u
 
 /* ---- binding ------------------------------------------------------------------------------- */
@@ -63,7 +62,7 @@ static bool is_not_here(int error)
     return error == EADDRNOTAVAIL || error == EAFNOSUPPORT;
 }
 
-/* All answers on one port: `port`, or, if it is 0, the one that the first of them gets. */
+/* Binds all addresses to `port`; if that is 0, to the port that the first address gets. */
 static int bind_all(const struct address_answers *at, uint16_t port, bool shared,
                     struct address_answers *ret_bound, struct listener_fds *ret)
 {
@@ -180,8 +179,8 @@ int listener_start(struct listener *s, struct loop *l, const struct listener_fds
     return 0;
 }
 
-/* The descriptor goes only when libuv has let go of it: until then its number must not come back as
- * another connection's. */
+/* The descriptor is closed only after libuv has released it, so that its number cannot be reused by
+ * a connection before. */
 static void on_close(uv_handle_t *handle)
 {
     close(((struct listener_socket *)handle)->fd);

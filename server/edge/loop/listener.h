@@ -6,16 +6,16 @@
 #include "server/edge/process/address.h"
 
 #define LISTENER_BACKLOG 1024
-/* Connections taken per wake-up, so that a storm of them does not starve those that are there. */
+/* Connections accepted per wake-up, so that a burst of new ones does not starve existing ones. */
 #define LISTENER_ACCEPTS_MAX 64u
-/* Out of file descriptors: look again after this. */
+/* Pause in accepting when file descriptors have run out. */
 #define LISTENER_PAUSE_MS 100u
 
 /* The listening sockets of one address: a host name may stand for several. */
 struct listener_fds {
     uint32_t n;
     int fd[ADDRESS_ANSWERS_MAX];
-    uint32_t refused; /* after a failure: which answer the system refused */
+    uint32_t refused; /* after a failure: index of the address that could not be bound */
 };
 
 struct listener_socket {
@@ -34,16 +34,16 @@ struct listener {
     void *ctx;
 };
 
-/* Binds and listens on all answers; shared: SO_REUSEPORT, so that several loops may listen on the
- * same address. Answers that this machine does not have are taken off the list, unless all are.
- * They get the real port, the same for all. 0, or -1 with errno. */
+/* Binds and listens on every address in *at. shared: use SO_REUSEPORT, so that several loops may
+ * listen on one address. Addresses that this machine lacks are removed from *at; if it lacks all,
+ * the call fails. The rest get the bound port, the same for all. 0, or -1 with errno. */
 int listener_bind(struct address_answers *at, bool shared, struct listener_fds *ret);
 void listener_close_fds(struct listener_fds *fds);
 /* Takes the sockets. Loop thread, or before the loop runs. 0 or -ERR_IO (they are closed). */
 int listener_start(struct listener *s, struct loop *l, const struct listener_fds *fds,
                    void (*on_accept)(void *ctx, int fd), void *ctx);
-/* As listener_stop, but first takes who is connected and waits in the backlog: closing it would
- * reset connections of clients that know nothing yet. */
+/* As listener_stop, but first accepts the connections in the backlog: closing the socket would
+ * reset them without an explanation. */
 void listener_finish(struct listener *s);
 /* Stops listening for good. Must come before loop_close_all, or listener_deinit after the loop has
  * ended. */

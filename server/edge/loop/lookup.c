@@ -1,8 +1,8 @@
 /* lookup: an address becomes a socket address without blocking the loop.
  *
- * proto/resolve asks the system's resolver in a thread; here the answer finds its way to the loop,
- * by an async handle a lookup. The one who asked may be gone by then: it is named by two numbers,
- * not by a pointer. The loops have no other async handles, so a walk finds the lookups.
+ * proto/resolve calls the system's resolver in a thread; one async handle per lookup brings the
+ * result to the loop. The requester may be gone by then, so it is identified by two numbers, not by
+ * a pointer. The loops have no other async handles, so uv_walk finds the lookups.
  */
 #include "server/edge/loop/lookup.h"
 #include "proto/err.h"
@@ -55,7 +55,7 @@ static void on_answer(uv_async_t *async)
     resolve_drop(question);
 }
 
-/* From the thread of the question. */
+/* Runs on the resolver's thread. */
 static void wake(void *async)
 {
     uv_async_send(async);

@@ -2,18 +2,18 @@
  *
  *      timers --> prepare: flush --> poll: sockets, wake-up --> check: flush --> closing --> timers
  *
- * Whatever happens in a wake-up (frames read, the store's outcomes, letters of siblings, timers)
- * only appends: to connections' out-buffers, to the batch for the store, to the outboxes. The flush
- * carries it out once: resume held connections, on_flush (store, mailboxes), one write per dirty
- * connection, on_flushed. It stands behind both hooks of libuv because timers fire before the poll
- * and sockets after it. So sixty requests that arrive together cost one submit and one write each
- * way, and a reply never leaves before the store was told everything it was promised.
+ * Handlers in a wake-up (frames, the store's outcomes, letters, timers) only append: to
+ * out-buffers, to the batch for the store, to the outboxes. The flush then does the work once:
+ * resume held connections, on_flush (store, mailboxes), one write per dirty connection, on_flushed.
+ * It runs in both libuv hooks, because timers fire before the poll and sockets during it. So sixty
+ * requests that arrive together cost one submit and one write each way, and no reply leaves before
+ * the collected operations were offered to the store.
  *
  * Waking from other threads: an eventfd behind uv_poll, which is an order of magnitude cheaper than
- * uv_async when both threads share a core. Many wakes before the loop looks are one write.
+ * uv_async when both threads share a core. Repeated wakes before the loop runs cost one write.
  *
- * A connection's id carries loop, generation and slot, so a late answer to a closed connection
- * finds nothing instead of somebody else.
+ * A connection's id encodes loop, generation and slot, so a late reply to a closed connection finds
+ * no connection instead of the slot's next user.
  */
 #include "server/edge/loop/loop.h"
 #include "proto/err.h"
@@ -69,7 +69,7 @@ static void on_wake(uv_poll_t *handle, int status, int events)
     uint64_t count;
     ssize_t n = read(l->wake_fd, &count, sizeof(count));
     (void)n;
-    atomic_store(&l->wake_pending, false); /* before looking: what comes later wakes again */
+    atomic_store(&l->wake_pending, false); /* clear first, so that a later letter wakes again */
     l->hooks->on_woken(l);
 }
 

@@ -14,32 +14,32 @@
 struct conn;
 struct loop;
 
-/* Bytes read from sockets land here first, whoever they are for: an idle connection owns no buffer.
- * Several times CONN_LARGE_BYTES, so that a partial frame put in front leaves room. */
+/* Size of the receive buffer that all connections of a loop share, so that an idle one owns none.
+ * Several times CONN_LARGE_BYTES, so that a partial frame copied to its front leaves room. */
 #define LOOP_RECEIVE_BYTES (256u << 10)
 
-/* Bytes that were read and wait in the connections of one loop: begun small frames, and what the
- * last read brought to those under a hold. Beyond, a read takes CONN_READ_SCARCE_BYTES: whoever
- * comes to wait then adds only little. */
+/* Input bytes that the connections of one loop may buffer: partial small frames, and the last read
+ * of connections on hold. Above it, reads shrink to CONN_READ_SCARCE_BYTES, so that each further
+ * waiting connection adds little. */
 #define LOOP_KEPT_BYTES_MAX (64u << 20)
 
-/* Bytes that all connections of one loop may have unsent before those with more than
- * CONN_OUT_RESUME_BYTES are not read any more, their gets and scans are answered OVERLOADED, and
- * the slowest of them are ended. Many slow readers together are no better than one. */
+/* Unsent bytes of all connections of one loop. Above it, connections with more than
+ * CONN_OUT_RESUME_BYTES unsent are not read, their gets and scans are answered OVERLOADED, and the
+ * slowest are closed. Many slow readers must not exhaust memory any more than one may. */
 #define LOOP_UNSENT_BYTES_MAX (128u << 20)
-/* The others get their answers until there is this much, which takes many of them at once: then
- * nobody gets more than CONN_OUT_RESUME_BYTES. */
+/* Above this many unsent bytes, which takes many connections at once, no connection may grow beyond
+ * CONN_OUT_RESUME_BYTES. */
 #define LOOP_UNSENT_BYTES_REFUSE (256u << 20)
 
-/* Where memory is short these bounds and the rooms for large frames shrink alike, but not below a
- * quarter. */
+/* Memory that one loop needs for the full bounds above and the frame rooms. With less, all shrink
+ * in proportion, but not below LOOP_PERCENT_LEAST. */
 #define LOOP_BYTES_ALL (FRAME_ROOMS_BYTES + LOOP_KEPT_BYTES_MAX + LOOP_UNSENT_BYTES_REFUSE)
 #define LOOP_PERCENT_LEAST 25u
 
 /* Connections of one loop. Bounded above by the process-wide limit of the configuration. */
 #define LOOP_CONNS_MAX (1u << 20)
 
-/* How often limits in time are looked at: a quarter of the smallest, within these (ms). */
+/* Interval of the time-out checks: a quarter of the shortest time-out, clamped to this range. */
 #define LOOP_SWEEP_MIN_MS 20u
 #define LOOP_SWEEP_MAX_MS 1000u
 
@@ -48,16 +48,16 @@ struct loop_hooks {
     void (*on_woken)(struct loop *l);
     /* End of a wake-up, before the sockets are written: hand over what was collected. */
     void (*on_flush)(struct loop *l);
-    /* After the sockets were written: give back snapshots, arm timers. */
+    /* After the sockets were written: release snapshots, arm timers. */
     void (*on_flushed)(struct loop *l);
 };
 
 struct loop_limits {
     uint32_t idle_ms, frame_ms, stall_ms;
-    uint64_t memory_bytes; /* for all that the loop's connections keep; 0: LOOP_BYTES_ALL */
+    uint64_t memory_bytes; /* for all buffers of the loop's connections; 0: LOOP_BYTES_ALL */
 };
 
-/* See LOOP_KEPT_BYTES_MAX and so on. */
+/* LOOP_KEPT_BYTES_MAX and LOOP_UNSENT_BYTES_*, scaled to the loop's memory. */
 struct loop_bounds {
     size_t kept_bytes, unsent_bytes, unsent_bytes_refuse;
 };
@@ -82,8 +82,8 @@ struct loop {
     atomic_bool wake_pending;
     uv_prepare_t prepare;
     uv_check_t check;
-    bool polled;        /* in a flush: it stands behind the poll, so the sockets were looked at */
-    uint64_t polled_ms; /* when the sockets were last looked at */
+    bool polled;        /* this flush follows the poll, so the sockets were just read */
+    uint64_t polled_ms; /* time of the last poll */
     uv_timer_t sweep;
 
     struct prng prng;
@@ -91,12 +91,12 @@ struct loop {
     uint8_t *receive;                     /* LOOP_RECEIVE_BYTES */
     struct arena arena;                   /* of the frame being handled */
     struct frame_room rooms[FRAME_ROOMS]; /* for incomplete large frames of clients */
-    size_t kept_bytes;                    /* read and not handled, but for large frames: memory */
+    size_t kept_bytes;                    /* memory of buffered input, without large frames */
     size_t unsent_bytes;                  /* of all connections */
 
     struct list conns;  /* all */
     struct list dirty;  /* have bytes to write */
-    struct list resume; /* may read on */
+    struct list resume; /* released from a hold: read again at the next flush */
     uint32_t n_conns;
     struct loop_slot *slots;
     uint32_t n_slots, free_slot;
@@ -119,7 +119,7 @@ static inline uint64_t loop_now_ms(const struct loop *l)
     return uv_now(&l->uv);
 }
 uint64_t loop_wall_ms(struct loop *l);
-/* At that time of loop_now_ms, at once if it is past; UINT64_MAX: never. */
+/* Sets the timer to due_ms, in loop_now_ms time. A past time fires at once, UINT64_MAX never. */
 void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms);
 
 /* Takes what the loop's mailbox holds. */
@@ -127,12 +127,12 @@ static inline void loop_take_letters(struct loop *l, struct list *out)
 {
     mailbox_take(&l->mailbox, out);
 }
-/* Posts letters to another loop and wakes it. What it refuses stays in batch. */
+/* Posts letters to another loop and wakes it. Refused letters stay in batch. */
 void loop_post(struct loop *to, struct list *batch);
-/* One letter that cannot be refused. */
+/* Posts one letter of a kind that a mailbox never refuses. */
 void loop_post_one(struct loop *to, struct letter *letter);
 
-/* Connections by id; ids are unique in the process and never come back. */
+/* Connections by id; ids are unique in the process and never reused. */
 int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id);
 void loop_remove_conn(struct loop *l, struct conn *c, uint64_t id);
 struct conn *loop_find_conn(const struct loop *l, uint64_t id);

@@ -1,4 +1,4 @@
-/* mailbox: what loops send one another. Many writers, one reader.
+/* mailbox: messages (letters) between loops. Many writers, one reader.
  *
  * A list under a mutex. A writer collects the letters of one wake-up and posts them under one lock;
  * the reader takes the whole list under one lock and is woken once (loop_wake coalesces). So the
@@ -7,10 +7,10 @@
  * A letter is a single allocation with the message's bytes behind it: the sender's bytes are gone
  * after its step. Large values that lie in a blob are shared by reference instead of copied.
  *
- * Room: only requests can be refused (see MAILBOX_REQUESTS_MAX). Replies always fit, since each
- * answers a request that their reader has in flight; a refused reply would turn a full queue into
- * a lost answer. How large they may be together is the writer's business: it sends a small refusal
- * in the place of a value (see MAILBOX_PAYLOAD_MAX).
+ * Only requests can be refused (MAILBOX_REQUESTS_MAX). Replies always fit: each answers a request
+ * that the reader has in flight, and refusing one would turn a full queue into a lost reply. The
+ * writer limits their total size by sending a small refusal in place of a value
+ * (MAILBOX_PAYLOAD_MAX).
  */
 #include "server/edge/loop/mailbox.h"
 #include "server/core/value/ring.h"
@@ -163,7 +163,7 @@ static void copy_records(struct copier *c, const struct wire_record **records, s
         *records = copy;
 }
 
-/* An array, at the next place where one may stand. */
+/* Copies an array and pads it to 8 bytes, so that the next one is aligned. */
 static const void *copy_array(struct copier *c, const void *array, size_t bytes)
 {
     void *copy = c->at ? c->at + c->len : NULL;

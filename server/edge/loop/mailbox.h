@@ -1,4 +1,4 @@
-/* mailbox: what loops send one another. Many writers, one reader. See mailbox.c. */
+/* mailbox: messages (letters) between loops. Many writers, one reader. See mailbox.c. */
 #ifndef QUOIT_EDGE_MAILBOX_H
 #define QUOIT_EDGE_MAILBOX_H
 
@@ -7,29 +7,29 @@
 #include "server/core/seam/event.h"
 #include <pthread.h>
 
-/* Peer requests that may wait in one mailbox; more are answered OVERLOADED by the sender's edge.
- * A worker takes in all that waits at each wake-up, so a full box means that it is behind by tens
- * of milliseconds. Replies and orders are always taken: replies are bounded by the requests that
- * their reader has sent, orders by the number of loops. */
+/* Peer requests that may wait in one mailbox; the sender's edge answers further ones OVERLOADED. A
+ * worker empties its mailbox at each wake-up, so a full one means that it is tens of milliseconds
+ * behind. Replies and orders are always accepted: replies are bounded by the requests that their
+ * reader has sent, orders by the number of loops. */
 #define MAILBOX_REQUESTS_MAX 8192u
-/* Values on their way to one loop, in bytes; beyond it those that are larger than an answer that is
- * always given are refused like requests. Passed by one value of each writer at most. */
+/* Bytes of values in letters to one loop. Above it, values larger than CONN_ANSWER_SMALL_BYTES are
+ * refused with OVERLOADED. Each writer can overshoot it by one value at most. */
 #define MAILBOX_PAYLOAD_MAX (32u << 20)
 
 enum letter_type {
     LETTER_PEER = 1, /* a peer message of a sibling worker */
-    LETTER_SOCKET,   /* a connection changes its loop */
+    LETTER_SOCKET,   /* a connection moves to another loop */
     LETTER_RING,     /* control -> workers: a ring is published */
     LETTER_DIAL,     /* control -> workers: that node is up, dial it now */
     LETTER_EVENT,    /* control -> workers: for their core */
-    LETTER_FILLING,  /* worker -> control: how the filling of a slot comes on */
+    LETTER_FILLING,  /* worker -> control: progress in filling a slot */
     LETTER_STOP,     /* control -> workers: finish what is in flight */
     LETTER_FINISH,   /* control -> workers: end the connections politely */
-    LETTER_IDLE,     /* worker -> control: that is done */
+    LETTER_IDLE,     /* worker -> control: STOP or FINISH is complete */
     LETTER_CLOSE,    /* control -> workers: close everything and return */
     LETTER_LOOK,     /* control -> workers: bring your meters up to date */
-    LETTER_QUESTION, /* worker (-> workers) -> control: a client asks what control knows */
-    LETTER_ANSWER    /* control -> worker: the answer to it */
+    LETTER_QUESTION, /* worker (-> workers) -> control: a client's request for control */
+    LETTER_ANSWER    /* control -> worker: the response to a QUESTION */
 };
 
 enum socket_kind {
@@ -45,14 +45,14 @@ struct letter {
         struct {
             struct wire_peer msg; /* its bytes follow the letter, or lie in owner */
             struct blob *owner;   /* a reference, or NULL */
-            uint64_t sent_ms;     /* the sender's loop time; all loops have one clock */
+            uint64_t sent_ms;     /* the sender's loop time; all loops share one clock */
             size_t payload;       /* as counted in node.letter_bytes */
         } peer;
         struct {
             enum socket_kind kind;
             int fd;              /* owned by the letter */
             struct blob *unread; /* bytes already taken from the socket, or NULL */
-            uint32_t node;       /* SOCKET_LINK: who dialled */
+            uint32_t node;       /* SOCKET_LINK: the node that dialled */
             uint32_t worker_from;
         } socket;
         struct {
@@ -62,14 +62,14 @@ struct letter {
             uint32_t node;
         } dial;
         struct {
-            struct event event; /* without bytes, but for those in owner */
+            struct event event; /* any bytes that it points to lie in owner */
             struct blob *owner; /* a reference, or NULL */
         } event;
         struct {
             uint64_t conn, id, tag; /* of the request */
-            struct blob *request;   /* as it came; NULL: its kind says all */
-            bool members;           /* the ring; else a status */
-            bool ring;              /* a status with the ring */
+            struct blob *request;   /* the packed request; NULL: the flags below describe it */
+            bool members;           /* asks for the ring; false: for a status */
+            bool ring;              /* the status is to include the ring */
             uint64_t epoch;         /* of the ring that the counts are of */
             struct blob *counts;    /* of records: see counts.c; or NULL */
             struct blob *frame;     /* ANSWER: the packed response, or NULL: no memory */
@@ -91,10 +91,10 @@ struct mailbox {
 void mailbox_init(struct mailbox *m);
 void mailbox_deinit(struct mailbox *m); /* frees what was not read */
 
-/* Puts the letters of `batch` in, in order, under one lock. Requests beyond the bound stay in
- * `batch`. Returns whether the box was empty before (the reader needs waking) and now is not. */
+/* Appends the letters of `batch` in order, under one lock. Requests beyond MAILBOX_REQUESTS_MAX
+ * stay in `batch`. Returns true if the mailbox was empty and no longer is: wake its reader. */
 bool mailbox_post(struct mailbox *m, struct list *batch);
-/* The first letter of a list that is not empty, taken out of it. */
+/* Removes and returns the first letter. The list must not be empty. */
 struct letter *letters_pop(struct list *letters);
 void letters_free(struct list *letters);
 /* Moves all letters to `out` (an initialised list). */

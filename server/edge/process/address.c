@@ -1,4 +1,4 @@
-/* address: an address (proto/address.h) as the kernel wants it. */
+/* address: an address (proto/address.h) as a socket address. */
 #include "server/edge/process/address.h"
 #include "proto/err.h"
 #include <arpa/inet.h>

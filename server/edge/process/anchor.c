@@ -1,6 +1,5 @@
-/* anchor: see anchor.h. What cannot be looked at for another reason (no memory, an error of the
- * disk) is not taken for lost: the disk says so by itself.
- */
+/* anchor: see anchor.h. A path that cannot be checked for another reason (no memory, an I/O error)
+ * does not count as lost: disk errors are reported elsewhere. */
 #include "server/edge/process/anchor.h"
 #include <dirent.h>
 #include <errno.h>
@@ -17,7 +16,7 @@ static void drop(struct anchor *a)
     struct stat st;
 
     if (stat(a->path, &st) < 0)
-        return; /* nothing to hold on to */
+        return; /* no file: this anchor is never checked */
     a->device = st.st_dev;
     a->inode = st.st_ino;
 }
@@ -46,7 +45,7 @@ static bool is_lost(const struct anchor *a)
     return st.st_dev != a->device || st.st_ino != a->inode;
 }
 
-/* O_NOATIME: to note the time of access would wait for a disk that hangs. Only the owner may. */
+/* O_NOATIME: updating the access time would block on a hung disk. Only the owner may use it. */
 static DIR *open_quietly(const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOATIME);

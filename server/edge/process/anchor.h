@@ -1,8 +1,8 @@
-/* anchor: do the paths of this node's data still lead to what it has open?
+/* anchor: checks that the data paths still lead to the files that this node has open.
  *
- * A process goes on with files that are deleted, replaced by others, or hidden by a file system
- * that was mounted over them: all works, and all is gone at the next start. So what must stay in
- * its place is noted once, and looked for again each second. Control thread.
+ * A process keeps working on files that were deleted, replaced, or hidden by a mount, and loses the
+ * data at its next start. So device and inode of each path are recorded once and compared every
+ * second. Control thread only.
  */
 #ifndef QUOIT_EDGE_ANCHOR_H
 #define QUOIT_EDGE_ANCHOR_H
@@ -10,7 +10,8 @@
 #include "server/edge/process/disk.h"
 #include <sys/types.h>
 
-/* The lock, the data file, the log's directory. Segments of the log come and go: one is there. */
+/* The lock, the data file, the log's directory. Log segments come and go: at least one must
+ * exist. */
 #define ANCHOR_FILES 3u
 
 struct anchors {
@@ -21,9 +22,9 @@ struct anchors {
     } list[ANCHOR_FILES];
 };
 
-/* The store is open. log_dir "": within the store's directory. */
+/* Records the anchors; the store must be open. log_dir "": inside the store's directory. */
 void anchors_drop(struct anchors *a, const struct disk *disk, const char *log_dir);
-/* NULL: all are in their place. Else the first path that is not. */
+/* The first path that no longer leads to its file, or NULL. */
 const char *anchors_lost(const struct anchors *a);
 
 #endif

@@ -1,4 +1,4 @@
-/* cgroup: what the kernel lets this process and its neighbours have.
+/* cgroup: the CPU and memory limits of this process's control group.
  *
  * Containers and services of systemd are control groups: folders in a tree, with their limits in
  * files. A limit counts for all groups below it, so the tree is read from the process's own group
@@ -11,8 +11,8 @@
  *                                   100000", "max ..." cpu.cfs_period_us: 100000
  *   memory                        memory.max           memory.limit_in_bytes
  *
- * What is mounted may be a part of the tree: mountinfo says which group its top is. In a container
- * the path of the own group may be one that is not mounted there; its limits then stand at the top.
+ * A mount may show only a subtree; mountinfo names the group at its top. In a container the
+ * process's own group may lie outside the mount; its limits are then those of the top.
  */
 #include "server/edge/process/cgroup.h"
 #include <errno.h>
@@ -65,7 +65,7 @@ static void unescape(char *text)
     *to = '\0';
 }
 
-/* What of path comes after `top`, a group above it or the same; NULL: it is not below. */
+/* The part of `path` after `top`; NULL if path is neither top nor below it. */
 static const char *path_below(const char *path, const char *top)
 {
     size_t len = strcmp(top, "/") == 0 ? 0 : strlen(top);

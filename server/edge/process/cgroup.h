@@ -1,4 +1,4 @@
-/* cgroup: what the kernel lets this process and its neighbours have. See cgroup.c. */
+/* cgroup: the CPU and memory limits of this process's control group. See cgroup.c. */
 #ifndef QUOIT_EDGE_CGROUP_H
 #define QUOIT_EDGE_CGROUP_H
 
@@ -9,8 +9,8 @@ struct cgroup_limits {
     uint64_t memory_bytes;    /* UINT64_MAX: no limit */
 };
 
-/* The tightest limits of the process's control group and of all groups around it. root: "", or a
- * directory that has proc/self and the mounted groups in it. What cannot be read is no limit. */
+/* The tightest limits of the process's control group and its ancestors. root: "", or a directory
+ * that holds proc/self and the cgroup mounts. A limit that cannot be read counts as none. */
 void cgroup_read(const char *root, struct cgroup_limits *ret);
 
 #endif

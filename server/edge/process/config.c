@@ -4,8 +4,8 @@
  * config_set, so a value means the same in both. Order: defaults, the file, the command line (which
  * wins), then config_check for what must hold between options.
  *
- * Everything that is wrong is told in one sentence before anything is touched; the caller prints it
- * and ends with status 2. Unknown names get the nearest known one as a suggestion.
+ * A mistake is reported in one sentence before anything is touched; the caller prints it and exits
+ * with status 2. For an unknown name the nearest known one is suggested.
  *
  * A few bounds (idle-timeout ...) stand only in the file: operators rarely need them, tests do.
  */
@@ -24,13 +24,13 @@
 #define DEFAULT_HTTP_LISTEN "127.0.0.1:7402"
 #define DEFAULT_REPLICAS 3u
 
-/* A quiet client is told nothing and costs half a kilobyte, so it may stay long. */
+/* Idle time-out. An idle client costs only half a kilobyte, so it may stay long. */
 #define DEFAULT_IDLE_MS 600000u
-/* A frame that was begun must be complete after this (plus a second per MiB). */
+/* Time to receive a frame once it has begun, plus a second per MiB. */
 #define DEFAULT_FRAME_MS 10000u
-/* A connection that takes nothing of what we have for it. */
+/* Time that a connection may go without reading any of its pending output. */
 #define DEFAULT_STALL_MS 10000u
-/* What is in flight gets this long when the node stops. */
+/* Time that requests in flight get to finish when the node stops. */
 #define DEFAULT_STOP_MS 5000u
 /* Connections of clients: memory for 16384 idle ones is some 10 MiB. */
 #define DEFAULT_CONNECTIONS_MAX 16384u
@@ -42,13 +42,13 @@
 #define MEMORY_BYTES_MIN (128ull << 20)
 #define MEMORY_BYTES_MAX (64ull << 40)
 
-/* Faster than any disk, or a store of one GiB in three days: beyond these somebody meant something
- * else. */
+/* Range of the scrub rate: from one GiB in three days to more than any disk reads. A value outside
+ * it is a mistake. */
 #define SCRUB_RATE_LIMIT (1ull << 40)
 #define SCRUB_RATE_LEAST 4096u
 
 static const struct argp_option options[] = {
-    {NULL, 0, NULL, 0, "Where this node lives", 1},
+    {NULL, 0, NULL, 0, "This node", 1},
     {"data", KEY_DATA, "DIR", 0, "Directory for the node's data; made if it does not exist", 1},
     {"name", KEY_NAME, "NAME", 0, "Name shown to people, unique in the cluster [n-<id>]", 1},
     {"config", KEY_CONFIG, "FILE", 0, "YAML file with any of these options, without the dashes", 1},
@@ -57,18 +57,17 @@ static const struct argp_option options[] = {
     {"peer-listen", KEY_PEER_LISTEN, "HOST:PORT", 0,
      "Where other nodes connect [" DEFAULT_PEER_LISTEN "]", 2},
     {"http-listen", KEY_HTTP_LISTEN, "HOST:PORT", 0,
-     "Where monitors find /metrics, /healthz and /readyz, or off [" DEFAULT_HTTP_LISTEN "]", 2},
+     "Where /metrics, /healthz and /readyz are served, or off [" DEFAULT_HTTP_LISTEN "]", 2},
     {"advertise", KEY_ADVERTISE, "HOST:PORT", 0,
-     "What clients are told to dial, if it is not the listen address", 2},
-    {"peer-advertise", KEY_PEER_ADVERTISE, "HOST:PORT", 0, "The same for the other nodes", 2},
+     "Address given to clients, if it differs from --listen", 2},
+    {"peer-advertise", KEY_PEER_ADVERTISE, "HOST:PORT", 0,
+     "Address given to other nodes, if it differs from --peer-listen", 2},
     {"insecure", KEY_INSECURE, NULL, 0,
-     "Allow addresses that are not loopback although nothing is encrypted or checked", 2},
-    {NULL, 0, NULL, 0, "Cluster (looked at only while the data directory is empty)", 3},
+     "Allow non-loopback addresses, although connections are not encrypted or authenticated", 2},
+    {NULL, 0, NULL, 0, "Cluster (used only while the data directory is empty)", 3},
     {"cluster", KEY_CLUSTER, "PEER,PEER,...", 0,
-     "Form a cluster of these peer addresses: give the same list, with its own address in it, to "
-     "each first node",
-     3},
-    {"join", KEY_JOIN, "PEER,...", 0, "Join the cluster of these peers: wait there to be added", 3},
+     "Form a new cluster of these peer addresses; give every one of these nodes the same list", 3},
+    {"join", KEY_JOIN, "PEER,...", 0, "Join the cluster of these peers and wait to be added", 3},
     {"replicas", KEY_REPLICAS, "N", 0, "Nodes that hold each key [3]", 3},
     {"zone", KEY_ZONE, "ZONE", 0, "Rack or site: replicas of a key go to different zones", 3},
     {"weight", KEY_WEIGHT, "N", 0, "Share of the data relative to other nodes [1]", 3},
@@ -76,26 +75,26 @@ static const struct argp_option options[] = {
     {"workers", KEY_WORKERS, "N", 0,
      "Threads that serve requests [one less than the processors that this process may use]", 4},
     {"memory", KEY_MEMORY, "SIZE", 0,
-     "Memory to plan with: recent writes, requests and answers get parts of it "
-     "[what the machine, or the container, lets this process have]",
+     "Memory budget, from which the buffers for recent writes, requests and replies are sized "
+     "[what the machine or container allows]",
      4},
     {"log-dir", KEY_LOG_DIR, "DIR", 0,
-     "Directory of the write-ahead log, for a device of its own; made if it does not exist "
+     "Directory of the write-ahead log, to put it on its own device; made if it does not exist "
      "[in the data directory]",
      4},
-    {"map-size", KEY_MAP_SIZE, "SIZE", 0, "The largest the data may grow to [64GiB]", 4},
+    {"map-size", KEY_MAP_SIZE, "SIZE", 0, "Size limit of the data file [64GiB]", 4},
     {"purge-age", KEY_PURGE_AGE, "TIME", 0,
-     "What is left of a deletion is kept at least so long, on a full node for seconds, then "
-     "removed once all replicas agree; the same on all nodes [10m]",
+     "Minimum time to keep the marker of a deleted record (seconds on a full node); it is removed "
+     "once all replicas agree. Use the same value on all nodes [10m]",
      4},
     {"scrub-rate", KEY_SCRUB_RATE, "SIZE", 0,
-     "Stored records are read again and checked, so many bytes per second, 4KiB or more; 0: never "
-     "[all in a day, at most 1MiB]",
+     "Bytes per second at which stored records are reread and checked: 4KiB or more, or 0 for off "
+     "[all records once a day, at most 1MiB]",
      4},
     {"log-level", KEY_LOG_LEVEL, "LEVEL", 0, "error, warn, info or debug [info]", 4},
-    {"log-format", KEY_LOG_FORMAT, "FORMAT", 0, "logfmt, or json: one object a line [logfmt]", 4},
+    {"log-format", KEY_LOG_FORMAT, "FORMAT", 0, "logfmt, or json: one object per line [logfmt]", 4},
     {"accept-suspect", KEY_ACCEPT_SUSPECT, NULL, 0,
-     "Start once on data that saw a failed sync; says what may be lost; not for the file", 4},
+     "Start once on data that saw a failed sync, and log what may be lost; command line only", 4},
     {"check-config", KEY_CHECK_CONFIG, NULL, 0, "Check options and file, then exit", 4},
     {"version", KEY_VERSION, NULL, 0, "Print the version and exit", 4},
     {0}};
@@ -121,10 +120,10 @@ static const char doc[] =
     "         --cluster 127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431\n"
     "      one of three nodes that form a cluster\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
-    "The file may also hold bounds that rarely need a change: idle-timeout (10m), "
+    "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
     "(16384).\n\n"
-    "SIGTERM finishes what is in flight and exits 0. The log goes to stderr.\n"
+    "SIGTERM finishes the requests in flight and exits 0. The log goes to stderr.\n"
     "Exit: 0 stopped, 1 cannot run, 2 wrong usage or configuration.";
 
 const char *config_key_name(enum config_key key)
@@ -228,7 +227,7 @@ static int set_name(char *to, const char *text, char *why)
         ok = text[i] > ' ' && text[i] < 127 && !strchr("\"',\\", text[i]);
     if (!ok) {
         snprintf(why, CONFIG_WHY_BYTES,
-                 "\"%.80s\" is no name: 1 to %u printable characters, no "
+                 "\"%.80s\" is not a valid name: 1 to %u printable characters, no "
                  "blanks, quotes or commas",
                  text, LIMIT_NAME_BYTES);
         return -ERR_CONFIG;
@@ -242,7 +241,7 @@ static int set_address(struct address *to, const char *text, char *why)
     if (address_parse(slice_str(text), 0, to) == 0)
         return 0;
     snprintf(why, CONFIG_WHY_BYTES,
-             "\"%.80s\" is no address: HOST:PORT is needed, an IPv6 host in brackets", text);
+             "\"%.80s\" is not an address: HOST:PORT is needed, an IPv6 host in brackets", text);
     return -ERR_CONFIG;
 }
 
@@ -480,7 +479,7 @@ static bool option_known(const char *name, size_t len)
     return false;
 }
 
-/* getopt's own words for an unknown option suggest nothing, so it is looked for first. */
+/* Looks for unknown options before getopt does, because getopt's message suggests nothing. */
 static int check_names(int argc, char **argv, char why[CONFIG_WHY_BYTES])
 {
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {

@@ -12,7 +12,7 @@
 
 #define CONFIG_WEIGHT_MAX 65535u
 
-/* As the store's size says: see scrub.h. */
+/* The scrub rate follows from the size of the store: see scrub.h. */
 #define CONFIG_SCRUB_RATE_AUTO UINT64_MAX
 
 struct config_addresses {
@@ -47,7 +47,7 @@ struct config {
 
 enum config_outcome {
     CONFIG_GO = 0,   /* start the node */
-    CONFIG_DONE = 1, /* --version or --check-config: told on stdout; exit 0 */
+    CONFIG_DONE = 1, /* --version or --check-config has printed its result; exit 0 */
 };
 
 /* Defaults, then the file, then the command line. CONFIG_GO, CONFIG_DONE, or -ERR_CONFIG with a
@@ -95,8 +95,8 @@ enum config_key {
     KEY_STALL_TIMEOUT,
     KEY_STOP_TIMEOUT,
     KEY_MAX_CONNECTIONS,
-    KEY_FILE_END,       /* what stands before may stand in the file */
-    KEY_ACCEPT_SUSPECT, /* left there it would accept the next failure too */
+    KEY_FILE_END,       /* keys before this one may appear in the file */
+    KEY_ACCEPT_SUSPECT, /* not for the file: there it would accept the next failure too */
     KEY_CONFIG,
     KEY_CHECK_CONFIG,
     KEY_VERSION,
@@ -111,7 +111,7 @@ const char *config_key_name(enum config_key key);
 const char *config_suggest(const char *name, bool in_file);
 /* Sets what the file says. 0, or -ERR_CONFIG and why, with line and column. */
 int config_file_apply(struct config *c, const char *path, char why[CONFIG_WHY_BYTES]);
-/* What must hold between options; looks names up. */
+/* Checks the constraints between options, and resolves the listen addresses. */
 int config_check(struct config *c, char why[CONFIG_WHY_BYTES]);
 
 #endif

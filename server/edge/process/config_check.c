@@ -1,11 +1,10 @@
-/* config_check: what must hold between options. Looks up the addresses to listen on, since whether
- * they are loopback decides whether --insecure is needed. */
+/* config_check: constraints between options. Resolves the listen addresses, because any that is not
+ * loopback needs --insecure. */
 #include "proto/err.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>
 
-/* Of a name that stands for this machine alone and for its place in a network, the network's part
- * needs --insecure as well. */
+/* Drops the non-loopback addresses of a name that has both kinds: they need --insecure. */
 static void keep_loopback(struct address_answers *at)
 {
     uint32_t n = 0;
@@ -29,7 +28,7 @@ static int check_listen(const struct address *a, struct address_answers *ret, co
     if (!address_is_loopback(&ret->list[0]) && !insecure) {
         snprintf(why, CONFIG_WHY_BYTES,
                  "--%s %.200s can be reached from other machines, and nothing is encrypted or "
-                 "checked yet: anybody there could read and change all data. Use a loopback "
+                 "authenticated: anybody there could read and change all data. Use a loopback "
                  "address, or add --insecure on a network that you trust",
                  option, text);
         return -ERR_CONFIG;
@@ -39,14 +38,14 @@ static int check_listen(const struct address *a, struct address_answers *ret, co
     return 0;
 }
 
-/* Others are told an address that they can dial. */
+/* The advertised address must be one that others can dial. */
 static int check_advertise(const struct address_answers *at, const struct address *advertise,
                            const char *listen, const char *option, char why[CONFIG_WHY_BYTES])
 {
     if (address_any_wildcard(at) && !advertise->host[0]) {
         snprintf(why, CONFIG_WHY_BYTES,
-                 "--%s takes connections on every address, but none of them can be told to "
-                 "others: add --%s HOST:PORT",
+                 "--%s is a wildcard address, which others cannot dial: "
+                 "add --%s HOST:PORT",
                  listen, option);
         return -ERR_CONFIG;
     }

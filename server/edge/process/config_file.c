@@ -8,11 +8,10 @@
  *       - 10.0.0.3:7401
  *     insecure: true
  *
- * cluster and join may be lists, as above, or one text with commas, as on the command line. Every
- * value is text and goes through the same setter as the command line's, so there is one grammar for
- * sizes, addresses and truths. But null, ~ and nothing at all are no text unless they are quoted:
- * the option keeps its default. What is wrong is told with its line and column; so is a second
- * document, since it would be read by nobody.
+ * cluster and join may be lists, as above, or one string with commas, as on the command line. Every
+ * value is a string and goes through config_set, so sizes, addresses and booleans have one grammar.
+ * An unquoted null, ~ or empty value leaves the option at its default. Errors are reported with
+ * line and column. A second document is an error, because it would be ignored.
  */
 #include "proto/err.h"
 #include "proto/slice.h"
@@ -28,7 +27,7 @@ struct reader {
     char *why;
 };
 
-/* At a place of the file. */
+/* Writes an error with file, line and column into r->why. */
 __attribute__((format(printf, 3, 4))) static int complain(struct reader *r, yaml_mark_t at,
                                                           const char *fmt, ...)
 {
@@ -72,7 +71,7 @@ static bool is_null(const struct reader *r)
     return false;
 }
 
-/* Appends the texts with commas between. The first event that is no text is the last. */
+/* Appends the scalars, separated by commas. Stops at the first event that is not a scalar. */
 static int read_list(struct reader *r, struct buf *ret)
 {
     int rc = next(r);
@@ -86,7 +85,7 @@ static int read_list(struct reader *r, struct buf *ret)
     return rc;
 }
 
-/* What follows a key, as one text. An empty list is none, and so is null. */
+/* Reads a key's value as one string. An empty list or null leaves *ret empty. */
 static int read_value(struct reader *r, enum config_key key, yaml_mark_t at, struct buf *ret)
 {
     bool may_be_list = key == KEY_CLUSTER || key == KEY_JOIN;
@@ -119,7 +118,7 @@ static int unknown_key(struct reader *r, const char *name)
                     near ? "; did you mean \"" : "", near ? near : "", near ? "\"?" : "");
 }
 
-/* The last event is its key. */
+/* Reads one option; r->event is its key. */
 static int read_option(struct reader *r, struct config *c, bool seen[CONFIG_N_FILE_KEYS])
 {
     yaml_mark_t at = r->event.start_mark;
@@ -160,8 +159,8 @@ static int read_mapping(struct reader *r, struct config *c)
     return rc;
 }
 
-/* To the end of the file: what cannot be read there is told as well. Documents that say nothing are
- * none. */
+/* Reads to the end of the file, so that later syntax errors are reported too. Empty documents are
+ * skipped. */
 static int read_options(struct reader *r, struct config *c)
 {
     bool found = false;

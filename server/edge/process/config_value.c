@@ -1,8 +1,8 @@
-/* config_value: sizes, durations, numbers and truths as people write them.
+/* config_value: sizes, durations, numbers and booleans as people write them.
  *
  * A unit is part of the text and never guessed: "64GiB" is 2^36 bytes, "64GB" is 64 * 10^9, "64" is
  * 64 bytes; "5" is no duration. Anything left over after the value is an error, so that "10 s" and
- * "3,5" are told instead of half understood.
+ * "3,5" are rejected instead of half understood.
  */
 #include "proto/err.h"
 #include "server/edge/process/config.h"
@@ -87,7 +87,7 @@ int config_number_parse(const char *text, uint32_t min, uint32_t max, uint32_t *
     return 0;
 }
 
-/* Those of YAML. */
+/* Accepts YAML's words for true and false. */
 int config_bool_parse(const char *text, bool *ret)
 {
     static const char *const words[][2] = {{"false", "true"}, {"False", "True"}, {"FALSE", "TRUE"},

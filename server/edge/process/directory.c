@@ -1,18 +1,16 @@
 /* directory: the process-wide numbers of nodes, the highest boot heard of each, and where it is.
  *
- * The core speaks of nodes by small numbers (server/core/value/ring.h); this is where they come
- * from. A number is never given back: the set is bounded by the members that rings name during one
- * run of the process and some candidates (caller.c), and a linear search over it happens once per
- * link and per ring, never per message.
+ * The core refers to nodes by small numbers (server/core/value/ring.h), which are assigned here. A
+ * number is never released: only the members of rings seen by this process and some candidates
+ * (caller.c) get one. The linear search runs once per link and per ring, never per message.
  *
- * The boot numbers catch an old copy of a data directory: whoever arrives with a lower boot than
- * its node has shown before is not that node any more. A copy of the newest state starts with the
- * very boot of the original, and is told from it by the random number that each start chooses: of
- * one boot, whoever was heard first is the node. Kept in memory: a peer that restarts learns them
- * anew from the links of the nodes that are up.
+ * Boot numbers catch an old copy of a data directory: a process with a lower boot than its node has
+ * shown before is refused. A copy of the newest state starts with the same boot as the original;
+ * the random start number tells the two apart, and the first one heard counts as the node. This is
+ * kept in memory only: after a restart it is learnt again from the links of nodes that are up.
  *
- * Not caught is a copy that was made during the node's last run, and is started after that: its
- * start is the next one. README.md says what to do instead.
+ * Not caught: a copy made during the node's last run and started after that run, because it has the
+ * next boot number. docs/backup.md says what to do instead.
  */
 #include "server/edge/process/directory.h"
 #include "proto/err.h"
@@ -68,7 +66,7 @@ uint32_t directory_intern(struct directory *d, const struct wire_id *id)
     return node;
 }
 
-/* It is from an older process than one that was heard, or from a copy of it. */
+/* True for an older process than one already heard, and for a copy with the same boot. */
 static bool is_outdated(const struct directory_node *n, uint64_t boot, uint64_t start)
 {
     return boot < n->boot || (boot == n->boot && boot > 0 && start != n->start);

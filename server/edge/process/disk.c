@@ -1,22 +1,24 @@
-/* disk: the data directory: its lock, and who this node is.
+/* disk: the data directory: its lock, and this node's identity.
  *
  *   DATA/LOCK         flock()ed while a quoitd runs here; holds its pid for the message
  *   DATA/quoit.json   {"format": 1, "node_id": "<32 hex>", "boot": 7,
  *                      "cluster_id": "<32 hex>" or "", "name": "n1"}
  *   DATA/store/       the storage engine's files
  *
- * quoit.json is replaced atomically: written beside, synced, renamed, the directory synced. The
- * file beside is made again at once, so that a node also starts on a disk that is full. boot
- * grows at every start and is on disk before anything is said to anybody, so that the other nodes
- * can tell an old copy of this directory from the node itself. One that was told that it is such a
- * copy gets "outdated": true and is never started again: by starting again and again it would
- * overtake the node. One whose node was removed from the cluster gets "retired": true, and is
- * refused too: what it holds is old, and others have it. "stray": true: see former_missed.
- * "candidate": true is there from joining a
- * cluster until a ring names the node: a node that was a member once, and is in no ring any more,
- * is something else. A directory with a store and without quoit.json is damaged, not new: it is
- * refused, since a new identity over old data would be a lie. A newer format is refused as well.
- * The lock is the kernel's and dies with the process.
+ * quoit.json is replaced atomically: write quoit.json.new, sync, rename, sync the directory.
+ * quoit.json.new is recreated at once to reserve its space, so that a node can start on a full
+ * disk. boot grows at every start and is synced before the node talks to anybody, so that other
+ * nodes can tell an old copy of this directory from the node itself.
+ *
+ * Three flags bar the directory from starting. "outdated": it is such an old copy, and repeated
+ * starts would let its boot overtake the node's. "retired": the node was removed from the cluster;
+ * its data is old, and others hold it. "stray": see former_missed. A fourth flag, "candidate", is
+ * set from joining a cluster until a ring names the node. It tells a new node from a former member,
+ * which is in no ring either.
+ *
+ * A directory with a store but no quoit.json is refused as damaged: a new identity must not take
+ * over old data. A newer format is refused as well. The kernel releases the lock when the process
+ * ends.
  */
 #include "server/edge/process/disk.h"
 #include "proto/err.h"
@@ -134,7 +136,7 @@ static int write_all(int fd, const char *data, size_t len)
     return 0;
 }
 
-/* In the room that is there already, if it is. */
+/* No O_TRUNC: reuses the file's space, if it has any. */
 static bool write_new(struct disk *d, const char *text)
 {
     int fd = openat(d->dir_fd, DISK_FILE_NEW, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -147,12 +149,12 @@ static bool write_new(struct disk *d, const char *text)
     return ok;
 }
 
-/* Replaces quoit.json by text, atomically and for good. */
+/* Replaces quoit.json by text, atomically and durably. */
 static int replace_file(struct disk *d, const char *text, char why[DISK_WHY_BYTES])
 {
     if (write_new(d, text) && renameat(d->dir_fd, DISK_FILE_NEW, d->dir_fd, DISK_FILE) == 0 &&
         fsync(d->dir_fd) == 0) {
-        write_new(d, text); /* keeps room for the next one; without it that may still find some */
+        write_new(d, text); /* reserves space for the next write; may fail harmlessly */
         return 0;
     }
     say(why, "cannot write %s/" DISK_FILE ": %s", d->dir, strerror(errno));

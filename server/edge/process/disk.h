@@ -1,4 +1,4 @@
-/* disk: the data directory: its lock, and who this node is. See disk.c. */
+/* disk: the data directory: its lock, and this node's identity. See disk.c. */
 #ifndef QUOIT_EDGE_DISK_H
 #define QUOIT_EDGE_DISK_H
 
@@ -14,33 +14,33 @@ struct disk {
     int lock_fd, dir_fd;
     struct wire_id node_id;
     struct wire_id cluster_id; /* zero: none yet */
-    bool candidate;            /* of that cluster: no ring of it has ever named this node */
+    bool candidate;            /* no ring of that cluster has ever named this node */
     uint64_t boot;             /* of this run: synced before disk_open returns */
     char name[LIMIT_NAME_BYTES + 1];
     bool fresh;    /* the directory was empty: a new node */
     bool outdated; /* an old copy: disk_set_outdated */
     bool retired;  /* was a member, and was removed: disk_set_retired */
-    bool stray;    /* a cluster by mistake: disk_set_stray */
+    bool stray;    /* formed a cluster by mistake: disk_set_stray */
 };
 
-/* Takes the directory: makes it if need be, locks it, reads or makes quoit.json, and syncs boot
- * + 1. name "" = keep the one on disk, or make one from the id. 0, or -ERR_IN_USE, -ERR_FORMAT,
- * -ERR_CORRUPT, -ERR_STALE_BOOT, -ERR_WRONG_CLUSTER, -ERR_IO with a sentence in why; nothing is
- * held then. */
+/* Creates the directory if needed, locks it, reads or creates quoit.json, and syncs boot + 1. name
+ * "": keep the name on disk, or derive one from the id. 0, or -ERR_IN_USE, -ERR_FORMAT,
+ * -ERR_CORRUPT, -ERR_STALE_BOOT, -ERR_WRONG_CLUSTER, -ERR_IO with a sentence in why; after a
+ * failure nothing is held. */
 int disk_open(struct disk *d, const char *dir, const char *name, char why[DISK_WHY_BYTES]);
 void disk_close(struct disk *d);
-/* The cluster is decided, and whether a ring of it names this node: syncs both. */
+/* Durably records the cluster, and whether this node is still a candidate in it. */
 int disk_set_cluster(struct disk *d, const struct wire_id *cluster_id, bool candidate,
                      char why[DISK_WHY_BYTES]);
-/* Another process was the node after this one: syncs that the directory may not be started again.
- * Should that fail, the next start is told so again. */
+/* Durably bars the directory from starting again, because a later start of this node exists. If the
+ * write fails, the other nodes report it again at the next start. */
 int disk_set_outdated(struct disk *d, char why[DISK_WHY_BYTES]);
 
-/* The cluster goes on without this node: syncs that the directory may not be started again. */
+/* Durably bars the directory from starting again, because the node was removed from the cluster. */
 int disk_set_retired(struct disk *d, char why[DISK_WHY_BYTES]);
 
-/* It was empty and became a cluster of its own where another cluster misses a member: syncs that it
- * may not be started again. */
+/* Durably bars the directory from starting again, because it was empty and formed its own cluster
+ * at an address where another cluster misses a member. */
 int disk_set_stray(struct disk *d, char why[DISK_WHY_BYTES]);
 
 void disk_id_text(const struct wire_id *id, char out[2 * WIRE_ID_BYTES + 1]);

@@ -4,14 +4,13 @@
  *   {"time":"2026-11-21T21:54:28.123Z","level":"info","msg":"quoitd: listening","for":"clients",...
  *
  * One write per line, so that lines of several threads (and of several processes on one terminal)
- * do not mix. A line that cannot be written at once is lost, and `lines_lost=N` stands on the next
- * one that can: whoever reads the log, or has stopped to, must not hold up a node. Only a terminal
- * can: it says that it takes something when it has room for a byte.
+ * do not mix. A line that cannot be written at once is lost, and the next one written carries
+ * `lines_lost=N`: a slow or stopped reader must not block a node. Only a terminal can block it,
+ * because a terminal polls as writable with room for a single byte.
  *
- * Repeats: each message text may pass LOG_REPEATS_MAX times per window; what is held back is told
- * by `held_back=N` on the first line of the next window. So a peer that flaps or a client that
- * sends rubbish cannot fill the disk. The text is a literal in the program, so its address is the
- * key.
+ * Repeats: each message is written at most LOG_REPEATS_MAX times per window; the first line of the
+ * next window carries `held_back=N`. So a flapping peer or a client that sends garbage cannot fill
+ * the disk. The message is a string literal, so its address is the key.
  *
  * Deliberately not done: files, rotation, syslog. stderr is what service managers collect.
  */
@@ -25,7 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A pipe that can be written to takes so much without waiting. */
+/* A writable pipe takes PIPE_BUF bytes without blocking. */
 _Static_assert(LOG_LINE_BYTES <= PIPE_BUF, "a line could wait for its reader");
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
@@ -105,14 +104,14 @@ static void log_stamp(char ret[STAMP_BYTES])
     snprintf(ret + n, STAMP_BYTES - n, ".%03ldZ", ts.tv_nsec / 1000000);
 }
 
-/* A line to be: what it says, and where it goes. */
+/* The parts of a line, before formatting. */
 struct line {
     enum log_level level;
     const char *msg, *fmt, *fields;
-    uint32_t held, lost; /* lines before it: with the same text, and of any */
+    uint32_t held, lost; /* lines skipped before it: as repeats, and as unwritable */
 };
 
-/* As much as was printed of n bytes into a place for cap - 1. */
+/* Bytes actually stored by an snprintf that returned n, into a buffer of cap bytes. */
 static size_t printed(int n, size_t cap)
 {
     return n < 0 ? 0 : (size_t)n < cap ? (size_t)n : cap - 1;

@@ -18,15 +18,15 @@ enum log_format {
     LOG_JSON
 };
 
-/* Lines of one message text that pass per window; the rest is counted and told with the next one.
- */
+/* Lines with the same message that are written per window. The rest are counted, and the count
+ * appears on the first such line of the next window. */
 #define LOG_REPEATS_MAX 10u
 #define LOG_WINDOW_MS 10000u
-/* Message texts that are counted at a time. More than there are in the program. */
+/* Distinct messages whose repeats are counted: more than the program has. */
 #define LOG_TEXTS_MAX 128u
-/* One line, so that one write carries it whole. */
+/* Size limit of a line, so that one write carries it whole. */
 #define LOG_LINE_BYTES 2048u
-/* The sentence with which a process ends is worth waiting for, if its reader is only slow. */
+/* Time to wait for a slow reader before the process's final message is dropped. */
 #define LOG_LAST_WORDS_MS 200
 
 struct log_repeat {
@@ -40,7 +40,7 @@ struct log {
     enum log_level level;
     enum log_format format;
     int fd;
-    uint32_t n_lost; /* lines that could not be written, and were not told of yet */
+    uint32_t n_lost; /* lines that could not be written, not yet reported */
     struct log_repeat repeats[LOG_TEXTS_MAX];
 };
 
@@ -58,10 +58,10 @@ int log_format_parse(const char *text, enum log_format *ret);
 void log_write(struct log *log, enum log_level level, const char *msg, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* "quoitd: sentence", on a line of its own, for whoever started the process. Lost if fd does not
- * take it soon. */
+/* Writes "quoitd: sentence" on a line of its own. The line is lost unless fd becomes writable
+ * within LOG_LAST_WORDS_MS. */
 void log_last_words(int fd, const char *sentence);
-/* Cannot go on: the sentence goes to stderr in the same way, the process ends with status 1. */
+/* Writes the sentence to stderr as log_last_words does, and exits with status 1. */
 __attribute__((noreturn, format(printf, 1, 2))) void log_die(const char *fmt, ...);
 
 #define log_error(log, msg, ...) log_write(log, LOG_ERROR, msg, __VA_ARGS__)

@@ -1,16 +1,16 @@
 /* log_json: a log line as a JSON object, for collectors that want one.
  *
  * Callers write fields once, as a logfmt format, and know nothing of JSON. So the printed fields
- * are taken apart again here: name=value, or name="value" with \" and \\ escaped. The kind of a
- * member is decided by the format and never by the value: an id of nothing but digits stays a
- * string, as collectors that give each name a type want it.
+ * are parsed again here: name=value, or name="value" with \" and \\ escaped. The format decides a
+ * member's type, never the value: an id of only digits stays a string, because collectors expect
+ * one type per name.
  */
 #include "server/edge/process/log_json.h"
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-/* What is written so far; full: something did not fit. */
+/* The output buffer; full: something did not fit. */
 struct json {
     char *out;
     size_t cap, len;

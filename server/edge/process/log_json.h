@@ -4,10 +4,10 @@
 
 #include <stddef.h>
 
-/* Turns the fields of a line in logfmt ("node=n1 boot=3") into members of a JSON object and appends
- * them, each with a comma before it. fmt is the format that made them: what was printed as a
- * decimal number there is a number here, everything else a string, whatever it looks like. Fields
- * that do not fit whole are left out. Returns the bytes appended to out[cap]. */
+/* Converts logfmt fields ("node=n1 boot=3") into JSON members and appends them, each after a comma.
+ * fmt is the format that printed the fields: a decimal conversion yields a number, any other a
+ * string, whatever the value looks like. Fields that do not fit whole are left out. Returns the
+ * bytes appended to out[cap]. */
 size_t log_json_fields(char *out, size_t cap, const char *fmt, const char *fields);
 
 #endif

@@ -1,8 +1,8 @@
 /* machine: the processors and the memory that this process may use.
  *
- * The machine's own, less what the process is not allowed: processors outside of its affinity mask
- * (taskset, cpusets), and what its control group limits (containers, services). A limit of one and
- * a half processors counts as two: so many threads can use it up.
+ * The machine's resources, limited by the affinity mask (taskset, cpusets) and by the control group
+ * (containers, services). A limit of 1.5 processors counts as 2, because it takes two threads to
+ * use it up.
  */
 #include "server/edge/process/machine.h"
 #include "server/edge/process/cgroup.h"
@@ -16,7 +16,7 @@ static uint32_t count_processors(void)
     return n > 0 ? (uint32_t)n : 1;
 }
 
-/* A machine with more processors than the set has places for answers with an error. */
+/* Falls back to `all` if sched_getaffinity fails, as it does when cpu_set_t is too small. */
 static uint32_t count_allowed(uint32_t all)
 {
     cpu_set_t set;

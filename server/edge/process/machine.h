@@ -7,7 +7,7 @@
 struct machine {
     uint32_t processors; /* at least 1 */
     uint64_t memory_bytes;
-    uint32_t processors_all; /* of the machine, whoever may use them */
+    uint32_t processors_all; /* of the whole machine, ignoring limits */
     uint64_t memory_bytes_all;
 };
 

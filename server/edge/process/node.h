@@ -14,34 +14,34 @@
 struct worker_loop;
 struct loop;
 
-/* Set up by control before the workers run, read-only afterwards but for what says otherwise. */
+/* Set up by control before the workers run. Read-only afterwards, except where a field says so. */
 struct node {
     struct config config;
-    struct machine machine;                      /* what this process may use of it */
-    struct disk disk;                            /* control only, but for node_id, boot and name */
-    uint64_t start;                              /* random: this process, not a copy of its data */
+    struct machine machine;                      /* the share that this process may use */
+    struct disk disk;                            /* control only, except node_id, boot and name */
+    uint64_t start;                              /* random: tells copies of one directory apart */
     struct log log;                              /* thread-safe */
     struct store *store;                         /* thread-safe by queue */
     struct directory *directory;                 /* thread-safe */
-    struct address client_address, peer_address; /* as told to others */
+    struct address client_address, peer_address; /* as advertised */
     struct address http_address;                 /* host "": none */
     char client_text[ADDRESS_TEXT_BYTES], peer_text[ADDRESS_TEXT_BYTES];
     uint32_t n_workers;
     struct worker_loop *workers[LIMIT_WORKERS_MAX]; /* n_workers of them */
-    atomic_bool workers_ready; /* the store, which has threads of its own before, may wake them */
+    atomic_bool workers_ready; /* the store's threads, which start earlier, may wake the workers */
     struct loop *control_loop; /* for letters to control, from any thread */
     atomic_uint n_clients;     /* connections of clients, all workers */
     uint32_t clients_max;
-    atomic_size_t letter_bytes[LIMIT_WORKERS_MAX]; /* values on their way to each, from siblings */
+    atomic_size_t letter_bytes[LIMIT_WORKERS_MAX]; /* bytes of values in letters to each worker */
 };
 
-/* Half of the memory is for what connections keep: the workers' and control's. */
+/* Memory for the buffers of one loop: half of the node's, divided among the workers and control. */
 static inline uint64_t node_loop_bytes(const struct node *n)
 {
     return n->machine.memory_bytes / 2 / (n->n_workers + 1);
 }
 
-/* What this node says in a hello, but for link, workers and cluster. */
+/* Fills in this node's hello, except the fields for link, worker numbers, cluster and ring. */
 static inline void node_hello(const struct node *n, struct wire_hello *ret)
 {
     *ret = (struct wire_hello){.protocol = WIRE_PEER_PROTOCOL,

@@ -1,13 +1,13 @@
-/* client: a connection of a client: frames become requests for the core, its replies frames.
+/* client: a client's connection. Frames become requests for the core; replies become frames.
  *
- * What the protocol can refuse is refused here and typed: content beyond a limit (the connection
- * goes on), bytes that are no request (told, then closed: whoever sends that is not in step with
- * us).
+ * Protocol violations are refused here, with an error code. After content beyond a limit the
+ * connection goes on. After bytes that are not a request it is closed, because the client is out of
+ * step.
  *
- * A connection is accepted by whichever worker's listener the kernel chose. If its first request is
- * a hello that asks for another worker, the socket moves there with everything not yet handled, the
- * hello included, and that worker answers it. Later the core has requests of it, so it stays; so
- * does one whose hello is so large that it was received into a buffer of its own.
+ * The kernel chooses which worker accepts a connection. If the first request is a hello that asks
+ * for another worker, the socket moves there with all unhandled bytes, the hello included, and that
+ * worker answers. A connection stays if the core has already seen a request from it, or if its
+ * hello was received as a large frame.
  */
 #include "server/edge/worker/client.h"
 #include "proto/err.h"
@@ -40,7 +40,7 @@ static void send_refusal(struct conn *c, uint64_t id, int error, const char *tex
         return;
     if (wire_response_pack(&res, out) == 0)
         conn_sent(c);
-    else /* the end of the connection is an answer too */
+    else /* closing tells the client, too */
         conn_close(c, -ERR_NO_MEMORY);
 }
 
@@ -71,7 +71,8 @@ static void refuse(struct conn *c, const struct wire_request *req, int rc)
     meter_refused(&((struct client *)c)->wl->meters, req->op, meter_outcome_of(rc));
     send_refusal(c, req->id, rc, req->wrong ? req->wrong : err_text(rc), limit, actual);
     if (req->id == 0 && (rc == -ERR_BAD_REQUEST || rc == -ERR_NO_MEMORY)) {
-        log_warn(c->loop->log, "closed a client that sent no request", "error=%s", err_name(rc));
+        log_warn(c->loop->log, "closed a client whose request could not be parsed", "error=%s",
+                 err_name(rc));
         conn_finish(c);
     }
 }
@@ -147,7 +148,8 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
     log_warn(c->loop->log, "closed a client", "error=%s", err_name(error));
 }
 
-/* Told in the last look before its client gives up, it knows that nothing was written. */
+/* Refuses at the last sweep before the client gives up, so that it learns that nothing was
+ * written. */
 static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
 {
     struct wire_request req;
@@ -156,7 +158,8 @@ static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
         return false;
     client_send_error(c, req.id, ERR_OVERLOADED, 0, 0);
     meter_refused(&((struct client *)c)->wl->meters, OP_PUT, meter_outcome_of(ERR_OVERLOADED));
-    log_warn(c->loop->log, "refused a large put: slower ones have all the room for its size",
+    log_warn(c->loop->log,
+             "refused a large put: slower ones occupy the memory for frames of its size",
              "waited_ms=%" PRIu64, waited_ms);
     return true;
 }
@@ -215,8 +218,8 @@ static void refuse_connection(struct worker_loop *wl, int fd)
     conn_finish(&cl->conn);
 }
 
-/* The client of this worker that has been idle for longest leaves. Else connections that nobody
- * uses would keep all others out until idle-timeout. */
+/* Closes this worker's longest-idle client. Otherwise unused connections would lock out new ones
+ * until idle-timeout. */
 static bool make_room(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
@@ -232,7 +235,7 @@ static bool make_room(struct worker_loop *wl)
     }
     if (!idlest)
         return false;
-    log_warn(&wl->node->log, "too many connections: an idle one makes room", "limit=%u",
+    log_warn(&wl->node->log, "too many connections: closed an idle one", "limit=%u",
              wl->node->clients_max);
     idlest->counted = false;
     conn_close(&idlest->conn, 0);
@@ -244,7 +247,8 @@ void client_accept(void *worker_loop, int fd)
     struct worker_loop *wl = worker_loop;
 
     if (atomic_fetch_add(&wl->node->n_clients, 1) >= wl->node->clients_max) {
-        atomic_fetch_sub(&wl->node->n_clients, 1); /* its own, or that of the one that left */
+        /* undo the add, or count the evicted client out */
+        atomic_fetch_sub(&wl->node->n_clients, 1);
         if (!make_room(wl)) {
             refuse_connection(wl, fd);
             return;

@@ -6,18 +6,17 @@
 
 struct worker_loop;
 
-/* When there are as many clients as may be, one that has been idle for this long makes room for a
- * new one. Longer than a client in use is silent: whoever asks again at that moment needs another
- * connection. */
+/* At the connection limit, a client idle for this long is closed to admit a new one. Longer than
+ * the pauses of an active client, which would have to reconnect for its next request. */
 #define CLIENT_YIELDS_MS 10000u
 
 /* A new connection (counted against the limit here). */
 void client_accept(void *worker_loop, int fd);
-/* One that another worker has handed over (already counted). */
+/* Takes a connection that another worker has handed over (already counted). */
 void client_take(struct worker_loop *wl, struct letter *letter);
 
-/* Ends a connection, with a last word (SHUTTING_DOWN, id 0) if all that was taken of it has been
- * answered: then its client knows that the rest had no effect. */
+/* Finishes a connection. If all its requests are answered, a goodbye (SHUTTING_DOWN, id 0) is sent
+ * first: it tells the client that its unanswered requests had no effect. */
 void client_goodbye(struct conn *c);
 
 /* Appends an error response, or closes the connection if there is no memory for one. */

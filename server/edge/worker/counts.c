@@ -3,14 +3,13 @@
  *     asking worker --LETTER_QUESTION--> worker 0 --> worker 1 ... --> control --> the answer
  *                                      each adds what it owns
  *
- * Only the worker that owns a partition may look at its records, so the question goes round with a
- * table that each fills in. That takes a summary of 8 KiB per partition, and a look at the disk for
- * each record on its way there: some milliseconds as a rule, seconds at worst. So it is done only
- * when somebody asks, in slices, with a limit in time. Partitions smaller than a summary's part of
- * the ring would have to be read through, and are not counted.
+ * Only the worker that owns a partition may read its records, so the question visits every worker
+ * with a table to fill in. Counting reads a summary of 8 KiB per partition, plus one disk lookup
+ * for each record not yet in the data file: usually milliseconds, at worst seconds. So it runs only
+ * on request, in slices, with a time limit. Partitions smaller than the range of one summary would
+ * need a full scan and are not counted.
  *
- * Counts may show what is not durable yet: they are figures, from which nobody may conclude what a
- * crash leaves.
+ * Counts may include writes that are not durable yet, so they do not tell what survives a crash.
  */
 #include "server/edge/worker/counts.h"
 
@@ -82,7 +81,7 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
     table[2 * n + partition] = tree_digest(leaves, tree_n_leaves(tree_partition_bits(n)));
 }
 
-/* One slice for the first question. Returns whether that is through. */
+/* Counts for one slice. Returns true when this worker is finished with the first question. */
 static bool count_slice(struct worker_loop *wl)
 {
     struct counts *c = &wl->counts;
@@ -95,7 +94,7 @@ static bool count_slice(struct worker_loop *wl)
     n = tree_n_leaves(tree_partition_bits(ring_wire(wl->ring)->n_partitions));
     leaves = malloc(n * sizeof(*leaves));
     if (!leaves)
-        return true; /* what was not counted is not told */
+        return true; /* the remaining partitions get no count */
     while (c->at < ring_wire(wl->ring)->n_partitions && uv_hrtime() < until_ns)
         count_one(wl, c->at++, leaves, table_of(letter));
     free(leaves);

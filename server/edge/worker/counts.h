@@ -1,5 +1,5 @@
-/* counts: what each replica of this node holds, for those who ask for the status with everything.
- * See counts.c. */
+/* counts: the number of records in each replica of this node, for a status request that asks for
+ * the ring. See counts.c. */
 #ifndef QUOIT_EDGE_COUNTS_H
 #define QUOIT_EDGE_COUNTS_H
 
@@ -8,34 +8,35 @@
 
 struct worker_loop;
 
-/* Of a worker's time in one go, and the pause behind it: whoever is served waits no longer. */
+/* Length of one slice of counting and of the pause after it. A slice is the longest that counting
+ * delays other requests. */
 #define COUNTS_SLICE_US 500u
 #define COUNTS_PAUSE_MS 1u
-/* All workers together take no longer for one question; what was not reached is not told. */
+/* Time limit of one question, for all workers together. Partitions not reached get no count. */
 #define COUNTS_MS_MAX 1000u
-/* Questions that wait at one worker; more go on without its counts. */
+/* Questions that may wait at one worker; further ones pass on without its counts. */
 #define COUNTS_WAITING_MAX 4u
 
 struct counts {
-    struct list letters; /* LETTER_QUESTION; the first one is being counted for */
+    struct list letters; /* LETTER_QUESTION; counting is for the first */
     uint32_t n_letters;
-    uint32_t at;       /* the partition to go on with */
-    uint64_t until_ms; /* of the first one */
+    uint32_t at;       /* next partition to count */
+    uint64_t until_ms; /* deadline of the first letter */
     uv_timer_t timer;
 };
 
-/* Before anything else can fail; the timer once there is a loop. */
+/* Call counts_init before anything that can fail, counts_start once the loop exists. */
 void counts_init(struct counts *c);
 void counts_start(struct worker_loop *wl);
-void counts_deinit(struct counts *c); /* frees what waits */
+void counts_deinit(struct counts *c); /* frees the waiting letters */
 
 /* Asking worker: sends the question round the workers, and then to control. Takes the letter. */
 void counts_ask(struct worker_loop *wl, struct letter *letter);
-/* Each worker, in turn. Takes the letter. */
+/* Each worker in turn: adds its counts and passes the letter on. Takes the letter. */
 void counts_take(struct worker_loop *wl, struct letter *letter);
 
-/* Control: n_partitions numbers each into the vnode_... of *ret, which borrow from the letter; NULL
- * if there are none of this ring. */
+/* Control: points the vnode_* arrays of *ret (n_partitions numbers each) into the letter. Leaves
+ * them unset if the letter has no counts for this ring. */
 void counts_of(const struct letter *letter, const struct ring *ring,
                struct wire_status_result *ret);
 

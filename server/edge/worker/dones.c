@@ -1,9 +1,8 @@
-/* dones: done events that wait for the end of the effect list.
+/* dones: outcomes of effects, queued until the whole effect list is carried out.
  *
- * The core's effects are a list that its next step overwrites, so what an effect brings at once (a
- * read, a failed submit) cannot be told while the list is being carried out. It waits here, in a
- * ring that starts at its beginning whenever it runs empty, so that it stays in the pages that were
- * touched before.
+ * The core's next step overwrites its effect list, so an immediate outcome (a read, a failed
+ * submit) cannot be fed back while the list is being carried out. It waits here in a ring buffer.
+ * The buffer restarts at index 0 whenever it is empty, so that it stays in pages already touched.
  */
 #include "server/edge/worker/dones.h"
 #include "proto/err.h"

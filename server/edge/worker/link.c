@@ -4,8 +4,8 @@
  *   handed over   control has read and accepted the HELLO; HELLO_REPLY out, then requests in and
  *                 replies out, which go back along the same link
  *
- * Messages are small structs to and from the core; what is not a message ends the link: two nodes
- * of one cluster that do not understand each other must not guess.
+ * Messages pass to and from the core as small structs. A frame that cannot be parsed closes the
+ * link: two nodes that do not understand each other must not guess.
  */
 #include "server/edge/worker/link.h"
 #include "proto/err.h"
@@ -33,14 +33,14 @@ bool link_send(struct link *link, const struct wire_peer *msg)
         return false;
     if (conn_unsent(&link->conn) > LINK_OUT_BYTES_MAX &&
         (peer_asks_slot(msg->type) || peer_payload(msg) > CONN_ANSWER_SMALL_BYTES)) {
-        log_warn(link->conn.loop->log, "a peer takes messages too slowly: some are refused",
+        log_warn(link->conn.loop->log, "a peer reads messages too slowly: some are refused",
                  "worker=%u", link->wl->index);
     } else if (link_pack(link, msg)) {
         return true;
     }
     if (!read_reply)
         return false;
-    peer_refusal(msg, ERR_OVERLOADED, &refusal); /* whoever waits for it can ask elsewhere */
+    peer_refusal(msg, ERR_OVERLOADED, &refusal); /* the requester can then ask another replica */
     return link_pack(link, &refusal);
 }
 
@@ -104,7 +104,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     arena_reset(&c->loop->arena, WIRE_ARENA_BUDGET(body.len));
     int rc = wire_peer_unpack(body, &c->loop->arena, &msg);
     if (rc < 0) {
-        log_warn(c->loop->log, "a peer sent what is no message", "error=%s", err_name(rc));
+        log_warn(c->loop->log, "a peer sent a malformed message", "error=%s", err_name(rc));
         conn_close(c, rc);
         return CONN_NEXT;
     }
@@ -128,7 +128,7 @@ static void on_closed(struct conn *c)
     free(link);
 }
 
-/* Whoever dials must always take the answers: pausing there could make both sides wait. */
+/* The dialling side must always read replies: pausing it could deadlock both sides. */
 static const struct conn_handler dialled = {.on_open = on_open,
                                             .on_frame = on_frame,
                                             .on_broken = on_broken,

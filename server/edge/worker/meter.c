@@ -1,13 +1,12 @@
-/* meter: what a worker counts: answers by verb and outcome, how long they took, and what it has in
- * hand.
+/* meter: what a worker counts: replies by verb and outcome, their latency, and work in progress.
  *
- * Counters live in the worker and are written by its thread with plain relaxed stores; whoever
- * reads them sees each at some moment of late, which is all that figures for operators need.
+ * Counters live in the worker, whose thread writes them with relaxed stores. A reader sees a recent
+ * value of each, not a consistent set, which is enough for operators.
  *
- * Time is taken twice per wake-up, not per request: everything that arrived together began when
- * the first of it was looked at, and is answered when the sockets have been written. So a figure
- * includes what a client waits for here: the queue of the wake-up, the other replicas, the disk,
- * the write. A clock reading costs as much as a fifth of a cached get otherwise.
+ * The clock is read twice per wake-up, not per request, because one reading costs a fifth of a
+ * cached get. All requests of a wake-up start when the first is handled, and end when the sockets
+ * have been written. So a latency includes all that a client waits for here: the queue of the
+ * wake-up, the other replicas, the disk, the write.
  *
  * Log-linear buckets: below 4 us one each, above four for each power of two.
  */

@@ -2,15 +2,15 @@
  *
  * Each link that this worker dials has a slot, whose phases are drawn above slot_set_phase.
  *
- * A node's first slot leads to its worker 0; its hello tells how many workers there are, and then
- * PEER_LINKS_MAX of them get a link of their own: those from the one with our number on. The first
- * link stays besides. A node is up for the core from its first link to its last. Requests take the
- * link to the wanted worker, else another: the receiver hands them on.
+ * Slot 0 dials worker 0 of the node, whose hello reply tells the number of workers. Then up to
+ * PEER_LINKS_MAX workers get a link each, starting at the one with this worker's number. The first
+ * link stays open as well. For the core a node is up while it has at least one link. A request
+ * takes the link to the wanted worker, or else another link, and the receiver forwards it.
  *
- * It is dialled where it says that it is now (directory.c), else where the ring has it.
+ * A node is dialled at the address that it last announced (directory.c), else at the ring's.
  *
- * Refusals (another cluster, an older boot, ...) are told in the log once per reason, and tried
- * again at the slowest pace: the other side may be repaired.
+ * A refusal (another cluster, an older boot, ...) is logged once per reason and retried at the
+ * longest back-off, because the other side may get repaired.
  */
 #include "server/edge/worker/peers.h"
 #include "proto/err.h"
@@ -58,8 +58,8 @@ static void slot_set_phase(struct peer_slot *slot, enum dial_phase to)
 
 /* ---- who is missed -------------------------------------------------------------------------- */
 
-/* To be called whenever one of the three may have changed. Who comes back is missed from then on,
- * not from when it went. */
+/* Updates missed_ms; call whenever by_node, n_up or there may have changed. A node that comes back
+ * counts as missed from its return, not from when it left. */
 static void note_missed(struct peers *p, uint32_t node)
 {
     const struct peer *peer = p->by_node[node];
@@ -107,13 +107,13 @@ static void wait_again(struct peer_slot *slot)
                    PEER_BACKOFF_MAX_MS);
 }
 
-/* Our worker's number, as one of a worker there: nodes may differ in their number of workers. */
+/* This worker's number modulo the peer's number of workers, which may differ from ours. */
 static uint32_t own_number(const struct peer *peer)
 {
     return peer->peers->wl->index % peer->n_workers;
 }
 
-/* A link to that worker is wanted. While the node is down, only its worker 0 is dialled. */
+/* Whether to dial that worker. While the node is down, only its worker 0 is dialled. */
 static bool is_wanted(const struct peer *peer, uint32_t worker)
 {
     uint32_t n = peer->n_workers;
@@ -220,7 +220,7 @@ static void give_up(struct peer_slot *slot)
     }
 }
 
-/* The slot's link is of no use; one that was up may have been the last. */
+/* Drops the slot's link and schedules a retry. If it was the last link, the node is down. */
 static void slot_down(struct peer_slot *slot, const char *why)
 {
     struct peer *peer = slot->peer;
@@ -270,8 +270,9 @@ static void slot_refused(struct peer_slot *slot, int error)
 
     if (slot->refused != error)
         log_write(&peer->peers->wl->node->log, err_retryable(error) ? LOG_DEBUG : LOG_WARN,
-                  "a node refuses our link, or is not the one", "node=%s worker=%u error=%s",
-                  LOG_STR(peer->name), peer->peers->wl->index, err_name(error));
+                  "a node refuses our link, or is not the node expected",
+                  "node=%s worker=%u error=%s", LOG_STR(peer->name), peer->peers->wl->index,
+                  err_name(error));
     slot->refused = error;
     if (!err_retryable(error))
         slot->backoff.ms = PEER_BACKOFF_MAX_MS;
@@ -279,7 +280,7 @@ static void slot_refused(struct peer_slot *slot, int error)
     arm(peer->peers);
 }
 
-/* The node has another number of workers than before (it was restarted): drop the links beyond. */
+/* A restarted node may have fewer workers than before: drop the links to those that are gone. */
 static void set_workers(struct peer *peer, uint32_t n_workers)
 {
     for (uint32_t i = n_workers; i < peer->n_workers; i++)
@@ -305,7 +306,7 @@ void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
         log_info(&peer->peers->wl->node->log, "node up", "node=%s worker=%u workers=%u",
                  LOG_STR(peer->name), peer->peers->wl->index, msg->u.hello.n_workers);
     set_workers(peer, msg->u.hello.n_workers);
-    if (news && peer->n_up > 0) /* this very link may have been one beyond */
+    if (news && peer->n_up > 0) /* set_workers may have dropped this very link */
         tell_up(peer);
     dial_due(peer->peers); /* the links to its other workers */
 }
@@ -318,7 +319,7 @@ struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker)
         return NULL;
     if (worker < peer->n_workers && peer->slots[worker].phase == DIAL_UP)
         return peer->slots[worker].link;
-    /* What is passed on there is spread over those to which we have links. */
+    /* Spread forwarded requests over the workers that we have links to. */
     for (uint32_t i = 0; i < peer->n_workers; i++) {
         uint32_t other = (own_number(peer) + worker % PEER_LINKS_MAX + i) % peer->n_workers;
 

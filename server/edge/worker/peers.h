@@ -12,18 +12,18 @@
 struct worker_loop;
 struct ring;
 
-/* Between attempts to dial: doubled from one to the other, with jitter of a half. */
+/* Pause between dial attempts: doubles from MIN to MAX, with a jitter of +-50 %. */
 #define PEER_BACKOFF_MIN_MS 20u
 #define PEER_BACKOFF_MAX_MS 1000u
-/* Workers of another node to which one worker has links. If each had one to each, the connections
- * of two nodes with 64 workers would be 8192; what goes to other workers is passed on there. */
+/* Workers of another node that one worker dials; requests for the others are forwarded there. A
+ * full mesh between two nodes of 64 workers would take 8192 connections. */
 #define PEER_LINKS_MAX 8u
-/* Connecting and hello together. */
+/* Time limit for connecting and the hello together. */
 #define PEER_HELLO_MS 3000u
 
 enum dial_phase {
     DIAL_WAITING = 1, /* dialled when backoff.retry_ms comes */
-    DIAL_LOOKING_UP,  /* the address is a name */
+    DIAL_LOOKING_UP,  /* the address is being resolved */
     DIAL_DIALLING,    /* until the hello is answered */
     DIAL_UP
 };
@@ -36,7 +36,7 @@ struct peer_slot {
     struct link *link;
     struct backoff backoff;
     unsigned attempt;
-    int refused; /* error last told in the log, so that it is told once */
+    int refused; /* the last error logged, so that each is logged once */
 };
 
 struct peer {
@@ -55,9 +55,9 @@ struct peers {
     struct wire_id cluster_id;
     uv_timer_t timer;
     struct peer *by_node[DIRECTORY_NODES_MAX];
-    bool there[DIRECTORY_NODES_MAX]; /* as the cluster sees it */
-    /* Since when a node that is there has no link to this worker; 0: it has one, or is away. Read
-     * by any thread. */
+    bool there[DIRECTORY_NODES_MAX]; /* the cluster considers the node up */
+    /* Since when this worker has had no link to a node that the cluster considers up; 0: it has a
+     * link, or the node is not up. Read by any thread. */
     meter missed_ms[DIRECTORY_NODES_MAX];
 };
 
@@ -66,9 +66,9 @@ void peers_deinit(struct peers *p); /* the loop is closed */
 void peers_stop(struct peers *p);   /* dial no more */
 /* The nodes to dial are those of this ring. */
 void peers_set_ring(struct peers *p, const struct ring *ring);
-/* That node dialled us, so it is there: try again at once. */
+/* That node has dialled us, so it is up: retry at once. */
 void peers_nudge(struct peers *p, uint32_t node);
-/* The cluster takes that node to be there, or not any more. */
+/* Records whether the cluster considers that node up. */
 void peers_seen(struct peers *p, uint32_t node, bool there);
 /* A link to that worker, or to any of the node; NULL if none is up. */
 struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker);

@@ -1,13 +1,13 @@
-/* question: what a client asks that only control can answer, on its way.
+/* question: client requests that only the control thread can answer.
  *
  *     client --frame--> worker --LETTER_QUESTION--> control (answers.c)
  *                                (a status with the ring: by way of all workers, which count)
  *            <--frame--        <--LETTER_ANSWER---- the packed response
  *
- * Workers of a node that no ring names know of none; control does, and tells it to clients, which
- * find the members that way and go on with those.
+ * On a node that no ring names yet, the workers have no ring. Control has one and sends it to
+ * clients, which find the members that way and continue with them.
  *
- * Requests with bytes in them travel as they came, and are read again on the other side.
+ * Admin requests travel packed as they came, and control unpacks them again.
  */
 #include "server/edge/worker/question.h"
 
@@ -38,7 +38,7 @@ static void reply(struct worker_loop *wl, struct conn *conn, uint64_t id, uint64
         error = ERR_OVERLOADED;
     meter_answered(&wl->meters, tag, meter_outcome_of(error));
     if (!out)
-        return; /* its last words are on their way */
+        return; /* the connection is closing */
     if (error || !frame)
         client_send_error(conn, id, error, 0, 0);
     else if (buf_append_slice(out, blob_slice(frame)) == 0)

@@ -1,20 +1,20 @@
 /* worker_effects: carries out what the core asks for.
  *
- * Replies and sends are packed at once into the out-buffer of their connection: the core's bytes
- * live only until its next step. Reads are done inline on this thread; what they found waits in the
- * dones until the list is through, and is fed back then. Operations for the store are collected,
- * with their bytes, and submitted once per wake-up in the flush, so that one sync covers them all.
+ * Replies and sends are packed at once into their connection's out-buffer, because the core's bytes
+ * live only until its next step. Reads run inline on this thread; their results wait in the dones
+ * and are fed back after the effect list. Store operations are collected with their bytes and
+ * submitted once per wake-up, in the flush, so that one sync covers them all.
  *
- * A get or a merge that would wait for the disk is announced to the store and parked, and carried
- * out when the store says that it will not wait. Merges may overtake each other so; a META
- * overtakes none, for it may say that no more of them are taken.
+ * A get or merge that would block on the disk is announced to the store and parked until the store
+ * reports that its data is in memory. Merges may therefore overtake each other. A META never
+ * overtakes a merge, because it may say that no more merges are accepted.
  *
- * A read or merge that has waited here (parked, or for room in the store) past the time until which
- * it is of use is not made: its done event says DEADLINE.
+ * A read or merge that has waited here (parked, or for room in the store) past its until_ms is not
+ * carried out: its done event says DEADLINE.
  *
- * What cannot be carried out comes back as a done event that says so, if it is the store's or a
- * request (no memory for a copy, a link with too much before it). Otherwise (no connection, no
- * link) it is dropped: the core hears of that by itself.
+ * A store operation or peer request that fails here (no memory for a copy, a link with too many
+ * unsent bytes) comes back as a done event with the error. An effect whose connection or link is
+ * gone is dropped: the core learns of that by itself.
  */
 #include "proto/err.h"
 #include "server/edge/worker/client.h"
@@ -33,7 +33,7 @@ static void store_failed(struct worker_loop *wl, uint64_t cookie, int error)
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
-/* Bytes that an answer may be without. Not an estimate of the whole: envelopes are small. */
+/* Bytes of keys and values that a refusal would save. The envelope is small and not counted. */
 static size_t payload_size(const struct wire_response *res)
 {
     size_t size = 0;
@@ -49,7 +49,7 @@ static size_t payload_size(const struct wire_response *res)
     return size;
 }
 
-/* Packs it, or what can be said instead. The code that the client is told. */
+/* Packs the response, or an error in its place. Returns the code that the client gets. */
 static int pack_reply(struct conn *c, const struct wire_response *res, size_t size)
 {
     struct buf *out = conn_out(c);
@@ -58,7 +58,7 @@ static int pack_reply(struct conn *c, const struct wire_response *res, size_t si
         return -ERR_CLOSED;
     int rc = conn_takes_answer(c, size) ? wire_response_pack(res, out) : -ERR_OVERLOADED;
     if (rc < 0 && res->type == RESULT_WRITE && !res->error.code)
-        rc = -ERR_UNKNOWN_OUTCOME; /* stored, in truth: nothing that may be repeated blindly */
+        rc = -ERR_UNKNOWN_OUTCOME; /* the write is stored, so the client must not retry blindly */
     if (rc < 0) {
         client_send_error(c, res->id, rc, 0, 0);
         return rc;
@@ -83,8 +83,8 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     meter_answered(&wl->meters, e->u.reply.tag, outcome);
 }
 
-/* The message for a sibling, or what can be said instead while it has too much before it. NULL: no
- * memory, or no room for a request. */
+/* The letter for a sibling. While too many bytes are on their way there, a large reply becomes a
+ * refusal. NULL: no memory, or no room for a request. */
 static struct letter *sibling_letter(struct worker_loop *wl, uint32_t to,
                                      const struct wire_peer *msg, struct blob *owner)
 {
@@ -164,7 +164,7 @@ static void move_slice(struct slice *s, uint8_t **at)
     *at += s->len;
 }
 
-/* What of an operation lies outside of it: so many slices. */
+/* Points ret at the operation's slices; returns their number. */
 static size_t op_parts(struct store_op *op, struct slice *ret[3])
 {
     if (op->type == STORE_OP_META) {
@@ -178,7 +178,7 @@ static size_t op_parts(struct store_op *op, struct slice *ret[3])
     return op->type == STORE_OP_MERGE ? 3 : 0;
 }
 
-/* Of a blob that many operations share, each counts what is its own. */
+/* Bytes of the operation's own slices, not of the blob that it may share. */
 static size_t op_bytes(struct store_op *op)
 {
     struct slice *parts[3];
@@ -208,8 +208,8 @@ static uint8_t *batch_bytes(struct store_batch *b, size_t len, struct blob **ret
     return b->shared->data + b->shared_len - len;
 }
 
-/* The operation's bytes live until it is submitted, in a blob of which it has a reference: the one
- * they came in, or a copy. 0, or why it cannot be kept. */
+/* Keeps the operation's bytes until it is submitted, by a reference to the blob they came in or to
+ * a copy. 0, -ERR_OVERLOADED or -ERR_NO_MEMORY. */
 static int keep_op(struct store_batch *b, struct store_op *op)
 {
     struct slice *parts[3];
@@ -237,7 +237,7 @@ static void batch_drop(struct store_batch *b, struct store_op *op)
 
 /* ---- waiting for the disk ------------------------------------------------------------------ */
 
-/* To be told, once in a while, when reads begin to wait for the disk. */
+/* Logs that reads wait for the disk, at most once per COLD_TELL_MS. */
 static void tell_cold(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
@@ -249,7 +249,7 @@ static void tell_cold(struct worker_loop *wl)
              wl->index);
 }
 
-/* LATER: it is parked. A get's bytes are not in a blob yet. */
+/* STORE_FETCH_LATER: the operation is parked. A get's bytes are copied into a blob only then. */
 static enum store_fetch park(struct worker_loop *wl, enum parked_kind kind, struct store_op *op)
 {
     struct store *s = wl->node->store;
@@ -298,7 +298,7 @@ static void get_failed(struct worker_loop *wl, uint64_t cookie, int error)
 
 static void run_get(struct worker_loop *wl, const struct effect *e)
 {
-    struct store_op op = {.type = STORE_OP_MERGE, /* as far as its bytes go */
+    struct store_op op = {.type = STORE_OP_MERGE, /* so that keep_op copies the key */
                           .cookie = e->u.get.cookie,
                           .until_ms = e->u.get.until_ms,
                           .token = e->u.get.token,
@@ -316,7 +316,7 @@ static void run_get(struct worker_loop *wl, const struct effect *e)
     }
 }
 
-/* Once in a while: one after the other, for they are met again until they are mended. */
+/* Logs a damaged record, at most once per DAMAGED_TELL_MS: scans meet it until it is healed. */
 static void tell_damaged(struct worker_loop *wl, const struct store_page *page)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop), token;
@@ -413,7 +413,7 @@ static void run_wipe(struct worker_loop *wl, const struct effect *e)
         store_failed(wl, e->u.wipe.cookie, error);
 }
 
-/* Lost for want of memory, it is told again with the next change, or by a report that is missing
+/* A letter lost for lack of memory is made up for by the next change, or when a report misses
  * it. */
 static void run_filling(struct worker_loop *wl, const struct effect *e)
 {
@@ -486,7 +486,7 @@ static void run_store(struct worker_loop *wl, const struct effect *e)
     store_failed(wl, op.cookie, -ERR_OVERLOADED);
 }
 
-/* Nobody waits for it any more. */
+/* Whether the operation's deadline has passed. */
 static bool op_is_late(struct worker_loop *wl, const struct store_op *op)
 {
     return op->until_ms && op->until_ms <= loop_now_ms(&wl->loop);
@@ -530,7 +530,7 @@ size_t worker_effects_fetched(struct worker_loop *wl)
     return n;
 }
 
-/* Of what the store had no room for, drops what came too late to be stored. */
+/* Of the operations that the store had no room for, fails those past their deadline. */
 static void batch_drop_late(struct worker_loop *wl)
 {
     struct store_batch *b = &wl->batch;
@@ -547,7 +547,7 @@ static void batch_drop_late(struct worker_loop *wl)
     b->n = kept;
 }
 
-/* From now on there is something that the disk has to confirm. */
+/* Notes that the disk has to confirm up to lsn, and since when it has had something to confirm. */
 static void note_given(struct worker_loop *wl, uint64_t lsn)
 {
     if (wl->given <= wl->durable)
@@ -555,9 +555,9 @@ static void note_given(struct worker_loop *wl, uint64_t lsn)
     wl->given = lsn;
 }
 
-/* The store takes all that it is offered or nothing, and its bound is in bytes: what is too much
- * for it is offered in halves. So is what it refuses, until it is known which operation it means:
- * the others belong to others. */
+/* The store accepts a submit whole or not at all, and its limit is in bytes, so a batch that is too
+ * large is retried in halves. A batch that fails is halved too, until the failing operation stands
+ * alone: the others belong to other requests and must not fail with it. */
 void worker_effects_submit(struct worker_loop *wl)
 {
     struct store *s = wl->node->store;
@@ -623,7 +623,7 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
                   "partition=%" PRIu64 " token=%016" PRIx64, a, b);
         break;
     case TRACE_CONTRADICTION:
-        log_error(log, "one replica has a value that was deleted for good, by the others",
+        log_error(log, "one replica has a value that the others have deleted for good",
                   "partition=%" PRIu64 " token=%016" PRIx64, a, b);
         break;
     case TRACE_OVERLOADED:
@@ -631,7 +631,7 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
                  b);
         break;
     case TRACE_HEDGE:
-        log_debug(log, "a slow slot was not waited for",
+        log_debug(log, "a replica was slow: asked another",
                   "partition=%" PRIu64 " asked_slot=%" PRIu64, a, b);
         break;
     case TRACE_NO_ROOM:

@@ -8,12 +8,12 @@
  * The thread owns all of it; nothing here is locked. Other threads reach it in two ways: letters in
  * the loop's mailbox, and the store's notify, both of which wake the loop.
  *
- * Stopping: LETTER_STOP closes the listener and tells the core, which finishes what is in flight
- * and refuses what is new. When the core is idle, everything is written and no client has asked for
- * STOP_QUIET_MS, or some have gone on asking for STOP_REFUSE_MS, control is told; this worker goes
- * on refusing and serving its siblings. With LETTER_FINISH clients are told goodbye, every
- * connection is finished politely, and control is told again when all are gone or CONN_LINGER_MS is
- * over. LETTER_CLOSE, which may come at any time, waits for nothing.
+ * Stopping has three steps. LETTER_STOP closes the listener; the core finishes requests in flight
+ * and refuses new ones. The worker reports LETTER_IDLE when the core is idle, everything is
+ * written, and either no client has asked for STOP_QUIET_MS or STOP_REFUSE_MS has passed. It goes
+ * on refusing clients and serving its siblings. LETTER_FINISH sends clients a goodbye and finishes
+ * every connection; the worker reports again when all are gone or CONN_LINGER_MS has passed.
+ * LETTER_CLOSE may come at any time and waits for nothing.
  */
 #include "server/edge/worker/worker_loop.h"
 #include "proto/err.h"
@@ -92,7 +92,7 @@ static void tell_pulled(struct worker_loop *wl, const struct worker_repair_stats
     wl->repairs_told = stats->n_pulled;
 }
 
-/* A line of each kind per while about what came from other replicas, if anything did. */
+/* Logs records healed and fetched from other replicas, at most once per REPAIRS_TELL_MS. */
 static void tell_repairs(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
@@ -189,7 +189,7 @@ static void take_peer(struct worker_loop *wl, const struct letter *letter)
     atomic_fetch_sub(&wl->node->letter_bytes[wl->index], letter->u.peer.payload);
 }
 
-/* Only so that on_flushed looks again. */
+/* Only wakes the loop, so that on_flushed checks again. */
 static void on_stop_tick(uv_timer_t *timer)
 {
 }
@@ -271,7 +271,7 @@ static void look_at_core(const struct worker *core, struct meters *m)
     meter_set(&m->behind, worker_n_behind(core));
 }
 
-/* What only this thread may look at, for control to see. */
+/* Copies figures that only this thread may read into the meters, for control. */
 static void take_look(struct worker_loop *wl)
 {
     struct meters *m = &wl->meters;
@@ -290,7 +290,7 @@ static void take_look(struct worker_loop *wl)
 
 static void take_letter(struct worker_loop *wl, struct letter *letter)
 {
-    if (letter->type == LETTER_QUESTION) { /* it goes on */
+    if (letter->type == LETTER_QUESTION) { /* passed on, not freed */
         counts_take(wl, letter);
         return;
     }
@@ -353,7 +353,7 @@ static void on_woken(struct loop *l)
 
 /* ---- flush --------------------------------------------------------------------------------- */
 
-/* The sibling's mailbox had no room for a request: the core hears what the sibling would say. */
+/* The sibling's mailbox was full: feeds the core an OVERLOADED reply in the sibling's name. */
 static void bounce(struct worker_loop *wl, uint32_t to, struct letter *letter)
 {
     struct wire_peer reply;
@@ -366,7 +366,7 @@ static void bounce(struct worker_loop *wl, uint32_t to, struct letter *letter)
     letter_free(letter);
 }
 
-/* Returns whether something came back. */
+/* Returns whether any request was bounced. */
 static bool post_outboxes(struct worker_loop *wl)
 {
     bool bounced = false;
@@ -409,8 +409,8 @@ static bool all_written(const struct loop *l)
     return true;
 }
 
-/* Whether the present step of stopping is done. It is quiet only if the sockets were looked at when
- * the time was over: a thread that was held up finds the time over and requests waiting. */
+/* Whether the current step of stopping is done. Quiet counts only right after a poll: a thread that
+ * was held up would otherwise find the time over while requests wait unread. */
 static bool stop_step_done(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop), passed_ms = now_ms - wl->quiet_ms;
