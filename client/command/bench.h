@@ -22,6 +22,7 @@
 #include "client/command/cli.h"
 #include "client/command/histogram.h"
 
+#define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
 #define BENCH_ERROR_CODES 64
 
 struct bench_config {

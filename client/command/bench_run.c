@@ -7,7 +7,6 @@
 #include "client/command/bench.h"
 #include "client/command/progress.h"
 
-#define VALUE_SPREAD 4096u /* a value starts at a random offset below this */
 #define POLL_MS 100
 #define PROGRESS_BATCH 256u
 
@@ -77,7 +76,7 @@ static void choose_key(struct bench_thread *t, struct hand *h)
 
 static const void *choose_value(struct bench_thread *t)
 {
-    return t->bench->values + bench_random_next(&t->random) % VALUE_SPREAD;
+    return t->bench->values + bench_random_next(&t->random) % BENCH_VALUE_SPREAD;
 }
 
 static int send(struct hand *h)

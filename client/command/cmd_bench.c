@@ -15,7 +15,6 @@
 #define BENCH_DEPTH_MAX 1024u
 #define BENCH_THREADS_MAX 64u
 #define BENCH_HANDS_MAX (1u << 20)
-#define VALUE_SPREAD 4096u /* as in bench_run.c: a value starts at an offset below this */
 #define PROGRESS_MS 100
 
 enum phase {
@@ -398,7 +397,7 @@ static int prepare(struct team *team)
 {
     const struct bench_config *c = team->config;
     struct bench_random random;
-    uint64_t i, n = c->value_size + VALUE_SPREAD;
+    uint64_t i, n = c->value_size + BENCH_VALUE_SPREAD;
     int code = CLI_OK;
 
     team->stats = calloc(1, sizeof(*team->stats));

@@ -62,9 +62,8 @@ struct pool_list {
 struct pool_conn {
     uint8_t state; /* enum pool_state */
     bool suspect;
-    bool served;  /* has answered a request since it came up */
-    bool blocked; /* the edge's write buffer is full */
-    bool open;    /* CONNECT was handed to the edge, and neither side has closed it since */
+    bool served;                             /* has answered a request since it came up */
+    bool blocked;                            /* the edge's write buffer is full */
     bool want_connect, want_close, in_dirty; /* actions that the session has to hand out */
     uint32_t dirty_next;
     uint32_t worker;         /* the node's worker that serves this connection */

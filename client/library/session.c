@@ -322,7 +322,7 @@ static int request_check(const struct session_request *req)
 {
     int r;
 
-    if (req->op == OP_GET || req->op == OP_PUT || req->op == OP_DELETE) {
+    if (op_has_key(req->op)) {
         r = key_check(&req->key);
         if (r < 0)
             return r;
@@ -542,7 +542,7 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
                                                 .page_bytes = r->scan_page_bytes};
     if (r->op == OP_STATUS)
         req.u.status.ring = r->with_ring;
-    if (r->op == OP_PLAN || r->op == OP_JOB || r->op == OP_UPGRADE)
+    if (op_table[r->op].handler == OP_BY_ADMIN)
         e = pack_admin(r, &req, out);
     else
         e = wire_request_pack(&req, out);

@@ -146,31 +146,7 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
 
 static bool answer_fits(const struct session_slot *r, const struct wire_response *res)
 {
-    switch ((enum wire_op)r->op) {
-    case OP_GET:
-        return res->type == RESULT_GET;
-    case OP_PUT:
-    case OP_DELETE:
-        return res->type == RESULT_WRITE;
-    case OP_PING:
-        return res->type == RESULT_PING;
-    case OP_SCAN:
-        return res->type == RESULT_SCAN;
-    case OP_RING:
-        return res->type == RESULT_RING && res->u.ring;
-    case OP_STATUS:
-        return res->type == RESULT_STATUS && res->u.status;
-    case OP_PLAN:
-        return res->type == RESULT_PLAN && res->u.plan;
-    case OP_JOB:
-        return res->type == RESULT_JOB && res->u.job;
-    case OP_UPGRADE:
-        return res->type == RESULT_UPGRADE && res->u.upgrade;
-    case OP_NONE:
-    case OP_HELLO:
-        break;
-    }
-    return false;
+    return res->type == op_table[r->op].result;
 }
 
 /* Whether to retry after a refusal that wrote nothing: -1 no, 0 at once on another node, 1 after a
@@ -231,7 +207,7 @@ static uint32_t refusal_pause(struct session *s, const struct session_slot *r)
  * continues the same write, so it needs neither REPEAT nor a pause. */
 static bool needs_more(const struct session_slot *r, const struct wire_error *e)
 {
-    return (r->op == OP_PUT || r->op == OP_DELETE) && r->until && e->actual > r->until &&
+    return op_writes((enum wire_op)r->op) && r->until && e->actual > r->until &&
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 

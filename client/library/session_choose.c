@@ -28,7 +28,7 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
     if (r->op == OP_SCAN)
         return r->scan_n_partitions == route_ring(s->route)->n_partitions ? r->scan_partition
                                                                           : UINT32_MAX;
-    if (r->op != OP_GET && r->op != OP_PUT && r->op != OP_DELETE)
+    if (!op_has_key((enum wire_op)r->op))
         return UINT32_MAX;
     r->token = route_token(s->route, &key);
     r->has_token = true;

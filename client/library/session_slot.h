@@ -51,7 +51,7 @@ struct session_slot {
 
 static inline bool slot_is_write(const struct session_slot *r)
 {
-    return r->op == OP_PUT || r->op == OP_DELETE || r->change;
+    return op_writes((enum wire_op)r->op) || r->change;
 }
 
 /* A change of the cluster is never repeated: the repeat would be a second change, or be refused
