@@ -6,9 +6,9 @@ microhttpd_dep = dependency('libmicrohttpd')
 edge_lib = static_library('edge', [
   'recover.c', 'start.c',
   'control/admin.c', 'control/answers.c', 'control/caller.c', 'control/control.c',
-  'control/former.c', 'control/full_nodes.c', 'control/gossip.c', 'control/jobs.c',
-  'control/levels.c', 'control/load.c',
-  'control/pauses.c', 'control/planner.c', 'control/registrar.c', 'control/ring_keeper.c',
+  'control/form_driver.c', 'control/full_nodes.c', 'control/levels.c', 'control/load.c',
+  'control/membership_driver.c', 'control/pauses.c', 'control/planner.c',
+  'control/rebalancer_driver.c', 'control/register_driver.c', 'control/ring_keeper.c',
   'control/ring_shelf.c', 'control/scrub.c', 'control/status.c',
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/lookup.c',
   'loop/loop.c', 'loop/mailbox.c',

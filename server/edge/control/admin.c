@@ -4,7 +4,7 @@
  *              to be committed --> planner.c --+
  *     OP_JOB,  to look        -----------------|--> answered at once
  *     OP_UPGRADE, to look     --> levels.c ----|--> answered at once
- *              pause, cancel ..., raise -------+--> jobs.c --> the register --> admin_ordered
+ *              pause, cancel ..., raise -------+--> rebalancer_driver.c --> the register --> admin_ordered
  *
  * A plan that is committed is made anew. It is what the operator has seen unless another plan was
  * committed since, and is refused as stale then. Steps of a job that is under way do not count:

@@ -5,12 +5,12 @@
 
 #include "server/edge/control/admin.h"
 #include "server/edge/control/caller.h"
-#include "server/edge/control/former.h"
+#include "server/edge/control/form_driver.h"
 #include "server/edge/control/full_nodes.h"
-#include "server/edge/control/gossip.h"
-#include "server/edge/control/jobs.h"
 #include "server/edge/control/load.h"
-#include "server/edge/control/registrar.h"
+#include "server/edge/control/membership_driver.h"
+#include "server/edge/control/rebalancer_driver.h"
+#include "server/edge/control/register_driver.h"
 #include "server/edge/control/ring_keeper.h"
 #include "server/edge/control/ring_shelf.h"
 #include "server/edge/control/scrub.h"
@@ -54,7 +54,7 @@ int control_start(struct control *c, const struct listener_fds *peers);
 /* After loop_run has returned and the store is closed. */
 void control_deinit(struct control *c);
 
-/* ---- for caller.c and former.c, on the control thread ------------------------------------------
+/* ---- for caller.c and form_driver.c, on the control thread ------------------------------------------
  */
 
 /* What this node is as a member; slices borrow from the node. */

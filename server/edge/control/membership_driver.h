@@ -1,4 +1,4 @@
-/* gossip: ears and hands of server/core/membership, on the control thread. See gossip.c. */
+/* gossip: ears and hands of server/core/membership, on the control thread. See membership_driver.c. */
 #ifndef QUOIT_EDGE_GOSSIP_H
 #define QUOIT_EDGE_GOSSIP_H
 

@@ -15,7 +15,7 @@
  * node that is behind is brought the ring (membership_ring.c): asked for here, told here, and
  * handed to ring_keeper.c.
  */
-#include "server/edge/control/gossip.h"
+#include "server/edge/control/membership_driver.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -38,7 +38,7 @@
  * each at its address. That holds for its first moments, and for as long as it stores nothing: the
  * others may be away for hours, as after a loss of power.
  */
-#include "server/edge/control/former.h"
+#include "server/edge/control/form_driver.h"
 #include "proto/err.h"
 #include "proto/level.h"
 #include "server/core/value/ring.h"

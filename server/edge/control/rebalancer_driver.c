@@ -1,6 +1,6 @@
 /* jobs: ears and hands of server/core/rebalancer, on the control thread.
  *
- *     rings served, who is up (gossip.c) --> +------------+ --> reports, to other nodes
+ *     rings served, who is up (membership_driver.c) --> +------------+ --> reports, to other nodes
  *     reports of other nodes --------------> | rebalancer | --> rings, to the register
  *     how slots are filled, of workers ----> +------------+ --> permits, to the workers
  *     orders of operators (admin.c) --------------^   |
@@ -12,7 +12,7 @@
  * A change of the ring may have its outcome before the effects of the step that wanted it have all
  * been carried out; it waits for their end.
  */
-#include "server/edge/control/jobs.h"
+#include "server/edge/control/rebalancer_driver.h"
 
 #include "proto/err.h"
 #include "server/core/membership/verdict.h"

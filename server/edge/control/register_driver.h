@@ -1,4 +1,4 @@
-/* registrar: ears and hands of server/core/register, on the control thread. See registrar.c. */
+/* registrar: ears and hands of server/core/register, on the control thread. See register_driver.c. */
 #ifndef QUOIT_EDGE_REGISTRAR_H
 #define QUOIT_EDGE_REGISTRAR_H
 

@@ -1,6 +1,6 @@
 /* registrar: ears and hands of server/core/register, on the control thread.
  *
- *     control links (gossip.c) --> recv --> +----------+ --> gossip_send
+ *     control links (membership_driver.c) --> recv --> +----------+ --> gossip_send
  *     whoever changes rings ----> change -> | register | --> the outcome, to whoever it was
  *     the store --------------> synced ---> +----------+ --> facts to the store
  *                                                |
@@ -16,7 +16,7 @@
  * An outcome is told after the effects of its step have been carried out: whoever hears of it may
  * have the next ring ready, and begin the next step.
  */
-#include "server/edge/control/registrar.h"
+#include "server/edge/control/register_driver.h"
 
 #include "proto/err.h"
 #include "server/core/register/register_facts.h"

@@ -1,4 +1,4 @@
-/* jobs: ears and hands of server/core/rebalancer, on the control thread. See jobs.c. */
+/* jobs: ears and hands of server/core/rebalancer, on the control thread. See rebalancer_driver.c. */
 #ifndef QUOIT_EDGE_JOBS_H
 #define QUOIT_EDGE_JOBS_H
 

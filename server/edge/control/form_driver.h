@@ -1,5 +1,5 @@
 /* former: forms the cluster, joins one, or looks whether the listed peers are of ours. See
- * former.c. */
+ * form_driver.c. */
 #ifndef QUOIT_EDGE_FORMER_H
 #define QUOIT_EDGE_FORMER_H
 
