@@ -261,7 +261,7 @@ static int load_ring(struct control *c)
         control_set_ring(c, &wire);
     }
     if (rc == 0 && c->serving && wire.n_members > 1)
-        gossip_is_back(&c->gossip);
+        membership_driver_is_back(&c->membership);
     arena_deinit(&arena);
     buf_deinit(&bytes);
     return rc;
@@ -275,16 +275,16 @@ static int start_ring(struct control *c)
     if (rc < 0)
         return fail("the ring in %s cannot be read: %s", n->disk.dir, err_text(rc));
     if (rc == 0)
-        rc = former_look(&c->former, c);
+        rc = form_driver_look(&c->form, c);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
         return fail("quoit.json in %s names cluster %s, but its store has no ring: the store was "
                     "lost or replaced. Take the directory from a backup, or remove it whole to "
                     "start as a new node.",
                     n->disk.dir, LOG_ID(&n->disk.cluster_id));
     else if (n->config.join.n > 0)
-        rc = former_join(&c->former, c);
+        rc = form_driver_join(&c->form, c);
     else
-        rc = former_start(&c->former, c);
+        rc = form_driver_start(&c->form, c);
     return rc < 0 ? fail("cannot form or join a cluster: %s", err_text(rc)) : 0;
 }
 

@@ -88,7 +88,7 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
         text = text ? text : arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
         if (!text)
             return -ERR_NO_MEMORY;
-        why = jobs_why(&c->jobs, step, text, LIMIT_ERROR_TEXT_BYTES);
+        why = rebalancer_driver_why(&c->rebalancer, step, text, LIMIT_ERROR_TEXT_BYTES);
         if (!step->incarnation && !why)
             continue;
         text = why == text ? NULL : text; /* it is in use */
@@ -120,7 +120,7 @@ static uint64_t longest_pause_us(struct control *c)
     uint64_t us = 0;
 
     for (uint32_t i = 0; i < ring_wire(c->decided)->n_members; i++)
-        if (gossip_view(&c->gossip, ring_member_node(c->decided, i), &view) &&
+        if (membership_driver_view(&c->membership, ring_member_node(c->decided, i), &view) &&
             view.load.pause_us > us)
             us = view.load.pause_us;
     return us;
@@ -136,7 +136,7 @@ static void answer_job(struct control *c, struct letter *letter)
                                   .pause_us = longest_pause_us(c),
                                   .n_left_most = most_steps(ring)};
     char text[LIMIT_ERROR_TEXT_BYTES];
-    const char *why = jobs_why(&c->jobs, NULL, text, sizeof(text));
+    const char *why = rebalancer_driver_why(&c->rebalancer, NULL, text, sizeof(text));
     struct wire_response res = {.type = RESULT_JOB, .u.job = &job};
     struct arena arena;
     int rc;
@@ -237,7 +237,7 @@ static void order(struct admin *a, struct control *c, struct letter *letter,
     a->orders = o;
     event->u.order.id = o->id;
     event->u.order.until_ms = until_ms;
-    rc = jobs_order(&c->jobs, event);
+    rc = rebalancer_driver_order(&c->rebalancer, event);
     if (rc < 0) {
         struct rebalancer_effect refused = {.id = a->last_id, .error = rc};
 

@@ -55,7 +55,7 @@ static int check_start(const struct control *c, const struct wire_hello *hello, 
 /* For one more candidate. */
 static bool has_room(const struct control *c)
 {
-    if (gossip_n_outside(&c->gossip) >= LIMIT_CANDIDATES_MAX)
+    if (membership_driver_n_outside(&c->membership) >= LIMIT_CANDIDATES_MAX)
         return false;
     if (directory_n(c->node->directory) < DIRECTORY_NODES_MAX - CALLER_NUMBERS_KEPT)
         return true;
@@ -158,7 +158,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
         error = levels_meet(c, caller->node, hello);
     if (error) {
         if (error == ERR_WRONG_CLUSTER && hello->link == LINK_WORKER)
-            former_missed(&c->former, hello); /* they call members, at the address of each */
+            form_driver_missed(&c->form, hello); /* they call members, at the address of each */
         log_write(&c->node->log, is_told(c, hello, error) ? LOG_DEBUG : LOG_WARN, "refused a node",
                   "node=%s id=%s error=%s", LOG_SLICE(hello->name), LOG_ID(&hello->node_id),
                   err_name(error));
@@ -169,7 +169,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     caller->greeted = true;
     caller->node_id = hello->node_id;
     if (hello->link == LINK_WORKER) {
-        former_confirm(&c->former); /* checked: a member */
+        form_driver_confirm(&c->form); /* checked: a member */
         caller->worker_from = hello->worker_from;
         caller->worker_to = hello->worker_to % c->node->n_workers;
         return CONN_MOVE;
@@ -180,7 +180,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     send_reply(caller, 0);
     if (gossip) {
         caller->gossips = true;
-        gossip_called(&c->gossip, caller, hello);
+        membership_driver_called(&c->membership, caller, hello);
     }
     return CONN_NEXT;
 }
@@ -235,13 +235,13 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (!caller->stranger)
         conn->must_ms = loop_now_ms(conn->loop) + CALLER_IDLE_MS;
     if (msg.type == PEER_FORM && msg.u.form)
-        former_recv(&caller->control->former, caller, msg.u.form);
+        form_driver_recv(&caller->control->form, caller, msg.u.form);
     if (msg.type == PEER_GOSSIP && caller->gossips)
         conn->must_ms = 0; /* it stays: that it breaks is news */
     if (caller->gossips)
-        gossip_recv(&caller->control->gossip, conn, caller->node, &msg);
+        membership_driver_recv(&caller->control->membership, conn, caller->node, &msg);
     else if (msg.type == PEER_RING_ASK) /* one that was a member, perhaps, and has not heard */
-        gossip_recv(&caller->control->gossip, conn, DIRECTORY_NONE, &msg);
+        membership_driver_recv(&caller->control->membership, conn, DIRECTORY_NONE, &msg);
     if (caller->stranger && msg.type != PEER_GOSSIP) /* which is from before it knew */
         conn_finish(conn);                           /* it has its answer */
     return CONN_NEXT;
@@ -257,7 +257,7 @@ static void on_closed(struct conn *c)
     struct caller *caller = (struct caller *)c;
 
     if (caller->gossips)
-        gossip_caller_gone(&caller->control->gossip, caller);
+        membership_driver_caller_gone(&caller->control->membership, caller);
     free(caller);
 }
 

@@ -250,13 +250,13 @@ static void spread(struct control *c)
 
     if (c->serving)
         publish(c, c->ring);
-    if (gossip_set_ring(&c->gossip, c) < 0)
+    if (membership_driver_set_ring(&c->membership, c) < 0)
         control_die(c, "out of memory.");
-    rc = registrar_set_ring(&c->registrar, c);
+    rc = register_driver_set_ring(&c->ring_register, c);
     if (rc < 0)
         control_die(c, "what %s holds of the register cannot be used: %s.", c->node->disk.dir,
                     err_text(rc));
-    if (c->serving && jobs_set_ring(&c->jobs, c) < 0)
+    if (c->serving && rebalancer_driver_set_ring(&c->rebalancer, c) < 0)
         control_die(c, "out of memory.");
 }
 
@@ -348,10 +348,10 @@ static void close_all(struct control *c)
     tell_workers(c, LETTER_CLOSE);
     for (uint32_t i = 0; i < c->node->n_workers; i++)
         worker_loop_join(c->node->workers[i]);
-    former_stop(&c->former);
-    gossip_close(&c->gossip);
-    registrar_close(&c->registrar);
-    jobs_close(&c->jobs);
+    form_driver_stop(&c->form);
+    membership_driver_close(&c->membership);
+    register_driver_close(&c->ring_register);
+    rebalancer_driver_close(&c->rebalancer);
     ring_keeper_close(&c->keeper);
     lookup_cancel(&c->loop.uv);
     loop_close_all(&c->loop);
@@ -374,7 +374,7 @@ static void take_filling(struct control *c, const struct letter *letter)
     if (letter->u.filling.pause_us)
         load_pause(&c->load, letter->u.filling.pause_us);
     load_damaged(&c->load, letter->u.filling.filling.incarnation, letter->u.filling.damaged);
-    jobs_filling(&c->jobs, &letter->u.filling.filling);
+    rebalancer_driver_filling(&c->rebalancer, &letter->u.filling.filling);
 }
 
 static void reap(struct control *c)
@@ -386,9 +386,9 @@ static void reap(struct control *c)
     do {
         n = s->ops->reap(s, c->loop.index, done, CONTROL_REAP_MAX);
         for (size_t i = 0; i < n; i++) {
-            former_synced(&c->former, &done[i]);
+            form_driver_synced(&c->form, &done[i]);
             ring_keeper_synced(&c->keeper, c, &done[i]);
-            registrar_synced(&c->registrar, &done[i]);
+            register_driver_synced(&c->ring_register, &done[i]);
         }
     } while (n == CONTROL_REAP_MAX);
 }
@@ -441,8 +441,8 @@ void control_stop(struct control *c)
         return;
     c->stopping = true;
     listener_stop(&c->listener);
-    former_stop(&c->former);
-    gossip_stop(&c->gossip);
+    form_driver_stop(&c->form);
+    membership_driver_stop(&c->membership);
     scrub_stop(&c->scrub);
     tell_workers(c, LETTER_STOP);
     uv_timer_start(&c->stop_timer, on_stop_timeout, c->node->config.stop_ms, 0);
@@ -495,12 +495,12 @@ int control_init(struct control *c)
 
 void control_deinit(struct control *c)
 {
-    former_deinit(&c->former);
-    gossip_deinit(&c->gossip);
+    form_driver_deinit(&c->form);
+    membership_driver_deinit(&c->membership);
     ring_keeper_deinit(&c->keeper);
     ring_shelf_deinit(&c->shelf);
-    registrar_deinit(&c->registrar);
-    jobs_deinit(&c->jobs);
+    register_driver_deinit(&c->ring_register);
+    rebalancer_driver_deinit(&c->rebalancer);
     admin_deinit(&c->admin);
     letters_free(&c->questions);
     ring_unref(c->ring);

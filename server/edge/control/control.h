@@ -25,12 +25,12 @@ struct control {
     struct loop loop; /* first */
     struct node *node;
     struct listener listener; /* of peers */
-    struct former former;
-    struct gossip gossip;
+    struct form_driver form;
+    struct membership_driver membership;
     struct ring_keeper keeper;
     struct ring_shelf shelf;
-    struct registrar registrar;
-    struct jobs jobs;
+    struct register_driver ring_register;
+    struct rebalancer_driver rebalancer;
     struct admin admin;
     struct scrub scrub;
     struct load load;

@@ -1,4 +1,4 @@
-/* former: forms the cluster, joins one, or looks whether the listed peers are of ours.
+/* form_driver: forms the cluster, joins one, or looks whether the listed peers are of ours.
  *
  * The decisions are those of the pure machine in server/core/membership/form.c; this file gives it
  * ears, hands and a clock: a control link to each other address of the sorted --cluster list, the
@@ -18,12 +18,12 @@
  * and this one has promised nothing.
  *
  * On a used directory nothing is formed. The node asks each listed peer once who it is, for
- * FORMER_LOOK_MS, and after that for as long as it misses a member; who is not of our cluster is
+ * FORM_DRIVER_LOOK_MS, and after that for as long as it misses a member; who is not of our cluster is
  * asked again then, for a member may be started there yet. Members that have moved are found by
  * that, should the ring not say yet where they are; and so is a ring in which others have taken the
  * places of all whom this node knows. An answer from another cluster is told in the log;
  * it ends the process, as a mixed-up directory or list, only if it came within the first
- * FORMER_LOOK_MS, no member of our own ring has answered or come by then, and
+ * FORM_DRIVER_LOOK_MS, no member of our own ring has answered or come by then, and
  *
  *   - it was given at an address that our ring does not know: the list is another cluster's, or
  *   - two listed addresses are held by the same other cluster: the directory is an old one.
@@ -50,20 +50,20 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#define FORMER_COOKIE 1u
-#define FORMER_ARENA_BYTES WIRE_ARENA_BUDGET_RING
+#define FORM_DRIVER_COOKIE 1u
+#define FORM_DRIVER_ARENA_BYTES WIRE_ARENA_BUDGET_RING
 
 struct pledge_link {
     struct conn conn; /* first */
-    struct former *former;
+    struct form_driver *driver;
     size_t index; /* SIZE_MAX once given up */
 };
 
-static void arm(struct former *f);
+static void arm(struct form_driver *f);
 
 /* ---- effects ------------------------------------------------------------------------------- */
 
-static void run_send(struct former *f, const struct form_effect *e)
+static void run_send(struct form_driver *f, const struct form_effect *e)
 {
     struct pledge *p = &f->pledges[e->to];
     struct wire_peer msg = {.type = PEER_FORM, .u.form = &e->message};
@@ -73,7 +73,7 @@ static void run_send(struct former *f, const struct form_effect *e)
         conn_sent(&p->link->conn);
 }
 
-static void run_persist(struct former *f, const struct form_effect *e)
+static void run_persist(struct form_driver *f, const struct form_effect *e)
 {
     struct buf bytes;
 
@@ -81,13 +81,13 @@ static void run_persist(struct former *f, const struct form_effect *e)
     int rc = wire_ring_pack(e->ring, &bytes);
     levels_mark(f->control, e->ring->level);
     if (rc == 0)
-        rc = ring_keeper_submit(f->control, e->name, buf_slice(&bytes), FORMER_COOKIE);
+        rc = ring_keeper_submit(f->control, e->name, buf_slice(&bytes), FORM_DRIVER_COOKIE);
     buf_deinit(&bytes);
     f->write_error = rc; /* told after this list of effects */
     f->writing = rc == 0;
 }
 
-static void run_effect(struct former *f, const struct form_effect *e)
+static void run_effect(struct form_driver *f, const struct form_effect *e)
 {
     struct log *log = &f->control->node->log;
 
@@ -104,9 +104,9 @@ static void run_effect(struct former *f, const struct form_effect *e)
                  "cluster=%s nodes=%zu data=%s", LOG_ID(&e->ring->cluster_id), e->ring->n_members,
                  LOG_STR(f->control->node->disk.dir));
         if (f->control->node->config.cluster.n == 0)
-            f->alone_until_ms = loop_now_ms(&f->control->loop) + FORMER_ALONE_MS;
+            f->alone_until_ms = loop_now_ms(&f->control->loop) + FORM_DRIVER_ALONE_MS;
         control_set_ring(f->control, e->ring);
-        former_stop(f); /* stragglers ask, and are answered without the machine */
+        form_driver_stop(f); /* stragglers ask, and are answered without the machine */
         break;
     case FORM_EFFECT_FAIL:
         control_die(f->control, "%s.", e->why);
@@ -120,7 +120,7 @@ static void run_effect(struct former *f, const struct form_effect *e)
 }
 
 /* As if nobody had been asked yet: on the links there are it was said that we form. */
-static void forget_peers(struct former *f)
+static void forget_peers(struct form_driver *f)
 {
     for (size_t i = 0; i < f->n; i++) {
         struct pledge *p = &f->pledges[i];
@@ -137,22 +137,22 @@ static void forget_peers(struct former *f)
     }
 }
 
-static void join_instead(struct former *f)
+static void join_instead(struct form_driver *f)
 {
-    form_free(f->form);
-    f->form = NULL;
+    form_free(f->core);
+    f->core = NULL;
     f->look_until_ms = UINT64_MAX;
     log_warn(&f->control->node->log, "a listed node belongs to a cluster: joining that",
              "peers=%zu", f->n);
     forget_peers(f);
 }
 
-static void step(struct former *f, const struct form_event *event)
+static void step(struct form_driver *f, const struct form_event *event)
 {
     struct form_event in = *event;
 
     in.now_ms = loop_now_ms(&f->control->loop);
-    form_step(f->form, &in, f->effects);
+    form_step(f->core, &in, f->effects);
     for (size_t i = 0; i < f->effects->n; i++)
         run_effect(f, &f->effects->list[i]);
     if (f->write_error) {
@@ -160,17 +160,17 @@ static void step(struct former *f, const struct form_event *event)
         f->write_error = 0;
         step(f, &failed);
     }
-    if (f->form && f->joining)
+    if (f->core && f->joining)
         join_instead(f);
 }
 
 /* ---- our links ----------------------------------------------------------------------------- */
 
-static void ask_for_ring(struct former *f);
+static void ask_for_ring(struct form_driver *f);
 
 /* Once: it is tried for as long as it takes. Whoever has told us the ring closes the link after it,
  * and the others are not needed any more. */
-static void tell_silent(const struct former *f, struct pledge *p, const char *why)
+static void tell_silent(const struct form_driver *f, struct pledge *p, const char *why)
 {
     if (f->joining && !f->taking && !p->refused) {
         p->refused = ERR_UNREACHABLE;
@@ -179,7 +179,7 @@ static void tell_silent(const struct former *f, struct pledge *p, const char *wh
     }
 }
 
-static void wait_again(struct former *f, struct pledge *p)
+static void wait_again(struct form_driver *f, struct pledge *p)
 {
     struct loop *l = &f->control->loop;
 
@@ -188,8 +188,8 @@ static void wait_again(struct former *f, struct pledge *p)
     if (f->asked == p)
         f->asked = NULL;
     ask_for_ring(f);
-    backoff_failed(&p->backoff, loop_now_ms(l), &l->prng, FORMER_BACKOFF_MIN_MS,
-                   FORMER_BACKOFF_MAX_MS);
+    backoff_failed(&p->backoff, loop_now_ms(l), &l->prng, FORM_DRIVER_BACKOFF_MIN_MS,
+                   FORM_DRIVER_BACKOFF_MAX_MS);
 }
 
 static void pledge_done(struct pledge *p)
@@ -204,13 +204,13 @@ static void pledge_done(struct pledge *p)
 
 static void on_open(struct conn *conn)
 {
-    control_say_hello(((struct pledge_link *)conn)->former->control, conn, PEER_HELLO, 0);
+    control_say_hello(((struct pledge_link *)conn)->driver->control, conn, PEER_HELLO, 0);
 }
 
 /* ---- joining ------------------------------------------------------------------------------- */
 
 /* Tells once what keeps us from joining there; it is tried again. */
-static void tell_vain(struct former *f, struct pledge *p, int error, const char *why)
+static void tell_vain(struct form_driver *f, struct pledge *p, int error, const char *why)
 {
     if (p->refused != error)
         log_warn(&f->control->node->log, "cannot join yet", "peer=%s why=%s", LOG_STR(p->text),
@@ -219,7 +219,7 @@ static void tell_vain(struct former *f, struct pledge *p, int error, const char 
     conn_close(&p->link->conn, 0);
 }
 
-static void check_clusters(struct former *f, const struct pledge *p)
+static void check_clusters(struct form_driver *f, const struct pledge *p)
 {
     for (size_t i = 0; i < f->n; i++)
         if (!wire_id_is_zero(&f->pledges[i].foreign) &&
@@ -232,7 +232,7 @@ static void check_clusters(struct former *f, const struct pledge *p)
 }
 
 /* One peer, once all have been heard of. */
-static void ask_for_ring(struct former *f)
+static void ask_for_ring(struct form_driver *f)
 {
     if (!f->joining || f->asked || f->taking)
         return;
@@ -246,7 +246,7 @@ static void ask_for_ring(struct former *f)
         control_ask_ring(f->control, &f->asked->link->conn);
 }
 
-static void recv_join_hello(struct former *f, struct pledge *p, const struct wire_peer *msg)
+static void recv_join_hello(struct form_driver *f, struct pledge *p, const struct wire_peer *msg)
 {
     if (msg->error || wire_id_is_zero(&msg->u.hello.cluster_id) || !msg->u.hello.ring_epoch) {
         tell_vain(f, p, msg->error ? msg->error : ERR_NOT_READY,
@@ -264,7 +264,7 @@ static void recv_join_hello(struct former *f, struct pledge *p, const struct wir
 }
 
 /* The ring is checked as one from a file would be: whoever answers was named by the operator. */
-static void recv_join_ring(struct former *f, struct pledge *p, const struct wire_peer *msg)
+static void recv_join_ring(struct form_driver *f, struct pledge *p, const struct wire_peer *msg)
 {
     struct control *c = f->control;
     const struct wire_ring *wire = msg->u.ring_reply;
@@ -294,7 +294,7 @@ static void recv_join_ring(struct former *f, struct pledge *p, const struct wire
              LOG_ID(&wire->cluster_id), wire->epoch, LOG_STR(p->text));
 }
 
-void former_ring_lost(struct former *f)
+void form_driver_ring_lost(struct form_driver *f)
 {
     f->taking = false; /* links that broke meanwhile, and those that will, are dialled again */
 }
@@ -312,7 +312,7 @@ static bool in_ring(const struct ring *ring, const char *address)
 }
 
 /* Whether what this peer answered means that our data does not belong here; see above. */
-static bool condemns(const struct former *f, const struct pledge *p)
+static bool condemns(const struct form_driver *f, const struct pledge *p)
 {
     if (f->judged || wire_id_is_zero(&p->foreign))
         return false;
@@ -325,7 +325,7 @@ static bool condemns(const struct former *f, const struct pledge *p)
 }
 
 /* All have answered, and what they say would end us: a member may yet come by. */
-static bool waits_for_members(const struct former *f)
+static bool waits_for_members(const struct form_driver *f)
 {
     if (f->confirmed || loop_now_ms(&f->control->loop) >= f->look_until_ms)
         return false;
@@ -335,7 +335,7 @@ static bool waits_for_members(const struct former *f)
     return false;
 }
 
-static bool is_done(const struct former *f)
+static bool is_done(const struct form_driver *f)
 {
     for (size_t i = 0; i < f->n; i++)
         if (f->pledges[i].phase != PLEDGE_DONE)
@@ -344,27 +344,27 @@ static bool is_done(const struct former *f)
 }
 
 /* It may have moved, and start later than this node. */
-static bool misses_member(const struct former *f)
+static bool misses_member(const struct form_driver *f)
 {
     const struct control *c = f->control;
     struct membership_view view;
 
     for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++)
-        if (!gossip_view(&c->gossip, ring_member_node(c->ring, i), &view) ||
+        if (!membership_driver_view(&c->membership, ring_member_node(c->ring, i), &view) ||
             view.state != MEMBER_ALIVE)
             return true;
     return false;
 }
 
 /* A machine that was started without its disk answers as a stranger until that is mended. */
-static void ask_strangers_again(struct former *f)
+static void ask_strangers_again(struct form_driver *f)
 {
     for (size_t i = 0; i < f->n; i++)
         if (f->pledges[i].phase == PLEDGE_DONE && f->pledges[i].stranger)
             f->pledges[i].phase = PLEDGE_WAITING;
 }
 
-static void end_look(struct former *f)
+static void end_look(struct form_driver *f)
 {
     const struct wire_id *ours = &f->control->node->disk.cluster_id;
 
@@ -378,28 +378,28 @@ static void end_look(struct former *f)
         log_info(&f->control->node->log, "the listed peers have been looked at", "confirmed=%s",
                  f->confirmed ? "yes" : "no");
     f->judged = true;
-    f->look_until_ms = loop_now_ms(&f->control->loop) + FORMER_LOOK_MS;
+    f->look_until_ms = loop_now_ms(&f->control->loop) + FORM_DRIVER_LOOK_MS;
     ask_strangers_again(f);
     if (is_done(f) || !misses_member(f))
-        former_stop(f);
+        form_driver_stop(f);
 }
 
-static void looked_at(struct former *f, struct pledge *p)
+static void looked_at(struct form_driver *f, struct pledge *p)
 {
     pledge_done(p);
     if (!f->judged && is_done(f) && !waits_for_members(f))
         end_look(f);
 }
 
-static void recv_look(struct former *f, struct pledge *p, const struct wire_hello *hello)
+static void recv_look(struct form_driver *f, struct pledge *p, const struct wire_hello *hello)
 {
     struct node *n = f->control->node;
     bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id);
 
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {
-        former_confirm(f);
-        gossip_found(&f->control->gossip, &hello->node_id, &p->address);
+        form_driver_confirm(f);
+        membership_driver_found(&f->control->membership, &hello->node_id, &p->address);
     } else if (!ours && !wire_id_is_zero(&hello->cluster_id) &&
                !wire_id_equal(&hello->cluster_id, &p->foreign)) {
         p->foreign = hello->cluster_id;
@@ -415,20 +415,20 @@ static void recv_look(struct former *f, struct pledge *p, const struct wire_hell
     looked_at(f, p);
 }
 
-static void recv_look_ring(struct former *f, struct pledge *p, const struct wire_ring *ring)
+static void recv_look_ring(struct form_driver *f, struct pledge *p, const struct wire_ring *ring)
 {
     if (ring)
         (void)ring_keeper_hear(&f->control->keeper, f->control, ring);
     looked_at(f, p);
 }
 
-void former_confirm(struct former *f)
+void form_driver_confirm(struct form_driver *f)
 {
     f->confirmed = true;
 }
 
 /* It became a cluster without being told to, and nothing would be lost with it. */
-static bool may_be_stray(const struct former *f)
+static bool may_be_stray(const struct form_driver *f)
 {
     const struct control *c = f->control;
 
@@ -436,7 +436,7 @@ static bool may_be_stray(const struct former *f)
            (loop_now_ms(&c->loop) < f->alone_until_ms || load_is_nothing(&c->load));
 }
 
-void former_missed(struct former *f, const struct wire_hello *hello)
+void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
 {
     struct disk *d = &f->control->node->disk;
     char why[DISK_WHY_BYTES] = "";
@@ -456,12 +456,12 @@ void former_missed(struct former *f, const struct wire_hello *hello)
 
 /* ---- answers to our hello ------------------------------------------------------------------ */
 
-static void recv_reply(struct former *f, size_t index, const struct wire_peer *msg)
+static void recv_reply(struct form_driver *f, size_t index, const struct wire_peer *msg)
 {
     struct pledge *p = &f->pledges[index];
     const struct wire_hello *hello = &msg->u.hello;
 
-    if (!f->form && !f->joining) {
+    if (!f->core && !f->joining) {
         recv_look(f, p, hello);
         return;
     }
@@ -492,25 +492,25 @@ static void recv_reply(struct former *f, size_t index, const struct wire_peer *m
     step(f, &event);
 }
 
-static void recv_form(struct former *f, size_t index, const struct wire_form *msg)
+static void recv_form(struct form_driver *f, size_t index, const struct wire_form *msg)
 {
     struct form_event event = {.type = FORM_EVENT_MESSAGE, .from = index, .message = msg};
-    if (f->form)
+    if (f->core)
         step(f, &event);
 }
 
-static void recv_ring(struct former *f, struct pledge *p, const struct wire_peer *msg)
+static void recv_ring(struct form_driver *f, struct pledge *p, const struct wire_peer *msg)
 {
     if (f->joining)
         recv_join_ring(f, p, msg);
-    else if (!f->form)
+    else if (!f->core)
         recv_look_ring(f, p, msg->u.ring_reply);
 }
 
 static enum conn_verdict on_frame(struct conn *conn, struct slice body)
 {
     struct pledge_link *link = (struct pledge_link *)conn;
-    struct former *f = link->former;
+    struct form_driver *f = link->driver;
     struct wire_peer msg;
 
     arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
@@ -535,7 +535,7 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
 
     if (link->index == SIZE_MAX)
         return;
-    struct pledge *p = &link->former->pledges[link->index];
+    struct pledge *p = &link->driver->pledges[link->index];
     if (p->broken != error)
         log_warn(c->loop->log, "closed a link", "peer=%s error=%s", LOG_STR(p->text),
                  err_name(error));
@@ -545,7 +545,7 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
 static void on_closed(struct conn *conn)
 {
     struct pledge_link *link = (struct pledge_link *)conn;
-    struct former *f = link->former;
+    struct form_driver *f = link->driver;
 
     if (link->index != SIZE_MAX && f->active) {
         struct pledge *p = &f->pledges[link->index];
@@ -556,7 +556,7 @@ static void on_closed(struct conn *conn)
                     conn->os_error ? conn_why(conn)
                                    : "no node answers: is it the address of its --peer-listen?");
         wait_again(f, p);
-        if (was_up && f->form)
+        if (was_up && f->core)
             step(f, &event);
         if (f->active)
             arm(f);
@@ -571,12 +571,12 @@ static const struct conn_handler handler = {.on_open = on_open,
                                             .peer = true};
 
 /* Others are told where to call us: on their own machines, if that is a loopback address. */
-static void check_reachable(const struct former *f, const struct pledge *p,
+static void check_reachable(const struct form_driver *f, const struct pledge *p,
                             const struct sockaddr *to)
 {
     const struct config *k = &f->control->node->config;
 
-    if ((f->form || f->joining) && !k->peer_advertise.host[0] &&
+    if ((f->core || f->joining) && !k->peer_advertise.host[0] &&
         address_all_loopback(&k->peer_listen_at) &&
         !address_is_loopback((const struct sockaddr_storage *)to))
         control_die(f->control,
@@ -587,7 +587,7 @@ static void check_reachable(const struct former *f, const struct pledge *p,
 
 static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struct sockaddr *to)
 {
-    struct former *f = ctx;
+    struct form_driver *f = ctx;
     struct pledge *p = &f->pledges[index];
 
     if (!f->active || p->phase != PLEDGE_LOOKING_UP)
@@ -597,11 +597,11 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
     struct pledge_link *link = to ? calloc(1, sizeof(*link)) : NULL;
     if (link) {
         struct loop *l = &f->control->loop;
-        link->former = f;
+        link->driver = f;
         link->index = index;
         p->phase = PLEDGE_DIALLING;
         p->link = link;
-        if (conn_dial(&link->conn, l, &handler, to, loop_now_ms(l) + FORMER_HELLO_MS) == 0)
+        if (conn_dial(&link->conn, l, &handler, to, loop_now_ms(l) + FORM_DRIVER_HELLO_MS) == 0)
             return;
         p->link = NULL;
         free(link);
@@ -613,9 +613,9 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
 
 /* ---- time ---------------------------------------------------------------------------------- */
 
-static void on_timer(uv_timer_t *timer)
+static void on_form_timer(uv_timer_t *timer)
 {
-    struct former *f = timer->data;
+    struct form_driver *f = timer->data;
     struct loop *l = &f->control->loop;
     uint64_t now_ms = loop_now_ms(l);
     struct form_event tick = {.type = FORM_EVENT_TICK};
@@ -628,27 +628,27 @@ static void on_timer(uv_timer_t *timer)
         if (lookup_start(&l->uv, &p->address, p->attempt++, on_looked_up, f, (uint32_t)i, 0) < 0)
             wait_again(f, p);
     }
-    if (f->form && form_deadline_ms(f->form) <= now_ms)
+    if (f->core && form_deadline_ms(f->core) <= now_ms)
         step(f, &tick);
-    if (f->active && !f->form && now_ms >= f->look_until_ms)
+    if (f->active && !f->core && now_ms >= f->look_until_ms)
         end_look(f);
     if (f->active)
         arm(f);
 }
 
-static void arm(struct former *f)
+static void arm(struct form_driver *f)
 {
-    uint64_t first_ms = f->form ? form_deadline_ms(f->form) : f->look_until_ms;
+    uint64_t first_ms = f->core ? form_deadline_ms(f->core) : f->look_until_ms;
 
     for (size_t i = 0; i < f->n; i++)
         if (f->pledges[i].phase == PLEDGE_WAITING && f->pledges[i].backoff.retry_ms < first_ms)
             first_ms = f->pledges[i].backoff.retry_ms;
-    loop_set_timer(&f->timer, on_timer, first_ms);
+    loop_set_timer(&f->timer, on_form_timer, first_ms);
 }
 
 /* ---- callers ------------------------------------------------------------------------------- */
 
-static size_t sender_of(const struct former *f, const struct caller *caller,
+static size_t sender_of(const struct form_driver *f, const struct caller *caller,
                         const struct wire_form *msg)
 {
     for (size_t i = 0; i < f->n; i++)
@@ -661,7 +661,7 @@ static size_t sender_of(const struct former *f, const struct caller *caller,
     return f->n;
 }
 
-void former_recv(struct former *f, struct caller *caller, const struct wire_form *msg)
+void form_driver_recv(struct form_driver *f, struct caller *caller, const struct wire_form *msg)
 {
     struct control *c = f->control;
 
@@ -674,8 +674,8 @@ void former_recv(struct former *f, struct caller *caller, const struct wire_form
             caller_send(caller, &out);
         return;
     }
-    size_t from = f->form ? sender_of(f, caller, msg) : 0;
-    if (!f->form)
+    size_t from = f->core ? sender_of(f, caller, msg) : 0;
+    if (!f->core)
         return;
     if (from == f->n) {
         log_warn(&c->node->log, "a node that is not in our --cluster list wants to form with us",
@@ -687,11 +687,11 @@ void former_recv(struct former *f, struct caller *caller, const struct wire_form
         arm(f);
 }
 
-void former_synced(struct former *f, const struct store_done *done)
+void form_driver_synced(struct form_driver *f, const struct store_done *done)
 {
     struct form_event event = {.type = FORM_EVENT_SYNCED, .error = done->error};
 
-    if (done->cookie != FORMER_COOKIE || !f->form || !f->writing)
+    if (done->cookie != FORM_DRIVER_COOKIE || !f->core || !f->writing)
         return;
     f->writing = false;
     step(f, &event);
@@ -706,7 +706,7 @@ static int by_text(const void *a, const void *b)
     return strcmp(((const struct pledge *)a)->text, ((const struct pledge *)b)->text);
 }
 
-static int set_list(struct former *f, const struct config_addresses *list)
+static int set_list(struct form_driver *f, const struct config_addresses *list)
 {
     const struct node *node = f->control->node;
 
@@ -732,10 +732,10 @@ static int set_list(struct former *f, const struct config_addresses *list)
     return 0;
 }
 
-static int begin(struct former *f, struct control *c, const struct config_addresses *list)
+static int begin(struct form_driver *f, struct control *c, const struct config_addresses *list)
 {
     f->control = c;
-    arena_init(&f->arena, FORMER_ARENA_BYTES);
+    arena_init(&f->arena, FORM_DRIVER_ARENA_BYTES);
     int rc = set_list(f, list);
     if (rc < 0)
         return rc;
@@ -746,7 +746,7 @@ static int begin(struct former *f, struct control *c, const struct config_addres
 }
 
 /* A proposal that this node has synced before: it must go on with it. 0, 1 (none), negative. */
-static int load_proposal(struct former *f, struct wire_ring *ret)
+static int load_proposal(struct form_driver *f, struct wire_ring *ret)
 {
     struct store *s = f->control->node->store;
     struct buf bytes;
@@ -760,7 +760,7 @@ static int load_proposal(struct former *f, struct wire_ring *ret)
     return rc;
 }
 
-int former_start(struct former *f, struct control *c)
+int form_driver_start(struct form_driver *f, struct control *c)
 {
     const struct config *config = &c->node->config;
     struct form_config fc = {.replicas = config->replicas};
@@ -787,14 +787,14 @@ int former_start(struct former *f, struct control *c)
     if (rc < 0)
         return rc;
     fc.proposal = rc == 0 ? &proposal : NULL;
-    f->form = form_new(&fc);
-    if (!f->form)
+    f->core = form_new(&fc);
+    if (!f->core)
         return -ERR_NO_MEMORY;
     arm(f);
     return 0;
 }
 
-int former_join(struct former *f, struct control *c)
+int form_driver_join(struct form_driver *f, struct control *c)
 {
     struct wire_ring proposal;
     int rc = begin(f, c, &c->node->config.join);
@@ -817,7 +817,7 @@ int former_join(struct former *f, struct control *c)
     return 0;
 }
 
-int former_look(struct former *f, struct control *c)
+int form_driver_look(struct form_driver *f, struct control *c)
 {
     const struct config *config = &c->node->config;
     const struct config_addresses *list = config->cluster.n ? &config->cluster : &config->join;
@@ -834,12 +834,12 @@ int former_look(struct former *f, struct control *c)
         return rc;
     for (size_t i = 0; i < f->n; i++)
         f->pledges[i].known = in_ring(c->decided, f->pledges[i].text);
-    f->look_until_ms = loop_now_ms(&c->loop) + FORMER_LOOK_MS;
+    f->look_until_ms = loop_now_ms(&c->loop) + FORM_DRIVER_LOOK_MS;
     arm(f);
     return 0;
 }
 
-void former_stop(struct former *f)
+void form_driver_stop(struct form_driver *f)
 {
     if (!f->active)
         return;
@@ -849,9 +849,9 @@ void former_stop(struct former *f)
         pledge_done(&f->pledges[i]);
 }
 
-void former_deinit(struct former *f)
+void form_driver_deinit(struct form_driver *f)
 {
-    form_free(f->form);
+    form_free(f->core);
     free(f->effects);
     free(f->pledges);
     if (f->control)

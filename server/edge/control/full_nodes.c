@@ -6,7 +6,7 @@ static bool is_full(const struct control *c, uint32_t node)
 {
     struct membership_view view;
 
-    return gossip_view(&c->gossip, node, &view) && (view.load.flags & LOAD_NO_SPACE);
+    return membership_driver_view(&c->membership, node, &view) && (view.load.flags & LOAD_NO_SPACE);
 }
 
 void full_nodes_look(struct full_nodes *f, struct control *c)

@@ -173,7 +173,8 @@ static bool is_away(struct control *c, uint32_t member, uint32_t level)
     uint32_t node = ring_member_node(c->decided, member);
     struct membership_view view;
 
-    return node != 0 && (!gossip_view(&c->gossip, node, &view) || !verdict_is_up(view.state));
+    return node != 0 &&
+           (!membership_driver_view(&c->membership, node, &view) || !verdict_is_up(view.state));
 }
 
 /* "n1, n2 and 3 more", of the members that are so. Returns how many they are. */

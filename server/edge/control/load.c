@@ -257,12 +257,12 @@ void load_look(struct load *l)
     l->now.flags = (l->now.flags & ~(uint32_t)LOAD_UPROOTED) | (l->uprooted ? LOAD_UPROOTED : 0);
     look_at_work(l, c->node, loop_now_ms(&c->loop));
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
-    gossip_set_load(&c->gossip, &l->now);
+    membership_driver_set_load(&c->membership, &l->now);
     full_nodes_look(&c->full_nodes, c);
     ask_workers(c);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_load_timer(uv_timer_t *timer)
 {
     load_look(timer->data);
 }
@@ -276,5 +276,5 @@ void load_start(struct load *l, struct control *c)
     l->timer.data = l;
     anchors_drop(&l->anchors, &c->node->disk, c->node->config.log_dir);
     load_look(l);
-    uv_timer_start(&l->timer, on_timer, LOAD_TICK_MS, LOAD_TICK_MS);
+    uv_timer_start(&l->timer, on_load_timer, LOAD_TICK_MS, LOAD_TICK_MS);
 }

@@ -1,4 +1,4 @@
-/* gossip: ears and hands of server/core/membership, on the control thread.
+/* membership_driver: ears and hands of server/core/membership, on the control thread.
  *
  * Messages go over control links. A node dials another when it has something to say and there is no
  * link between the two, in whichever direction; what it has to say waits meanwhile, within bounds.
@@ -31,7 +31,7 @@
 
 struct gossip_link {
     struct conn conn; /* first */
-    struct gossip *gossip;
+    struct membership_driver *gossip;
     struct gossip_peer *peer;
     bool up;
     bool usurped; /* another cluster answers */
@@ -56,16 +56,16 @@ struct gossip_peer {
     struct buf waiting;     /* packed */
 };
 
-static void feed(struct gossip *g, struct membership_event *event);
+static void feed(struct membership_driver *g, struct membership_event *event);
 
 /* ---- links --------------------------------------------------------------------------------- */
 
-static uint64_t now_ms(const struct gossip *g)
+static uint64_t now_ms(const struct membership_driver *g)
 {
     return loop_now_ms(&g->control->loop);
 }
 
-static void wait_again(struct gossip *g, struct gossip_peer *p)
+static void wait_again(struct membership_driver *g, struct gossip_peer *p)
 {
     backoff_failed(&p->backoff, now_ms(g), &g->control->loop.prng, GOSSIP_BACKOFF_MIN_MS,
                    GOSSIP_BACKOFF_MAX_MS);
@@ -73,7 +73,7 @@ static void wait_again(struct gossip *g, struct gossip_peer *p)
     buf_init(&p->waiting);
 }
 
-static void tell_link_down(struct gossip *g, const struct gossip_peer *p)
+static void tell_link_down(struct membership_driver *g, const struct gossip_peer *p)
 {
     struct membership_event event = {.type = MEMBERSHIP_LINK_DOWN, .u.link.node = p->node};
 
@@ -81,7 +81,8 @@ static void tell_link_down(struct gossip *g, const struct gossip_peer *p)
         feed(g, &event);
 }
 
-static void tell_link_up(struct gossip *g, struct gossip_peer *p, const struct wire_hello *hello)
+static void tell_link_up(struct membership_driver *g, struct gossip_peer *p,
+                         const struct wire_hello *hello)
 {
     struct membership_event event = {
         .type = MEMBERSHIP_LINK_UP,
@@ -100,7 +101,8 @@ static void on_open(struct conn *conn)
 }
 
 /* The answering node must be the one that was meant, of our cluster, and no older process. */
-static int check_reply(struct gossip *g, const struct gossip_peer *p, const struct wire_peer *msg)
+static int check_reply(struct membership_driver *g, const struct gossip_peer *p,
+                       const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
     struct node *n = g->control->node;
@@ -123,7 +125,7 @@ static int check_reply(struct gossip *g, const struct gossip_peer *p, const stru
 }
 
 /* Once for each reason: it is asked again and again. */
-static void tell_refused(const struct gossip *g, struct gossip_peer *p, int error)
+static void tell_refused(const struct membership_driver *g, struct gossip_peer *p, int error)
 {
     if (error && error != p->refused)
         log_write(&g->control->node->log, err_retryable(error) ? LOG_INFO : LOG_WARN,
@@ -134,7 +136,7 @@ static void tell_refused(const struct gossip *g, struct gossip_peer *p, int erro
 
 /* A member has heard of a later start of this node. Or a copy of our directory answers in that
  * member's place: only if it was started later is it the node. */
-static bool is_outdated(const struct gossip *g, const struct wire_peer *msg)
+static bool is_outdated(const struct membership_driver *g, const struct wire_peer *msg)
 {
     const struct disk *d = &g->control->node->disk;
     const struct wire_hello *hello = &msg->u.hello;
@@ -144,7 +146,7 @@ static bool is_outdated(const struct gossip *g, const struct wire_peer *msg)
             (hello->boot > d->boot && wire_id_equal(&hello->cluster_id, &d->cluster_id)));
 }
 
-static bool is_foreign(const struct gossip *g, const struct wire_hello *hello)
+static bool is_foreign(const struct membership_driver *g, const struct wire_hello *hello)
 {
     return !wire_id_is_zero(&hello->cluster_id) &&
            !wire_id_equal(&hello->cluster_id, &g->control->node->disk.cluster_id);
@@ -227,7 +229,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     else if (!link->up && msg.type == PEER_RING_REPLY)
         recv_successors_ring(link, msg.u.ring_reply);
     else if (link->up)
-        gossip_recv(link->gossip, conn, link->peer->node, &msg);
+        membership_driver_recv(link->gossip, conn, link->peer->node, &msg);
     return CONN_NEXT;
 }
 
@@ -240,7 +242,7 @@ static void on_closed(struct conn *conn)
 {
     struct gossip_link *link = (struct gossip_link *)conn;
     struct gossip_peer *p = link->peer;
-    struct gossip *g = link->gossip;
+    struct membership_driver *g = link->gossip;
 
     p->usurped = link->usurped;
     free(link);
@@ -262,7 +264,7 @@ static const struct conn_handler handler = {.on_open = on_open,
 
 static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct sockaddr *to)
 {
-    struct gossip *g = ctx;
+    struct membership_driver *g = ctx;
     struct gossip_peer *p = g->peers[node];
     struct gossip_link *link;
 
@@ -285,14 +287,14 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct
 }
 
 /* Where it says it is. Who has not said so may be where it was, or where it was found. */
-static void look_where(struct gossip *g, struct gossip_peer *p, struct address *ret)
+static void look_where(struct membership_driver *g, struct gossip_peer *p, struct address *ret)
 {
     if (directory_address(g->control->node->directory, p->node, ret))
         return;
     *ret = p->found_address.host[0] && p->attempt % 2 == 0 ? p->found_address : p->ring_address;
 }
 
-static void dial(struct gossip *g, struct gossip_peer *p)
+static void dial(struct membership_driver *g, struct gossip_peer *p)
 {
     struct address address;
 
@@ -309,7 +311,8 @@ static void dial(struct gossip *g, struct gossip_peer *p)
 
 /* ---- what membership wants ----------------------------------------------------------------- */
 
-static struct gossip_peer *peer_of(struct gossip *g, uint32_t node, const struct wire_id *id)
+static struct gossip_peer *peer_of(struct membership_driver *g, uint32_t node,
+                                   const struct wire_id *id)
 {
     struct gossip_peer *p = g->peers[node];
 
@@ -333,7 +336,7 @@ static void say_to(struct conn *conn, const struct wire_peer *msg)
         conn_sent(conn);
 }
 
-static void say(struct gossip *g, uint32_t node, struct wire_peer *msg)
+static void say(struct membership_driver *g, uint32_t node, struct wire_peer *msg)
 {
     struct gossip_peer *p = g->peers[node];
     struct conn *conn;
@@ -351,14 +354,15 @@ static void say(struct gossip *g, uint32_t node, struct wire_peer *msg)
     dial(g, p);
 }
 
-static void say_gossip(struct gossip *g, uint32_t node, const struct wire_gossip *gossip)
+static void say_gossip(struct membership_driver *g, uint32_t node, const struct wire_gossip *gossip)
 {
     struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = gossip};
 
     say(g, node, &msg);
 }
 
-void gossip_send(struct gossip *g, const struct wire_id *to, const struct wire_peer *msg)
+void membership_driver_send(struct membership_driver *g, const struct wire_id *to,
+                            const struct wire_peer *msg)
 {
     uint32_t node = directory_find(g->control->node->directory, to);
     struct wire_peer out = *msg;
@@ -368,7 +372,7 @@ void gossip_send(struct gossip *g, const struct wire_id *to, const struct wire_p
 }
 
 /* To every member that is up. */
-static void say_to_members(struct gossip *g, const struct wire_peer *msg)
+static void say_to_members(struct membership_driver *g, const struct wire_peer *msg)
 {
     for (uint32_t node = 1; node < LIMIT_NODES_MAX && !g->stopped; node++) {
         const struct gossip_peer *p = g->peers[node];
@@ -380,7 +384,7 @@ static void say_to_members(struct gossip *g, const struct wire_peer *msg)
 }
 
 /* Whole, to every member. */
-static void push_whole(struct gossip *g, struct slice ring)
+static void push_whole(struct membership_driver *g, struct slice ring)
 {
     struct wire_ring wire;
     struct wire_peer msg = {.type = PEER_RING_REPLY, .u.ring_reply = &wire};
@@ -392,7 +396,7 @@ static void push_whole(struct gossip *g, struct slice ring)
     arena_deinit(&arena);
 }
 
-void gossip_push_ring(struct gossip *g, uint64_t epoch, struct slice ring)
+void membership_driver_push_ring(struct membership_driver *g, uint64_t epoch, struct slice ring)
 {
     const struct shelved_ring *from = ring_shelf_find(&g->control->shelf, epoch - 1);
     size_t each_max = GOSSIP_PUSH_BYTES_MAX / ring_wire(g->control->ring)->n_members;
@@ -409,7 +413,7 @@ void gossip_push_ring(struct gossip *g, uint64_t epoch, struct slice ring)
     buf_deinit(&patch);
 }
 
-void gossip_tell_epoch(struct gossip *g)
+void membership_driver_tell_epoch(struct membership_driver *g)
 {
     static const struct wire_gossip nothing = {.kind = GOSSIP_RUMOURS};
     struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = &nothing};
@@ -418,14 +422,14 @@ void gossip_tell_epoch(struct gossip *g)
 }
 
 /* The ring of that very epoch, if it is on the shelf. */
-static const struct shelved_ring *shelved(const struct gossip *g, uint64_t epoch)
+static const struct shelved_ring *shelved(const struct membership_driver *g, uint64_t epoch)
 {
     const struct shelved_ring *ring = ring_shelf_find(&g->control->shelf, epoch);
 
     return ring && ring->epoch == epoch ? ring : NULL;
 }
 
-static void ask_for_ring(struct gossip *g, uint32_t node)
+static void ask_for_ring(struct membership_driver *g, uint32_t node)
 {
     const struct shelved_ring *ours = shelved(g, ring_epoch(g->control->decided));
     struct wire_peer msg = {.type = PEER_RING_ASK,
@@ -435,7 +439,7 @@ static void ask_for_ring(struct gossip *g, uint32_t node)
 }
 
 /* What has changed since the ring that the asker has. False: we do not know that one. */
-static bool tell_patch(struct gossip *g)
+static bool tell_patch(struct membership_driver *g)
 {
     const struct shelved_ring *from = shelved(g, g->asker_epoch);
     const struct shelved_ring *to = shelved(g, ring_epoch(g->control->decided));
@@ -453,7 +457,7 @@ static bool tell_patch(struct gossip *g)
     return r == 0;
 }
 
-static void tell_ring(struct gossip *g, int error)
+static void tell_ring(struct membership_driver *g, int error)
 {
     struct wire_peer msg = {.type = PEER_RING_REPLY,
                             .ring_epoch = ring_epoch(g->control->decided),
@@ -464,7 +468,7 @@ static void tell_ring(struct gossip *g, int error)
         say_to(g->asker, &msg);
 }
 
-static void take_ring(struct gossip *g, uint32_t node)
+static void take_ring(struct membership_driver *g, uint32_t node)
 {
     struct control *c = g->control;
 
@@ -474,7 +478,7 @@ static void take_ring(struct gossip *g, uint32_t node)
     g->ring_lost = ring_keeper_take(&c->keeper, c, g->told) < 0;
 }
 
-static void log_refused(struct gossip *g, uint32_t node, const char *why)
+static void log_refused(struct membership_driver *g, uint32_t node, const char *why)
 {
     log_error(&g->control->node->log, "the ring that a member has is not taken",
               "node=%s epoch=%" PRIu64 " ours=%" PRIu64 " why=%s", LOG_STR(g->peers[node]->name),
@@ -489,7 +493,7 @@ static const char *const outside_text[] = {"not heard of yet", "candidate is the
                                            "candidate is suspected to be down", "candidate is down",
                                            "candidate has stopped"};
 
-static void tell_workers(struct gossip *g, uint32_t node, enum wire_member_state state)
+static void tell_workers(struct membership_driver *g, uint32_t node, enum wire_member_state state)
 {
     struct event event = {.type = EVENT_NODE_SEEN, .u.node_seen = {.node = node, .state = state}};
 
@@ -497,7 +501,7 @@ static void tell_workers(struct gossip *g, uint32_t node, enum wire_member_state
 }
 
 /* Where it says it is now: for whoever dials it, workers too. */
-static void take_address(struct gossip *g, uint32_t node, struct slice said)
+static void take_address(struct membership_driver *g, uint32_t node, struct slice said)
 {
     struct address address;
 
@@ -505,7 +509,7 @@ static void take_address(struct gossip *g, uint32_t node, struct slice said)
         directory_set_address(g->control->node->directory, node, &address);
 }
 
-static void look_at(struct gossip *g, uint32_t node)
+static void look_at(struct membership_driver *g, uint32_t node)
 {
     struct membership_view view;
     struct gossip_peer *p;
@@ -524,14 +528,14 @@ static void look_at(struct gossip *g, uint32_t node)
     if (p->state == view.state || (!member && !p->name[0])) /* its name comes with its profile */
         return;
     p->state = view.state;
-    jobs_seen(&g->control->jobs, node, &view);
+    rebalancer_driver_seen(&g->control->rebalancer, node, &view);
     log_write(&g->control->node->log, member && view.state == MEMBER_DOWN ? LOG_WARN : LOG_INFO,
               member ? state_text[view.state] : outside_text[view.state],
               "node=%s id=%s boot=%" PRIu64, LOG_STR(p->name), LOG_ID(&p->id), view.boot);
     tell_workers(g, node, view.state);
 }
 
-static void tell_clock(struct gossip *g, const struct membership_effect *e)
+static void tell_clock(struct membership_driver *g, const struct membership_effect *e)
 {
     struct control *c = g->control;
     bool off = !e->clock.right || e->clock.behind_ms > 0;
@@ -555,7 +559,7 @@ static void tell_clock(struct gossip *g, const struct membership_effect *e)
         control_die(c, "out of memory.");
 }
 
-static void carry_out(struct gossip *g)
+static void carry_out(struct membership_driver *g)
 {
     for (uint32_t i = 0; i < g->effects.n; i++) {
         const struct membership_effect *e = &g->effects.list[i];
@@ -590,17 +594,17 @@ static void carry_out(struct gossip *g)
     }
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_membership_timer(uv_timer_t *timer)
 {
     struct membership_event event = {.type = MEMBERSHIP_TICK};
-    struct gossip *g = timer->data;
+    struct membership_driver *g = timer->data;
 
     feed(g, &event);
-    jobs_look(&g->control->jobs); /* which rings members serve */
+    rebalancer_driver_look(&g->control->rebalancer); /* which rings members serve */
     admin_look(&g->control->admin, g->control);
 }
 
-static void feed(struct gossip *g, struct membership_event *event)
+static void feed(struct membership_driver *g, struct membership_event *event)
 {
     int r;
 
@@ -614,15 +618,16 @@ static void feed(struct gossip *g, struct membership_event *event)
         event->type = MEMBERSHIP_MORE;
     } while (r == STEP_MORE);
     if (g->ring_lost) {
-        gossip_ring_lost(g);
+        membership_driver_ring_lost(g);
         return;
     }
-    loop_set_timer(&g->timer, on_timer, membership_deadline_ms(g->core));
+    loop_set_timer(&g->timer, on_membership_timer, membership_deadline_ms(g->core));
 }
 
 /* ---- links of others ----------------------------------------------------------------------- */
 
-void gossip_called(struct gossip *g, struct caller *caller, const struct wire_hello *hello)
+void membership_driver_called(struct membership_driver *g, struct caller *caller,
+                              const struct wire_hello *hello)
 {
     struct gossip_peer *p =
         g->core && !g->stopped ? peer_of(g, caller->node, &caller->node_id) : NULL;
@@ -635,7 +640,7 @@ void gossip_called(struct gossip *g, struct caller *caller, const struct wire_he
     tell_link_up(g, p, hello);
 }
 
-static void recv_gossip(struct gossip *g, uint32_t node, const struct wire_peer *msg)
+static void recv_gossip(struct membership_driver *g, uint32_t node, const struct wire_peer *msg)
 {
     struct membership_event event = {
         .type = MEMBERSHIP_MESSAGE,
@@ -644,7 +649,7 @@ static void recv_gossip(struct gossip *g, uint32_t node, const struct wire_peer 
     feed(g, &event);
 }
 
-static void recv_ring_ask(struct gossip *g, struct conn *conn, uint32_t node,
+static void recv_ring_ask(struct membership_driver *g, struct conn *conn, uint32_t node,
                           const struct wire_peer *msg)
 {
     struct membership_event event = {.type = MEMBERSHIP_RING_ASKED,
@@ -658,7 +663,7 @@ static void recv_ring_ask(struct gossip *g, struct conn *conn, uint32_t node,
 }
 
 /* NULL: it could not be told. */
-static void recv_ring(struct gossip *g, uint32_t node, const struct wire_ring *ring)
+static void recv_ring(struct membership_driver *g, uint32_t node, const struct wire_ring *ring)
 {
     struct membership_event event = {.type = MEMBERSHIP_RING_REPLY,
                                      .u.reply = {.node = node, .ring = ring}};
@@ -672,7 +677,8 @@ static void recv_ring(struct gossip *g, uint32_t node, const struct wire_ring *r
     g->told = NULL;
 }
 
-static void recv_ring_patch(struct gossip *g, uint32_t node, const struct wire_ring_patch *patch)
+static void recv_ring_patch(struct membership_driver *g, uint32_t node,
+                            const struct wire_ring_patch *patch)
 {
     struct wire_ring ring;
     struct arena arena;
@@ -703,18 +709,19 @@ static void pass_on(struct control *c, const struct wire_id *from, const struct 
     case PEER_REGISTER_PREPARE_REPLY:
     case PEER_REGISTER_ACCEPT:
     case PEER_REGISTER_ACCEPT_REPLY:
-        registrar_recv(&c->registrar, from, msg);
+        register_driver_recv(&c->ring_register, from, msg);
         break;
     case PEER_REPORT:
     case PEER_REPORT_REPLY:
     case PEER_MARK:
     case PEER_MARK_REPLY:
-        jobs_recv(&c->jobs, from, msg);
+        rebalancer_driver_recv(&c->rebalancer, from, msg);
         break;
     }
 }
 
-void gossip_recv(struct gossip *g, struct conn *conn, uint32_t node, const struct wire_peer *msg)
+void membership_driver_recv(struct membership_driver *g, struct conn *conn, uint32_t node,
+                            const struct wire_peer *msg)
 {
     if (msg->type == PEER_GOSSIP)
         recv_gossip(g, node, msg);
@@ -728,7 +735,7 @@ void gossip_recv(struct gossip *g, struct conn *conn, uint32_t node, const struc
         pass_on(g->control, &g->peers[node]->id, msg);
 }
 
-void gossip_ring_lost(struct gossip *g)
+void membership_driver_ring_lost(struct membership_driver *g)
 {
     struct membership_event event = {.type = MEMBERSHIP_RING_LOST};
 
@@ -736,7 +743,7 @@ void gossip_ring_lost(struct gossip *g)
     feed(g, &event);
 }
 
-void gossip_caller_gone(struct gossip *g, struct caller *caller)
+void membership_driver_caller_gone(struct membership_driver *g, struct caller *caller)
 {
     struct gossip_peer *p = caller->node < LIMIT_NODES_MAX ? g->peers[caller->node] : NULL;
 
@@ -753,7 +760,7 @@ static uint32_t intern(void *ctx, const struct wire_id *id)
     return directory_intern(ctx, id);
 }
 
-static int start(struct gossip *g, struct control *c)
+static int start(struct membership_driver *g, struct control *c)
 {
     struct membership_config config = {.boot = c->node->disk.boot,
                                        .seed = prng_next(&c->loop.prng),
@@ -770,11 +777,11 @@ static int start(struct gossip *g, struct control *c)
         return -ERR_NO_MEMORY;
     uv_timer_init(&c->loop.uv, &g->timer);
     g->timer.data = g;
-    gossip_set_load(g, &c->load.now); /* a new node has looked before there was a ring */
+    membership_driver_set_load(g, &c->load.now); /* a new node has looked before there was a ring */
     return 0;
 }
 
-static void take_member(struct gossip *g, uint32_t node, const struct wire_member *m)
+static void take_member(struct membership_driver *g, uint32_t node, const struct wire_member *m)
 {
     struct gossip_peer *p = node < LIMIT_NODES_MAX ? peer_of(g, node, &m->id) : NULL;
 
@@ -785,7 +792,7 @@ static void take_member(struct gossip *g, uint32_t node, const struct wire_membe
         p->ring_address = (struct address){0};
 }
 
-int gossip_set_ring(struct gossip *g, struct control *c)
+int membership_driver_set_ring(struct membership_driver *g, struct control *c)
 {
     const struct wire_ring *w = ring_wire(c->ring);
     struct membership_event event = {.type = MEMBERSHIP_EXPECT,
@@ -802,7 +809,8 @@ int gossip_set_ring(struct gossip *g, struct control *c)
     return 0;
 }
 
-void gossip_found(struct gossip *g, const struct wire_id *id, const struct address *address)
+void membership_driver_found(struct membership_driver *g, const struct wire_id *id,
+                             const struct address *address)
 {
     uint32_t node = directory_find(g->control->node->directory, id);
     struct gossip_peer *p = node < LIMIT_NODES_MAX ? g->peers[node] : NULL;
@@ -816,21 +824,21 @@ void gossip_found(struct gossip *g, const struct wire_id *id, const struct addre
         dial(g, p);
 }
 
-void gossip_set_load(struct gossip *g, const struct wire_load *load)
+void membership_driver_set_load(struct membership_driver *g, const struct wire_load *load)
 {
     struct membership_event event = {.type = MEMBERSHIP_LOAD, .u.load = *load};
 
     feed(g, &event);
 }
 
-void gossip_is_back(struct gossip *g)
+void membership_driver_is_back(struct membership_driver *g)
 {
     struct membership_event event = {.type = MEMBERSHIP_BACK};
 
     feed(g, &event);
 }
 
-struct membership_stats gossip_stats(const struct gossip *g)
+struct membership_stats membership_driver_stats(const struct membership_driver *g)
 {
     struct membership_stats stats = {0};
 
@@ -839,17 +847,18 @@ struct membership_stats gossip_stats(const struct gossip *g)
     return stats;
 }
 
-bool gossip_view(const struct gossip *g, uint32_t node, struct membership_view *ret)
+bool membership_driver_view(const struct membership_driver *g, uint32_t node,
+                            struct membership_view *ret)
 {
     return g->core && membership_view(g->core, node, ret);
 }
 
-bool gossip_is_usurped(const struct gossip *g, uint32_t node)
+bool membership_driver_is_usurped(const struct membership_driver *g, uint32_t node)
 {
     return node < LIMIT_NODES_MAX && g->peers[node] && g->peers[node]->usurped;
 }
 
-uint32_t gossip_n_outside(const struct gossip *g)
+uint32_t membership_driver_n_outside(const struct membership_driver *g)
 {
     uint32_t n = 0;
 
@@ -861,21 +870,21 @@ uint32_t gossip_n_outside(const struct gossip *g)
     return n;
 }
 
-void gossip_stop(struct gossip *g)
+void membership_driver_stop(struct membership_driver *g)
 {
     struct membership_event event = {.type = MEMBERSHIP_STOP};
 
     feed(g, &event);
 }
 
-void gossip_close(struct gossip *g)
+void membership_driver_close(struct membership_driver *g)
 {
     if (g->core && !g->stopped)
         uv_timer_stop(&g->timer);
     g->stopped = true;
 }
 
-void gossip_deinit(struct gossip *g)
+void membership_driver_deinit(struct membership_driver *g)
 {
     for (uint32_t i = 0; i < LIMIT_NODES_MAX; i++) {
         if (g->peers[i])

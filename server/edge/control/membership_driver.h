@@ -1,6 +1,6 @@
-/* gossip: ears and hands of server/core/membership, on the control thread. See membership_driver.c. */
-#ifndef QUOIT_EDGE_GOSSIP_H
-#define QUOIT_EDGE_GOSSIP_H
+/* membership_driver: ears and hands of server/core/membership, on the control thread. See membership_driver.c. */
+#ifndef QUOIT_EDGE_MEMBERSHIP_DRIVER_H
+#define QUOIT_EDGE_MEMBERSHIP_DRIVER_H
 
 #include "server/core/membership/membership.h"
 #include "server/edge/loop/backoff.h"
@@ -27,7 +27,7 @@ struct control;
 
 struct gossip_peer;
 
-struct gossip {
+struct membership_driver {
     struct control *control;
     struct membership *core; /* NULL: there is no ring yet */
     struct membership_effects effects;
@@ -44,42 +44,48 @@ struct gossip {
 };
 
 /* Once the ring is known, and with each new one. 0 or -ERR_NO_MEMORY. */
-int gossip_set_ring(struct gossip *g, struct control *c);
+int membership_driver_set_ring(struct membership_driver *g, struct control *c);
 /* A member has answered at an address that this node was given: it may not be where the ring says.
  * Who is no member is not looked for. */
-void gossip_found(struct gossip *g, const struct wire_id *id, const struct address *address);
+void membership_driver_found(struct membership_driver *g, const struct wire_id *id,
+                             const struct address *address);
 /* What this node holds and does, to be told with the next messages. */
-void gossip_set_load(struct gossip *g, const struct wire_load *load);
+void membership_driver_set_load(struct membership_driver *g, const struct wire_load *load);
 /* This node is a member since an earlier run. */
-void gossip_is_back(struct gossip *g);
+void membership_driver_is_back(struct membership_driver *g);
 /* What membership counts; all zero before there is a ring. */
-struct membership_stats gossip_stats(const struct gossip *g);
+struct membership_stats membership_driver_stats(const struct membership_driver *g);
 /* How a node is seen. False: nothing is known of it, not even that it should be there. */
-bool gossip_view(const struct gossip *g, uint32_t node, struct membership_view *ret);
+bool membership_driver_view(const struct membership_driver *g, uint32_t node,
+                            struct membership_view *ret);
 /* Another cluster answered when this node was dialled last. */
-bool gossip_is_usurped(const struct gossip *g, uint32_t node);
+bool membership_driver_is_usurped(const struct membership_driver *g, uint32_t node);
 /* Nodes that are there and in no ring. */
-uint32_t gossip_n_outside(const struct gossip *g);
+uint32_t membership_driver_n_outside(const struct membership_driver *g);
 /* A control message to a node, if it is known; may be lost. */
-void gossip_send(struct gossip *g, const struct wire_id *to, const struct wire_peer *msg);
+void membership_driver_send(struct membership_driver *g, const struct wire_id *to,
+                            const struct wire_peer *msg);
 /* Sends a packed ring that was decided here to every member that is up, before it is durable and
  * served here: others sync it meanwhile. What has changed since the one before it, or else all of
  * it; if that is too much for so many members, they ask for it when they hear of it. */
-void gossip_push_ring(struct gossip *g, uint64_t epoch, struct slice ring);
+void membership_driver_push_ring(struct membership_driver *g, uint64_t epoch, struct slice ring);
 /* Lets every member that is up know at once which ring we have: who has an older one asks. */
-void gossip_tell_epoch(struct gossip *g);
+void membership_driver_tell_epoch(struct membership_driver *g);
 /* Says goodbye. */
-void gossip_stop(struct gossip *g);
-void gossip_close(struct gossip *g); /* before the loop's handles are closed */
-void gossip_deinit(struct gossip *g);
+void membership_driver_stop(struct membership_driver *g);
+void membership_driver_close(
+    struct membership_driver *g); /* before the loop's handles are closed */
+void membership_driver_deinit(struct membership_driver *g);
 
 /* For caller.c: a member has made a control link; it says something (or one who is no member asks
  * for the ring: DIRECTORY_NONE), and is answered there; it is closed. */
-void gossip_called(struct gossip *g, struct caller *caller, const struct wire_hello *hello);
-void gossip_recv(struct gossip *g, struct conn *conn, uint32_t node, const struct wire_peer *msg);
-void gossip_caller_gone(struct gossip *g, struct caller *caller);
+void membership_driver_called(struct membership_driver *g, struct caller *caller,
+                              const struct wire_hello *hello);
+void membership_driver_recv(struct membership_driver *g, struct conn *conn, uint32_t node,
+                            const struct wire_peer *msg);
+void membership_driver_caller_gone(struct membership_driver *g, struct caller *caller);
 
 /* For ring_keeper.c: the ring that was to be taken could not be written. */
-void gossip_ring_lost(struct gossip *g);
+void membership_driver_ring_lost(struct membership_driver *g);
 
 #endif

@@ -92,9 +92,9 @@ static uint32_t find_candidates(const struct work *w, struct slice text,
     uint32_t n = 0;
 
     for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++)
-        if (gossip_view(&w->c->gossip, node, &view) && view.profile && view.profile->candidate &&
-            verdict_is_up(view.state) && ring_member_of(w->out->ring, &view.id) < 0 &&
-            is_meant(text, &view.profile->member)) {
+        if (membership_driver_view(&w->c->membership, node, &view) && view.profile &&
+            view.profile->candidate && verdict_is_up(view.state) &&
+            ring_member_of(w->out->ring, &view.id) < 0 && is_meant(text, &view.profile->member)) {
             *ret = view;
             n++;
         }
@@ -229,7 +229,7 @@ static void look_at_members(struct work *w)
     struct membership_view view;
 
     for (uint32_t i = 0; i < ring->n_members; i++) {
-        if (!gossip_view(&w->c->gossip, ring_member_node(w->out->ring, i), &view))
+        if (!membership_driver_view(&w->c->membership, ring_member_node(w->out->ring, i), &view))
             continue;
         take_state(w, &view);
         is_counted[i] = verdict_is_up(view.state) && view.load.n_bytes > 0;

@@ -1,4 +1,4 @@
-/* jobs: ears and hands of server/core/rebalancer, on the control thread.
+/* rebalancer_driver: ears and hands of server/core/rebalancer, on the control thread.
  *
  *     rings served, who is up (membership_driver.c) --> +------------+ --> reports, to other nodes
  *     reports of other nodes --------------> | rebalancer | --> rings, to the register
@@ -38,7 +38,7 @@ static uint64_t share_of(uint64_t per_s, uint32_t n_workers)
     return per_s && per_s < n_workers ? 1 : per_s / n_workers;
 }
 
-static void tell_permit(const struct jobs *j, const struct rebalancer_effect *e)
+static void tell_permit(const struct rebalancer_driver *j, const struct rebalancer_effect *e)
 {
     uint32_t n_workers = j->control->node->n_workers;
     struct event event = {.type = EVENT_PERMIT, .u.permit = e->permit};
@@ -49,9 +49,9 @@ static void tell_permit(const struct jobs *j, const struct rebalancer_effect *e)
 }
 
 static void on_changed(struct control *c, enum register_outcome outcome, const char *why);
-static void begin_mark(struct jobs *j, uint32_t level);
+static void begin_mark(struct rebalancer_driver *j, uint32_t level);
 
-static void carry_out(struct jobs *j)
+static void carry_out(struct rebalancer_driver *j)
 {
     struct control *c = j->control;
 
@@ -60,13 +60,13 @@ static void carry_out(struct jobs *j)
 
         switch (e->type) {
         case REBALANCER_SEND:
-            gossip_send(&c->gossip, &e->to, &e->msg);
+            membership_driver_send(&c->membership, &e->to, &e->msg);
             break;
         case REBALANCER_CHANGE:
-            registrar_change(&c->registrar, e->ring, e->until_ms, on_changed);
+            register_driver_change(&c->ring_register, e->ring, e->until_ms, on_changed);
             break;
         case REBALANCER_READ:
-            registrar_change(&c->registrar, (struct slice){0}, e->until_ms, on_changed);
+            register_driver_change(&c->ring_register, (struct slice){0}, e->until_ms, on_changed);
             break;
         case REBALANCER_PERMIT:
             tell_permit(j, e);
@@ -83,16 +83,16 @@ static void carry_out(struct jobs *j)
 
 /* ---- events -------------------------------------------------------------------------------- */
 
-static void feed(struct jobs *j, struct rebalancer_event *event);
+static void feed(struct rebalancer_driver *j, struct rebalancer_event *event);
 
-static void on_timer(uv_timer_t *timer)
+static void on_rebalancer_timer(uv_timer_t *timer)
 {
     struct rebalancer_event event = {.type = REBALANCER_TICK};
 
     feed(timer->data, &event);
 }
 
-static void step(struct jobs *j, struct rebalancer_event *event)
+static void step(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
     event->now_ms = loop_now_ms(&j->control->loop);
     event->wall_ms = loop_wall_ms(&j->control->loop);
@@ -102,7 +102,7 @@ static void step(struct jobs *j, struct rebalancer_event *event)
     j->stepping = false;
 }
 
-static void feed(struct jobs *j, struct rebalancer_event *event)
+static void feed(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
     if (!j->core || j->stopped)
         return;
@@ -110,21 +110,21 @@ static void feed(struct jobs *j, struct rebalancer_event *event)
     while (j->has_outcome) {
         struct rebalancer_event changed = {.type = REBALANCER_CHANGED,
                                            .u.changed = {.outcome = j->outcome,
-                                                         .epoch = j->control->registrar.epoch,
+                                                         .epoch = j->control->ring_register.epoch,
                                                          .why = j->why}};
 
         j->has_outcome = false;
         step(j, &changed);
     }
-    loop_set_timer(&j->timer, on_timer, rebalancer_deadline_ms(j->core));
+    loop_set_timer(&j->timer, on_rebalancer_timer, rebalancer_deadline_ms(j->core));
 }
 
 static void on_changed(struct control *c, enum register_outcome outcome, const char *why)
 {
-    struct jobs *j = &c->jobs;
+    struct rebalancer_driver *j = &c->rebalancer;
     struct rebalancer_event event = {
         .type = REBALANCER_CHANGED,
-        .u.changed = {.outcome = outcome, .epoch = c->registrar.epoch, .why = why}};
+        .u.changed = {.outcome = outcome, .epoch = c->ring_register.epoch, .why = why}};
 
     if (!j->stepping) {
         feed(j, &event);
@@ -140,7 +140,7 @@ static void on_changed(struct control *c, enum register_outcome outcome, const c
 /* On a thread of libuv's: it waits for the disk, and for the store's own writer. */
 static void write_mark(uv_work_t *work)
 {
-    struct jobs *j = work->data;
+    struct rebalancer_driver *j = work->data;
     struct store *s = j->control->node->store;
 
     j->mark_error = s->ops->mark(s, STORE_FORMAT_RELEASED + j->mark_level, j->mark_why);
@@ -148,7 +148,7 @@ static void write_mark(uv_work_t *work)
 
 static void on_marked(uv_work_t *work, int status)
 {
-    struct jobs *j = work->data;
+    struct rebalancer_driver *j = work->data;
     struct rebalancer_event event = {.type = REBALANCER_MARKED,
                                      .u.marked = {.level = j->mark_level, .error = j->mark_error}};
 
@@ -163,21 +163,22 @@ static void on_marked(uv_work_t *work, int status)
 }
 
 /* One at a time, as the core has it. */
-static void begin_mark(struct jobs *j, uint32_t level)
+static void begin_mark(struct rebalancer_driver *j, uint32_t level)
 {
     j->mark_level = level;
     j->mark.data = j;
     uv_queue_work(&j->control->loop.uv, &j->mark, write_mark, on_marked);
 }
 
-void jobs_filling(struct jobs *j, const struct wire_filling *filling)
+void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling)
 {
     struct rebalancer_event event = {.type = REBALANCER_FILLING, .u.filling = *filling};
 
     feed(j, &event);
 }
 
-void jobs_recv(struct jobs *j, const struct wire_id *from, const struct wire_peer *msg)
+void rebalancer_driver_recv(struct rebalancer_driver *j, const struct wire_id *from,
+                            const struct wire_peer *msg)
 {
     struct rebalancer_event event = {.type = REBALANCER_MESSAGE,
                                      .u.message = {.from = *from, .msg = msg}};
@@ -185,7 +186,7 @@ void jobs_recv(struct jobs *j, const struct wire_id *from, const struct wire_pee
     feed(j, &event);
 }
 
-int jobs_order(struct jobs *j, struct rebalancer_event *event)
+int rebalancer_driver_order(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
     if (!j->core || j->stopped)
         return -ERR_NOT_READY;
@@ -194,12 +195,13 @@ int jobs_order(struct jobs *j, struct rebalancer_event *event)
     return 0;
 }
 
-const char *jobs_why(const struct jobs *j, const struct wire_step *step, char *text, size_t bytes)
+const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struct wire_step *step,
+                                  char *text, size_t bytes)
 {
     struct membership_view view;
     bool known = step && step->member < ring_wire(j->control->decided)->n_members &&
-                 gossip_view(&j->control->gossip,
-                             ring_member_node(j->control->decided, step->member), &view);
+                 membership_driver_view(&j->control->membership,
+                                        ring_member_node(j->control->decided, step->member), &view);
 
     return j->core ? rebalancer_why(j->core, step, known ? &view.load : NULL, text, bytes) : NULL;
 }
@@ -210,14 +212,15 @@ const char *jobs_why(const struct jobs *j, const struct wire_step *step, char *t
  * follow, neither drives a job nor votes: to the others it is not there. Nor is who has a ring that
  * was recovered since ours: we are about to hear of that, and a ring of ours that it helped to
  * decide would stand against its own. */
-static bool is_apart(const struct jobs *j, const struct membership_view *view)
+static bool is_apart(const struct rebalancer_driver *j, const struct membership_view *view)
 {
     uint64_t ours = ring_epoch(j->control->decided), theirs = view->ring_epoch;
 
     return theirs && (theirs > ours ? theirs - ours : ours - theirs) > REGISTER_RECOVER_EPOCHS / 2;
 }
 
-void jobs_seen(struct jobs *j, uint32_t node, const struct membership_view *view)
+void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
+                            const struct membership_view *view)
 {
     struct rebalancer_event event = {.type = REBALANCER_SEEN, .u.seen = {.id = view->id}};
     enum seen seen;
@@ -234,7 +237,7 @@ void jobs_seen(struct jobs *j, uint32_t node, const struct membership_view *view
 }
 
 /* Who is no member any more is forgotten. */
-void jobs_look(struct jobs *j)
+void rebalancer_driver_look(struct rebalancer_driver *j)
 {
     const struct ring *ring = j->core ? j->control->decided : NULL;
     bool is_member[LIMIT_NODES_MAX] = {false};
@@ -248,8 +251,8 @@ void jobs_look(struct jobs *j)
         if (node >= LIMIT_NODES_MAX)
             continue;
         is_member[node] = true;
-        if (gossip_view(&j->control->gossip, node, &view))
-            jobs_seen(j, node, &view);
+        if (membership_driver_view(&j->control->membership, node, &view))
+            rebalancer_driver_seen(j, node, &view);
     }
     for (uint32_t node = 0; node < LIMIT_NODES_MAX; node++)
         if (!is_member[node])
@@ -272,7 +275,7 @@ static uint32_t replaced_by(const struct wire_ring *ring, const struct wire_job 
 }
 
 /* What has become of the last job since the ring before. */
-static void tell_job(struct jobs *j)
+static void tell_job(struct rebalancer_driver *j)
 {
     const struct wire_ring *ring = ring_wire(j->control->decided);
     const struct wire_job *job = ring->n_jobs ? &ring->jobs[ring->n_jobs - 1] : NULL;
@@ -289,7 +292,7 @@ static void tell_job(struct jobs *j)
                  ring->n_steps, replaced_by(ring, job));
 }
 
-static int start(struct jobs *j, struct control *c)
+static int start(struct rebalancer_driver *j, struct control *c)
 {
     j->control = c;
     j->core = rebalancer_new(&c->node->disk.node_id, prng_next(&c->loop.prng));
@@ -302,7 +305,7 @@ static int start(struct jobs *j, struct control *c)
     return 0;
 }
 
-int jobs_set_ring(struct jobs *j, struct control *c)
+int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct control *c)
 {
     struct rebalancer_event event = {.type = REBALANCER_RING, .u.ring = c->decided};
     int rc = j->core ? 0 : start(j, c);
@@ -311,20 +314,20 @@ int jobs_set_ring(struct jobs *j, struct control *c)
         return rc;
     tell_job(j);
     feed(j, &event);
-    jobs_look(j);
+    rebalancer_driver_look(j);
     return 0;
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-void jobs_close(struct jobs *j)
+void rebalancer_driver_close(struct rebalancer_driver *j)
 {
     if (j->core && !j->stopped)
         uv_timer_stop(&j->timer);
     j->stopped = true;
 }
 
-void jobs_deinit(struct jobs *j)
+void rebalancer_driver_deinit(struct rebalancer_driver *j)
 {
     rebalancer_free(j->core);
 }

@@ -1,6 +1,6 @@
-/* jobs: ears and hands of server/core/rebalancer, on the control thread. See rebalancer_driver.c. */
-#ifndef QUOIT_EDGE_JOBS_H
-#define QUOIT_EDGE_JOBS_H
+/* rebalancer_driver: ears and hands of server/core/rebalancer, on the control thread. See rebalancer_driver.c. */
+#ifndef QUOIT_EDGE_REBALANCER_DRIVER_H
+#define QUOIT_EDGE_REBALANCER_DRIVER_H
 
 #include "server/core/membership/membership.h"
 #include "server/core/rebalancer/rebalancer.h"
@@ -9,7 +9,7 @@
 
 struct control;
 
-struct jobs {
+struct rebalancer_driver {
     struct control *control;
     struct rebalancer *core; /* NULL: no ring has named this node */
     struct rebalancer_effects effects;
@@ -29,21 +29,25 @@ struct jobs {
 };
 
 /* A newer ring is served. 0 or -ERR_NO_MEMORY. */
-int jobs_set_ring(struct jobs *j, struct control *c);
+int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct control *c);
 /* How a node is seen: gossip tells each change. */
-void jobs_seen(struct jobs *j, uint32_t node, const struct membership_view *view);
+void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
+                            const struct membership_view *view);
 /* The same of all members, for what else may have changed. */
-void jobs_look(struct jobs *j);
+void rebalancer_driver_look(struct rebalancer_driver *j);
 /* A worker tells how the filling of a slot comes on. */
-void jobs_filling(struct jobs *j, const struct wire_filling *filling);
+void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling);
 /* A report, or the answer to one, that a node has sent over its control link. */
-void jobs_recv(struct jobs *j, const struct wire_id *from, const struct wire_peer *msg);
+void rebalancer_driver_recv(struct rebalancer_driver *j, const struct wire_id *from,
+                            const struct wire_peer *msg);
 /* An order: fills in type and times but until_ms. admin_ordered tells the outcome, perhaps before
  * this returns. 0, or -ERR_NOT_READY: no ring names this node. */
-int jobs_order(struct jobs *j, struct rebalancer_event *event);
+int rebalancer_driver_order(struct rebalancer_driver *j, struct rebalancer_event *event);
 /* Why a step does not go on; NULL: why nothing does. As rebalancer_why. */
-const char *jobs_why(const struct jobs *j, const struct wire_step *step, char *text, size_t bytes);
-void jobs_close(struct jobs *j); /* before the loop's handles are closed */
-void jobs_deinit(struct jobs *j);
+const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struct wire_step *step,
+                                  char *text, size_t bytes);
+void rebalancer_driver_close(
+    struct rebalancer_driver *j); /* before the loop's handles are closed */
+void rebalancer_driver_deinit(struct rebalancer_driver *j);
 
 #endif

@@ -1,4 +1,4 @@
-/* registrar: ears and hands of server/core/register, on the control thread.
+/* register_driver: ears and hands of server/core/register, on the control thread.
  *
  *     control links (membership_driver.c) --> recv --> +----------+ --> gossip_send
  *     whoever changes rings ----> change -> | register | --> the outcome, to whoever it was
@@ -26,18 +26,18 @@
 #include <inttypes.h>
 
 /* Tells the register's writes from the others of control, which are small numbers. */
-#define REGISTRAR_COOKIES (1ull << 63)
+#define REGISTER_DRIVER_COOKIES (1ull << 63)
 /* Operations: one that somebody has asked for, and our own question at the start. */
-#define REGISTRAR_ASKED 1u
-#define REGISTRAR_START 2u
+#define REGISTER_DRIVER_ASKED 1u
+#define REGISTER_DRIVER_START 2u
 
-static void feed(struct registrar *r, struct register_event *event);
+static void feed(struct register_driver *r, struct register_event *event);
 
 /* ---- effects ------------------------------------------------------------------------------- */
 
-static void store(struct registrar *r, const struct register_effect *e)
+static void store(struct register_driver *r, const struct register_effect *e)
 {
-    int rc = ring_keeper_submit(r->control, e->name, e->value, REGISTRAR_COOKIES | e->cookie);
+    int rc = ring_keeper_submit(r->control, e->name, e->value, REGISTER_DRIVER_COOKIES | e->cookie);
 
     if (rc < 0) {
         r->lost_cookie = e->cookie; /* one fact is written at a time */
@@ -46,7 +46,7 @@ static void store(struct registrar *r, const struct register_effect *e)
 }
 
 /* Also of what an outcome tells: another may have decided it, and have told nobody. */
-static void publish(struct registrar *r, const struct register_effect *e)
+static void publish(struct register_driver *r, const struct register_effect *e)
 {
     struct control *c = r->control;
 
@@ -57,17 +57,17 @@ static void publish(struct registrar *r, const struct register_effect *e)
     r->epoch = e->epoch;
     log_debug(&r->control->node->log, "a ring has been decided", "epoch=%" PRIu64, e->epoch);
     ring_keeper_publish(&r->control->keeper, r->control, e->epoch, e->ring);
-    gossip_push_ring(&r->control->gossip, e->epoch, e->ring);
+    membership_driver_push_ring(&r->control->membership, e->epoch, e->ring);
 }
 
-static void carry_out(struct registrar *r)
+static void carry_out(struct register_driver *r)
 {
     for (uint32_t i = 0; i < r->effects.n; i++) {
         const struct register_effect *e = &r->effects.list[i];
 
         switch (e->type) {
         case REGISTER_SEND:
-            gossip_send(&r->control->gossip, &e->to, &e->msg);
+            membership_driver_send(&r->control->membership, &e->to, &e->msg);
             break;
         case REGISTER_STORE:
             store(r, e);
@@ -78,7 +78,7 @@ static void carry_out(struct registrar *r)
         case REGISTER_DONE:
             if (e->ring.len > 0)
                 publish(r, e);
-            if (e->id != REGISTRAR_ASKED)
+            if (e->id != REGISTER_DRIVER_ASKED)
                 break;
             r->has_outcome = true;
             r->outcome = e->outcome;
@@ -90,7 +90,7 @@ static void carry_out(struct registrar *r)
 
 /* ---- events -------------------------------------------------------------------------------- */
 
-static void on_timer(uv_timer_t *timer)
+static void on_register_timer(uv_timer_t *timer)
 {
     struct register_event event = {.type = REGISTER_TICK};
 
@@ -98,9 +98,9 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* Once: it stays so. */
-static void tell_forgotten(struct registrar *r)
+static void tell_forgotten(struct register_driver *r)
 {
-    if (r->has_told_forgotten || registrar_stats(r).n_forgotten == 0)
+    if (r->has_told_forgotten || register_driver_stats(r).n_forgotten == 0)
         return;
     r->has_told_forgotten = true;
     log_error(&r->control->node->log,
@@ -109,7 +109,7 @@ static void tell_forgotten(struct registrar *r)
               "epoch=%" PRIu64, r->epoch);
 }
 
-static void step(struct registrar *r, struct register_event *event)
+static void step(struct register_driver *r, struct register_event *event)
 {
     event->now_ms = loop_now_ms(&r->control->loop);
     register_step(r->core, event, &r->effects);
@@ -117,7 +117,7 @@ static void step(struct registrar *r, struct register_event *event)
     tell_forgotten(r);
 }
 
-static void feed(struct registrar *r, struct register_event *event)
+static void feed(struct register_driver *r, struct register_event *event)
 {
     if (!r->core || r->stopped)
         return;
@@ -130,28 +130,29 @@ static void feed(struct registrar *r, struct register_event *event)
         r->lost_cookie = 0;
         step(r, &lost);
     }
-    loop_set_timer(&r->timer, on_timer, register_deadline_ms(r->core));
+    loop_set_timer(&r->timer, on_register_timer, register_deadline_ms(r->core));
     if (r->has_outcome) {
         r->has_outcome = false;
         r->told(r->control, r->outcome, r->why);
     }
 }
 
-void registrar_change(struct registrar *r, struct slice ring, uint64_t until_ms,
-                      registrar_told *told)
+void register_driver_change(struct register_driver *r, struct slice ring, uint64_t until_ms,
+                            register_driver_told *told)
 {
     struct register_event event = {.type = REGISTER_READ,
-                                   .u.read = {.id = REGISTRAR_ASKED, .until_ms = until_ms}};
+                                   .u.read = {.id = REGISTER_DRIVER_ASKED, .until_ms = until_ms}};
 
     if (ring.len > 0)
         event = (struct register_event){
             .type = REGISTER_CHANGE,
-            .u.change = {.id = REGISTRAR_ASKED, .until_ms = until_ms, .ring = ring}};
+            .u.change = {.id = REGISTER_DRIVER_ASKED, .until_ms = until_ms, .ring = ring}};
     r->told = told;
     feed(r, &event);
 }
 
-void registrar_recv(struct registrar *r, const struct wire_id *from, const struct wire_peer *msg)
+void register_driver_recv(struct register_driver *r, const struct wire_id *from,
+                          const struct wire_peer *msg)
 {
     struct register_event event = {.type = REGISTER_MESSAGE,
                                    .u.message = {.from = *from, .msg = msg}};
@@ -159,17 +160,17 @@ void registrar_recv(struct registrar *r, const struct wire_id *from, const struc
     feed(r, &event);
 }
 
-void registrar_synced(struct registrar *r, const struct store_done *done)
+void register_driver_synced(struct register_driver *r, const struct store_done *done)
 {
     struct register_event event = {
         .type = REGISTER_STORED,
-        .u.stored = {.cookie = done->cookie & ~REGISTRAR_COOKIES, .error = done->error}};
+        .u.stored = {.cookie = done->cookie & ~REGISTER_DRIVER_COOKIES, .error = done->error}};
 
-    if (done->cookie & REGISTRAR_COOKIES)
+    if (done->cookie & REGISTER_DRIVER_COOKIES)
         feed(r, &event);
 }
 
-struct register_stats registrar_stats(const struct registrar *r)
+struct register_stats register_driver_stats(const struct register_driver *r)
 {
     struct register_stats stats = {0};
 
@@ -207,17 +208,17 @@ static bool is_later(const struct control *c, struct slice fact)
 }
 
 /* Until there is an answer: nothing can be changed before. */
-static void find_out(struct registrar *r)
+static void find_out(struct register_driver *r)
 {
     struct register_event event = {.type = REGISTER_READ,
-                                   .u.read = {.id = REGISTRAR_START, .until_ms = UINT64_MAX}};
+                                   .u.read = {.id = REGISTER_DRIVER_START, .until_ms = UINT64_MAX}};
 
     log_info(&r->control->node->log, "asking which ring holds", "served=%" PRIu64,
              ring_epoch(r->control->decided));
     feed(r, &event);
 }
 
-static int start(struct registrar *r, struct control *c, struct slice ring)
+static int start(struct register_driver *r, struct control *c, struct slice ring)
 {
     struct register_config config = {.self = c->node->disk.node_id,
                                      .boot = c->node->disk.boot,
@@ -249,7 +250,7 @@ static int start(struct registrar *r, struct control *c, struct slice ring)
     return 0;
 }
 
-int registrar_set_ring(struct registrar *r, struct control *c)
+int register_driver_set_ring(struct register_driver *r, struct control *c)
 {
     struct register_event event = {.type = REGISTER_RING};
     uint64_t epoch = ring_epoch(c->decided);
@@ -272,14 +273,14 @@ int registrar_set_ring(struct registrar *r, struct control *c)
     return rc;
 }
 
-void registrar_close(struct registrar *r)
+void register_driver_close(struct register_driver *r)
 {
     if (r->core && !r->stopped)
         uv_timer_stop(&r->timer);
     r->stopped = true;
 }
 
-void registrar_deinit(struct registrar *r)
+void register_driver_deinit(struct register_driver *r)
 {
     register_free(r->core);
 }

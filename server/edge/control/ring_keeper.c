@@ -93,7 +93,7 @@ static uint64_t served_epoch(const struct control *c)
 
 static void write_next(struct ring_keeper *k, struct control *c);
 
-static void on_timer(uv_timer_t *timer)
+static void on_ring_keeper_timer(uv_timer_t *timer)
 {
     struct control *c = timer->data;
 
@@ -114,7 +114,7 @@ static void try_later(struct ring_keeper *k, struct control *c)
         uv_timer_init(&c->loop.uv, &k->timer);
     k->has_timer = k->resting = true;
     k->timer.data = c;
-    uv_timer_start(&k->timer, on_timer, RING_KEEPER_RETRY_MS, 0);
+    uv_timer_start(&k->timer, on_ring_keeper_timer, RING_KEEPER_RETRY_MS, 0);
 }
 
 static int write_now(struct ring_keeper *k, struct control *c)
@@ -134,8 +134,8 @@ static void lost(struct ring_keeper *k, struct control *c)
         return;
     }
     drop(&k->now);
-    gossip_ring_lost(&c->gossip);
-    former_ring_lost(&c->former);
+    membership_driver_ring_lost(&c->membership);
+    form_driver_ring_lost(&c->form);
 }
 
 static void write_next(struct ring_keeper *k, struct control *c)
@@ -262,9 +262,9 @@ static void serve(struct ring_keeper *k, struct control *c)
         control_die(c, "a newer ring cannot be used: %s.", err_text(r));
     control_set_ring(c, &ring);
     if (ours)
-        gossip_tell_epoch(&c->gossip);
-    if (c->former.joining)
-        former_stop(&c->former); /* a candidate now */
+        membership_driver_tell_epoch(&c->membership);
+    if (c->form.joining)
+        form_driver_stop(&c->form); /* a candidate now */
     arena_deinit(&arena);
 }
 

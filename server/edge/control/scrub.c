@@ -66,15 +66,15 @@ static uint64_t pause_after(const struct scrub *s, uint64_t cost_bytes)
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-static void on_timer(uv_timer_t *timer);
+static void on_scrub_timer(uv_timer_t *timer);
 
 static void pause_for(struct scrub *s, uint64_t ms)
 {
     if (!s->stopped)
-        uv_timer_start(&s->timer, on_timer, ms, 0);
+        uv_timer_start(&s->timer, on_scrub_timer, ms, 0);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_scrub_timer(uv_timer_t *timer)
 {
     struct scrub *s = timer->data;
     struct store *store = store_of(s);

@@ -47,13 +47,13 @@ static void look_at_member(const struct control *c, uint32_t index, struct wire_
     struct membership_view view;
 
     *ret = (struct wire_member_status){.member = ring_wire(c->ring)->members[index]};
-    if (!gossip_view(&c->gossip, node, &view))
+    if (!membership_driver_view(&c->membership, node, &view))
         return;
     take_addresses(view.profile, &ret->member);
     take_view(c, node, &view, ret);
     if (!control_reaches(c, node))
         ret->load.flags |= LOAD_UNREACHED;
-    ret->is_usurped = gossip_is_usurped(&c->gossip, node);
+    ret->is_usurped = membership_driver_is_usurped(&c->membership, node);
 }
 
 static bool is_candidate(const struct control *c, const struct membership_view *view)
@@ -69,7 +69,7 @@ static size_t look_for_candidates(struct control *c, struct wire_member_status *
     size_t n = 0;
 
     for (uint32_t node = 0; node < LIMIT_NODES_MAX && n < LIMIT_CANDIDATES_MAX; node++) {
-        if (!gossip_view(&c->gossip, node, &view) || !is_candidate(c, &view))
+        if (!membership_driver_view(&c->membership, node, &view) || !is_candidate(c, &view))
             continue;
         ret[n] = (struct wire_member_status){.member = view.profile->member};
         take_view(c, node, &view, &ret[n++]);

@@ -235,7 +235,7 @@ static void on_answered(void *ctx, struct MHD_Connection *conn, void **seen,
 
 static void run(struct http *h);
 
-static void on_timer(uv_timer_t *timer)
+static void on_http_timer(uv_timer_t *timer)
 {
     run(timer->data);
 }
@@ -253,7 +253,7 @@ static void run(struct http *h)
     MHD_run(h->daemon);
     if (MHD_get_timeout(h->daemon, &ms) == MHD_NO || ms > HTTP_RUN_MS)
         ms = HTTP_RUN_MS;
-    uv_timer_start(&h->timer, on_timer, ms, 0);
+    uv_timer_start(&h->timer, on_http_timer, ms, 0);
 }
 
 static void on_accept(void *ctx, int fd)

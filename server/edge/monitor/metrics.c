@@ -267,37 +267,37 @@ static double clock_off(const struct control *c)
 
 static double gossip_sent(const struct control *c)
 {
-    return (double)gossip_stats(&c->gossip).n_sent;
+    return (double)membership_driver_stats(&c->membership).n_sent;
 }
 
 static double gossip_probes(const struct control *c)
 {
-    return (double)gossip_stats(&c->gossip).n_probes;
+    return (double)membership_driver_stats(&c->membership).n_probes;
 }
 
 static double gossip_failed(const struct control *c)
 {
-    return (double)gossip_stats(&c->gossip).n_failed_probes;
+    return (double)membership_driver_stats(&c->membership).n_failed_probes;
 }
 
 static double gossip_refuted(const struct control *c)
 {
-    return (double)gossip_stats(&c->gossip).n_refuted;
+    return (double)membership_driver_stats(&c->membership).n_refuted;
 }
 
 static double rings_told(const struct control *c)
 {
-    return (double)c->gossip.n_rings;
+    return (double)c->membership.n_rings;
 }
 
 static double rings_patched(const struct control *c)
 {
-    return (double)c->gossip.n_patches;
+    return (double)c->membership.n_patches;
 }
 
 static double gossip_health(const struct control *c)
 {
-    return gossip_stats(&c->gossip).health;
+    return membership_driver_stats(&c->membership).health;
 }
 
 static double scrubbed_records(const struct control *c)
@@ -327,12 +327,12 @@ static double scrub_rounds(const struct control *c)
 
 static double rounds(const struct control *c)
 {
-    return (double)registrar_stats(&c->registrar).n_rounds;
+    return (double)register_driver_stats(&c->ring_register).n_rounds;
 }
 
 static double failed_rounds(const struct control *c)
 {
-    return (double)registrar_stats(&c->registrar).n_failed;
+    return (double)register_driver_stats(&c->ring_register).n_failed;
 }
 
 static double job_running(const struct control *c)

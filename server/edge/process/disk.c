@@ -12,9 +12,9 @@
  *
  * Three flags bar the directory from starting. "outdated": it is such an old copy, and repeated
  * starts would let its boot overtake the node's. "retired": the node was removed from the cluster;
- * its data is old, and others hold it. "stray": see former_missed. A fourth flag, "candidate", is
- * set from joining a cluster until a ring names the node. It tells a new node from a former member,
- * which is in no ring either.
+ * its data is old, and others hold it. "stray": see form_driver_missed. A fourth flag, "candidate",
+ * is set from joining a cluster until a ring names the node. It tells a new node from a former
+ * member, which is in no ring either.
  *
  * A directory with a store but no quoit.json is refused as damaged: a new identity must not take
  * over old data. A newer format is refused as well. The kernel releases the lock when the process

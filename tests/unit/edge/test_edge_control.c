@@ -424,14 +424,14 @@ static void a_ring_that_could_not_be_written_is_asked_for_again(void **state)
     form(r, text);
     s.ring = *ring_wire(r->control.decided);
     s.ring.epoch++;
-    assert_int_equal(gossip_set_ring(&r->control.gossip, &r->control), 0);
+    assert_int_equal(membership_driver_set_ring(&r->control.membership, &r->control), 0);
     for (int turns = 0; s.n_asked < 2; turns++) {
         assert_true(turns < TURNS_MAX);
-        gossip_found(&r->control.gossip, &(struct wire_id){{2}}, &address);
+        membership_driver_found(&r->control.membership, &(struct wire_id){{2}}, &address);
         uv_run(&r->control.loop.uv, UV_RUN_NOWAIT);
         successor_turn(&s);
     }
-    gossip_close(&r->control.gossip);
+    membership_driver_close(&r->control.membership);
     lookup_cancel(&r->control.loop.uv);
     rig_free(r);
     directory_deinit(&directory);
