@@ -45,6 +45,7 @@ unit_tests = {
     'floor': round_dep,
     'floor_facts': cluster_dep,
     'admission': core_dep,
+    'belonging': core_dep,
     'claim': core_dep,
     'coordinator': story_dep,
     'coordinator_ring': story_dep,

@@ -54,7 +54,7 @@ ROOMS = {
     "server/edge/loop": ("server/edge/process", "server/core/seam", "server/core/value"),
     "server/edge/worker": ("server/edge/loop", "server/edge/process", "server/core/seam",
                            "server/core/value", "server/core/membership/verdict.h",
-                           "storage/store.h"),
+                           "server/core/membership/belonging.h", "storage/store.h"),
     "server/edge/control": ("server/edge/worker", "server/edge/loop", "server/edge/process",
                             "server/core/rebalancer", "server/core/membership",
                             "server/core/register", "server/core/placement", "server/core/seam",

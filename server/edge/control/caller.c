@@ -10,7 +10,7 @@
  * Ids cost nothing, so a control link is no friend for being greeted: once a ring is decided, a
  * node that is not in it gets the answer to one question (which ring that is), and never more than
  * CALLER_STRANGER_MS. Candidates may stay, but no more of them than LIMIT_CANDIDATES_MAX at a time;
- * and as each takes a number for good, the last numbers are kept for members (CALLER_NUMBERS_KEPT).
+ * and as each takes a number for good, the last numbers are kept for members (BELONGING_HANDLES_KEPT).
  * Beyond CALLERS_MAX the one that has owed its hello for longest makes room; if all have said it,
  * new ones are closed unheard. The log tells of both.
  *
@@ -45,103 +45,64 @@ static void send_reply(struct caller *caller, int error)
 
 /* ---- the hello ----------------------------------------------------------------------------- */
 
-static int check_start(const struct control *c, const struct wire_hello *hello, uint32_t node)
+static bool has_room_for_candidate(const struct control *c)
 {
-    if (node == DIRECTORY_NONE)
-        return ERR_OVERLOADED;
-    return -directory_check_boot(c->node->directory, node, hello->boot, hello->start);
+    uint32_t n_handles = directory_n(c->node->directory);
+    enum belonging_room room =
+        belonging_room(membership_driver_n_outside(&c->membership), n_handles);
+
+    if (room == BELONGING_NO_HANDLE)
+        log_warn(&c->node->log,
+                 "too many nodes have come and gone: start this one again before others can join",
+                 "nodes=%u", n_handles);
+    return room == BELONGING_HAS_ROOM;
 }
 
-/* For one more candidate. */
-static bool has_room(const struct control *c)
-{
-    if (membership_driver_n_outside(&c->membership) >= LIMIT_CANDIDATES_MAX)
-        return false;
-    if (directory_n(c->node->directory) < DIRECTORY_NODES_MAX - CALLER_NUMBERS_KEPT)
-        return true;
-    log_warn(&c->node->log,
-             "too many nodes have come and gone: start this one again before others can join",
-             "nodes=%u", directory_n(c->node->directory));
-    return false;
-}
-
-/* Of a node that gossips. *ret_node: its handle. */
-static int check_gossip(const struct control *c, const struct wire_hello *hello, uint32_t *ret_node)
+/* The handle of a member or a candidate; DIRECTORY_NONE if there is no room for it. */
+static uint32_t handle_of(const struct control *c, const struct wire_id *id,
+                          enum belonging_role role)
 {
     struct directory *d = c->node->directory;
-    bool member = ring_member_of(c->ring, &hello->node_id) >= 0;
+    int member = ring_member_of(c->ring, id);
 
-    if (!member && directory_find(d, &hello->node_id) == DIRECTORY_NONE && !has_room(c))
-        return ERR_OVERLOADED;
-    *ret_node = directory_intern(d, &hello->node_id);
-    return check_start(c, hello, *ret_node);
+    if (role == BELONGING_WORKER)
+        return ring_member_node(c->ring, (uint32_t)member);
+    if (member < 0 && directory_find(d, id) == DIRECTORY_NONE && !has_room_for_candidate(c))
+        return DIRECTORY_NONE;
+    return directory_intern(d, id);
 }
 
-/* A worker's link needs a common ring that names both. *ret_node: its handle. */
-static int check_member(const struct control *c, const struct wire_hello *hello, uint32_t *ret_node)
+/* 0 or a positive error. Sets *ret_role, and caller->node for a member or a candidate. */
+static int check_hello(struct caller *caller, const struct wire_hello *hello,
+                       enum belonging_role *ret_role)
 {
-    if (!c->serving)
-        return ERR_NOT_READY;
-    if (wire_id_is_zero(&hello->cluster_id))
-        return ERR_WRONG_CLUSTER;
-    int member = ring_member_of(c->ring, &hello->node_id);
-    if (member < 0)
-        return hello->ring_epoch > ring_epoch(c->ring) ? ERR_NOT_YET : ERR_WRONG_CLUSTER;
-    *ret_node = ring_member_node(c->ring, (uint32_t)member);
-    return check_start(c, hello, *ret_node);
-}
+    struct control *c = caller->control;
+    struct belonging_self self = control_identity(c);
+    struct belonging_verdict verdict = belonging_check_hello(&self, hello);
 
-/* In a place that a lost node had, this one dials that node again and again, and meets itself. */
-static bool is_self(const struct control *c, const struct wire_hello *hello)
-{
-    return wire_id_equal(&hello->node_id, &c->node->disk.node_id) &&
-           hello->boot == c->node->disk.boot && hello->start == c->node->start;
-}
-
-/* One of two is a copy of the other's directory: the later start is the node. Of the same start
- * nobody can tell here; the other members know whom they heard first (directory.c). Nor do the
- * starts of a copy say anything that was made before the node had its cluster. */
-static int check_copy(struct control *c, const struct wire_hello *hello)
-{
-    if (wire_id_is_zero(&hello->cluster_id) ||
-        !wire_id_equal(&hello->cluster_id, &c->node->disk.cluster_id))
-        return ERR_BAD_REQUEST;
-    if (hello->boot > c->node->disk.boot)
-        control_die_outdated(c);
-    return hello->boot < c->node->disk.boot ? ERR_STALE_BOOT : ERR_BAD_REQUEST;
-}
-
-static int check_hello(struct control *c, const struct wire_hello *hello, uint32_t *ret_node)
-{
-    const struct wire_id *ours = &c->node->disk.cluster_id;
-
-    if (hello->protocol != WIRE_PEER_PROTOCOL) {
+    if (hello->protocol != WIRE_PEER_PROTOCOL)
         levels_foreign(c, hello);
-        return ERR_UNSUPPORTED;
-    }
-    if (hello->link != LINK_CONTROL && hello->link != LINK_WORKER)
-        return ERR_UNSUPPORTED;
-    if (is_self(c, hello))
-        return ERR_BAD_REQUEST;
-    if (!wire_id_is_zero(ours) && !wire_id_is_zero(&hello->cluster_id) &&
-        !wire_id_equal(ours, &hello->cluster_id))
-        return ERR_WRONG_CLUSTER;
-    if (wire_id_equal(&hello->node_id, &c->node->disk.node_id))
-        return check_copy(c, hello);
-    return hello->link == LINK_WORKER ? check_member(c, hello, ret_node) : 0;
-}
-
-/* A control link of a member of our ring, or of a candidate: for gossip, or what former asks. */
-static bool gossips(const struct control *c, const struct wire_hello *hello)
-{
-    return hello->link == LINK_CONTROL && c->ring && !wire_id_is_zero(&hello->cluster_id) &&
-           (hello->candidate || ring_member_of(c->ring, &hello->node_id) >= 0);
+    if (verdict.outdated)
+        control_die_outdated(c);
+    if (verdict.error)
+        return verdict.error;
+    *ret_role = verdict.role;
+    if (verdict.role != BELONGING_WORKER && verdict.role != BELONGING_GOSSIP)
+        return 0;
+    caller->node = handle_of(c, &hello->node_id, verdict.role);
+    if (caller->node == DIRECTORY_NONE)
+        return ERR_OVERLOADED;
+    if (directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
+        return ERR_STALE_BOOT;
+    return levels_meet(c, caller->node, hello);
 }
 
 /* There is nothing to do about it, or the log has said what. */
 static bool is_told(const struct control *c, const struct wire_hello *hello, int error)
 {
-    return err_retryable(error) || is_self(c, hello) ||
+    struct belonging_self self = control_identity(c);
+
+    return err_retryable(error) || belonging_is_self(&self, hello) ||
            (hello->protocol != WIRE_PEER_PROTOCOL && c->decided &&
             ring_member_of(c->decided, &hello->node_id) >= 0);
 }
@@ -149,13 +110,9 @@ static bool is_told(const struct control *c, const struct wire_hello *hello, int
 static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hello *hello)
 {
     struct control *c = caller->control;
-    bool gossip = gossips(c, hello);
-    int error = check_hello(c, hello, &caller->node);
+    enum belonging_role role = BELONGING_STRANGER;
+    int error = check_hello(caller, hello, &role);
 
-    if (!error && gossip)
-        error = check_gossip(c, hello, &caller->node);
-    if (!error && (gossip || hello->link == LINK_WORKER))
-        error = levels_meet(c, caller->node, hello);
     if (error) {
         if (error == ERR_WRONG_CLUSTER && hello->link == LINK_WORKER)
             form_driver_missed(&c->form, hello); /* they call members, at the address of each */
@@ -168,17 +125,17 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     }
     caller->greeted = true;
     caller->node_id = hello->node_id;
-    if (hello->link == LINK_WORKER) {
+    if (role == BELONGING_WORKER) {
         form_driver_confirm(&c->form); /* checked: a member */
         caller->worker_from = hello->worker_from;
         caller->worker_to = hello->worker_to % c->node->n_workers;
         return CONN_MOVE;
     }
-    caller->stranger = c->ring && !gossip && ring_member_of(c->ring, &hello->node_id) < 0;
+    caller->stranger = role == BELONGING_STRANGER;
     caller->conn.must_ms =
         loop_now_ms(&c->loop) + (caller->stranger ? CALLER_STRANGER_MS : CALLER_IDLE_MS);
     send_reply(caller, 0);
-    if (gossip) {
+    if (role == BELONGING_GOSSIP) {
         caller->gossips = true;
         membership_driver_called(&c->membership, caller, hello);
     }

@@ -11,8 +11,6 @@ struct control;
 #define CALLER_HELLO_BYTES 4096u
 /* A control link without a word for this long is closed: whoever forms repeats every 250 ms. */
 #define CALLER_IDLE_MS 10000u
-/* Numbers of nodes that are for members of rings to come: more than one plan adds. */
-#define CALLER_NUMBERS_KEPT (2u * LIMIT_CHANGES_MAX)
 /* Once a ring is decided, a node that is not in it may ask what it wants, and is then closed. */
 #define CALLER_STRANGER_MS 2000u
 /* Connections on the control loop: two per node and worker at worst, while they say hello. */

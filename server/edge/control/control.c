@@ -85,6 +85,19 @@ void control_self(const struct control *c, struct wire_member *ret)
                                 .weight = n->config.weight};
 }
 
+struct belonging_self control_identity(const struct control *c)
+{
+    const struct disk *d = &c->node->disk;
+
+    return (struct belonging_self){.node_id = d->node_id,
+                                   .cluster_id = d->cluster_id,
+                                   .boot = d->boot,
+                                   .start = c->node->start,
+                                   .ring = c->decided,
+                                   .serving = c->serving,
+                                   .candidate = d->candidate};
+}
+
 void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
                        int error)
 {
@@ -116,13 +129,6 @@ bool control_reaches(const struct control *c, uint32_t node)
 }
 
 /* ---- the ring ------------------------------------------------------------------------------ */
-
-bool control_is_outrun(const struct control *c, const struct wire_hello *hello)
-{
-    return c->decided && wire_id_equal(&hello->cluster_id, &c->node->disk.cluster_id) &&
-           hello->ring_epoch > ring_epoch(c->decided) &&
-           ring_member_of(c->decided, &hello->node_id) < 0;
-}
 
 void control_ask_ring(const struct control *c, struct conn *conn)
 {

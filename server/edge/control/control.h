@@ -3,6 +3,7 @@
 #ifndef QUOIT_EDGE_CONTROL_H
 #define QUOIT_EDGE_CONTROL_H
 
+#include "server/core/membership/belonging.h"
 #include "server/edge/control/admin.h"
 #include "server/edge/control/caller.h"
 #include "server/edge/control/form_driver.h"
@@ -62,9 +63,8 @@ void control_self(const struct control *c, struct wire_member *ret);
 /* Says who this node is over a control link: HELLO, or HELLO_REPLY with an error or 0. */
 void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
                        int error);
-/* Whoever said this hello is of our cluster, and of a newer ring, but ours does not know it: all
- * whom it knows may have left. */
-bool control_is_outrun(const struct control *c, const struct wire_hello *hello);
+/* This node as the rules of belonging.h see it. Valid until the next ring is set. */
+struct belonging_self control_identity(const struct control *c);
 /* Asks whoever is at the other end for its ring; it is told as a whole. */
 void control_ask_ring(const struct control *c, struct conn *conn);
 /* The ring is decided and durable: from now on it is served. */

@@ -222,13 +222,12 @@ static void tell_vain(struct form_driver *f, struct pledge *p, int error, const 
 static void check_clusters(struct form_driver *f, const struct pledge *p)
 {
     for (size_t i = 0; i < f->n; i++)
-        if (!wire_id_is_zero(&f->pledges[i].foreign) &&
-            !wire_id_equal(&f->pledges[i].foreign, &p->foreign))
+        if (belonging_is_other_cluster(&p->cluster_id, &f->pledges[i].cluster_id))
             control_die(f->control,
                         "%s belongs to cluster %s, %s to cluster %s: --join and --cluster must "
                         "list peers of one cluster.",
-                        f->pledges[i].text, LOG_ID(&f->pledges[i].foreign), p->text,
-                        LOG_ID(&p->foreign));
+                        f->pledges[i].text, LOG_ID(&f->pledges[i].cluster_id), p->text,
+                        LOG_ID(&p->cluster_id));
 }
 
 /* One peer, once all have been heard of. */
@@ -248,12 +247,13 @@ static void ask_for_ring(struct form_driver *f)
 
 static void recv_join_hello(struct form_driver *f, struct pledge *p, const struct wire_peer *msg)
 {
-    if (msg->error || wire_id_is_zero(&msg->u.hello.cluster_id) || !msg->u.hello.ring_epoch) {
-        tell_vain(f, p, msg->error ? msg->error : ERR_NOT_READY,
-                  msg->error ? err_text(msg->error) : "it belongs to no cluster yet");
+    int error = belonging_check_join_reply(msg);
+
+    if (error) {
+        tell_vain(f, p, error, msg->error ? err_text(msg->error) : "it belongs to no cluster yet");
         return;
     }
-    p->foreign = msg->u.hello.cluster_id;
+    p->cluster_id = msg->u.hello.cluster_id;
     check_clusters(f, p);
     if (msg->u.hello.ring_level > level_max())
         levels_die(f->control, msg->u.hello.ring_level);
@@ -268,21 +268,18 @@ static void recv_join_ring(struct form_driver *f, struct pledge *p, const struct
 {
     struct control *c = f->control;
     const struct wire_ring *wire = msg->u.ring_reply;
-    struct ring *ring = NULL;
-    int error = msg->error;
+    struct belonging_self self = control_identity(c);
+    bool is_copy = false;
+    int error;
 
     if (f->taking)
         return;
-    if (!error && (!wire || !wire_id_equal(&wire->cluster_id, &p->foreign)))
-        error = ERR_BAD_REQUEST;
-    if (!error)
-        error = -ring_new(wire, NULL, NULL, &ring);
-    if (!error && ring_member_of(ring, &c->node->disk.node_id) >= 0)
+    error = belonging_check_join_ring(&self, &p->cluster_id, msg, &is_copy);
+    if (is_copy)
         control_die(c,
                     "%s is a copy of the directory of a member of this cluster, made before that "
                     "joined it. Remove it, and start this node with an empty one.",
                     c->node->disk.dir);
-    ring_unref(ring);
     if (!error)
         error = -ring_keeper_take(&c->keeper, c, wire);
     if (error) {
@@ -301,38 +298,16 @@ void form_driver_ring_lost(struct form_driver *f)
 
 /* ---- looking ------------------------------------------------------------------------------- */
 
-static bool in_ring(const struct ring *ring, const char *address)
+/* Index of a listed peer whose answer must end this process; f->n: there is none. */
+static size_t find_mismatch(const struct form_driver *f)
 {
-    const struct wire_ring *w = ring_wire(ring);
-
-    for (size_t i = 0; i < w->n_members; i++)
-        if (slice_equal(w->members[i].peer_address, slice_str(address)))
-            return true;
-    return false;
+    return f->judged || f->confirmed ? f->n : belonging_find_mismatch(f->answers, f->n);
 }
 
-/* Whether what this peer answered means that our data does not belong here; see above. */
-static bool condemns(const struct form_driver *f, const struct pledge *p)
-{
-    if (f->judged || wire_id_is_zero(&p->foreign))
-        return false;
-    if (!p->known)
-        return true;
-    for (size_t i = 0; i < f->n; i++)
-        if (&f->pledges[i] != p && wire_id_equal(&f->pledges[i].foreign, &p->foreign))
-            return true;
-    return false;
-}
-
-/* All have answered, and what they say would end us: a member may yet come by. */
+/* The answers would end this process, but a member still has time to dial us. */
 static bool waits_for_members(const struct form_driver *f)
 {
-    if (f->confirmed || loop_now_ms(&f->control->loop) >= f->look_until_ms)
-        return false;
-    for (size_t i = 0; i < f->n; i++)
-        if (condemns(f, &f->pledges[i]))
-            return true;
-    return false;
+    return loop_now_ms(&f->control->loop) < f->look_until_ms && find_mismatch(f) < f->n;
 }
 
 static bool is_done(const struct form_driver *f)
@@ -367,13 +342,13 @@ static void ask_strangers_again(struct form_driver *f)
 static void end_look(struct form_driver *f)
 {
     const struct wire_id *ours = &f->control->node->disk.cluster_id;
+    size_t i = find_mismatch(f);
 
-    for (size_t i = 0; i < f->n && !f->confirmed; i++)
-        if (condemns(f, &f->pledges[i]))
-            control_die(f->control,
-                        "%s belongs to cluster %s, this data to %s. They cannot be mixed. Wrong "
-                        "--cluster or --join, or a used --data directory?",
-                        f->pledges[i].text, LOG_ID(&f->pledges[i].foreign), LOG_ID(ours));
+    if (i < f->n)
+        control_die(f->control,
+                    "%s belongs to cluster %s, this data to %s. They cannot be mixed. Wrong "
+                    "--cluster or --join, or a used --data directory?",
+                    f->pledges[i].text, LOG_ID(&f->answers[i].other_cluster), LOG_ID(ours));
     if (!f->judged)
         log_info(&f->control->node->log, "the listed peers have been looked at", "confirmed=%s",
                  f->confirmed ? "yes" : "no");
@@ -394,20 +369,22 @@ static void looked_at(struct form_driver *f, struct pledge *p)
 static void recv_look(struct form_driver *f, struct pledge *p, const struct wire_hello *hello)
 {
     struct node *n = f->control->node;
+    struct belonging_self self = control_identity(f->control);
+    struct belonging_listed *answer = &f->answers[p - f->pledges];
     bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id);
 
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {
         form_driver_confirm(f);
         membership_driver_found(&f->control->membership, &hello->node_id, &p->address);
-    } else if (!ours && !wire_id_is_zero(&hello->cluster_id) &&
-               !wire_id_equal(&hello->cluster_id, &p->foreign)) {
-        p->foreign = hello->cluster_id;
+    } else if (belonging_is_other_cluster(&self.cluster_id, &hello->cluster_id) &&
+               !wire_id_equal(&hello->cluster_id, &answer->other_cluster)) {
+        answer->other_cluster = hello->cluster_id;
         log_error(&n->log, "a listed peer's address is answered by a node of another cluster",
                   "peer=%s cluster=%s ours=%s", LOG_STR(p->text), LOG_ID(&hello->cluster_id),
                   LOG_ID(&n->disk.cluster_id));
     }
-    if (control_is_outrun(f->control, hello)) {
+    if (belonging_is_outrun(&self, hello)) {
         p->phase = PLEDGE_UP; /* until it has told its ring */
         control_ask_ring(f->control, &p->link->conn);
         return;
@@ -427,23 +404,17 @@ void form_driver_confirm(struct form_driver *f)
     f->confirmed = true;
 }
 
-/* It became a cluster without being told to, and nothing would be lost with it. */
-static bool may_be_stray(const struct form_driver *f)
-{
-    const struct control *c = f->control;
-
-    return c->serving && c->node->config.cluster.n == 0 && ring_wire(c->ring)->n_members == 1 &&
-           (loop_now_ms(&c->loop) < f->alone_until_ms || load_is_nothing(&c->load));
-}
-
 void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
 {
-    struct disk *d = &f->control->node->disk;
+    struct control *c = f->control;
+    struct belonging_self self = control_identity(c);
+    struct disk *d = &c->node->disk;
     char why[DISK_WHY_BYTES] = "";
 
-    if (wire_id_is_zero(&hello->cluster_id) || wire_id_equal(&hello->cluster_id, &d->cluster_id) ||
-        !may_be_stray(f))
+    if (!belonging_may_be_stray(&self, c->node->config.cluster.n > 0, hello))
         return;
+    if (loop_now_ms(&c->loop) >= f->alone_until_ms && !load_is_nothing(&c->load))
+        return; /* records would be lost */
     (void)disk_set_stray(d, why);
     control_die(f->control,
                 "%.*s of cluster %s misses a member at this address, but %s was empty and has "
@@ -712,8 +683,9 @@ static int set_list(struct form_driver *f, const struct config_addresses *list)
 
     f->n = list->n ? list->n : 1;
     f->pledges = calloc(f->n, sizeof(*f->pledges));
+    f->answers = calloc(f->n, sizeof(*f->answers));
     f->effects = malloc(sizeof(*f->effects));
-    if (!f->pledges || !f->effects)
+    if (!f->pledges || !f->answers || !f->effects)
         return -ERR_NO_MEMORY;
     f->pledges[0].address = node->peer_address; /* alone: the list is this node */
     for (size_t i = 0; i < list->n; i++)
@@ -833,7 +805,7 @@ int form_driver_look(struct form_driver *f, struct control *c)
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < f->n; i++)
-        f->pledges[i].known = in_ring(c->decided, f->pledges[i].text);
+        f->answers[i].in_ring = belonging_has_address(c->decided, slice_str(f->pledges[i].text));
     f->look_until_ms = loop_now_ms(&c->loop) + FORM_DRIVER_LOOK_MS;
     arm(f);
     return 0;
@@ -853,6 +825,7 @@ void form_driver_deinit(struct form_driver *f)
 {
     form_free(f->core);
     free(f->effects);
+    free(f->answers);
     free(f->pledges);
     if (f->control)
         arena_deinit(&f->arena);

@@ -3,6 +3,7 @@
 #ifndef QUOIT_EDGE_FORM_DRIVER_H
 #define QUOIT_EDGE_FORM_DRIVER_H
 
+#include "server/core/membership/belonging.h"
 #include "server/core/membership/form.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/loop/conn.h"
@@ -36,12 +37,9 @@ struct pledge {
     char text[ADDRESS_TEXT_BYTES];
     enum pledge_phase phase;
     struct pledge_link *link;
-    struct wire_id node_id; /* UP: as it said */
-    struct wire_id foreign; /* looking: the other cluster it belongs to; zero: it does not. Joining:
-                               the cluster it belongs to */
-    bool stranger;          /* looking: who answered is not of our cluster */
-    bool known;             /* looking: in the ring of our start; a later one may have lost our own
-                               former address */
+    struct wire_id node_id;    /* UP: as it said */
+    struct wire_id cluster_id; /* joining: the cluster that it belongs to */
+    bool stranger;             /* looking: who answered is not of our cluster */
     struct backoff backoff;
     unsigned attempt;
     bool tried;  /* joining: it has answered or failed */
@@ -63,9 +61,10 @@ struct form_driver {
     uint64_t look_until_ms; /* looking: then it ends, or goes on for as long again */
     size_t n, self_index;   /* self_index == n: this node is not in the list */
     struct pledge *pledges; /* sorted by text */
-    bool writing;           /* a write of the machine is under way */
-    int write_error;        /* it failed at once; not yet told */
-    struct arena arena;     /* the proposal found on disk */
+    struct belonging_listed *answers; /* looking: one for each pledge */
+    bool writing;                     /* a write of the machine is under way */
+    int write_error;                  /* it failed at once; not yet told */
+    struct arena arena;               /* the proposal found on disk */
     uint64_t
         alone_until_ms; /* FORM_DRIVER_ALONE_MS after a cluster was formed of this node alone */
 };

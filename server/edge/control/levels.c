@@ -39,29 +39,20 @@ void levels_die(struct control *c, uint32_t level)
 
 int levels_meet(struct control *c, uint32_t node, const struct wire_hello *hello)
 {
-    uint32_t ours = c->decided ? ring_wire(c->decided)->level : 0;
+    struct belonging_self self = control_identity(c);
 
     if (node != DIRECTORY_NONE)
         (void)directory_set_speech(c->node->directory, node, hello);
-    return ours && (ours < hello->level_least || ours > hello->level_most) ? ERR_LEVEL : 0;
-}
-
-/* Whom a ring names can be read whatever its level is. */
-static bool was_removed(const struct control *c, const struct wire_ring *ring)
-{
-    const struct disk *d = &c->node->disk;
-
-    for (size_t i = 0; i < ring->n_members; i++)
-        if (wire_id_equal(&ring->members[i].id, &d->node_id))
-            return false;
-    return !d->candidate && !wire_id_is_zero(&d->cluster_id);
+    return belonging_check_level(&self, hello);
 }
 
 void levels_check_ring(struct control *c, const struct wire_ring *ring)
 {
+    struct belonging_self self = control_identity(c);
+
     if (ring->level <= level_max())
         return;
-    if (was_removed(c, ring))
+    if (belonging_was_removed(&self, ring))
         control_die_removed(c, ring);
     levels_die(c, ring->level);
 }

@@ -106,21 +106,17 @@ static int check_reply(struct membership_driver *g, const struct gossip_peer *p,
 {
     const struct wire_hello *hello = &msg->u.hello;
     struct node *n = g->control->node;
+    int error = belonging_check_control_reply(&n->disk.cluster_id, &p->id, msg);
 
-    if (hello->protocol != WIRE_PEER_PROTOCOL) {
+    if (hello->protocol != WIRE_PEER_PROTOCOL)
         levels_foreign(g->control, hello);
-        return -ERR_UNSUPPORTED;
-    }
-    if (msg->error && msg->error != ERR_LEVEL)
-        return -msg->error;
-    if (!wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) ||
-        !wire_id_equal(&hello->node_id, &p->id))
-        return -ERR_WRONG_CLUSTER;
+    if (error)
+        return -error;
     if (directory_check_boot(n->directory, p->node, hello->boot, hello->start) < 0)
         return -ERR_STALE_BOOT;
     if (msg->error == ERR_LEVEL && hello->ring_level > level_max())
         levels_die(g->control, hello->ring_level);
-    int error = levels_meet(g->control, p->node, hello);
+    error = levels_meet(g->control, p->node, hello);
     return -(error ? error : msg->error);
 }
 
@@ -134,29 +130,13 @@ static void tell_refused(const struct membership_driver *g, struct gossip_peer *
     p->refused = error;
 }
 
-/* A member has heard of a later start of this node. Or a copy of our directory answers in that
- * member's place: only if it was started later is it the node. */
-static bool is_outdated(const struct membership_driver *g, const struct wire_peer *msg)
-{
-    const struct disk *d = &g->control->node->disk;
-    const struct wire_hello *hello = &msg->u.hello;
-
-    return msg->error == ERR_STALE_BOOT &&
-           (!wire_id_equal(&hello->node_id, &d->node_id) ||
-            (hello->boot > d->boot && wire_id_equal(&hello->cluster_id, &d->cluster_id)));
-}
-
-static bool is_foreign(const struct membership_driver *g, const struct wire_hello *hello)
-{
-    return !wire_id_is_zero(&hello->cluster_id) &&
-           !wire_id_equal(&hello->cluster_id, &g->control->node->disk.cluster_id);
-}
-
 /* Another node has the place of the one that was meant, and knows of rings that we do not. */
 static bool has_successor(const struct gossip_link *link, const struct wire_peer *msg)
 {
+    struct belonging_self self = control_identity(link->gossip->control);
+
     return !msg->error && msg->u.hello.ring_epoch > link->peer->refused_epoch &&
-           control_is_outrun(link->gossip->control, &msg->u.hello);
+           belonging_is_outrun(&self, &msg->u.hello);
 }
 
 /* A process that was started earlier has gone, or is a copy of that node's directory which still
@@ -176,10 +156,11 @@ static void recv_hello_reply(struct gossip_link *link, const struct wire_peer *m
 {
     struct gossip_peer *p = link->peer;
     struct buf *out = conn_out(&link->conn);
+    struct belonging_self self = control_identity(link->gossip->control);
     int r = check_reply(link->gossip, p, msg);
 
-    link->usurped = is_foreign(link->gossip, &msg->u.hello);
-    if (is_outdated(link->gossip, msg))
+    link->usurped = belonging_is_other_cluster(&self.cluster_id, &msg->u.hello.cluster_id);
+    if (belonging_is_outdated(&self, msg))
         control_die_outdated(link->gossip->control);
     tell_refused(link->gossip, p, -r);
     if (r < 0 && has_successor(link, msg)) {

@@ -14,6 +14,7 @@
  */
 #include "server/edge/worker/peers.h"
 #include "proto/err.h"
+#include "server/core/membership/belonging.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/lookup.h"
 #include "server/edge/worker/worker_loop.h"
@@ -250,16 +251,10 @@ void peers_lost(struct peer_slot *slot, const char *why)
 static int check_reply(const struct peer *peer, const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
+    int error = belonging_check_worker_reply(&peer->peers->cluster_id, &peer->id, msg);
 
-    if (msg->error)
-        return msg->error;
-    if (hello->protocol != WIRE_PEER_PROTOCOL)
-        return ERR_UNSUPPORTED;
-    if (!wire_id_equal(&hello->cluster_id, &peer->peers->cluster_id) ||
-        !wire_id_equal(&hello->node_id, &peer->id))
-        return ERR_WRONG_CLUSTER; /* another node lives at this address */
-    if (hello->n_workers == 0 || hello->n_workers > LIMIT_WORKERS_MAX)
-        return ERR_BAD_REQUEST;
+    if (error)
+        return error;
     return -directory_check_boot(peer->peers->wl->node->directory, peer->node, hello->boot,
                                  hello->start);
 }

@@ -1,0 +1,252 @@
+/* belonging: the rules for who belongs to this cluster. See belonging.h.
+ *
+ * Three facts identify a process: the node id, the boot number that each start raises on disk, and
+ * a random start number. A copied directory has the same node id; of two copies, the one with the
+ * higher boot is the node.
+ *
+ * Anybody can make up an id, so an accepted hello proves little. The sender gets a role, and the
+ * role limits what it may do.
+ */
+#include "server/core/membership/belonging.h"
+
+#include "proto/err.h"
+
+bool belonging_is_other_cluster(const struct wire_id *ours, const struct wire_id *theirs)
+{
+    return !wire_id_is_zero(theirs) && !wire_id_equal(theirs, ours);
+}
+
+static bool is_member(const struct belonging_self *self, const struct wire_id *id)
+{
+    return self->ring && ring_member_of(self->ring, id) >= 0;
+}
+
+/* ---- another node dials this one ------------------------------------------------------------- */
+
+static struct belonging_verdict refuse(int error)
+{
+    return (struct belonging_verdict){.error = error};
+}
+
+static struct belonging_verdict admit(enum belonging_role role)
+{
+    return (struct belonging_verdict){.role = role};
+}
+
+bool belonging_is_self(const struct belonging_self *self, const struct wire_hello *hello)
+{
+    return wire_id_equal(&hello->node_id, &self->node_id) && hello->boot == self->boot &&
+           hello->start == self->start;
+}
+
+/* The sender has our node id, so one directory is a copy of the other. The higher boot wins. With
+ * equal boots neither side can tell; the other members keep the one that they heard first. The boot
+ * of a copy that was made before the node had a cluster says nothing. */
+static struct belonging_verdict check_copy(const struct belonging_self *self,
+                                           const struct wire_hello *hello)
+{
+    if (wire_id_is_zero(&hello->cluster_id) ||
+        !wire_id_equal(&hello->cluster_id, &self->cluster_id))
+        return refuse(ERR_BAD_REQUEST);
+    if (hello->boot < self->boot)
+        return refuse(ERR_STALE_BOOT);
+    return (struct belonging_verdict){.error = ERR_BAD_REQUEST,
+                                      .outdated = hello->boot > self->boot};
+}
+
+/* A worker's link needs a ring that names both nodes. */
+static struct belonging_verdict check_worker(const struct belonging_self *self,
+                                             const struct wire_hello *hello)
+{
+    if (!self->serving)
+        return refuse(ERR_NOT_READY);
+    if (wire_id_is_zero(&hello->cluster_id))
+        return refuse(ERR_WRONG_CLUSTER);
+    if (!is_member(self, &hello->node_id))
+        return refuse(hello->ring_epoch > ring_epoch(self->ring) ? ERR_NOT_YET : ERR_WRONG_CLUSTER);
+    return admit(BELONGING_WORKER);
+}
+
+static enum belonging_role control_role(const struct belonging_self *self,
+                                        const struct wire_hello *hello)
+{
+    bool member = is_member(self, &hello->node_id);
+
+    if (!self->ring)
+        return BELONGING_FORMING;
+    if (!wire_id_is_zero(&hello->cluster_id) && (member || hello->candidate))
+        return BELONGING_GOSSIP;
+    return member ? BELONGING_FORMING : BELONGING_STRANGER;
+}
+
+struct belonging_verdict belonging_check_hello(const struct belonging_self *self,
+                                               const struct wire_hello *hello)
+{
+    if (hello->protocol != WIRE_PEER_PROTOCOL)
+        return refuse(ERR_UNSUPPORTED);
+    if (hello->link != LINK_CONTROL && hello->link != LINK_WORKER)
+        return refuse(ERR_UNSUPPORTED);
+    if (belonging_is_self(self, hello))
+        return refuse(ERR_BAD_REQUEST);
+    if (!wire_id_is_zero(&self->cluster_id) &&
+        belonging_is_other_cluster(&self->cluster_id, &hello->cluster_id))
+        return refuse(ERR_WRONG_CLUSTER);
+    if (wire_id_equal(&hello->node_id, &self->node_id))
+        return check_copy(self, hello);
+    if (hello->link == LINK_WORKER)
+        return check_worker(self, hello);
+    return admit(control_role(self, hello));
+}
+
+enum belonging_room belonging_room(uint32_t n_outside, uint32_t n_handles)
+{
+    if (n_outside >= LIMIT_CANDIDATES_MAX)
+        return BELONGING_TOO_MANY_CANDIDATES;
+    if (n_handles >= LIMIT_NODES_MAX - BELONGING_HANDLES_KEPT)
+        return BELONGING_NO_HANDLE;
+    return BELONGING_HAS_ROOM;
+}
+
+int belonging_check_level(const struct belonging_self *self, const struct wire_hello *hello)
+{
+    uint32_t ours = self->ring ? ring_wire(self->ring)->level : 0;
+
+    return ours && (ours < hello->level_least || ours > hello->level_most) ? ERR_LEVEL : 0;
+}
+
+/* ---- this node dials another ----------------------------------------------------------------- */
+
+static bool is_dialled(const struct wire_id *cluster_id, const struct wire_id *dialled,
+                       const struct wire_hello *hello)
+{
+    return wire_id_equal(&hello->cluster_id, cluster_id) && wire_id_equal(&hello->node_id, dialled);
+}
+
+int belonging_check_control_reply(const struct wire_id *cluster_id, const struct wire_id *dialled,
+                                  const struct wire_peer *reply)
+{
+    if (reply->u.hello.protocol != WIRE_PEER_PROTOCOL)
+        return ERR_UNSUPPORTED;
+    if (reply->error && reply->error != ERR_LEVEL)
+        return reply->error;
+    return is_dialled(cluster_id, dialled, &reply->u.hello) ? 0 : ERR_WRONG_CLUSTER;
+}
+
+int belonging_check_worker_reply(const struct wire_id *cluster_id, const struct wire_id *dialled,
+                                 const struct wire_peer *reply)
+{
+    const struct wire_hello *hello = &reply->u.hello;
+
+    if (reply->error)
+        return reply->error;
+    if (hello->protocol != WIRE_PEER_PROTOCOL)
+        return ERR_UNSUPPORTED;
+    if (!is_dialled(cluster_id, dialled, hello))
+        return ERR_WRONG_CLUSTER;
+    return hello->n_workers == 0 || hello->n_workers > LIMIT_WORKERS_MAX ? ERR_BAD_REQUEST : 0;
+}
+
+/* ERR_STALE_BOOT from another node means that it has seen a later start of this one. From a copy of
+ * our own directory it counts only if that copy is of our cluster and has the higher boot. */
+bool belonging_is_outdated(const struct belonging_self *self, const struct wire_peer *reply)
+{
+    const struct wire_hello *hello = &reply->u.hello;
+
+    if (reply->error != ERR_STALE_BOOT)
+        return false;
+    return !wire_id_equal(&hello->node_id, &self->node_id) ||
+           (hello->boot > self->boot && wire_id_equal(&hello->cluster_id, &self->cluster_id));
+}
+
+bool belonging_is_outrun(const struct belonging_self *self, const struct wire_hello *hello)
+{
+    return self->ring && wire_id_equal(&hello->cluster_id, &self->cluster_id) &&
+           hello->ring_epoch > ring_epoch(self->ring) && !is_member(self, &hello->node_id);
+}
+
+bool belonging_was_removed(const struct belonging_self *self, const struct wire_ring *ring)
+{
+    for (size_t i = 0; i < ring->n_members; i++)
+        if (wire_id_equal(&ring->members[i].id, &self->node_id))
+            return false;
+    return !self->candidate && !wire_id_is_zero(&self->cluster_id);
+}
+
+/* ---- this node has an empty directory, and joins --------------------------------------------- */
+
+int belonging_check_join_reply(const struct wire_peer *reply)
+{
+    const struct wire_hello *hello = &reply->u.hello;
+
+    if (reply->error)
+        return reply->error;
+    return wire_id_is_zero(&hello->cluster_id) || !hello->ring_epoch ? ERR_NOT_READY : 0;
+}
+
+/* There is no earlier ring to compare with. The operator named the peer, so it is trusted. */
+int belonging_check_join_ring(const struct belonging_self *self, const struct wire_id *cluster_id,
+                              const struct wire_peer *reply, bool *ret_is_copy)
+{
+    const struct wire_ring *wire = reply->u.ring_reply;
+    struct ring *ring;
+    int rc;
+
+    if (reply->error)
+        return reply->error;
+    if (!wire || !wire_id_equal(&wire->cluster_id, cluster_id))
+        return ERR_BAD_REQUEST;
+    rc = ring_new(wire, NULL, NULL, &ring);
+    if (rc < 0)
+        return -rc;
+    *ret_is_copy = ring_member_of(ring, &self->node_id) >= 0;
+    ring_unref(ring);
+    return 0;
+}
+
+/* ---- this node may have been started by mistake ---------------------------------------------- */
+
+bool belonging_has_address(const struct ring *ring, struct slice peer_address)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+
+    for (size_t i = 0; i < wire->n_members; i++)
+        if (slice_equal(wire->members[i].peer_address, peer_address))
+            return true;
+    return false;
+}
+
+/* Another cluster answers
+ *
+ *   - at an address that our ring does not have: the list is another cluster's; or
+ *   - at two listed addresses: the directory is an old one.
+ *
+ * A single foreign node at the address of a member is no mismatch. It was started there by mistake
+ * while the member was down, and the list is right. Data cannot mix in any of these cases, because
+ * links between clusters are refused. */
+static bool is_mismatch(const struct belonging_listed *listed, size_t n, size_t at)
+{
+    if (wire_id_is_zero(&listed[at].other_cluster))
+        return false;
+    if (!listed[at].in_ring)
+        return true;
+    for (size_t i = 0; i < n; i++)
+        if (i != at && wire_id_equal(&listed[i].other_cluster, &listed[at].other_cluster))
+            return true;
+    return false;
+}
+
+size_t belonging_find_mismatch(const struct belonging_listed *listed, size_t n)
+{
+    size_t at = 0;
+
+    while (at < n && !is_mismatch(listed, n, at))
+        at++;
+    return at;
+}
+
+bool belonging_may_be_stray(const struct belonging_self *self, bool has_list,
+                            const struct wire_hello *hello)
+{
+    return belonging_is_other_cluster(&self->cluster_id, &hello->cluster_id) && self->serving &&
+           !has_list && ring_wire(self->ring)->n_members == 1;
+}

@@ -1,0 +1,136 @@
+/* belonging: who belongs to this cluster, and whether a node may join it. Pure.
+ *
+ * Every link between two nodes begins with a hello and its reply. Each side compares what the other
+ * says with its own identity and ring, by the rules in this file. The edge acts on the result.
+ *
+ * A node joins in two steps. It fetches the cluster's ring and becomes a *candidate*: it gossips
+ * with the members and serves nothing. It becomes a *member* when an operator adds it to the ring
+ * (server/core/placement/plan.h). How the first nodes agree on the first ring: form.h.
+ *
+ * The edge checks a hello in this order: belonging_check_hello; belonging_room, for a new
+ * candidate; that no later start of the sender has been seen (directory_check_boot, which remembers
+ * starts); belonging_check_level. The level is last so that an old copy of a node still learns that
+ * it is one.
+ *
+ * Errors here are positive err numbers, as a HELLO_REPLY carries them.
+ */
+#ifndef QUOIT_CORE_BELONGING_H
+#define QUOIT_CORE_BELONGING_H
+
+#include "server/core/value/ring.h"
+
+/* Node handles that no candidate gets. They are kept for members of future rings: more than one
+ * plan can add. */
+#define BELONGING_HANDLES_KEPT (2u * LIMIT_CHANGES_MAX)
+
+/* This node. */
+struct belonging_self {
+    struct wire_id node_id;
+    struct wire_id cluster_id; /* zero: none yet */
+    uint64_t boot;             /* number of this start of the data directory */
+    uint64_t start;            /* random: tells this process from a copy with the same boot */
+    const struct ring *ring;   /* NULL: none yet */
+    bool serving;              /* the ring names this node */
+    bool candidate;            /* no ring of the cluster has ever named this node */
+};
+
+/* True if `theirs` names a cluster (is not zero) and that cluster is not `ours`. */
+bool belonging_is_other_cluster(const struct wire_id *ours, const struct wire_id *theirs);
+
+/* ---- another node dials this one ------------------------------------------------------------- */
+
+/* What the sender of an accepted hello may do on its link. */
+enum belonging_role {
+    BELONGING_WORKER = 1, /* a member's worker: requests for data */
+    BELONGING_GOSSIP,     /* a member or a candidate: all control messages */
+    BELONGING_FORMING,    /* this node has no ring, or the sender is a member that has none yet */
+    BELONGING_STRANGER    /* not in our ring and no candidate: may ask one question */
+};
+
+struct belonging_verdict {
+    int error;                /* 0: accepted */
+    enum belonging_role role; /* if accepted */
+    bool outdated;            /* the sender is a later start of this node: this process must end */
+};
+
+/* Accepts or refuses a hello. Errors:
+ *
+ *   ERR_UNSUPPORTED    another protocol, or an unknown kind of link
+ *   ERR_WRONG_CLUSTER  another cluster; or a worker whose node is not in our ring
+ *   ERR_STALE_BOOT     an earlier start of this node: an old copy of its directory
+ *   ERR_BAD_REQUEST    any other sender with this node's id
+ *   ERR_NOT_READY      a worker, while this node is no member
+ *   ERR_NOT_YET        a worker whose node is not in our ring, but has a newer ring
+ */
+struct belonging_verdict belonging_check_hello(const struct belonging_self *self,
+                                               const struct wire_hello *hello);
+
+/* True if this very process sent the hello. A node that has taken over the address of a lost member
+ * keeps dialling that member, and reaches itself. */
+bool belonging_is_self(const struct belonging_self *self, const struct wire_hello *hello);
+
+enum belonging_room {
+    BELONGING_HAS_ROOM = 0,
+    BELONGING_TOO_MANY_CANDIDATES, /* LIMIT_CANDIDATES_MAX are up */
+    BELONGING_NO_HANDLE            /* a handle is never reused until this process restarts */
+};
+
+/* Whether one more candidate may join. n_outside: nodes that are up and not in the ring. n_handles:
+ * node handles given out, of LIMIT_NODES_MAX. */
+enum belonging_room belonging_room(uint32_t n_outside, uint32_t n_handles);
+
+/* 0, or ERR_LEVEL: the sender does not support the level of our ring. */
+int belonging_check_level(const struct belonging_self *self, const struct wire_hello *hello);
+
+/* ---- this node dials another ----------------------------------------------------------------- */
+
+/* Checks the HELLO_REPLY on a control link to the node `dialled`. 0; ERR_UNSUPPORTED: another
+ * protocol; ERR_WRONG_CLUSTER: another node answers at that address; or the reply's own error. A
+ * reply with ERR_LEVEL passes, because the level is checked last. */
+int belonging_check_control_reply(const struct wire_id *cluster_id, const struct wire_id *dialled,
+                                  const struct wire_peer *reply);
+/* Checks the HELLO_REPLY on a worker's link. The same errors, and ERR_BAD_REQUEST for an impossible
+ * number of workers. Every error in the reply is returned, ERR_LEVEL too. */
+int belonging_check_worker_reply(const struct wire_id *cluster_id, const struct wire_id *dialled,
+                                 const struct wire_peer *reply);
+/* True if the HELLO_REPLY proves that this process runs on an old copy of its directory. */
+bool belonging_is_outdated(const struct belonging_self *self, const struct wire_peer *reply);
+/* True if the sender is of our cluster, has a newer ring, and is not in our ring. All members that
+ * this node knows may have left since, so the sender's ring must be fetched. */
+bool belonging_is_outrun(const struct belonging_self *self, const struct wire_hello *hello);
+/* True if this node has been a member and `ring` does not name it. Reads only the ring's members,
+ * so the ring may be of any level. */
+bool belonging_was_removed(const struct belonging_self *self, const struct wire_ring *ring);
+
+/* ---- this node has an empty directory, and joins --------------------------------------------- */
+
+/* Whether a listed peer can be joined, by its HELLO_REPLY. 0; ERR_NOT_READY: the peer has no
+ * cluster or no ring yet; or the reply's own error. */
+int belonging_check_join_reply(const struct wire_peer *reply);
+/* Checks the RING_REPLY of a peer whose hello named `cluster_id`, as a ring from a file is checked.
+ * 0; ERR_BAD_REQUEST: no ring, or one of another cluster; an error of ring_new; or the reply's own
+ * error. With 0, *ret_is_copy tells that the ring names this node already: its directory is a copy
+ * of a member's, made before that member joined, and must not be used. */
+int belonging_check_join_ring(const struct belonging_self *self, const struct wire_id *cluster_id,
+                              const struct wire_peer *reply, bool *ret_is_copy);
+
+/* ---- this node may have been started by mistake ---------------------------------------------- */
+
+/* One address of --cluster or --join, on a node whose directory has a ring. */
+struct belonging_listed {
+    struct wire_id other_cluster; /* that answered there; zero: ours, or nobody */
+    bool in_ring;                 /* belonging_has_address, of the ring found at the start */
+};
+
+/* True if a member of the ring has this peer address. */
+bool belonging_has_address(const struct ring *ring, struct slice peer_address);
+/* Index of the first address whose answer shows that directory and list do not belong together; n
+ * if there is none. The caller ignores the result once a member of our ring has been heard. */
+size_t belonging_find_mismatch(const struct belonging_listed *listed, size_t n);
+/* True if this node may be a member of the sender's cluster that lost its disk and, started without
+ * a list, became a cluster alone. `hello` is a worker's: workers dial only members. has_list: this
+ * node was started with --cluster. */
+bool belonging_may_be_stray(const struct belonging_self *self, bool has_list,
+                            const struct wire_hello *hello);
+
+#endif
