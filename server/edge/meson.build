@@ -5,11 +5,13 @@ microhttpd_dep = dependency('libmicrohttpd')
 
 edge_lib = static_library('edge', [
   'recover.c', 'start.c',
-  'control/admin.c', 'control/answers.c', 'control/caller.c', 'control/control.c',
-  'control/form_driver.c', 'control/full_nodes.c', 'control/levels.c', 'control/load.c',
-  'control/membership_driver.c', 'control/pauses.c', 'control/planner.c',
+  'control/admin.c', 'control/answers.c', 'control/answers_send.c', 'control/caller.c',
+  'control/control.c', 'control/control_die.c', 'control/control_hello.c',
+  'control/control_links.c', 'control/control_workers.c', 'control/dispatch.c',
+  'control/form_driver.c', 'control/full_nodes.c', 'control/levels.c', 'control/levels_survey.c',
+  'control/load.c', 'control/membership_driver.c', 'control/pauses.c', 'control/planner.c',
   'control/rebalancer_driver.c', 'control/register_driver.c', 'control/ring_keeper.c',
-  'control/ring_shelf.c', 'control/scrub.c', 'control/status.c',
+  'control/ring_shelf.c', 'control/ring_transfer.c', 'control/scrub.c', 'control/status.c',
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/lookup.c',
   'loop/loop.c', 'loop/mailbox.c',
   'monitor/http.c', 'monitor/metrics.c',

@@ -23,20 +23,12 @@
 #include "proto/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/dispatch.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-bool caller_send(struct caller *caller, const struct wire_peer *msg)
-{
-    struct buf *out = conn_out(&caller->conn);
-    if (!out || wire_peer_pack(msg, out) < 0)
-        return false;
-    conn_sent(&caller->conn);
-    return true;
-}
 
 static void send_reply(struct caller *caller, int error)
 {
@@ -48,8 +40,7 @@ static void send_reply(struct caller *caller, int error)
 static bool has_room_for_candidate(const struct control *c)
 {
     uint32_t n_handles = directory_n(c->node->directory);
-    enum belonging_room room =
-        belonging_room(membership_driver_n_outside(&c->membership), n_handles);
+    enum belonging_room room = belonging_room(control_links_n_outside(&c->links), n_handles);
 
     if (room == BELONGING_NO_HANDLE)
         log_warn(&c->node->log,
@@ -137,7 +128,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     send_reply(caller, 0);
     if (role == BELONGING_GOSSIP) {
         caller->gossips = true;
-        membership_driver_called(&c->membership, caller, hello);
+        control_links_accepted(&c->links, &caller->conn, caller->node, hello);
     }
     return CONN_NEXT;
 }
@@ -196,9 +187,9 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (msg.type == PEER_GOSSIP && caller->gossips)
         conn->must_ms = 0; /* it stays: that it breaks is news */
     if (caller->gossips)
-        membership_driver_recv(&caller->control->membership, conn, caller->node, &msg);
+        dispatch_message(caller->control, conn, caller->node, &msg);
     else if (msg.type == PEER_RING_ASK) /* one that was a member, perhaps, and has not heard */
-        membership_driver_recv(&caller->control->membership, conn, DIRECTORY_NONE, &msg);
+        dispatch_message(caller->control, conn, DIRECTORY_NONE, &msg);
     if (caller->stranger && msg.type != PEER_GOSSIP) /* which is from before it knew */
         conn_finish(conn);                           /* it has its answer */
     return CONN_NEXT;
@@ -214,7 +205,7 @@ static void on_closed(struct conn *c)
     struct caller *caller = (struct caller *)c;
 
     if (caller->gossips)
-        membership_driver_caller_gone(&caller->control->membership, caller);
+        control_links_closed(&caller->control->links, c, caller->node);
     free(caller);
 }
 

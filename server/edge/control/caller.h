@@ -26,6 +26,5 @@ struct caller {
 };
 
 void caller_accept(void *control, int fd);
-bool caller_send(struct caller *caller, const struct wire_peer *msg);
 
 #endif

@@ -29,116 +29,16 @@
 #include "proto/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
+#include "server/edge/control/dispatch.h"
 #include "server/edge/loop/lookup.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #define CONTROL_REAP_MAX 16u
 
-/* ---- the way out --------------------------------------------------------------------------- */
-
-void control_die(struct control *c, const char *fmt, ...)
-{
-    char text[1024];
-    va_list args;
-
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
-    log_die("%s", text);
-}
-
-void control_die_removed(struct control *c, const struct wire_ring *ring)
-{
-    control_die(c,
-                "this node was removed from cluster %s; the data in %s is not needed any more: "
-                "remove it to use this machine again.",
-                LOG_ID(&ring->cluster_id), c->node->disk.dir);
-}
-
-void control_die_outdated(struct control *c)
-{
-    struct disk *d = &c->node->disk;
-    char why[DISK_WHY_BYTES] = "";
-
-    (void)disk_set_outdated(d, why);
-    control_die(c,
-                "another process has run with this node's id and a later start than ours, which is "
-                "%" PRIu64 ": the data in %s is an old copy. Remove it.%s%s",
-                d->boot, d->dir, why[0] ? " It could not be marked as such: " : "", why);
-}
-
-/* ---- who we are ---------------------------------------------------------------------------- */
-
-void control_self(const struct control *c, struct wire_member *ret)
-{
-    const struct node *n = c->node;
-    *ret = (struct wire_member){.id = n->disk.node_id,
-                                .name = slice_str(n->disk.name),
-                                .client_address = slice_str(n->client_text),
-                                .peer_address = slice_str(n->peer_text),
-                                .zone = slice_str(n->config.zone),
-                                .weight = n->config.weight};
-}
-
-struct belonging_self control_identity(const struct control *c)
-{
-    const struct disk *d = &c->node->disk;
-
-    return (struct belonging_self){.node_id = d->node_id,
-                                   .cluster_id = d->cluster_id,
-                                   .boot = d->boot,
-                                   .start = c->node->start,
-                                   .ring = c->decided,
-                                   .serving = c->serving,
-                                   .candidate = d->candidate};
-}
-
-void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
-                       int error)
-{
-    struct wire_peer msg = {.type = type, .error = error};
-    struct buf *out = conn_out(conn);
-
-    node_hello(c->node, &msg.u.hello);
-    msg.u.hello.link = LINK_CONTROL;
-    msg.u.hello.cluster_id = c->node->disk.cluster_id;
-    msg.u.hello.candidate = c->node->disk.candidate;
-    msg.u.hello.ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
-    msg.u.hello.ring_level = c->ring ? ring_wire(c->ring)->level : 0;
-    if (out && wire_peer_pack(&msg, out) == 0)
-        conn_sent(conn);
-}
-
-/* Each worker has requests that need it. */
-bool control_reaches(const struct control *c, uint32_t node)
-{
-    uint64_t now_ms = loop_now_ms(&c->loop);
-
-    for (uint32_t i = 0; i < c->node->n_workers && node < DIRECTORY_NODES_MAX; i++) {
-        uint64_t since_ms = meter_get(&c->node->workers[i]->peers.missed_ms[node]);
-
-        if (since_ms && now_ms > since_ms + CONTROL_MISSED_MS)
-            return false;
-    }
-    return true;
-}
-
 /* ---- the ring ------------------------------------------------------------------------------ */
-
-void control_ask_ring(const struct control *c, struct conn *conn)
-{
-    struct wire_peer ask = {.type = PEER_RING_ASK,
-                            .ring_epoch = c->decided ? ring_epoch(c->decided) : 0};
-    struct buf *out = conn_out(conn);
-
-    if (out && wire_peer_pack(&ask, out) == 0)
-        conn_sent(conn);
-}
 
 static uint32_t intern(void *ctx, const struct wire_id *id)
 {
@@ -303,39 +203,6 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
 
 /* ---- letters and the store ----------------------------------------------------------------- */
 
-bool control_feed(struct control *c, uint32_t worker, const struct event *event, struct blob *owner)
-{
-    struct letter *letter = letter_new(LETTER_EVENT, c->loop.index);
-
-    if (!letter) {
-        blob_unref(owner);
-        return false;
-    }
-    letter->u.event.event = *event;
-    letter->u.event.owner = owner;
-    loop_post_one(&c->node->workers[worker]->loop, letter);
-    return true;
-}
-
-bool control_feed_all(struct control *c, const struct event *event)
-{
-    for (uint32_t i = 0; i < c->node->n_workers; i++)
-        if (!control_feed(c, i, event, NULL))
-            return false;
-    return true;
-}
-
-void control_nudge(struct control *c, uint32_t node)
-{
-    for (uint32_t i = 0; i < c->node->n_workers; i++) {
-        struct letter *letter = letter_new(LETTER_DIAL, c->loop.index);
-        if (!letter)
-            return; /* they dial by themselves, a little later */
-        letter->u.dial.node = node;
-        loop_post_one(&c->node->workers[i]->loop, letter);
-    }
-}
-
 static void tell_workers(struct control *c, enum letter_type type)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
@@ -356,6 +223,7 @@ static void close_all(struct control *c)
         worker_loop_join(c->node->workers[i]);
     form_driver_stop(&c->form);
     membership_driver_close(&c->membership);
+    control_links_close(&c->links);
     register_driver_close(&c->ring_register);
     rebalancer_driver_close(&c->rebalancer);
     ring_keeper_close(&c->keeper);
@@ -466,6 +334,62 @@ static void on_signal(uv_signal_t *handle, int signum)
     control_stop(c);
 }
 
+/* ---- how the parts report upward ------------------------------------------------------------ */
+
+static void on_ring_durable(struct control *c, const struct wire_ring *ring, bool ours)
+{
+    control_set_ring(c, ring);
+    if (ours)
+        ring_transfer_announce(c);
+    if (c->form.joining)
+        form_driver_stop(&c->form); /* this node is a candidate now */
+}
+
+static void on_ring_lost(struct control *c)
+{
+    membership_driver_ring_lost(&c->membership);
+    form_driver_ring_lost(&c->form);
+}
+
+static void on_keeper_idle(struct control *c)
+{
+    admin_ring_kept(&c->admin, c);
+}
+
+static void on_node_state(struct control *c, uint32_t node, const struct membership_view *view)
+{
+    rebalancer_driver_seen(&c->rebalancer, node, view);
+}
+
+static void on_membership_tick(struct control *c)
+{
+    rebalancer_driver_look(&c->rebalancer); /* for the rings that members serve */
+    admin_look(&c->admin, c);
+}
+
+static void on_order_done(struct control *c, const struct rebalancer_effect *done)
+{
+    admin_ordered(&c->admin, c, done);
+}
+
+/* A part calls only the parts below it (README.md). Every call upward is one of these hooks. */
+static void connect_parts(struct control *c)
+{
+    static const struct control_links_hooks links = {.on_up = membership_driver_link_up,
+                                                     .on_down = membership_driver_link_down,
+                                                     .on_message = dispatch_message};
+    static const struct ring_keeper_hooks keeper = {
+        .on_durable = on_ring_durable, .on_lost = on_ring_lost, .on_idle = on_keeper_idle};
+    static const struct membership_driver_hooks membership = {.on_state = on_node_state,
+                                                              .on_tick = on_membership_tick};
+
+    control_links_init(&c->links, c, &links);
+    c->keeper.hooks = &keeper;
+    c->membership.hooks = &membership;
+    c->rebalancer.on_done = on_order_done;
+    c->form.on_formed = control_set_ring;
+}
+
 /* ---- life ---------------------------------------------------------------------------------- */
 
 int control_start(struct control *c, const struct listener_fds *peers)
@@ -496,6 +420,7 @@ int control_init(struct control *c)
                                  .stall_ms = n->config.stall_ms,
                                  .memory_bytes = node_loop_bytes(n)};
     list_init(&c->questions);
+    connect_parts(c);
     return loop_init(&c->loop, n->n_workers, &hooks, &limits, &n->log);
 }
 
@@ -503,6 +428,7 @@ void control_deinit(struct control *c)
 {
     form_driver_deinit(&c->form);
     membership_driver_deinit(&c->membership);
+    control_links_deinit(&c->links);
     ring_keeper_deinit(&c->keeper);
     ring_shelf_deinit(&c->shelf);
     register_driver_deinit(&c->ring_register);

@@ -1,11 +1,12 @@
-/* control: the main thread: owns the ring and publishes it, takes peers in, stops it all. See
- * control.c. */
+/* control: the main thread. It owns the ring, publishes it to the workers, accepts other nodes and
+ * stops this one. See control.c. */
 #ifndef QUOIT_EDGE_CONTROL_H
 #define QUOIT_EDGE_CONTROL_H
 
 #include "server/core/membership/belonging.h"
 #include "server/edge/control/admin.h"
 #include "server/edge/control/caller.h"
+#include "server/edge/control/control_links.h"
 #include "server/edge/control/form_driver.h"
 #include "server/edge/control/full_nodes.h"
 #include "server/edge/control/load.h"
@@ -18,14 +19,15 @@
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
 
-/* A node that is there and to which a worker has had no link for so long is not reached: one that
- * restarted, or whose links broke, has new ones after an attempt or two (peers.h). */
+/* A node that is up counts as unreachable once a worker has had no link to it for this long. After
+ * a restart or a broken link, one or two attempts make new links (peers.h). */
 #define CONTROL_MISSED_MS 5000u
 
 struct control {
     struct loop loop; /* first */
     struct node *node;
     struct listener listener; /* of peers */
+    struct control_links links;
     struct form_driver form;
     struct membership_driver membership;
     struct ring_keeper keeper;
@@ -47,47 +49,55 @@ struct control {
     bool stopping, finishing, closing;
 };
 
-/* The loop, once node.n_workers is known. 0 or negative. */
+/* Call once node.n_workers is known. 0 or negative. */
 int control_init(struct control *c);
-/* Takes peers and signals from now on; takes the sockets. The workers run. 0; -ERR_IO: the system
- * cannot watch them. */
+/* Starts to accept peers and signals; takes the sockets. The workers must be running. 0, or
+ * -ERR_IO: the system cannot watch the sockets. */
 int control_start(struct control *c, const struct listener_fds *peers);
-/* After loop_run has returned and the store is closed. */
-void control_deinit(struct control *c);
-
-/* ---- for caller.c and form_driver.c, on the control thread ------------------------------------------
- */
-
-/* What this node is as a member; slices borrow from the node. */
-void control_self(const struct control *c, struct wire_member *ret);
-/* Says who this node is over a control link: HELLO, or HELLO_REPLY with an error or 0. */
-void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
-                       int error);
-/* This node as the rules of belonging.h see it. Valid until the next ring is set. */
-struct belonging_self control_identity(const struct control *c);
-/* Asks whoever is at the other end for its ring; it is told as a whole. */
-void control_ask_ring(const struct control *c, struct conn *conn);
-/* The ring is decided and durable: from now on it is served. */
+/* Serves a ring from now on. It must be decided and durable. */
 void control_set_ring(struct control *c, const struct wire_ring *wire);
-/* False: a node that is there is not reached from here, for long enough to be believed. Gossip does
- * not show that: it goes round a cut. */
-bool control_reaches(const struct control *c, uint32_t node);
-/* For the core of one worker; owner: a reference to the bytes of the event, or NULL. Or for all of
- * them. False: out of memory, and some are not told. */
-bool control_feed(struct control *c, uint32_t worker, const struct event *event,
-                  struct blob *owner);
-bool control_feed_all(struct control *c, const struct event *event);
-/* Tells every worker that a node is there. */
-void control_nudge(struct control *c, uint32_t node);
 /* Stops the node as a signal would. */
 void control_stop(struct control *c);
-/* Cannot go on: the sentence goes to stderr, the process ends with status 1. */
+/* Call after loop_run has returned and the store is closed. */
+void control_deinit(struct control *c);
+
+/* ---- control_hello.c ------------------------------------------------------------------------- */
+
+/* This node as a member of a ring. The slices borrow from c->node. */
+void control_self(const struct control *c, struct wire_member *ret);
+/* This node as the rules of belonging.h see it. Valid until the next ring is set. */
+struct belonging_self control_identity(const struct control *c);
+/* Packs and sends a message. It is dropped if the link is closing or memory is short. */
+void control_send(struct conn *conn, const struct wire_peer *msg);
+/* Sends HELLO, or HELLO_REPLY with an error or 0, on a control link. */
+void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
+                       int error);
+/* Asks the other end for its whole ring. */
+void control_ask_ring(const struct control *c, struct conn *conn);
+
+/* ---- control_workers.c ----------------------------------------------------------------------- */
+
+/* Posts an event to the core of one worker. Takes `owner`, a reference to the event's bytes or
+ * NULL. False: out of memory. */
+bool control_feed(struct control *c, uint32_t worker, const struct event *event,
+                  struct blob *owner);
+/* Posts an event to every worker. False: out of memory, and some workers did not get it. */
+bool control_feed_all(struct control *c, const struct event *event);
+/* Tells every worker that a node is up, so that they dial it at once. */
+void control_nudge(struct control *c, uint32_t node);
+/* False: a worker has had no link to the node for CONTROL_MISSED_MS. Gossip does not show this,
+ * because other nodes relay it around a cut. */
+bool control_reaches(const struct control *c, uint32_t node);
+
+/* ---- control_die.c --------------------------------------------------------------------------- */
+
+/* Writes the sentence to stderr, and ends the process with status 1. */
 __attribute__((noreturn, format(printf, 2, 3))) void control_die(struct control *c, const char *fmt,
                                                                  ...);
-/* A member knows of a later start of this node: marks the directory, so that it is not started
- * again, and dies. */
+/* A later start of this node exists. Marks the directory so that it cannot be started again, and
+ * ends the process. */
 __attribute__((noreturn)) void control_die_outdated(struct control *c);
-/* The ring does not name this node any more, and it has nothing to finish. */
+/* Ends the process: the ring no longer names this node, and no request is left to finish. */
 __attribute__((noreturn)) void control_die_removed(struct control *c, const struct wire_ring *ring);
 
 #endif

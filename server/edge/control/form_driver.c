@@ -67,10 +67,9 @@ static void run_send(struct form_driver *f, const struct form_effect *e)
 {
     struct pledge *p = &f->pledges[e->to];
     struct wire_peer msg = {.type = PEER_FORM, .u.form = &e->message};
-    struct buf *out = p->phase == PLEDGE_UP ? conn_out(&p->link->conn) : NULL;
 
-    if (out && wire_peer_pack(&msg, out) == 0)
-        conn_sent(&p->link->conn);
+    if (p->phase == PLEDGE_UP)
+        control_send(&p->link->conn, &msg);
 }
 
 static void run_persist(struct form_driver *f, const struct form_effect *e)
@@ -105,7 +104,7 @@ static void run_effect(struct form_driver *f, const struct form_effect *e)
                  LOG_STR(f->control->node->disk.dir));
         if (f->control->node->config.cluster.n == 0)
             f->alone_until_ms = loop_now_ms(&f->control->loop) + FORM_DRIVER_ALONE_MS;
-        control_set_ring(f->control, e->ring);
+        f->on_formed(f->control, e->ring);
         form_driver_stop(f); /* stragglers ask, and are answered without the machine */
         break;
     case FORM_EFFECT_FAIL:
@@ -376,7 +375,7 @@ static void recv_look(struct form_driver *f, struct pledge *p, const struct wire
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {
         form_driver_confirm(f);
-        membership_driver_found(&f->control->membership, &hello->node_id, &p->address);
+        control_links_found(&f->control->links, &hello->node_id, &p->address);
     } else if (belonging_is_other_cluster(&self.cluster_id, &hello->cluster_id) &&
                !wire_id_equal(&hello->cluster_id, &answer->other_cluster)) {
         answer->other_cluster = hello->cluster_id;
@@ -642,7 +641,7 @@ void form_driver_recv(struct form_driver *f, struct caller *caller, const struct
         struct wire_peer out = {.type = PEER_FORM, .u.form = &answer};
         control_self(c, &self);
         if (form_answer(ring_wire(c->decided), &self, msg, &answer))
-            caller_send(caller, &out);
+            control_send(&caller->conn, &out);
         return;
     }
     size_t from = f->core ? sender_of(f, caller, msg) : 0;

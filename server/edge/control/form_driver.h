@@ -49,6 +49,8 @@ struct pledge {
 
 struct form_driver {
     struct control *control;
+    /* Called with the first ring, once it is decided and durable. */
+    void (*on_formed)(struct control *c, const struct wire_ring *ring);
     struct form *core; /* NULL: only looking (a used directory), or done */
     struct form_effects *effects;
     uv_timer_t timer;

@@ -16,13 +16,10 @@
 
 #include "proto/err.h"
 #include "proto/level.h"
-#include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/answers.h"
 #include "server/edge/control/control.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 void levels_die(struct control *c, uint32_t level)
 {
@@ -90,124 +87,4 @@ void levels_mark(struct control *c, uint32_t level)
     /* For the first level every directory is marked at its start. */
     if (level > LEVEL_FIRST && s->ops->format(s) < format && s->ops->mark(s, format, why) < 0)
         control_die(c, "%s.", why);
-}
-
-/* ---- who knows what ------------------------------------------------------------------------ */
-
-/* Of a member; 0 to 0: it has said nothing since this process began, or runs another version. */
-static void look_at(struct control *c, uint32_t member, struct directory_speech *ret)
-{
-    uint32_t node = ring_member_node(c->decided, member);
-
-    if (node == 0)
-        *ret = (struct directory_speech){WIRE_PEER_PROTOCOL, LEVEL_FIRST, level_max(),
-                                         "quoitd " QUOIT_VERSION};
-    else
-        directory_speech(c->node->directory, node, ret);
-}
-
-uint32_t levels_possible(struct control *c)
-{
-    const struct wire_ring *ring = ring_wire(c->decided);
-    uint32_t level = level_max();
-
-    for (uint32_t i = 0; i < ring->n_members; i++) {
-        struct directory_speech said;
-
-        look_at(c, i, &said);
-        if (said.level_most < level)
-            level = said.level_most;
-    }
-    return level > ring->level ? level : ring->level;
-}
-
-void levels_answer(struct control *c, struct letter *letter)
-{
-    const struct wire_ring *ring = c->decided ? ring_wire(c->decided) : NULL;
-    size_t n = ring ? ring->n_members : 0;
-    struct wire_node_levels *nodes = n ? calloc(n, sizeof(*nodes)) : NULL;
-    struct directory_speech *said = n ? calloc(n, sizeof(*said)) : NULL;
-
-    if (!ring || !nodes || !said) {
-        question_refuse(c, letter, ring ? ERR_NO_MEMORY : ERR_NOT_READY, (struct slice){0});
-    } else {
-        struct wire_upgrade_result result = {ring->level, levels_possible(c), nodes, n};
-        struct wire_response res = {.type = RESULT_UPGRADE, .u.upgrade = &result};
-
-        for (uint32_t i = 0; i < n; i++) {
-            look_at(c, i, &said[i]);
-            nodes[i] = (struct wire_node_levels){.id = ring->members[i].id,
-                                                 .name = ring->members[i].name,
-                                                 .software = slice_str(said[i].software),
-                                                 .least = said[i].level_least,
-                                                 .most = said[i].level_most};
-        }
-        question_answer(c, letter, &res);
-    }
-    free(said);
-    free(nodes);
-}
-
-/* Names in one sentence; of more members the number is told. */
-#define NAMED_MAX 4u
-
-static bool is_too_old(struct control *c, uint32_t member, uint32_t level)
-{
-    struct directory_speech said;
-
-    look_at(c, member, &said);
-    return said.level_most > 0 && said.level_most < level;
-}
-
-static bool is_away(struct control *c, uint32_t member, uint32_t level)
-{
-    uint32_t node = ring_member_node(c->decided, member);
-    struct membership_view view;
-
-    return node != 0 &&
-           (!membership_driver_view(&c->membership, node, &view) || !verdict_is_up(view.state));
-}
-
-/* "n1, n2 and 3 more", of the members that are so. Returns how many they are. */
-static size_t name_those(struct control *c, uint32_t level,
-                         bool (*is_so)(struct control *c, uint32_t member, uint32_t level),
-                         char text[LIMIT_ERROR_TEXT_BYTES])
-{
-    const struct wire_ring *ring = ring_wire(c->decided);
-    size_t n = 0, len = 0;
-
-    text[0] = 0;
-    for (uint32_t i = 0; i < ring->n_members; i++) {
-        struct slice name = ring->members[i].name;
-
-        if (is_so(c, i, level) && n++ < NAMED_MAX)
-            len += (size_t)snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len, "%s%.*s",
-                                    len ? ", " : "", (int)name.len, (const char *)name.data);
-    }
-    if (n > NAMED_MAX)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len, " and %zu more", n - NAMED_MAX);
-    return n;
-}
-
-bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES])
-{
-    size_t n = name_those(c, level, is_too_old, text), len = strlen(text);
-
-    if (n > 0)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len,
-                 " %s too old for level %u: start a newer quoitd there first",
-                 n == 1 ? "is" : "are", level);
-    return n == 0;
-}
-
-bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES])
-{
-    size_t n = name_those(c, 0, is_away, text), len = strlen(text);
-
-    if (n > 0)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len,
-                 " %s not up, and every node has to mark its directory: start quoitd there, or "
-                 "remove the node first",
-                 n == 1 ? "is" : "are");
-    return n == 0;
 }

@@ -60,7 +60,7 @@ static void carry_out(struct rebalancer_driver *j)
 
         switch (e->type) {
         case REBALANCER_SEND:
-            membership_driver_send(&c->membership, &e->to, &e->msg);
+            control_links_send_to(&c->links, &e->to, &e->msg);
             break;
         case REBALANCER_CHANGE:
             register_driver_change(&c->ring_register, e->ring, e->until_ms, on_changed);
@@ -75,7 +75,7 @@ static void carry_out(struct rebalancer_driver *j)
             begin_mark(j, e->level);
             break;
         case REBALANCER_DONE:
-            admin_ordered(&c->admin, c, e);
+            j->on_done(c, e);
             break;
         }
     }

@@ -11,6 +11,8 @@ struct control;
 
 struct rebalancer_driver {
     struct control *control;
+    /* Called with the outcome of an order: REBALANCER_DONE. */
+    void (*on_done)(struct control *c, const struct rebalancer_effect *done);
     struct rebalancer *core; /* NULL: no ring has named this node */
     struct rebalancer_effects effects;
     uv_timer_t timer;

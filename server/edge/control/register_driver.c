@@ -22,6 +22,7 @@
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/ring_transfer.h"
 
 #include <inttypes.h>
 
@@ -57,7 +58,7 @@ static void publish(struct register_driver *r, const struct register_effect *e)
     r->epoch = e->epoch;
     log_debug(&r->control->node->log, "a ring has been decided", "epoch=%" PRIu64, e->epoch);
     ring_keeper_publish(&r->control->keeper, r->control, e->epoch, e->ring);
-    membership_driver_push_ring(&r->control->membership, e->epoch, e->ring);
+    ring_transfer_push(c, e->epoch, e->ring);
 }
 
 static void carry_out(struct register_driver *r)
@@ -67,7 +68,7 @@ static void carry_out(struct register_driver *r)
 
         switch (e->type) {
         case REGISTER_SEND:
-            membership_driver_send(&r->control->membership, &e->to, &e->msg);
+            control_links_send_to(&r->control->links, &e->to, &e->msg);
             break;
         case REGISTER_STORE:
             store(r, e);

@@ -134,8 +134,7 @@ static void lost(struct ring_keeper *k, struct control *c)
         return;
     }
     drop(&k->now);
-    membership_driver_ring_lost(&c->membership);
-    form_driver_ring_lost(&c->form);
+    k->hooks->on_lost(c);
 }
 
 static void write_next(struct ring_keeper *k, struct control *c)
@@ -253,18 +252,13 @@ static void serve(struct ring_keeper *k, struct control *c)
 {
     struct wire_ring ring;
     struct arena arena;
-    bool ours = k->now.ours;
     int r;
 
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     r = wire_ring_unpack(buf_slice(&k->now.bytes), &arena, &ring);
     if (r < 0)
         control_die(c, "a newer ring cannot be used: %s.", err_text(r));
-    control_set_ring(c, &ring);
-    if (ours)
-        membership_driver_tell_epoch(&c->membership);
-    if (c->form.joining)
-        form_driver_stop(&c->form); /* a candidate now */
+    k->hooks->on_durable(c, &ring, k->now.ours);
     arena_deinit(&arena);
 }
 
@@ -285,7 +279,7 @@ void ring_keeper_synced(struct ring_keeper *k, struct control *c, const struct s
     }
     write_next(k, c);
     if (ring_keeper_is_idle(k))
-        admin_ring_kept(&c->admin, c);
+        k->hooks->on_idle(c);
 }
 
 void ring_keeper_close(struct ring_keeper *k)

@@ -20,7 +20,17 @@ struct kept_ring {
     bool ours;        /* decided by this node: it tells the others */
 };
 
+struct ring_keeper_hooks {
+    /* A newer ring is durable, and is to be served. ours: this node has decided it. */
+    void (*on_durable)(struct control *c, const struct wire_ring *ring, bool ours);
+    /* A ring from another node could not be written, and has been dropped. */
+    void (*on_lost)(struct control *c);
+    /* A write has ended, and no other ring waits. */
+    void (*on_idle)(struct control *c);
+};
+
 struct ring_keeper {
+    const struct ring_keeper_hooks *hooks;
     struct kept_ring now;  /* under way to the disk */
     struct kept_ring next; /* the newest that came meanwhile */
     uv_timer_t timer;      /* once one could not be written */

@@ -53,7 +53,7 @@ static void look_at_member(const struct control *c, uint32_t index, struct wire_
     take_view(c, node, &view, ret);
     if (!control_reaches(c, node))
         ret->load.flags |= LOAD_UNREACHED;
-    ret->is_usurped = membership_driver_is_usurped(&c->membership, node);
+    ret->is_usurped = control_links_is_usurped(&c->links, node);
 }
 
 static bool is_candidate(const struct control *c, const struct membership_view *view)

@@ -427,11 +427,12 @@ static void a_ring_that_could_not_be_written_is_asked_for_again(void **state)
     assert_int_equal(membership_driver_set_ring(&r->control.membership, &r->control), 0);
     for (int turns = 0; s.n_asked < 2; turns++) {
         assert_true(turns < TURNS_MAX);
-        membership_driver_found(&r->control.membership, &(struct wire_id){{2}}, &address);
+        control_links_found(&r->control.links, &(struct wire_id){{2}}, &address);
         uv_run(&r->control.loop.uv, UV_RUN_NOWAIT);
         successor_turn(&s);
     }
     membership_driver_close(&r->control.membership);
+    control_links_close(&r->control.links);
     lookup_cancel(&r->control.loop.uv);
     rig_free(r);
     directory_deinit(&directory);

@@ -1,0 +1,56 @@
+/* control_hello: who this node is, and the first messages on a control link. See control.h. */
+#include "server/edge/control/control.h"
+
+void control_send(struct conn *conn, const struct wire_peer *msg)
+{
+    struct buf *out = conn_out(conn);
+
+    if (out && wire_peer_pack(msg, out) == 0)
+        conn_sent(conn);
+}
+
+void control_self(const struct control *c, struct wire_member *ret)
+{
+    const struct node *n = c->node;
+    *ret = (struct wire_member){.id = n->disk.node_id,
+                                .name = slice_str(n->disk.name),
+                                .client_address = slice_str(n->client_text),
+                                .peer_address = slice_str(n->peer_text),
+                                .zone = slice_str(n->config.zone),
+                                .weight = n->config.weight};
+}
+
+struct belonging_self control_identity(const struct control *c)
+{
+    const struct disk *d = &c->node->disk;
+
+    return (struct belonging_self){.node_id = d->node_id,
+                                   .cluster_id = d->cluster_id,
+                                   .boot = d->boot,
+                                   .start = c->node->start,
+                                   .ring = c->decided,
+                                   .serving = c->serving,
+                                   .candidate = d->candidate};
+}
+
+void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
+                       int error)
+{
+    struct wire_peer msg = {.type = type, .error = error};
+
+    node_hello(c->node, &msg.u.hello);
+    msg.u.hello.link = LINK_CONTROL;
+    msg.u.hello.cluster_id = c->node->disk.cluster_id;
+    msg.u.hello.candidate = c->node->disk.candidate;
+    msg.u.hello.ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
+    msg.u.hello.ring_level = c->ring ? ring_wire(c->ring)->level : 0;
+    control_send(conn, &msg);
+}
+
+void control_ask_ring(const struct control *c, struct conn *conn)
+{
+    struct wire_peer ask = {.type = PEER_RING_ASK,
+                            .ring_epoch = c->decided ? ring_epoch(c->decided) : 0};
+
+    control_send(conn, &ask);
+}

@@ -1,0 +1,427 @@
+/* control_links: dials other nodes for control messages, and keeps the links.
+ *
+ * A node dials another when it has a message for it and no link exists in either direction.
+ * Messages wait meanwhile, up to a limit. Links are never closed for being idle, so a broken link
+ * shows at once that the other process is gone. If both sides dialled there are two links, and
+ * either is used.
+ *
+ *   no link --send--> looking up --> dialling --hello, reply--> up
+ *      ^                  |             |                        |
+ *      +-- back-off ------+-------------+------ closed ----------+
+ *
+ * A node is dialled at the address that it gossips; until it has, at the ring's address.
+ */
+#include "server/edge/control/control_links.h"
+
+#include "proto/err.h"
+#include "proto/level.h"
+#include "server/core/membership/verdict.h"
+#include "server/edge/control/control.h"
+#include "server/edge/control/levels.h"
+#include "server/edge/loop/lookup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct control_link {
+    struct conn conn; /* first */
+    struct control_links *links;
+    struct control_peer *peer;
+    bool up;
+    bool usurped; /* another cluster answers */
+};
+
+static uint64_t now_ms(const struct control_links *l)
+{
+    return loop_now_ms(&l->control->loop);
+}
+
+static void set_name(struct control_peer *p, struct slice name)
+{
+    snprintf(p->name, sizeof(p->name), "%.*s", (int)name.len, (const char *)name.data);
+}
+
+static void drop_waiting(struct control_peer *p)
+{
+    buf_deinit(&p->waiting);
+    buf_init(&p->waiting);
+}
+
+static void back_off(struct control_links *l, struct control_peer *p)
+{
+    backoff_failed(&p->backoff, now_ms(l), &l->control->loop.prng, CONTROL_LINK_BACKOFF_MIN_MS,
+                   CONTROL_LINK_BACKOFF_MAX_MS);
+    drop_waiting(p);
+}
+
+static void report_down(struct control_links *l, const struct control_peer *p)
+{
+    if (!p->accepted && !p->dialled)
+        l->hooks->on_down(l->control, p);
+}
+
+static void report_up(struct control_links *l, struct control_peer *p,
+                      const struct wire_hello *hello)
+{
+    if (!p->name[0]) /* its profile may come later */
+        set_name(p, hello->name);
+    l->hooks->on_up(l->control, p, hello);
+}
+
+/* Closes links to an earlier start of the node. That process is gone, or runs on an old copy of the
+ * directory and must dial again to learn that it is outdated. */
+static void close_earlier_start(struct control_peer *p, uint64_t boot)
+{
+    if (boot > p->boot && p->boot > 0) {
+        if (p->accepted)
+            conn_close(p->accepted, -ERR_STALE_BOOT);
+        if (p->dialled && p->dialled->up)
+            conn_close(&p->dialled->conn, -ERR_STALE_BOOT);
+    }
+    p->boot = boot;
+}
+
+/* ---- links that we dial -------------------------------------------------------------------- */
+
+static void on_open(struct conn *conn)
+{
+    control_say_hello(((struct control_link *)conn)->links->control, conn, PEER_HELLO, 0);
+}
+
+/* 0 or a positive error. The order of the checks is explained in belonging.h. */
+static int check_reply(struct control *c, const struct control_peer *p, const struct wire_peer *msg)
+{
+    const struct wire_hello *hello = &msg->u.hello;
+    int error = belonging_check_control_reply(&c->node->disk.cluster_id, &p->id, msg);
+
+    if (hello->protocol != WIRE_PEER_PROTOCOL)
+        levels_foreign(c, hello);
+    if (error)
+        return error;
+    if (directory_check_boot(c->node->directory, p->node, hello->boot, hello->start) < 0)
+        return ERR_STALE_BOOT;
+    if (msg->error == ERR_LEVEL && hello->ring_level > level_max())
+        levels_die(c, hello->ring_level);
+    error = levels_meet(c, p->node, hello);
+    return error ? error : msg->error;
+}
+
+/* Logs only when the error changes, because the node is dialled again and again. */
+static void log_refused(struct control *c, struct control_peer *p, int error)
+{
+    if (error && error != p->refused)
+        log_write(&c->node->log, err_retryable(error) ? LOG_INFO : LOG_WARN,
+                  "a node does not talk to this one", "node=%s id=%s why=%s", LOG_STR(p->name),
+                  LOG_ID(&p->id), err_name(error));
+    p->refused = error;
+}
+
+/* True if another node answers at the dialled node's address, with a ring that is new to us. */
+static bool is_successor(const struct belonging_self *self, const struct control_peer *p,
+                         const struct wire_peer *msg)
+{
+    return !msg->error && msg->u.hello.ring_epoch > p->refused_epoch &&
+           belonging_is_outrun(self, &msg->u.hello);
+}
+
+static void recv_hello_reply(struct control_link *link, const struct wire_peer *msg)
+{
+    struct control *c = link->links->control;
+    struct belonging_self self = control_identity(c);
+    struct control_peer *p = link->peer;
+    struct buf *out = conn_out(&link->conn);
+    int error = check_reply(c, p, msg);
+
+    link->usurped = belonging_is_other_cluster(&self.cluster_id, &msg->u.hello.cluster_id);
+    if (belonging_is_outdated(&self, msg))
+        control_die_outdated(c);
+    log_refused(c, p, error);
+    if (error && is_successor(&self, p, msg)) {
+        control_ask_ring(c, &link->conn);
+        return;
+    }
+    if (error || !out) {
+        conn_close(&link->conn, -error);
+        return;
+    }
+    close_earlier_start(p, msg->u.hello.boot);
+    link->up = true;
+    link->conn.must_ms = 0;
+    p->backoff.ms = 0;
+    if (p->waiting.len && buf_append_slice(out, buf_slice(&p->waiting)) == 0)
+        conn_sent(&link->conn);
+    drop_waiting(p);
+    report_up(link->links, p, &msg->u.hello);
+}
+
+static void recv_successors_ring(struct control_link *link, const struct wire_ring *ring)
+{
+    struct control *c = link->links->control;
+
+    if (ring)
+        levels_check_ring(c, ring);
+    if (ring && !ring_keeper_hear(&c->keeper, c, ring))
+        link->peer->refused_epoch = ring->epoch;
+    conn_close(&link->conn, 0);
+}
+
+static enum conn_verdict on_frame(struct conn *conn, struct slice body)
+{
+    struct control_link *link = (struct control_link *)conn;
+    struct control_links *l = link->links;
+    struct wire_peer msg;
+    int r;
+
+    arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
+    r = wire_peer_unpack(body, &conn->loop->arena, &msg);
+    if (r == -ERR_LEVEL)
+        levels_die(l->control, 0);
+    if (r < 0)
+        conn_close(conn, r);
+    else if (!link->up && msg.type == PEER_HELLO_REPLY)
+        recv_hello_reply(link, &msg);
+    else if (!link->up && msg.type == PEER_RING_REPLY)
+        recv_successors_ring(link, msg.u.ring_reply);
+    else if (link->up)
+        l->hooks->on_message(l->control, conn, link->peer->node, &msg);
+    return CONN_NEXT;
+}
+
+static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
+{
+    log_debug(c->loop->log, "closed a control link", "error=%s", err_name(error));
+}
+
+static void on_closed(struct conn *conn)
+{
+    struct control_link *link = (struct control_link *)conn;
+    struct control_peer *p = link->peer;
+    struct control_links *l = link->links;
+
+    p->usurped = link->usurped;
+    free(link);
+    if (l->stopped)
+        return;
+    p->dialled = NULL;
+    back_off(l, p);
+    report_down(l, p);
+}
+
+static const struct conn_handler handler = {.on_open = on_open,
+                                            .on_frame = on_frame,
+                                            .on_broken = on_broken,
+                                            .on_closed = on_closed,
+                                            .peer = true,
+                                            .trusted = true};
+
+static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct sockaddr *to)
+{
+    struct control_links *l = ctx;
+    struct control_peer *p = l->peers[node];
+    struct control_link *link;
+
+    if (l->stopped || !p->looking_up)
+        return;
+    p->looking_up = false;
+    link = to ? calloc(1, sizeof(*link)) : NULL;
+    if (!link) {
+        back_off(l, p);
+        return;
+    }
+    link->links = l;
+    link->peer = p;
+    p->dialled = link;
+    if (conn_dial(&link->conn, &l->control->loop, &handler, to,
+                  now_ms(l) + CONTROL_LINK_HELLO_MS) == 0)
+        return;
+    p->dialled = NULL;
+    free(link);
+    back_off(l, p);
+}
+
+/* The address that the node gossips. Without one, attempts alternate between the address where it
+ * was found and the ring's. */
+static void choose_address(struct control_links *l, struct control_peer *p, struct address *ret)
+{
+    if (directory_address(l->control->node->directory, p->node, ret))
+        return;
+    *ret = p->found_address.host[0] && p->attempt % 2 == 0 ? p->found_address : p->ring_address;
+}
+
+static void dial(struct control_links *l, struct control_peer *p)
+{
+    struct address address;
+
+    if (p->dialled || p->looking_up || now_ms(l) < p->backoff.retry_ms)
+        return;
+    choose_address(l, p, &address);
+    p->looking_up = true;
+    if (!address.host[0] || lookup_start(&l->control->loop.uv, &address, p->attempt++, on_looked_up,
+                                         l, p->node, 0) < 0) {
+        p->looking_up = false;
+        back_off(l, p);
+    }
+}
+
+void control_links_found(struct control_links *l, const struct wire_id *id,
+                         const struct address *address)
+{
+    uint32_t node = directory_find(l->control->node->directory, id);
+    struct control_peer *p = node < LIMIT_NODES_MAX ? l->peers[node] : NULL;
+
+    if (!p || l->stopped)
+        return;
+    p->found_address = *address;
+    p->attempt = 0;
+    p->backoff = (struct backoff){0};
+    if (!p->accepted)
+        dial(l, p);
+}
+
+/* ---- links that others dial ---------------------------------------------------------------- */
+
+void control_links_accepted(struct control_links *l, struct conn *conn, uint32_t node,
+                            const struct wire_hello *hello)
+{
+    struct control_peer *p = l->stopped ? NULL : control_links_peer(l, node, &hello->node_id);
+
+    if (!p)
+        return;
+    close_earlier_start(p, hello->boot);
+    p->accepted = conn;
+    p->backoff = (struct backoff){0};
+    report_up(l, p, hello);
+}
+
+void control_links_closed(struct control_links *l, const struct conn *conn, uint32_t node)
+{
+    struct control_peer *p = node < LIMIT_NODES_MAX ? l->peers[node] : NULL;
+
+    if (!p || p->accepted != conn || l->stopped)
+        return;
+    p->accepted = NULL;
+    report_down(l, p);
+}
+
+/* ---- sending ------------------------------------------------------------------------------- */
+
+void control_links_reply(struct conn *conn, const struct wire_peer *msg)
+{
+    if (conn_unsent(conn) < CONTROL_LINK_UNSENT_BYTES_MAX)
+        control_send(conn, msg);
+}
+
+void control_links_send(struct control_links *l, uint32_t node, const struct wire_peer *msg)
+{
+    struct control_peer *p = l->peers[node];
+    struct wire_peer out = *msg;
+    struct conn *conn;
+
+    if (!p || l->stopped)
+        return;
+    out.ring_epoch = ring_epoch(l->control->ring);
+    conn = p->dialled && p->dialled->up ? &p->dialled->conn : p->accepted;
+    if (conn) {
+        control_links_reply(conn, &out);
+        return;
+    }
+    if (p->waiting.len < CONTROL_LINK_WAITING_BYTES_MAX)
+        (void)wire_peer_pack(&out, &p->waiting);
+    dial(l, p);
+}
+
+void control_links_send_to(struct control_links *l, const struct wire_id *to,
+                           const struct wire_peer *msg)
+{
+    uint32_t node = directory_find(l->control->node->directory, to);
+
+    if (node < LIMIT_NODES_MAX)
+        control_links_send(l, node, msg);
+}
+
+void control_links_broadcast(struct control_links *l, const struct wire_peer *msg)
+{
+    for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++) {
+        const struct control_peer *p = l->peers[node];
+
+        if (p && verdict_is_up(p->state) && ring_member_of(l->control->ring, &p->id) >= 0)
+            control_links_send(l, node, msg);
+    }
+}
+
+/* ---- the table of peers -------------------------------------------------------------------- */
+
+struct control_peer *control_links_peer(struct control_links *l, uint32_t node,
+                                        const struct wire_id *id)
+{
+    struct control_peer *p = l->peers[node];
+
+    if (p || node == 0)
+        return p;
+    p = calloc(1, sizeof(*p));
+    if (!p)
+        return NULL;
+    p->node = node;
+    p->id = *id;
+    buf_init(&p->waiting);
+    l->peers[node] = p;
+    return p;
+}
+
+void control_links_set_ring(struct control_links *l)
+{
+    const struct ring *ring = l->control->ring;
+
+    for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++) {
+        const struct wire_member *m = &ring_wire(ring)->members[i];
+        uint32_t node = ring_member_node(ring, i);
+        struct control_peer *p =
+            node < LIMIT_NODES_MAX ? control_links_peer(l, node, &m->id) : NULL;
+
+        if (!p)
+            continue;
+        set_name(p, m->name);
+        if (address_parse(m->peer_address, 0, &p->ring_address) < 0) /* peers.c logs it */
+            p->ring_address = (struct address){0};
+    }
+}
+
+bool control_links_is_usurped(const struct control_links *l, uint32_t node)
+{
+    return node < LIMIT_NODES_MAX && l->peers[node] && l->peers[node]->usurped;
+}
+
+uint32_t control_links_n_outside(const struct control_links *l)
+{
+    uint32_t n = 0;
+
+    for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++) {
+        const struct control_peer *p = l->peers[node];
+
+        n += p && verdict_is_up(p->state) && ring_member_of(l->control->ring, &p->id) < 0;
+    }
+    return n;
+}
+
+/* ---- life ---------------------------------------------------------------------------------- */
+
+void control_links_init(struct control_links *l, struct control *c,
+                        const struct control_links_hooks *hooks)
+{
+    l->control = c;
+    l->hooks = hooks;
+}
+
+void control_links_close(struct control_links *l)
+{
+    l->stopped = true;
+}
+
+void control_links_deinit(struct control_links *l)
+{
+    for (uint32_t i = 0; i < LIMIT_NODES_MAX; i++) {
+        if (l->peers[i])
+            buf_deinit(&l->peers[i]->waiting);
+        free(l->peers[i]);
+    }
+}

@@ -1,0 +1,39 @@
+/* dispatch: see dispatch.h. */
+#include "server/edge/control/dispatch.h"
+
+#include "server/edge/control/control.h"
+
+void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
+                      const struct wire_peer *msg)
+{
+    const struct control_peer *from = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
+
+    switch ((int)msg->type) {
+    case PEER_GOSSIP:
+        membership_driver_recv_gossip(&c->membership, node, msg);
+        break;
+    case PEER_RING_ASK:
+        membership_driver_recv_ring_ask(&c->membership, conn, node, msg);
+        break;
+    case PEER_RING_REPLY:
+        membership_driver_recv_ring(&c->membership, node, msg->u.ring_reply);
+        break;
+    case PEER_RING_PATCH:
+        membership_driver_recv_ring_patch(&c->membership, node, &msg->u.ring_patch);
+        break;
+    case PEER_REGISTER_PREPARE:
+    case PEER_REGISTER_PREPARE_REPLY:
+    case PEER_REGISTER_ACCEPT:
+    case PEER_REGISTER_ACCEPT_REPLY:
+        if (from)
+            register_driver_recv(&c->ring_register, &from->id, msg);
+        break;
+    case PEER_REPORT:
+    case PEER_REPORT_REPLY:
+    case PEER_MARK:
+    case PEER_MARK_REPLY:
+        if (from)
+            rebalancer_driver_recv(&c->rebalancer, &from->id, msg);
+        break;
+    }
+}

@@ -1,0 +1,15 @@
+/* dispatch: hands each message from a control link to its driver. Control thread. */
+#ifndef QUOIT_EDGE_DISPATCH_H
+#define QUOIT_EDGE_DISPATCH_H
+
+#include "proto/wire.h"
+
+struct conn;
+struct control;
+
+/* node: the sender's handle, or DIRECTORY_NONE for a PEER_RING_ASK from a node that is neither
+ * member nor candidate. A message of a type that control does not handle is dropped. */
+void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
+                      const struct wire_peer *msg);
+
+#endif

@@ -1,0 +1,33 @@
+/* ring_transfer: sends rings to other nodes, whole or as a patch, and asks for theirs. Control
+ * thread. server/core/membership/membership_ring.c decides whom to ask and whom to answer. */
+#ifndef QUOIT_EDGE_RING_TRANSFER_H
+#define QUOIT_EDGE_RING_TRANSFER_H
+
+#include "proto/wire.h"
+
+struct conn;
+struct control;
+
+/* Bytes that pushing one ring to all members may take: a whole ring of 1024 partitions to 50
+ * members, or a patch of a few slots to a thousand. */
+#define RING_TRANSFER_PUSH_BYTES_MAX (1u << 20)
+
+/* A node's request for our ring. */
+struct ring_request {
+    struct conn *conn;    /* the reply goes here */
+    uint64_t epoch, hash; /* of the ring that the node has; hash 0: it wants no patch */
+};
+
+/* Sends a packed ring that this node has decided to every member that is up. Called before the ring
+ * is durable here, so that all sync it at the same time. Sends a patch against the previous ring if
+ * it can, else the whole ring. Beyond RING_TRANSFER_PUSH_BYTES_MAX it sends nothing: members ask
+ * for the ring when they see its epoch. */
+void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring);
+/* Sends our ring's epoch to every member that is up. A member with an older ring then asks. */
+void ring_transfer_announce(struct control *c);
+/* Asks a node for its ring. whole: a patch is not accepted. */
+void ring_transfer_ask(struct control *c, uint32_t node, bool whole);
+/* Replies with a patch, with the whole ring, or with `error` if that is not 0. */
+void ring_transfer_reply(struct control *c, const struct ring_request *request, int error);
+
+#endif
