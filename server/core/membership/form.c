@@ -41,6 +41,34 @@
 #define FORM_REPEAT_MS 250u
 #define FORM_WAIT_MS 5000u
 
+/* ---- states ------------------------------------------------------------------------------ */
+
+#define TO(state) (1u << (state))
+
+/*   BROKEN --> GATHER --> SYNC_PROPOSAL --> PROPOSED --> SYNC_RING --> DECIDED
+ *     |          |                             ^             ^
+ *     +----------|--- a proposal on disk ------+             |
+ *                +--- a member sends the decided ring -------+
+ *
+ *   any state but DECIDED --> FAILED
+ */
+static const unsigned allowed_moves[] = {
+    [FORM_STATE_BROKEN] = TO(FORM_STATE_GATHER) | TO(FORM_STATE_PROPOSED) | TO(FORM_STATE_FAILED),
+    [FORM_STATE_GATHER] =
+        TO(FORM_STATE_SYNC_PROPOSAL) | TO(FORM_STATE_SYNC_RING) | TO(FORM_STATE_FAILED),
+    [FORM_STATE_SYNC_PROPOSAL] = TO(FORM_STATE_PROPOSED) | TO(FORM_STATE_FAILED),
+    [FORM_STATE_PROPOSED] = TO(FORM_STATE_SYNC_RING) | TO(FORM_STATE_FAILED),
+    [FORM_STATE_SYNC_RING] = TO(FORM_STATE_DECIDED) | TO(FORM_STATE_FAILED),
+    [FORM_STATE_DECIDED] = 0,
+    [FORM_STATE_FAILED] = 0,
+};
+
+static void move(struct form *f, enum form_state to)
+{
+    assert(allowed_moves[f->state] & TO(to));
+    f->state = to;
+}
+
 /* ---- effects ----------------------------------------------------------------------------- */
 
 static struct form_effect *emit(struct form_effects *out, enum form_effect_type type)
@@ -56,7 +84,7 @@ static struct form_effect *emit(struct form_effects *out, enum form_effect_type 
 /* The sentence is in f->why. */
 static void fail(struct form *f, struct form_effects *out)
 {
-    f->state = FORM_STATE_FAILED;
+    move(f, FORM_STATE_FAILED);
     emit(out, FORM_EFFECT_FAIL)->why = f->why;
 }
 
@@ -82,7 +110,7 @@ static void persist(struct form *f, enum form_state state, const char *name,
 {
     struct form_effect *e = emit(out, FORM_EFFECT_PERSIST);
 
-    f->state = state;
+    move(f, state);
     e->name = name;
     e->ring = ring_wire(f->ring);
 }
@@ -223,7 +251,7 @@ static void recv_decided(struct form *f, size_t from, const struct wire_form *m,
 static void recv_member(struct form *f, size_t from, struct form_effects *out)
 {
     if (f->state == FORM_STATE_GATHER) {
-        f->state = FORM_STATE_FAILED; /* to form one */
+        move(f, FORM_STATE_FAILED); /* to form one */
         emit(out, FORM_EFFECT_JOIN);
     } else if (f->state == FORM_STATE_PROPOSED) {
         form_explain(
@@ -310,11 +338,11 @@ static void recv_disk(struct form *f, int error, struct form_effects *out)
         form_explain(f, "cannot write the first ring to the data directory: %s", err_text(error));
         fail(f, out);
     } else if (f->state == FORM_STATE_SYNC_PROPOSAL) {
-        f->state = FORM_STATE_PROPOSED;
+        move(f, FORM_STATE_PROPOSED);
         advance(f, out);
         tell_all(f, out);
     } else {
-        f->state = FORM_STATE_DECIDED;
+        move(f, FORM_STATE_DECIDED);
         for (size_t i = 0; form_is_leader(f) && i < f->n; i++)
             if (i != f->self_index && f->peers[i].up)
                 send_phase(f, i, FORM_DECIDED, out);
@@ -401,16 +429,15 @@ static bool copy_list(struct form *f, const struct form_config *config)
 /* What can be wrong before the first message; the first step tells. */
 static void begin(struct form *f, const struct form_config *config)
 {
-    f->state = FORM_STATE_BROKEN;
     if (!form_keep_member(&f->peers[f->self_index], &config->self))
         form_explain(f, "the node's name, zone or an address is too long");
     else if (!slice_equal(config->self.peer_address, f->list[f->self_index]))
         form_explain(f, "--cluster names this node %.*s, but its peer address is %.*s",
                      TEXT(f->list[f->self_index]), TEXT(config->self.peer_address));
     else if (!config->proposal)
-        f->state = FORM_STATE_GATHER;
+        move(f, FORM_STATE_GATHER);
     else if (form_adopt(f, config->proposal, "in this data directory"))
-        f->state = FORM_STATE_PROPOSED;
+        move(f, FORM_STATE_PROPOSED);
 }
 
 struct form *form_new(const struct form_config *config)

@@ -10,7 +10,7 @@
 #define FORM_ARENA_BYTES (4u << 20)
 
 enum form_state {
-    FORM_STATE_BROKEN, /* what form_new found; told by the first step */
+    FORM_STATE_BROKEN = 0, /* stays if form_new finds a fault; the first step reports it */
     FORM_STATE_GATHER,
     FORM_STATE_SYNC_PROPOSAL,
     FORM_STATE_PROPOSED,

@@ -1,30 +1,48 @@
-/* membership_ring: the ring of those who have a newer one.
+/* membership_ring: fetches a newer ring from a node that has one.
  *
- * Every control message and every hello says which ring its sender has. Whoever has an older one
- * asks for that, one node at a time, and gets it whole:
+ * Every control message and every hello carries the epoch of its sender's ring. A node with an
+ * older ring asks for the newer one, one node at a time.
  *
- *            a newer one was heard of               it is good
- *      IDLE ---------------------------> ASKED ---------------------> TAKEN   being synced
- *        ^                                 |                            |
- *        +--- refused, bad, or time ------+                            |
- *        +--------- served; or it could not be synced ------------------+
+ * Nothing is decided here. A ring may come from any node, and is taken on its content: it is sound,
+ * it is of our cluster, and nothing in it goes backward against the ring held (ring_next.c). So a
+ * late reply is as good as any other. A node that sent a bad ring is not asked again until it has a
+ * newer one.
  *
- * Nothing is decided here. A ring comes from whoever has it; it is taken because of what it says:
- * sound in itself, of our cluster, and nothing in it goes backward against the ring held
- * (ring_next.c). That is checked whoever sends it, and an answer that comes late is as good as any.
- * One that is bad is not asked for again from the same node, until that node has a newer one.
+ * A ring that does not name this node is taken like any other. A candidate keeps waiting to be
+ * named; for a member, the edge sees that it has been removed.
  *
- * One that does not name this node is taken like any other: a candidate waits to be named, and a
- * member has been removed, which whoever serves the ring sees.
+ * The node that decides a ring pushes it to all members that are up, unless it is large. A pushed
+ * ring is checked like a reply, also while the previous ring is being synced.
  *
- * Whoever decides a ring sends it at once to those who are up, unless it is large. It comes
- * unasked, and is considered like an answer, also while the one before is being synced.
- *
- * Once a ring is served, everybody who hears of this node hears of its epoch, and it sees to it
- * that some hear at once. So there is always one more to be asked, and nobody is asked by all;
- * beyond MEMBERSHIP_RING_BYTES in a second a node refuses, for a large ring is a megabyte.
+ * A node that serves a new ring gossips its epoch at once. The number of nodes that can be asked
+ * therefore grows, and no node is asked by all. A large ring is a megabyte, so a node refuses
+ * requests beyond MEMBERSHIP_RING_BYTES in a second.
  */
 #include "server/core/membership/membership_impl.h"
+
+#include <assert.h>
+
+#define TO(hunt) (1u << (hunt))
+
+/*            a node has a newer ring                the ring is good
+ *      IDLE -------------------------> ASKED -------------------------> TAKEN   being synced
+ *        ^                               |                                |
+ *        +-- refused, bad, or time-out --+                                |
+ *        +-- served, or it could not be synced ---------------------------+
+ *
+ * After a time-out the next node may be asked at once. A ring that comes unasked is taken in any
+ * state. No node is asked while a ring is being synced. */
+static const unsigned allowed_moves[] = {
+    [RING_IDLE] = TO(RING_IDLE) | TO(RING_ASKED) | TO(RING_TAKEN),
+    [RING_ASKED] = TO(RING_IDLE) | TO(RING_ASKED) | TO(RING_TAKEN),
+    [RING_TAKEN] = TO(RING_IDLE) | TO(RING_TAKEN),
+};
+
+static void move(struct membership *m, enum ring_hunt to)
+{
+    assert(allowed_moves[m->ring.hunt] & TO(to));
+    m->ring.hunt = to;
+}
 
 static uint64_t held_epoch(const struct membership *m)
 {
@@ -41,7 +59,7 @@ static bool has_newer(const struct membership *m, const struct node *n)
 /* Nobody is asked until then. */
 static void wait_to_ask(struct membership *m, uint64_t due_ms)
 {
-    m->ring.hunt = RING_IDLE;
+    move(m, RING_IDLE);
     m->ring.due_ms = due_ms > m->ring.rest_ms ? due_ms : m->ring.rest_ms;
 }
 
@@ -112,7 +130,7 @@ void ring_run(struct membership *m, struct membership_effects *out)
         return;
     }
     n->ring_asked = true;
-    m->ring.hunt = RING_ASKED;
+    move(m, RING_ASKED);
     m->ring.asked = n->handle;
     m->ring.rest_ms = m->now_ms + MEMBERSHIP_RING_ASK_MS;
     m->ring.due_ms = m->now_ms + MEMBERSHIP_RING_ANSWER_MS;
@@ -173,7 +191,7 @@ static void consider(struct membership *m, struct node *n, const struct wire_rin
         return;
     }
     n->ring_failed_ms = 0;
-    m->ring.hunt = RING_TAKEN;
+    move(m, RING_TAKEN);
     *e = (struct membership_effect){.type = MEMBERSHIP_RING_TAKE, .node = n->handle};
 }
 
