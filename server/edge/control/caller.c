@@ -1,23 +1,11 @@
-/* caller: a connection that another node made to our peer address.
+/* caller: a connection that another node has made to our peer address.
  *
- *   accepted --HELLO--> checked --refused--> HELLO_REPLY with an error, closed
- *                          |
- *                          +-- LINK_WORKER: the socket moves to the worker wanted, which answers
- *                          +-- LINK_CONTROL: HELLO_REPLY; stays here: of a member, for gossip; else
- *                                            (forming the cluster) until it is silent for
- *                                            CALLER_IDLE_MS
+ * Its first frame must be a hello. server/core/membership/belonging.c accepts or refuses the hello
+ * and gives the sender a role; this file adds the checks that need the directory of nodes, and
+ * keeps the sender to its role.
  *
- * Ids cost nothing, so a control link is no friend for being greeted: once a ring is decided, a
- * node that is not in it gets the answer to one question (which ring that is), and never more than
- * CALLER_STRANGER_MS. Candidates may stay, but no more of them than LIMIT_CANDIDATES_MAX at a time;
- * and as each takes a number for good, the last numbers are kept for members (BELONGING_HANDLES_KEPT).
- * Beyond CALLERS_MAX the one that has owed its hello for longest makes room; if all have said it,
- * new ones are closed unheard. The log tells of both.
- *
- * Checked: the protocol; that it is not this node or a copy of it; that both belong to the same
- * cluster (or, over a control link, to none yet); that a worker's link comes from a member of our
- * ring; that its boot is not older than one seen before, nor shared with another process; at last,
- * that it can live in a cluster of this level (levels.c).
+ * With CALLERS_MAX connections open, the oldest one that has sent no hello makes room for a new
+ * one. If all have sent a hello, the new one is closed unread. Both cases are logged.
  */
 #include "server/edge/control/caller.h"
 #include "proto/err.h"
@@ -26,9 +14,28 @@
 #include "server/edge/control/dispatch.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/worker/worker_loop.h"
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+/*   NEW --hello--+--> WORKER     the socket moves to the wanted worker, which replies
+ *    |           +--> GOSSIP     stays open for good once it has carried gossip
+ *    |           +--> FORMING    closed after CALLER_IDLE_MS of silence
+ *    |           +--> STRANGER   closed after one question, or after CALLER_STRANGER_MS
+ *    +-- refused: HELLO_REPLY with the error, then closed
+ *
+ * A caller leaves NEW once, and never changes its state again. */
+static void move(struct caller *caller, enum belonging_role role)
+{
+    static const enum caller_state state_of[] = {[BELONGING_WORKER] = CALLER_WORKER,
+                                                 [BELONGING_GOSSIP] = CALLER_GOSSIP,
+                                                 [BELONGING_FORMING] = CALLER_FORMING,
+                                                 [BELONGING_STRANGER] = CALLER_STRANGER};
+
+    assert(caller->state == CALLER_NEW && state_of[role] != CALLER_NEW);
+    caller->state = state_of[role];
+}
 
 static void send_reply(struct caller *caller, int error)
 {
@@ -88,8 +95,8 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     return levels_meet(c, caller->node, hello);
 }
 
-/* There is nothing to do about it, or the log has said what. */
-static bool is_told(const struct control *c, const struct wire_hello *hello, int error)
+/* The operator can do nothing about this refusal, or levels_foreign has logged it. */
+static bool needs_no_warning(const struct control *c, const struct wire_hello *hello, int error)
 {
     struct belonging_self self = control_identity(c);
 
@@ -106,30 +113,27 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
 
     if (error) {
         if (error == ERR_WRONG_CLUSTER && hello->link == LINK_WORKER)
-            form_driver_missed(&c->form, hello); /* they call members, at the address of each */
-        log_write(&c->node->log, is_told(c, hello, error) ? LOG_DEBUG : LOG_WARN, "refused a node",
-                  "node=%s id=%s error=%s", LOG_SLICE(hello->name), LOG_ID(&hello->node_id),
-                  err_name(error));
+            form_driver_missed(&c->form, hello); /* a worker dials only members */
+        log_write(&c->node->log, needs_no_warning(c, hello, error) ? LOG_DEBUG : LOG_WARN,
+                  "refused a node", "node=%s id=%s error=%s", LOG_SLICE(hello->name),
+                  LOG_ID(&hello->node_id), err_name(error));
         send_reply(caller, error);
         conn_finish(&caller->conn);
         return CONN_NEXT;
     }
-    caller->greeted = true;
+    move(caller, role);
     caller->node_id = hello->node_id;
     if (role == BELONGING_WORKER) {
-        form_driver_confirm(&c->form); /* checked: a member */
+        form_driver_confirm(&c->form); /* the sender is a member */
         caller->worker_from = hello->worker_from;
         caller->worker_to = hello->worker_to % c->node->n_workers;
         return CONN_MOVE;
     }
-    caller->stranger = role == BELONGING_STRANGER;
-    caller->conn.must_ms =
-        loop_now_ms(&c->loop) + (caller->stranger ? CALLER_STRANGER_MS : CALLER_IDLE_MS);
+    caller->conn.must_ms = loop_now_ms(&c->loop) +
+                           (caller->state == CALLER_STRANGER ? CALLER_STRANGER_MS : CALLER_IDLE_MS);
     send_reply(caller, 0);
-    if (role == BELONGING_GOSSIP) {
-        caller->gossips = true;
+    if (role == BELONGING_GOSSIP)
         control_links_accepted(&c->links, &caller->conn, caller->node, hello);
-    }
     return CONN_NEXT;
 }
 
@@ -166,32 +170,32 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     struct wire_peer msg;
     int rc = -ERR_FRAME_TOO_LARGE;
 
-    if (caller->greeted || body.len <= CALLER_HELLO_BYTES) {
+    if (caller->state != CALLER_NEW || body.len <= CALLER_HELLO_BYTES) {
         arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
         rc = wire_peer_unpack(body, &conn->loop->arena, &msg);
     }
-    if (rc == 0 && !caller->greeted && msg.type == PEER_HELLO)
+    if (rc == 0 && caller->state == CALLER_NEW && msg.type == PEER_HELLO)
         return recv_hello(caller, &msg.u.hello);
-    if (rc == -ERR_LEVEL && caller->gossips)
+    if (rc == -ERR_LEVEL && caller->state == CALLER_GOSSIP)
         levels_die(caller->control, 0);
-    if (rc < 0 || !caller->greeted) {
+    if (rc < 0 || caller->state == CALLER_NEW) {
         log_warn(conn->loop->log, "somebody who is no node came to the peer address", "error=%s",
                  err_name(rc ? rc : ERR_BAD_REQUEST));
         conn_close(conn, rc);
         return CONN_NEXT;
     }
-    if (!caller->stranger)
+    if (caller->state != CALLER_STRANGER)
         conn->must_ms = loop_now_ms(conn->loop) + CALLER_IDLE_MS;
     if (msg.type == PEER_FORM && msg.u.form)
         form_driver_recv(&caller->control->form, caller, msg.u.form);
-    if (msg.type == PEER_GOSSIP && caller->gossips)
-        conn->must_ms = 0; /* it stays: that it breaks is news */
-    if (caller->gossips)
+    if (msg.type == PEER_GOSSIP && caller->state == CALLER_GOSSIP)
+        conn->must_ms = 0; /* no idle time-out: a break must mean that the node is gone */
+    if (caller->state == CALLER_GOSSIP)
         dispatch_message(caller->control, conn, caller->node, &msg);
-    else if (msg.type == PEER_RING_ASK) /* one that was a member, perhaps, and has not heard */
+    else if (msg.type == PEER_RING_ASK) /* perhaps a removed member that does not know yet */
         dispatch_message(caller->control, conn, DIRECTORY_NONE, &msg);
-    if (caller->stranger && msg.type != PEER_GOSSIP) /* which is from before it knew */
-        conn_finish(conn);                           /* it has its answer */
+    if (caller->state == CALLER_STRANGER && msg.type != PEER_GOSSIP)
+        conn_finish(conn); /* it has its answer; gossip is no question */
     return CONN_NEXT;
 }
 
@@ -204,7 +208,7 @@ static void on_closed(struct conn *c)
 {
     struct caller *caller = (struct caller *)c;
 
-    if (caller->gossips)
+    if (caller->state == CALLER_GOSSIP)
         control_links_closed(&caller->control->links, c, caller->node);
     free(caller);
 }
@@ -216,8 +220,8 @@ static const struct conn_handler handler = {.on_frame = on_frame,
                                             .pauses = true,
                                             .peer = true};
 
-/* Told once a second at most: whoever fills the port does not fill the disk. */
-static void tell_refused(struct control *c)
+/* At most one line a second, so that a flood of connections does not fill the disk. */
+static void log_too_many(struct control *c)
 {
     uint64_t now_ms = loop_now_ms(&c->loop);
 
@@ -229,14 +233,14 @@ static void tell_refused(struct control *c)
              CALLERS_MAX, c->n_refused);
 }
 
-/* They stand in the order in which they came. */
+/* Closes the oldest caller without a hello. The loop's list is in order of arrival. */
 static bool make_room(struct control *c)
 {
     for (struct list *at = c->loop.conns.next; at != &c->loop.conns; at = at->next) {
         struct conn *conn = list_entry(at, struct conn, all);
 
         if (conn->handler == &handler && conn->state == CONN_OPEN &&
-            !((struct caller *)conn)->greeted) {
+            ((struct caller *)conn)->state == CALLER_NEW) {
             conn_close(conn, -ERR_SLOW);
             return true;
         }
@@ -251,7 +255,7 @@ void caller_accept(void *control, int fd)
     struct caller *caller = NULL;
 
     if (full)
-        tell_refused(c);
+        log_too_many(c);
     if (!full || make_room(c))
         caller = calloc(1, sizeof(*caller));
     if (!caller) {

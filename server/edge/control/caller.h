@@ -6,25 +6,35 @@
 
 struct control;
 
-/* Strangers must say who they are within this time (ms), in a frame of at most this size. */
+/* Time-out for the hello, and the largest frame accepted before it. */
 #define CALLER_HELLO_MS 3000u
 #define CALLER_HELLO_BYTES 4096u
-/* A control link without a word for this long is closed: whoever forms repeats every 250 ms. */
+/* Idle time-out of a control link that has carried no gossip. Forming repeats every 250 ms. */
 #define CALLER_IDLE_MS 10000u
-/* Once a ring is decided, a node that is not in it may ask what it wants, and is then closed. */
+/* Time that a stranger has for its one question, before its link is closed. */
 #define CALLER_STRANGER_MS 2000u
-/* Connections on the control loop: two per node and worker at worst, while they say hello. */
+/* Connections on the control loop: at worst two for each node and worker, during their hellos. */
 #define CALLERS_MAX 4096u
+
+/* Each state after the hello is a role of belonging.h. The moves are drawn in caller.c. */
+enum caller_state {
+    CALLER_NEW = 0, /* no hello has been accepted */
+    CALLER_WORKER,
+    CALLER_GOSSIP,
+    CALLER_FORMING,
+    CALLER_STRANGER
+};
 
 struct caller {
     struct conn conn; /* first */
     struct control *control;
-    bool greeted, stranger;
-    bool gossips; /* a control link of a member or a candidate: node is its handle */
+    enum caller_state state;
     struct wire_id node_id;
-    uint32_t node, worker_from, worker_to; /* of a worker's link, until it moves there */
+    uint32_t node;                   /* WORKER, GOSSIP: its handle */
+    uint32_t worker_from, worker_to; /* WORKER */
 };
 
+/* The callback of the peer listener. Takes the socket. */
 void caller_accept(void *control, int fd);
 
 #endif

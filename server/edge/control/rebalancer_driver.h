@@ -1,4 +1,4 @@
-/* rebalancer_driver: ears and hands of server/core/rebalancer, on the control thread. See rebalancer_driver.c. */
+/* rebalancer_driver: runs server/core/rebalancer on the control thread. */
 #ifndef QUOIT_EDGE_REBALANCER_DRIVER_H
 #define QUOIT_EDGE_REBALANCER_DRIVER_H
 
