@@ -1,9 +1,9 @@
-/* recover: `quoitd recover --data DIR [--yes]`: this node becomes the only voter.
+/* recover: `quoitd recover --data DIR [--yes]` makes this node the only voter.
  *
- * For a cluster whose rings cannot be decided any more, because the majority of those who decide is
- * gone for good (register_recover.c says what that means). The node must be stopped: its
- * directory is locked, and its store opened as at a start. Without --yes it only tells what would
- * be done, and what may be lost by it.
+ * For a cluster that can decide no ring any more, because a majority of its voters is lost for
+ * good; register_recover.c explains the consequences. The node must be stopped: the command locks
+ * the directory and opens the store as a start does. Without --yes it only prints what it would do,
+ * and what may be lost.
  */
 #include "server/edge/recover.h"
 
@@ -26,7 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* All of the store's queues are one: control's. */
+/* Without workers the store has one queue: control's. */
 #define QUEUE 0u
 
 struct waiter {
@@ -59,7 +59,8 @@ static int fail(const char *sentence, const char *what)
 
 /* ---- facts --------------------------------------------------------------------------------- */
 
-/* Both or none: one submit is one group of the log. 0 or negative. */
+/* Writes the accepted fact and the ring atomically: one submit is one group of the log. 0 or
+ * negative. */
 static int write_both(struct store *s, struct waiter *w, const struct register_recovery *r)
 {
     struct store_op ops[2] = {
@@ -138,7 +139,7 @@ static void print_done(const struct disk *d, const struct register_recovery *r)
 
 /* ---- the command --------------------------------------------------------------------------- */
 
-/* 0: none. */
+/* The epoch in the fact REGISTER_FACT_REFUSED; 0: there is none. */
 static uint64_t epoch_of(const struct buf *refused)
 {
     return refused->len == REGISTER_REFUSED_BYTES
@@ -188,7 +189,8 @@ static int recover(struct store *s, struct waiter *w, const struct disk *d, bool
     return status;
 }
 
-/* What root writes, the user that the node runs as cannot write again. */
+/* True if root runs this command on another user's directory. That user could not write the files
+ * afterwards. */
 static bool is_anothers(const char *data, char why[DISK_WHY_BYTES])
 {
     char path[CONFIG_PATH_BYTES + sizeof("/quoit.json")], user[32];

@@ -1,12 +1,16 @@
 /* start: brings a node up and takes it down.
  *
- * Each step only after the one before: lock and identity (boot + 1 synced) -> listening sockets ->
- * store -> guard against damaged files -> workers -> the ring, if one was decided; else the former
- * makes one, and until then the workers answer NOT_READY -> the directory's mark, if an earlier
- * version wrote it.
+ * The steps of a start, in this order:
  *
- * A failure is a sentence on stderr and status 1. Once threads may run it ends the process at once:
- * nothing has been acknowledged yet, and the kernel gives everything back.
+ *   1. the directory's lock and the node's identity (boot + 1 is synced)
+ *   2. the listening sockets
+ *   3. the store, and the guard against damaged files
+ *   4. the workers, which answer NOT_READY until there is a ring
+ *   5. the stored ring; without one, control/form_driver.c forms or joins a cluster
+ *   6. the directory's mark, if an earlier version wrote the directory
+ *
+ * A failure is a sentence on stderr and status 1. Once threads may be running, a failure ends the
+ * process at once: nothing has been acknowledged yet, and the kernel frees everything.
  */
 #include "server/edge/start.h"
 #include "proto/err.h"
@@ -25,7 +29,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-/* A segment of the log: the first file that grows so large. */
+/* Smallest file size limit that the store can start with: one segment of the log. */
 #define START_FILE_BYTES (64u << 20)
 
 /* All that lives as long as the process. */
@@ -50,7 +54,7 @@ static int fail(const char *fmt, ...)
     return -1;
 }
 
-/* Names the answer that was refused if the host is a name. */
+/* If the host is a name with several addresses, the message names the one that was refused. */
 static int cannot_listen(const struct address *a, const struct address_answers *at,
                          const struct listener_fds *fds, const char *whom, const char *option)
 {
@@ -67,7 +71,7 @@ static int cannot_listen(const struct address *a, const struct address_answers *
                 named ? numeric : "", named ? ")" : "", strerror(error), advice, option);
 }
 
-/* An event loop, or its watch of a socket, was refused. */
+/* The system has refused an event loop, or the watch of a socket. */
 static int cannot_watch(int rc)
 {
     if (rc == -ERR_NO_MEMORY)
@@ -87,8 +91,8 @@ static void settle_address(const struct address *advertise, const struct address
     address_text(ret, text);
 }
 
-/* Sockets for each worker on the clients' address. The first bind, unshared, finds out whether
- * anybody is there; it is given back before the shared ones are made. */
+/* Binds sockets for each worker to the client address. A first, unshared bind checks that no other
+ * process listens there, and is closed before the shared ones are made. */
 static int bind_clients(struct node *n, struct listener_fds fds[LIMIT_WORKERS_MAX])
 {
     struct config *k = &n->config;
@@ -114,7 +118,7 @@ static int bind_peers(struct node *n, struct listener_fds *ret)
     return 0;
 }
 
-/* No sockets: nobody is to ask. */
+/* Binds nothing without --http-listen. */
 static int bind_monitors(struct node *n, struct listener_fds *ret)
 {
     struct config *k = &n->config;
@@ -210,8 +214,9 @@ static void tell_machine(struct node *n)
              m->processors, m->processors_all, n->n_workers, m->memory_bytes, m->memory_bytes_all);
 }
 
-/* Clients get half of the descriptors. Links need many: each worker has one to each worker of every
- * other node, and one from there; what broke could not come back if clients had taken its place. */
+/* Clients get half of the file descriptors. Links need the rest: each worker has one to and one
+ * from each worker of every other node. A broken link could not come back if clients had taken its
+ * descriptor. */
 static void settle_limits(struct node *n)
 {
     struct rlimit limit;
@@ -235,14 +240,14 @@ static int start_workers(struct node *n, struct listener_fds fds[LIMIT_WORKERS_M
         return cannot_watch(rc);
     atomic_store(&n->workers_ready, true);
     for (uint32_t i = 0; i < n->n_workers; i++)
-        loop_wake(&n->workers[i]->loop); /* for what the store wanted to tell before */
+        loop_wake(&n->workers[i]->loop); /* for notifications that were dropped until now */
     for (uint32_t i = 0; i < n->n_workers; i++)
         if (worker_loop_start(n->workers[i]) < 0)
             log_die("cannot start a thread.");
     return 0;
 }
 
-/* The ring of an earlier run. 0 set, 1 none yet, negative. */
+/* Serves the ring of an earlier run. 0; 1: there is none; negative. */
 static int load_ring(struct control *c)
 {
     struct store *s = c->node->store;
@@ -253,7 +258,7 @@ static int load_ring(struct control *c)
     buf_init(&bytes);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     int rc = s->ops->meta_get(s, c->loop.index, slice_str(FORM_META_RING), &bytes);
-    s->ops->read_end(s, c->loop.index); /* control has no wake-ups: it would pin this snapshot */
+    s->ops->read_end(s, c->loop.index); /* or control would pin this snapshot */
     if (rc == 0)
         rc = wire_ring_unpack(buf_slice(&bytes), &arena, &wire);
     if (rc == 0) {
@@ -288,8 +293,8 @@ static int start_ring(struct control *c)
     return rc < 0 ? fail("cannot form or join a cluster: %s", err_text(rc)) : 0;
 }
 
-/* The store and its ring could be used: from here on a directory that an earlier version wrote is
- * this version's. Until then the earlier one can go on with it. */
+/* Marks a directory of an earlier version as this version's. Done last, once store and ring have
+ * proved usable: until then the earlier version can still use the directory. */
 static int start_mark(struct node *n)
 {
     struct store *s = n->store;
@@ -345,7 +350,8 @@ static int start_control(struct daemon *d, struct listener_fds *peers, struct li
     return 0;
 }
 
-/* 0 or -1. Files that grow past it later are refused as a full disk is. */
+/* Checks the limit on file sizes. 0 or -1. A file that reaches the limit later is treated as a full
+ * disk. */
 static int check_file_size(void)
 {
     struct rlimit limit;

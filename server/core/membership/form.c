@@ -14,21 +14,21 @@
  *     |
  *   DECIDED      ------- DECIDED(ring) --------->   SYNC_RING --> DECIDED
  *
- * What must hold: a node serves (DECIDED) only after every node of the list has synced the same
- * proposal. Why it does: only position 0 makes proposals, it syncs one before it shows it, and a
- * node that has synced one never takes another. So a proposal that all have synced is the only one
- * that can ever be decided, whoever crashes, and it is not lost with any one disk's memory.
+ * Invariant: a node serves (DECIDED) only after every listed node has synced the same proposal.
+ * Only position 0 makes proposals, it syncs one before sending it, and a node that has synced one
+ * never takes another. A proposal that all have synced is therefore the only one that can be
+ * decided, whichever node crashes, and the loss of one disk does not lose it.
  *
- * Whoever restarts without a proposal begins at GATHER, with one at PROPOSED, with a decided ring
- * it needs no machine: form_answer tells stragglers. All that waits for an answer is said again on
- * a timer and when a link comes up, so losses and duplicates change nothing. Everybody says EMPTY
- * and SYNCED to all, not only to the leader: so any member can answer DECIDED when the leader is
- * gone, and nodes that were started with different lists or flags find out from each other.
+ * A node that restarts begins at GATHER without a proposal and at PROPOSED with one. With a decided
+ * ring it needs no machine: form_answer serves nodes that are late. Every message that awaits a
+ * reply is repeated on a timer and when a link comes up, so losses and duplicates do no harm. EMPTY
+ * and SYNCED go to all nodes, not only to the leader. That lets any member reply DECIDED when the
+ * leader is gone, and lets nodes with different lists or flags notice the difference.
  *
- * Whatever cannot come right by waiting (other lists, equal names or ids, another proposal)
- * ends the process with a sentence; who has promised nothing, and meets a member of a cluster that
- * there is, goes to join that. Nothing is decided here by a
- * majority or by time: a listed node that never comes keeps the others waiting, and they say so.
+ * A fault that waiting cannot cure (different lists, equal names or ids, another proposal) ends the
+ * process with a sentence. A node without a proposal that meets a member of an existing cluster
+ * joins that cluster. No majority and no time-out decides anything: a listed node that never comes
+ * keeps the others waiting, and they log that.
  */
 #include "server/core/membership/form_peers.h"
 
@@ -115,8 +115,7 @@ static void persist(struct form *f, enum form_state state, const char *name,
     e->ring = ring_wire(f->ring);
 }
 
-/* What a peer has to be told in this state, whenever there is reason to think that it does not
- * know: FORM_NONE if nothing. */
+/* The message that a peer needs from us in the present state; FORM_NONE: none. */
 static enum wire_form_phase phase_for(const struct form *f, size_t peer)
 {
     if (f->state == FORM_STATE_GATHER)
@@ -144,7 +143,7 @@ static void tell_all(struct form *f, struct form_effects *out)
 
 /* ---- the leader -------------------------------------------------------------------------- */
 
-/* Goes on when nobody is missing any more. */
+/* The leader moves on once every listed node has answered. */
 static void advance(struct form *f, struct form_effects *out)
 {
     bool all = true;
@@ -251,7 +250,7 @@ static void recv_decided(struct form *f, size_t from, const struct wire_form *m,
 static void recv_member(struct form *f, size_t from, struct form_effects *out)
 {
     if (f->state == FORM_STATE_GATHER) {
-        move(f, FORM_STATE_FAILED); /* to form one */
+        move(f, FORM_STATE_FAILED); /* this machine's work is over */
         emit(out, FORM_EFFECT_JOIN);
     } else if (f->state == FORM_STATE_PROPOSED) {
         form_explain(
@@ -371,7 +370,7 @@ void form_step(struct form *f, const struct form_event *in, struct form_effects 
     case FORM_EVENT_LINK_DOWN:
         assert(in->from < f->n);
         f->peers[in->from].up = false;
-        /* What comes back may be another node on the same address. What it synced, stays synced. */
+        /* Another node may come up at this address. `synced` stays: that fact is on a disk. */
         if (in->from != f->self_index)
             f->peers[in->from].heard = false;
         break;
@@ -395,7 +394,8 @@ uint64_t form_deadline_ms(const struct form *f)
 
 /* ---- life -------------------------------------------------------------------------------- */
 
-/* FNV-1a over the addresses, each with a separator: names the list, hides nothing. */
+/* FNV-1a over the addresses, each followed by a separator. It identifies the list, and is not
+ * secure. */
 static uint64_t hash_list(const struct slice *list, size_t n)
 {
     uint64_t h = 0xcbf29ce484222325u;
@@ -426,7 +426,7 @@ static bool copy_list(struct form *f, const struct form_config *config)
     return true;
 }
 
-/* What can be wrong before the first message; the first step tells. */
+/* Checks the configuration. On a fault the state stays BROKEN, and the first step reports it. */
 static void begin(struct form *f, const struct form_config *config)
 {
     if (!form_keep_member(&f->peers[f->self_index], &config->self))

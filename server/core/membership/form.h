@@ -1,10 +1,10 @@
-/* form: how the first nodes agree on epoch 1. Pure; the protocol is drawn in form.c.
+/* form: how the first nodes agree on the ring of epoch 1. Pure; the protocol is drawn in form.c.
  *
- * Every first node is started with the same --cluster list of peer addresses. Positions in the
- * *sorted* list name the nodes here; position 0 leads. The edge keeps one control link to each
- * other address and tells this machine what arrives. A lone node is a list of one.
+ * Every first node is started with the same --cluster list of peer addresses. A node is named by
+ * its position in the *sorted* list; position 0 leads. The edge keeps one control link to each
+ * other address, and feeds this machine what arrives. A lone node is a list of one.
  *
- * Every text that the machine gives out (why) and every ring lives as long as the machine.
+ * Every text (`why`) and every ring in an effect lives as long as the machine.
  */
 #ifndef QUOIT_CORE_FORM_H
 #define QUOIT_CORE_FORM_H
@@ -14,7 +14,7 @@
 #define FORM_WHY_BYTES 512
 #define FORM_NODES_MAX 64u
 
-/* The small facts of the store in which this machine keeps its state: a ring, packed. */
+/* Names of the store's meta records that hold this machine's state. Each is a packed ring. */
 #define FORM_META_PROPOSAL "form.proposal"
 #define FORM_META_RING "ring"
 
@@ -54,9 +54,8 @@ enum form_effect_type {
     FORM_EFFECT_PERSIST,  /* sync `ring` under the name `name`, then FORM_EVENT_SYNCED */
     FORM_EFFECT_DECIDED,  /* done: `ring` (durable) is the ring of epoch 1; publish it */
     FORM_EFFECT_FAIL,     /* stop the process: exit 1 with `why` */
-    FORM_EFFECT_JOIN,     /* done: a listed node belongs to a cluster already, and this one has
-                             promised nothing to anybody: join that */
-    FORM_EFFECT_WAIT      /* for the log, at most every few seconds: `why` says for whom we wait */
+    FORM_EFFECT_JOIN,     /* done: a listed node has a cluster and we have no proposal: join it */
+    FORM_EFFECT_WAIT      /* log `why`, which names the missing nodes; every few seconds at most */
 };
 
 struct form_effect {
@@ -68,7 +67,7 @@ struct form_effect {
     const char *why;              /* FAIL, WAIT */
 };
 
-/* One step may tell everybody something new and repeat what it said before. */
+/* One step may send each node a new message and a repeated one. */
 #define FORM_EFFECTS_MAX (2 * FORM_NODES_MAX + 4u)
 
 struct form_effects {
@@ -81,9 +80,9 @@ void form_free(struct form *form);
 void form_step(struct form *form, const struct form_event *in, struct form_effects *out);
 uint64_t form_deadline_ms(const struct form *form);
 
-/* What a node that has a ring answers to a FORM message, also when it has no such machine any more
- * (it was restarted): fills *ret (its ring borrowed from `ring`). False: nothing. `self` is what
- * this node would say of itself; list_hash is echoed. */
+/* The reply to a FORM message from a node that has a ring. It needs no machine, so it works after a
+ * restart too. Fills *ret, which borrows `ring` and echoes list_hash. `self` is this node as a
+ * member. False: no reply is due. */
 bool form_answer(const struct wire_ring *ring, const struct wire_member *self,
                  const struct wire_form *in, struct wire_form *ret);
 

@@ -1,8 +1,8 @@
-/* form_peers: who the listed nodes are, whether they fit together, and what ring they make.
+/* form_peers: checks that the listed nodes fit together, and makes their first ring.
  *
- * Everything here either succeeds or writes the sentence with which the process will end: a person
- * has typed lists, names and flags on several machines, and is told which two do not agree and what
- * to do about it. The protocol itself is in form.c.
+ * On failure each check writes the sentence with which the process ends. A person has typed lists,
+ * names and flags on several machines, so the sentence says which two disagree and what to do. The
+ * protocol is in form.c.
  */
 #include "server/core/membership/form_peers.h"
 
@@ -149,7 +149,7 @@ bool form_same_cluster(const struct form *f, const struct wire_ring *ring)
 
 /* ---- the first ring -------------------------------------------------------------------------- */
 
-/* The highest that all know. */
+/* The highest level that all listed nodes support. */
 static uint32_t common_level(const struct form *f)
 {
     uint32_t level = level_max();

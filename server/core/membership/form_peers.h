@@ -6,7 +6,8 @@
 #include "server/core/membership/form.h"
 #include "server/core/value/ring.h"
 
-/* Own strings, one member per listed node, and one ring of the default size while it is built. */
+/* Room for this node's strings, one member for each listed node, and one ring of the default size
+ * while it is built. */
 #define FORM_ARENA_BYTES (4u << 20)
 
 enum form_state {
@@ -23,7 +24,7 @@ struct form_peer {
     bool up;
     bool heard;     /* GATHER: member is what its EMPTY said */
     bool synced;    /* PROPOSED, leader */
-    uint32_t level; /* the highest that it knows; GATHER */
+    uint32_t level; /* GATHER: the highest level that it supports */
     struct wire_member member;
     uint8_t text[3 * LIMIT_NAME_BYTES + 2 * LIMIT_ADDRESS_BYTES];
 };
@@ -35,7 +36,7 @@ struct form {
     struct wire_id cluster_id;
     struct token_space space;
     uint64_t list_hash;
-    uint64_t repeat_ms, wait_ms; /* when to repeat, when to complain */
+    uint64_t repeat_ms, wait_ms; /* when to repeat messages; when to log that we wait */
     struct slice *list;
     struct form_peer *peers; /* own place included */
     struct ring *ring;       /* the proposal */
@@ -57,22 +58,23 @@ static inline const struct wire_member *form_self(const struct form *f)
     return &f->peers[f->self_index].member;
 }
 
-/* Writes a sentence to f->why. What returns false below has done so. */
+/* Writes a sentence to f->why. Unless noted, a function below that returns false has done so. */
 void form_explain(struct form *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Who is missing; false: nobody. */
+/* Writes to f->why which nodes are missing. False: none is, and nothing was written. */
 bool form_explain_wait(struct form *f);
 
-/* Keeps a copy of what a node says of itself; false (nothing explained): a text is too long. */
+/* Copies a node's description of itself. False, without a sentence: a text is too long. */
 bool form_keep_member(struct form_peer *peer, const struct wire_member *m);
-/* Whether an empty node belongs to what this node is forming. Remembers it. */
+/* Checks that the sender of an EMPTY has the same list and options, and its own id and name.
+ * Remembers the sender. */
 bool form_fits(struct form *f, size_t from, const struct wire_form *m);
-/* The node that the ring names at an address: index, or -1. */
+/* Index of the ring's member with this peer address, or -1. */
 int form_member_at(const struct wire_ring *w, struct slice peer_address);
 /* Takes a ring as this machine's proposal; false if it is not sound, or not of these nodes. */
 bool form_adopt(struct form *f, const struct wire_ring *wire, const char *whence);
-/* A cluster's id is random and belongs to one proposal: it tells proposals apart. */
+/* True if `ring` is our proposal. Each proposal has its own random cluster id. */
 bool form_same_cluster(const struct form *f, const struct wire_ring *ring);
-/* The leader makes epoch 1 of all that it has heard of. */
+/* The leader makes the ring of epoch 1 from all listed nodes, and adopts it. */
 bool form_propose(struct form *f);
 
 #endif

@@ -1,23 +1,23 @@
-/* membership: the step: messages, timers, and what follows from them.
+/* membership: the step function: messages and timers.
  *
  *   every 200 ms   one member is probed (membership_probe.c)
- *   every 100 ms   while there are news: to three members (membership_tell.c)
- *   every 10 s     all that is known is compared with one member, by a digest; if it differs both
- *                  tell each other everything
- *   every 1 s      one of those that are down is pinged: it may be back, or never have been away
+ *   every 100 ms   unfinished rumours go to three members (membership_tell.c)
+ *   every 10 s     a digest of the table is compared with one member; if it differs, the two
+ *                  exchange their whole tables
+ *   every 1 s      one member that is down is pinged: it may be back, or only have been cut off
  *
- * So a node sends some ten to twenty messages a second in a cluster of any size. A link that breaks
- * is a reason to probe at once: a process that was killed is suspected within a probe's time by all
- * who had a link to it.
+ * A node therefore sends ten to twenty messages a second, in a cluster of any size. A broken link
+ * starts a probe at once, so every node that had a link to a killed process suspects it within one
+ * probe period.
  *
- * A tick that comes late shows that this process, or its machine, stood still: whoever waited for
- * an answer meanwhile waits that much longer, for the answer may be in the next message.
+ * A late tick shows that this process or its machine stood still. All running time-outs are
+ * extended by the delay, because the replies may be in the next messages.
  */
 #include "server/core/membership/membership_impl.h"
 
 #include <stdlib.h>
 
-/* Goodbyes are said to so many: they tell the rest. */
+/* Number of nodes that a stopping node tells. They tell the rest. */
 #define GOODBYES 8u
 
 /* ---- messages ------------------------------------------------------------------------------ */
@@ -37,7 +37,7 @@ static void recv_sync(struct membership *m, struct node *from, const struct wire
         tell(m, from, GOSSIP_SYNC_REPLY, 0, NULL, out);
 }
 
-/* What it has told is learnt by now: if that was not all, it lacks something. */
+/* The sender's rumours are merged by now. If the digests still differ, the sender lacks some. */
 static void recv_sync_reply(struct membership *m, struct node *from, const struct wire_gossip *g,
                             struct membership_effects *out)
 {
@@ -51,7 +51,7 @@ static void recv_message(struct membership *m, uint32_t handle, const struct wir
     struct node *from = table_node(m, handle);
 
     if (!from || handle == 0)
-        return; /* its link has told us first */
+        return; /* a LINK_UP comes before any message */
     from->heard_ms = m->now_ms;
     ring_said(m, from, ring_epoch);
     table_set_load(from, &g->load);
@@ -94,9 +94,9 @@ static void recv_link_up(struct membership *m, const struct membership_event *in
     table_heard(m, n, in->u.link.boot);
     ring_said_hello(m, n, in->u.link.ring_epoch);
     if (!node_is_there(n) || n->state == MEMBER_SUSPECT)
-        tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out); /* with what is said of it */
+        tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out); /* carries the rumour about it */
     if (first)
-        m->sync_ms = m->now_ms; /* what we have missed */
+        m->sync_ms = m->now_ms; /* fetch what we have missed */
 }
 
 static void recv_link_down(struct membership *m, uint32_t handle, struct membership_effects *out)
@@ -130,7 +130,7 @@ static void say_goodbye(struct membership *m, struct membership_effects *out)
 
 /* ---- time ---------------------------------------------------------------------------------- */
 
-/* Next multiple from `was` on that lies ahead; a time that was missed is not made up for. */
+/* The next time of a periodic timer. Missed periods are not made up for. */
 static uint64_t later(const struct membership *m, uint64_t was, uint64_t every)
 {
     return was + every > m->now_ms ? was + every : m->now_ms + every;
@@ -185,7 +185,8 @@ static void sync_with_one(struct membership *m, struct membership_effects *out)
     out->list[out->n - 1].gossip.digest = table_digest(m);
 }
 
-/* Candidates that are gone may be gone for good, and are nobody's loss; who comes back dials. */
+/* A candidate that is down is not pinged: it may be gone for good, holds no data, and dials when it
+ * returns. */
 static bool is_to_be_revived(const struct node *n)
 {
     return n->state == MEMBER_DOWN && n->in_ring;
@@ -200,7 +201,7 @@ static void revive_one(struct membership *m, struct membership_effects *out)
         tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out);
 }
 
-/* False: there is more. */
+/* False: `out` is full, and work is left. */
 static bool run_timers(struct membership *m, struct membership_effects *out)
 {
     void (*const work[])(struct membership *, struct membership_effects *) = {
@@ -317,7 +318,7 @@ int membership_step(struct membership *m, const struct membership_event *in,
 {
     out->n = 0;
     m->n_told = 0;
-    if (in->type != MEMBERSHIP_MORE) /* what is left of a step is not late */
+    if (in->type != MEMBERSHIP_MORE) /* the rest of a step is never late */
         look_at_clock(m, in->now_ms);
     clock_watch(m, in->wall_ms);
     recv_event(m, in, out);

@@ -1,7 +1,8 @@
-/* membership: who is there: SWIM with Lifeguard's refinements, over control links. Pure.
+/* membership: finds out which nodes are up: SWIM with Lifeguard's refinements, over control links.
+ * Pure.
  *
- * Each node has one. It decides nothing but whom to ask first: who is believed to be alive, never
- * who owns what. See membership.c for the protocol, membership_impl.h for its parts.
+ * Each node runs one. The result only chooses which replicas are asked first; it never decides who
+ * owns what. See membership.c for the protocol, membership_impl.h for its parts.
  *
  *     int      membership_step(m, event, effects)    0, or STEP_MORE (event.h)
  *     uint64_t membership_deadline_ms(m)
@@ -16,56 +17,59 @@
 
 /* ---- parameters; the table of tests/sim/README.md shows what they lead to -------------------- */
 
-/* One member is probed in so many ms, in random order: a death is met by somebody within about one
- * and a half of them, whatever the size of the cluster. */
+/* The probe period: one member is probed in each, in random order. In a cluster of any size, some
+ * node probes a dead member within about 1.5 periods. */
 #define MEMBERSHIP_PROBE_MS 200u
-/* An answer that takes longer is asked for through others as well: some times what a busy node
- * needs. */
+/* Time-out of a direct ping; then other nodes are asked to ping too. Several times what a busy node
+ * needs to reply. */
 #define MEMBERSHIP_PING_MS 100u
-/* So many others are asked to ping it. */
+/* Number of nodes that are asked to ping the target. */
 #define MEMBERSHIP_HELPERS 3u
-/* What has not been told often enough is told to so many members, so often. */
+/* Every RUMOUR_MS, unfinished rumours go to RUMOUR_NODES random members. */
 #define MEMBERSHIP_RUMOUR_MS 100u
 #define MEMBERSHIP_RUMOUR_NODES 3u
-/* Rumours in one message. */
+/* Most rumours in one message. */
 #define MEMBERSHIP_RUMOURS 32u
-/* Each is sent this often, times the number of decimal digits of the size of the cluster. */
+/* A rumour is sent SENDS times for each decimal digit of the cluster's size. */
 #define MEMBERSHIP_SENDS 6u
-/* A suspect has so many periods, times log10 of the size of the cluster (at least 1), to refute:
- * time for the suspicion to reach it and for its answer to reach everybody. In tenths. */
+/* Time that a suspect has to refute, in tenths of a probe period, times log10 of the cluster's size
+ * (at least 1). The suspicion must reach the suspect, and its answer every node. */
 #define MEMBERSHIP_SUSPECT_TENTHS 25u
-/* While nobody else suspects it, so many times longer; with two others, once. */
+/* That time is multiplied by SUSPECT_ALONE while only one node suspects. The factor falls to 1 when
+ * CONFIRMATIONS other nodes agree. */
 #define MEMBERSHIP_SUSPECT_ALONE 6u
 #define MEMBERSHIP_CONFIRMATIONS 2u
-/* All that is known is compared with one member, so often: heals what rumours missed. */
+/* Interval at which the whole table is compared with one member. Repairs what rumours missed. */
 #define MEMBERSHIP_SYNC_MS 10000u
-/* One of those that are down is pinged, so often: the end of a partition is noticed. */
+/* Interval at which one member that is down is pinged, to notice the end of a network partition. */
 #define MEMBERSHIP_REVIVE_MS 1000u
-/* A node that is back knows after so long whether it has missed something: coordinators tell it as
- * soon as they reach it, and its load is looked at once a second. Until then it is taken for
- * granted (LOAD_BEHIND). */
+/* Time for which a node that is back reports LOAD_BEHIND in any case. After it the node knows
+ * whether it missed writes: coordinators tell it as soon as they reach it, and its load is measured
+ * once a second. */
 #define MEMBERSHIP_BACK_MS 2000u
-/* Local health (Lifeguard): signs of being slow oneself make one patient with others. */
+/* Upper limit of Lifeguard's local health score. A node that seems slow itself waits longer for
+ * others. */
 #define MEMBERSHIP_HEALTH_MAX 8u
-/* A step that comes so late shows that it was us who stood still. */
+/* A step that is at least this late shows that this process stood still. */
 #define MEMBERSHIP_LATE_MS 50u
-/* After a question for a newer ring that has brought none nobody is asked for so long, and never
- * more than one node at a time. Once a ring has come and is served, the next is asked for at once:
- * while slots change hands, some serve nobody until their new holder has the ring that says so. */
+/* Pause after a ring request that brought no ring. Only one node is asked at a time. There is no
+ * pause after a ring has been served: during a move, a slot serves nobody until its new holder has
+ * the next ring. */
 #define MEMBERSHIP_RING_ASK_MS 50u
-/* Then another one is asked: longer than the largest ring (1 MiB) takes on 10 Mbit/s. */
+/* Time-out of a ring request; then another node is asked. Longer than the largest ring (1 MiB)
+ * takes at 10 Mbit/s. */
 #define MEMBERSHIP_RING_ANSWER_MS 2000u
-/* One that had no answer, or whose ring could not be kept, is left alone for so long. */
+/* Pause before asking a node again that did not reply, or whose ring could not be stored. */
 #define MEMBERSHIP_RING_RETRY_MS 500u
-/* Bytes of rings told in such a time, half of what a network of 1 Gbit/s carries; who asks beyond
- * is told to ask another: by then there are more who have it. */
+/* A node sends at most RING_BYTES of rings in RING_TELL_MS: half of a 1 Gbit/s network. It refuses
+ * further requests; by then more nodes have the ring. */
 #define MEMBERSHIP_RING_BYTES (64u << 20)
 #define MEMBERSHIP_RING_TELL_MS 1000u
-/* Our wall clock is judged by what so many others have said of theirs (all, if there are fewer),
- * none of it older than this. */
+/* Our wall clock is compared with those of at least CLOCK_SAID other nodes (all, if there are
+ * fewer). A reading is valid for CLOCK_SAID_MS. */
 #define MEMBERSHIP_CLOCK_SAID 3u
 #define MEMBERSHIP_CLOCK_SAID_MS 5000u
-/* Where nobody is there to be asked for so long, it is taken for right. */
+/* If no other member is up within this time, our wall clock is taken to be right. */
 #define MEMBERSHIP_CLOCK_ALONE_MS 2000u
 
 /* ---- the seam -------------------------------------------------------------------------------- */
@@ -73,23 +77,23 @@
 enum membership_event_type {
     MEMBERSHIP_TICK = 1,
     MEMBERSHIP_MORE,       /* go on after STEP_MORE */
-    MEMBERSHIP_MESSAGE,    /* of a node, over its control link */
+    MEMBERSHIP_MESSAGE,    /* from a node, over its control link */
     MEMBERSHIP_LINK_UP,    /* a control link: the node has said who it is */
     MEMBERSHIP_LINK_DOWN,  /* it broke, or could not be made */
-    MEMBERSHIP_EXPECT,     /* members of a ring: they are looked for */
+    MEMBERSHIP_EXPECT,     /* members of a ring: they are probed */
     MEMBERSHIP_RING,       /* the ring that this node serves from now on; it is durable */
     MEMBERSHIP_RING_LOST,  /* the ring that was to be taken could not be made durable */
     MEMBERSHIP_RING_ASKED, /* a node asks for our ring */
-    MEMBERSHIP_RING_REPLY, /* a node answers that question of ours, or has decided a ring */
+    MEMBERSHIP_RING_REPLY, /* a node replies with its ring, or pushes a new one */
     MEMBERSHIP_LOAD,       /* what this node holds and does now */
-    MEMBERSHIP_BACK,       /* this node was away from its cluster until now: it was not running */
-    MEMBERSHIP_STOP        /* this node is stopping: tell them */
+    MEMBERSHIP_BACK,       /* this node is a member that was not running until now */
+    MEMBERSHIP_STOP        /* this node is stopping: tell the others */
 };
 
 struct membership_event {
     enum membership_event_type type;
     uint64_t now_ms;
-    uint64_t wall_ms; /* since 1970; 0: nobody wants to know whether it is right */
+    uint64_t wall_ms; /* since 1970; 0: the wall clock is not judged */
     union {
         struct {
             uint32_t node;
@@ -114,7 +118,7 @@ struct membership_event {
             uint32_t node;
             const struct wire_ring *ring; /* NULL: it refuses */
         } reply;
-        struct wire_load load; /* its number is not looked at */
+        struct wire_load load; /* its number is ignored */
     } u;
 };
 
@@ -124,10 +128,10 @@ enum membership_effect_type {
     MEMBERSHIP_OUTDATED, /* another process with our id has a higher boot: ours is an old image */
     MEMBERSHIP_CLOCK,    /* our wall clock has been judged */
     MEMBERSHIP_RING_ASK, /* ask the node for its ring; may be lost */
-    /* Answer who asked, within this step, with the ring, or with `error`. */
+    /* Reply to the request of this step with our ring, or with `error`. */
     MEMBERSHIP_RING_TELL,
-    /* The ring of this step's REPLY, of `node`, is good: sync it, then serve it, and say RING; or
-     * RING_LOST. */
+    /* The ring in this step's RING_REPLY, from `node`, is good. Sync it, serve it and feed
+     * MEMBERSHIP_RING; on failure feed MEMBERSHIP_RING_LOST. */
     MEMBERSHIP_RING_TAKE,
     MEMBERSHIP_RING_REFUSED /* the ring of `node` is not taken: `why` */
 };
@@ -142,7 +146,7 @@ struct membership_effect {
     struct {
         bool right;         /* not ahead */
         int64_t offset_ms;  /* wall clock less monotonic clock: what was judged */
-        uint64_t behind_ms; /* so far behind at least; 0: not, or less than what is granted */
+        uint64_t behind_ms; /* behind by at least this; 0: within the tolerance */
     } clock;                /* CLOCK */
 };
 
@@ -154,7 +158,7 @@ struct membership_effects {
 };
 
 struct membership_config {
-    struct wire_profile profile; /* this node's, copied; its number is not looked at */
+    struct wire_profile profile; /* this node's, copied; its number is ignored */
     uint64_t boot;
     uint64_t seed;
     uint64_t now_ms;
@@ -169,9 +173,9 @@ struct membership_view {
     struct wire_id id;
     enum wire_member_state state;
     uint64_t boot;
-    uint64_t since_ms;                  /* in this state */
-    uint64_t heard_ms;                  /* of the node itself; 0: never */
-    uint64_t ring_epoch;                /* that it said last; 0: none */
+    uint64_t since_ms;                  /* when it entered this state */
+    uint64_t heard_ms;                  /* last message from the node itself; 0: never */
+    uint64_t ring_epoch;                /* in its last message; 0: none */
     const struct wire_profile *profile; /* NULL: not known */
     struct wire_load load;
 };

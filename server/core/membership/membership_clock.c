@@ -1,34 +1,36 @@
 /* membership_clock: is our wall clock right?
  *
- * A node whose clock is ahead of the others' must not stamp writes: their replicas refuse them, its
- * own takes them, and what it has once stamped keeps it from stamping anything for as long as its
- * clock was off. So it has to know before it stamps. One whose clock is behind does no such harm,
- * but it must know by how much, or as a replica it would refuse whatever the others stamp.
+ * A node whose clock is ahead must not stamp writes. The other replicas refuse them while its own
+ * takes them, and after the clock is corrected the node can stamp nothing for as long as it was
+ * ahead. So it must know before it stamps. A clock that is behind does no such harm, but the node
+ * must know by how much; otherwise, as a replica, it would refuse all that the others stamp.
  *
- * Each answer to a probe says what the answering node's wall clock shows. It was made after the
- * probe had left and before it came, so, however long either message took:
- *     ahead   ours showed more when the probe left than theirs in the answer
- *     behind  ours showed less when the answer came than theirs in it
- * by more than what the nodes grant each other (LIMIT_CLOCK_AHEAD_MS). Then ours is off for
- * certain, or theirs is: the majority of those asked says which. A stall on either side can only
- * hide that, never feign it.
+ * Each reply to a probe carries the replying node's wall clock. The reply was made after the probe
+ * left and before the reply arrived. So, however long either message took, our clock is
  *
- *   NOT_JUDGED --some have said--> RIGHT <--> OFF (ahead)
+ *     ahead    if it showed more when the probe left than theirs in the reply
+ *     behind   if it showed less when the reply arrived than theirs in the reply
+ *
+ * by more than the tolerance LIMIT_CLOCK_AHEAD_MS. Then one of the two clocks is certainly off, and
+ * the majority of the nodes asked says which. A stall on either side can hide a difference, but
+ * cannot fake one.
+ *
+ *   NOT_JUDGED --enough readings--> RIGHT <--> OFF (ahead)
  *        ^                            |         |
  *        +-------- our clock steps ---+---------+
  *
- * A step is a change of the wall clock that the monotonic one has not seen: it may be a mistake or
- * the end of one, so what was said before counts no more. The worker sees it by itself
- * (server/core/value/clock.h) and stamps nothing until the new time is judged.
+ * A step is a change of the wall clock that the monotonic clock has not seen. It may be a mistake
+ * or the correction of one, so earlier readings are void. A worker notices the step by itself
+ * (server/core/value/clock.h), and stamps nothing until the new time is judged.
  *
- * What is one step for a worker that was idle may have been several for us, each too small to count
- * as one. So a clock that is right is announced again when it has moved since it was announced
- * last: else such a worker would wait for a verdict that never comes.
+ * Several changes that are each too small to be a step here may look like one step to a worker that
+ * was idle. A right clock is therefore announced again when it has drifted since the last
+ * announcement; otherwise that worker would wait for ever.
  */
 #include "server/core/membership/membership_impl.h"
 
-/* More than half of those who can have said something within MEMBERSHIP_CLOCK_SAID_MS, when one is
- * probed every MEMBERSHIP_PROBE_MS. */
+/* Readings kept to find the median: more than half of the nodes that can be probed within
+ * MEMBERSHIP_CLOCK_SAID_MS, at one every MEMBERSHIP_PROBE_MS. */
 #define SAID_MAX 32u
 
 void clock_watch(struct membership *m, uint64_t wall_ms)
@@ -45,7 +47,7 @@ void clock_watch(struct membership *m, uint64_t wall_ms)
     m->clock.verdict = CLOCK_NOT_JUDGED;
     m->clock.stepped_ms = m->now_ms;
     for (uint32_t i = 0; i < PROBES_MAX; i++)
-        m->probes[i].wall_ms = 0; /* of before */
+        m->probes[i].wall_ms = 0; /* read before the step */
 }
 
 void clock_said(struct membership *m, struct node *n, uint64_t asked_ms, uint64_t said_ms)
@@ -55,7 +57,7 @@ void clock_said(struct membership *m, struct node *n, uint64_t asked_ms, uint64_
     if (asked_ms == 0)
         return;
     n->clock_said_ms = m->now_ms;
-    /* One that does not say, of an older version, is taken to agree. */
+    /* An older version reports no clock, and is taken to agree. */
     n->clock_behind = said_ms != 0 && asked_ms > said_ms + granted_ms;
     n->clock_ahead_ms = said_ms > m->wall_ms + granted_ms ? said_ms - m->wall_ms : 0;
 }
@@ -66,7 +68,7 @@ static bool is_fresh(const struct membership *m, const struct node *n)
            n->clock_said_ms + MEMBERSHIP_CLOCK_SAID_MS > m->now_ms;
 }
 
-/* What is too small to be a step may add up. */
+/* Changes that are too small to be a step may add up. */
 static bool has_moved(const struct membership *m)
 {
     int64_t by_ms = m->clock.offset_ms - m->clock.told_ms;
@@ -88,7 +90,7 @@ static void decide(struct membership *m, bool right, uint64_t behind_ms)
     m->clock.changed = true;
 }
 
-/* So far behind as more than half of those who have said something agree on. */
+/* Milliseconds by which more than half of the n_said readings are ahead of our clock. */
 static uint64_t agreed_behind(const struct membership *m, uint32_t n_said)
 {
     uint64_t most_ms[SAID_MAX] = {0}; /* the greatest, falling */

@@ -1,10 +1,10 @@
 /* membership_impl: what the parts of membership share. Private to server/core.
  *
- *   membership.c         the step: messages, timers, what follows from them
- *   membership_probe.c   probes: is it there?
+ *   membership.c         the step: messages and timers
+ *   membership_probe.c   probes: is a node up?
  *   membership_table.c   what is known of each node, which of two rumours is newer, suspicions
- *   membership_tell.c    which rumours go out next, and messages with them
- *   membership_ring.c    the ring of those who have a newer one
+ *   membership_tell.c    chooses the rumours for each message
+ *   membership_ring.c    fetches a newer ring
  *   membership_clock.c   is our wall clock right?
  */
 #ifndef QUOIT_CORE_MEMBERSHIP_IMPL_H
@@ -15,13 +15,13 @@
 #include "server/core/membership/membership.h"
 
 #define NODE_NONE UINT32_MAX
-/* More than one at a time only because links broke. */
+/* Probes under way. There is more than one only when links have broken. */
 #define PROBES_MAX 16u
-/* Pings on behalf of others. */
+/* Pings under way on behalf of other nodes. */
 #define FAVOURS_MAX 64u
 /* Most times that a rumour is sent: MEMBERSHIP_SENDS times the digits of LIMIT_MEMBERS_MAX. */
 #define SENDS_MAX 24u
-/* A unit of work needs room for so many effects: a probe that asks its helpers. */
+/* Most effects of one unit of work: a probe that asks its helpers. */
 #define UNIT_EFFECTS 5u
 /* Rumours in all messages of one step. */
 #define STEP_RUMOURS (16 * MEMBERSHIP_RUMOURS)
@@ -40,14 +40,14 @@ struct node {
     struct blob *profile_bytes;
     struct wire_profile profile; /* in profile_bytes; number 0: none */
     struct wire_load load;
-    bool in_ring;            /* our ring names it, or we have none: it is more than a candidate */
-    uint64_t ring_epoch;     /* as it said last */
-    uint64_t ring_refused;   /* its ring of this epoch could not be taken: not asked for again */
-    uint64_t ring_failed_ms; /* when it last had no good answer; 0: it had, or was not asked */
-    bool ring_asked;         /* and has not answered */
-    uint64_t clock_said_ms;  /* when it last said what its clock shows; 0: never */
-    bool clock_behind;       /* by more than LIMIT_CLOCK_AHEAD_MS, for certain */
-    uint64_t clock_ahead_ms; /* the same; 0: not */
+    bool in_ring;            /* our ring names it, or we have no ring yet */
+    uint64_t ring_epoch;     /* in its last message */
+    uint64_t ring_refused;   /* epoch of its ring that we refused; not asked for again */
+    uint64_t ring_failed_ms; /* when a request to it last failed; 0: none, or a success since */
+    bool ring_asked;         /* a ring request to it is unanswered */
+    uint64_t clock_said_ms;  /* when it last reported its wall clock; 0: never */
+    bool clock_behind;       /* its clock is behind ours by more than LIMIT_CLOCK_AHEAD_MS */
+    uint64_t clock_ahead_ms; /* lead of its clock, if more than that limit; else 0 */
     struct list telling;     /* in membership.telling[n_sent] */
     struct list suspects;    /* in membership.suspects */
     struct list changed;     /* in membership.changed: to be announced */
@@ -58,7 +58,7 @@ struct probe {
     uint32_t target; /* NODE_NONE: free */
     uint64_t number;
     uint64_t indirect_ms, end_ms;
-    uint64_t wall_ms; /* ours, when it began */
+    uint64_t wall_ms; /* our wall clock when the probe began */
     bool indirect;
     uint8_t n_helpers, n_nacks;
 };
@@ -90,8 +90,8 @@ struct membership {
         } verdict;
         uint64_t behind_ms;
         int64_t offset_ms;   /* wall clock less monotonic clock */
-        int64_t told_ms;     /* the same, as last announced */
-        uint64_t stepped_ms; /* the last time that it changed all at once; at first, the start */
+        int64_t told_ms;     /* offset_ms as last announced */
+        uint64_t stepped_ms; /* when the wall clock last jumped; at first, the start */
         bool changed;        /* to be announced */
     } clock;
     struct {
@@ -101,17 +101,17 @@ struct membership {
             RING_ASKED,
             RING_TAKEN
         } hunt;
-        bool behind;      /* somebody may have a newer one that we want */
-        uint32_t asked;   /* ASKED: whom */
-        uint64_t rest_ms; /* nobody is asked before */
-        uint64_t due_ms;  /* IDLE: not asked for before; ASKED: then another is asked */
-        uint64_t tell_ms; /* when this time of telling began */
-        uint64_t n_bytes; /* of rings in it */
+        bool behind;      /* some node may have a newer ring */
+        uint32_t asked;   /* ASKED: the node's handle */
+        uint64_t rest_ms; /* no node is asked before this time */
+        uint64_t due_ms;  /* IDLE: time of the next request; ASKED: its time-out */
+        uint64_t tell_ms; /* start of the present MEMBERSHIP_RING_TELL_MS */
+        uint64_t n_bytes; /* bytes of rings sent since tell_ms */
     } ring;
     uint64_t next_number;
     struct probe probes[PROBES_MAX];
     struct favour favours[FAVOURS_MAX];
-    uint32_t n_favours;                               /* that are not free: mostly none */
+    uint32_t n_favours;                               /* in use; mostly none */
     uint64_t probe_ms, rumour_ms, sync_ms, revive_ms; /* when they are due */
     struct list telling[SENDS_MAX];
     struct list suspects;
@@ -138,52 +138,53 @@ static inline bool has_room(const struct membership_effects *out)
 /* The node's entry, made if need be; NULL: no memory, or no handle. */
 struct node *table_intern(struct membership *m, const struct wire_id *id);
 struct node *table_node(const struct membership *m, uint32_t handle);
-/* Takes what is newer in it. */
+/* Takes from a rumour whatever is newer than the table. */
 void table_learn(struct membership *m, const struct wire_rumour *r);
-/* It was heard, with that boot. */
+/* The node has sent a hello with this boot. */
 void table_heard(struct membership *m, struct node *n, uint64_t boot);
-/* It does not answer this node, unless it is known to be gone. */
+/* The node does not answer us: suspects it, unless it is known to be down or stopped. */
 void table_suspect(struct membership *m, struct node *n);
-/* Suspects whose time is over are down. */
+/* Marks suspects as down whose time to refute is over. */
 void table_expire(struct membership *m);
 uint64_t table_expiry_ms(const struct membership *m);
-/* The clock stood still for us. */
+/* This process stood still for `ms`: extends every suspect's time. */
 void table_postpone(struct membership *m, uint64_t ms);
 uint64_t table_digest(const struct membership *m);
 bool node_is_there(const struct node *n);
-/* Worth telling of, to who knows nothing: not who has left the cluster, or gave up joining it. */
+/* True if the node belongs in a whole table. A node that is neither up nor in the ring does not. */
 bool node_matters(const struct node *n);
 void table_set_load(struct node *n, const struct wire_load *load);
 void table_set_own_load(struct membership *m, const struct wire_load *load);
-/* This node was away: it may have missed something, and says so from now on. */
+/* This node was away and may have missed writes: sets LOAD_BEHIND for MEMBERSHIP_BACK_MS. */
 void table_is_back(struct membership *m);
 void table_stop(struct membership *m);
 int table_set_profile(struct membership *m, struct node *n, const struct wire_profile *profile);
 
 /* ---- membership_tell.c */
-/* Sends with as many rumours as fit; those about the receiver first. */
+/* Sends a message with as many rumours as fit. A rumour about the receiver comes first. */
 void tell(struct membership *m, struct node *to, enum wire_gossip_kind kind, uint64_t number,
           const struct wire_id *target, struct membership_effects *out);
-/* All that is known. */
+/* Sends the whole table. */
 void tell_all(struct membership *m, struct node *to, enum wire_gossip_kind kind,
               struct membership_effects *out);
-/* There is news of this node: from now on it is told. */
+/* The entry of `n` has changed: starts a rumour about it. */
 void tell_news(struct membership *m, struct node *n, bool of_profile);
-/* A random node that fits and is none of `except`, handles; or NULL. */
+/* A random node that fits and whose handle is not in `except`; or NULL. */
 typedef bool node_fits_fn(const struct node *n);
 struct node *pick_node(struct membership *m, node_fits_fn *fits, const uint32_t *except,
                        uint32_t n_except);
 
 /* ---- membership_clock.c */
-/* The time of this step. */
+/* Takes the wall clock of this step, and notices if it has jumped. */
 void clock_watch(struct membership *m, uint64_t wall_ms);
-/* A node that was asked when our clock showed asked_ms has answered that its own shows said_ms. */
+/* A node has answered a probe. asked_ms: our wall clock when the probe left. said_ms: the node's
+ * wall clock in the answer. */
 void clock_said(struct membership *m, struct node *n, uint64_t asked_ms, uint64_t said_ms);
-/* The verdict, from what is known now. */
+/* Judges our wall clock by the readings known now. */
 void clock_judge(struct membership *m);
 
 /* ---- membership_ring.c */
-/* A node says which ring it has. */
+/* A node has reported the epoch of its ring, in a message or in a hello. */
 void ring_said(struct membership *m, struct node *n, uint64_t epoch);
 void ring_said_hello(struct membership *m, struct node *n, uint64_t epoch);
 void ring_set(struct membership *m, struct ring *ring);
@@ -192,25 +193,25 @@ void ring_asked(struct membership *m, uint32_t handle, uint64_t epoch,
                 struct membership_effects *out);
 void ring_replied(struct membership *m, uint32_t handle, const struct wire_ring *wire,
                   struct membership_effects *out);
-/* What is due. There is room. */
+/* Asks for a ring, at ring_deadline_ms. `out` must have room. */
 void ring_run(struct membership *m, struct membership_effects *out);
 uint64_t ring_deadline_ms(const struct membership *m);
 
 /* ---- membership_probe.c */
 void probe_start(struct membership *m, struct node *target, struct membership_effects *out);
-/* The next in order, or NULL. */
+/* The next node to probe, or NULL. */
 struct node *probe_next(struct membership *m);
 void probe_acked(struct membership *m, struct node *from, const struct wire_gossip *g,
                  struct membership_effects *out);
 void probe_nacked(struct membership *m, uint64_t number);
 void probe_favour(struct membership *m, struct node *from, uint64_t number,
                   const struct wire_id *target, struct membership_effects *out);
-/* What is due, as far as there is room. False: there is more. */
+/* Handles the time-outs of probes and favours. False: `out` is full, and work is left. */
 bool probe_run(struct membership *m, struct membership_effects *out);
 uint64_t probe_deadline_ms(const struct membership *m);
 void probe_postpone(struct membership *m, uint64_t ms);
 void health_change(struct membership *m, int by);
-/* A time, while we are well; longer while we are not. */
+/* `ms`, lengthened by the local health score. */
 uint64_t patience(const struct membership *m, uint64_t ms);
 
 #endif

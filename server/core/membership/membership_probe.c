@@ -1,17 +1,16 @@
-/* membership_probe: is it there?
+/* membership_probe: finds out whether one node is up.
  *
  *   0 ms          PING to the target
- *   100 ms        no ACK: PING again, and PING_REQUEST to three others, who ping it themselves
+ *   100 ms        no ACK: PING again, and PING_REQUEST to three helpers, which ping the target
  *   200 ms        no ACK from anybody: the target is suspect
  *
- * Helpers answer for themselves too: ACK if the target answered them, NACK before the end if not.
- * Who hears neither from the target nor from its helpers should doubt itself: it gets slower in
- * judging others (`health`, Lifeguard's local health multiplier), and quicker again with each
- * success.
+ * A helper always replies: ACK if the target answered it, else NACK before the probe ends. A node
+ * that hears from neither the target nor its helpers may be the slow one itself. It lengthens its
+ * time-outs (`health`, Lifeguard's local health multiplier), and shortens them with each success.
  */
 #include "server/core/membership/membership_impl.h"
 
-/* Of the time that a favour has left: then the helper says that it had no answer yet. */
+/* A helper sends NACK when 1/FAVOUR_NACK_PART of the probe's remaining time is left. */
 #define FAVOUR_NACK_PART 5u
 
 uint64_t patience(const struct membership *m, uint64_t ms)
@@ -74,7 +73,7 @@ static void shuffle(struct membership *m)
     }
 }
 
-/* Each is met once in a round through all: no member is forgotten by chance. */
+/* Goes through a shuffled list, so that no member is left out by chance. */
 struct node *probe_next(struct membership *m)
 {
     for (uint32_t i = 0; i < m->n_order; i++) {

@@ -49,14 +49,14 @@ static uint64_t held_epoch(const struct membership *m)
     return m->ring.held ? ring_epoch(m->ring.held) : 0;
 }
 
-/* It has what we want. */
+/* True if the node's ring is newer than ours, and we have not refused it. */
 static bool has_newer(const struct membership *m, const struct node *n)
 {
     return m->ring.held && n->handle != 0 && n->ring_epoch > held_epoch(m) &&
            n->ring_epoch > n->ring_refused;
 }
 
-/* Nobody is asked until then. */
+/* No node is asked before due_ms, nor before ring.rest_ms. */
 static void wait_to_ask(struct membership *m, uint64_t due_ms)
 {
     move(m, RING_IDLE);
@@ -70,10 +70,10 @@ void ring_said(struct membership *m, struct node *n, uint64_t epoch)
         return;
     m->ring.behind = true;
     if (m->ring.hunt == RING_IDLE && !n->ring_failed_ms)
-        wait_to_ask(m, 0); /* whoever has failed need not be waited for */
+        wait_to_ask(m, 0); /* no need to wait for the retry of a node that failed */
 }
 
-/* On a new link: what was asked on one before may be lost with it. */
+/* A request on an earlier link may have been lost with that link. */
 void ring_said_hello(struct membership *m, struct node *n, uint64_t epoch)
 {
     if (m->ring.hunt == RING_ASKED && m->ring.asked == n->handle)
@@ -83,15 +83,15 @@ void ring_said_hello(struct membership *m, struct node *n, uint64_t epoch)
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-/* Also one that is down as far as anybody knows, but has talked since: who was removed while it was
- * cut off is a stranger to all others, and none of them refutes what it believes of them. */
+/* Includes a node that is marked down but has sent a message since. If this node was removed while
+ * it was cut off, the others treat it as a stranger and never refute that mark. */
 static bool answers(const struct node *n)
 {
     return node_is_there(n) || (n->state == MEMBER_DOWN && n->heard_ms > n->since_ms);
 }
 
-/* Whoever has failed least lately, and of those the one with the newest; NULL: nobody has one.
- * *ret_due_ms: when it may be asked, 0: now, or as soon as somebody has one. */
+/* Of the nodes with a newer ring, the one whose last failure is oldest; among equals, the one with
+ * the newest ring. NULL: there is none. *ret_due_ms: when it may be asked; 0: at once. */
 static struct node *choose(struct membership *m, uint64_t *ret_due_ms)
 {
     struct node *best = NULL;
@@ -110,7 +110,7 @@ static struct node *choose(struct membership *m, uint64_t *ret_due_ms)
     return best;
 }
 
-/* It is left alone for a while. */
+/* The node is not asked for MEMBERSHIP_RING_RETRY_MS. */
 static void failed(const struct membership *m, struct node *n)
 {
     n->ring_failed_ms = m->now_ms;
@@ -121,7 +121,7 @@ void ring_run(struct membership *m, struct membership_effects *out)
     uint64_t due_ms;
     struct node *n;
 
-    if (m->ring.hunt == RING_ASKED) /* in vain */
+    if (m->ring.hunt == RING_ASKED) /* timed out */
         failed(m, m->nodes[m->ring.asked]);
     n = choose(m, &due_ms);
     m->ring.behind = n != NULL;
@@ -147,7 +147,7 @@ uint64_t ring_deadline_ms(const struct membership *m)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-/* 0: it is good; 1: it is not, *ret_why; -ERR_NO_MEMORY. */
+/* 0: the ring may follow ours. 1: it may not, and *ret_why is the reason. -ERR_NO_MEMORY. */
 static int check(struct membership *m, const struct wire_ring *wire, const char **ret_why)
 {
     struct ring *ring;
@@ -164,7 +164,7 @@ static int check(struct membership *m, const struct wire_ring *wire, const char 
     return *ret_why != NULL;
 }
 
-/* A ring that was asked for, or one that was decided just now. */
+/* Takes or refuses a ring, whether it was requested or pushed. */
 static void consider(struct membership *m, struct node *n, const struct wire_ring *wire,
                      struct membership_effects *out)
 {
@@ -172,9 +172,9 @@ static void consider(struct membership *m, struct node *n, const struct wire_rin
     const char *why;
     int r;
 
-    if (wire->epoch <= held_epoch(m)) { /* another was quicker */
+    if (wire->epoch <= held_epoch(m)) { /* another node's reply came first */
         if (has_newer(m, n))
-            failed(m, n); /* and it has decided the next one since: that is asked for later */
+            failed(m, n); /* it has an even newer ring by now: ask for that later */
         return;
     }
     r = check(m, wire, &why);
@@ -202,7 +202,7 @@ void ring_replied(struct membership *m, uint32_t handle, const struct wire_ring 
 
     if (!n || m->stopping)
         return;
-    if (!n->ring_asked) { /* decided just now, or a late answer: then it may be known already */
+    if (!n->ring_asked) { /* pushed, or a late reply: we may have it already */
         if (wire && wire->epoch > held_epoch(m) && wire->epoch > n->ring_refused)
             consider(m, n, wire, out);
         return;
@@ -244,14 +244,14 @@ void ring_set(struct membership *m, struct ring *ring)
     m->ring.held = ring_ref(ring);
     m->ring.rest_ms = 0;
     wait_to_ask(m, 0);
-    m->ring.behind = true; /* perhaps still */
+    m->ring.behind = true; /* an even newer ring may exist */
     if (m->nodes[0]->profile.candidate && ring_member_of(ring, &m->nodes[0]->id) >= 0) {
         m->nodes[0]->profile.candidate = false;
         m->nodes[0]->profile.number++;
         tell_news(m, m->nodes[0], true);
     }
     if (news)
-        tell_news(m, m->nodes[0], false); /* of nothing but the epoch, which goes with it */
+        tell_news(m, m->nodes[0], false); /* only to spread the epoch, which is in every message */
 }
 
 void ring_lost(struct membership *m)
@@ -260,7 +260,7 @@ void ring_lost(struct membership *m)
     wait_to_ask(m, 0);
 }
 
-/* About what it takes on the wire. */
+/* Estimated size of the packed ring. */
 static uint64_t bytes_of(const struct wire_ring *wire)
 {
     return 256 + wire->n_members * 128 + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots) +

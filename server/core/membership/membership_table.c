@@ -7,15 +7,15 @@
  *        |                                                     ^
  *        +--it said goodbye--> STOPPED        UNKNOWN ---------+  named by a ring, never heard of
  *
- * A rumour is newer if its boot is higher, or at one boot its refutation, or at one refutation its
- * state is graver. So only the node itself can take back what others believe: it raises its
- * refutation, or starts again.
+ * Of two rumours the newer has the higher boot; with equal boots, the higher refutation number;
+ * with equal numbers, the graver state. So only the node itself can undo a suspicion: it raises its
+ * refutation number, or restarts. A rumour may skip states, so these moves are not asserted.
  *
- * How long a suspect has to refute depends on how many suspect it: as long as it is one node alone,
- * that one may well be the slow one (Lifeguard). A clock that stood still postpones all of it.
+ * The more nodes suspect a node, the less time it has to refute: a single accuser may be the slow
+ * one itself (Lifeguard). The time is extended if this process stood still.
  *
- * Candidates count here like members, in how many there are as in who may confirm: they probe and
- * are probed, suspect and pass rumours on like everybody, and rumours have to reach them, too.
+ * Candidates count like members, both in the cluster's size and as confirmers. They probe, are
+ * probed, suspect and pass rumours on, and rumours must reach them too.
  */
 #include "server/core/membership/membership_impl.h"
 
@@ -23,8 +23,8 @@
 
 /* ---- entries ------------------------------------------------------------------------------- */
 
-/* At a random place: if all nodes went through their lists in the same order, they would all look
- * at the same member, and for minutes nobody at the others. */
+/* Inserts at a random place. With the same order on all nodes, all would probe the same member, and
+ * nobody the others for minutes. */
 static void enter_order(struct membership *m, uint32_t handle)
 {
     uint32_t at = (uint32_t)prng_below(&m->prng, m->n_order + 1);
@@ -164,7 +164,7 @@ int table_set_profile(struct membership *m, struct node *n, const struct wire_pr
 
 /* ---- suspicion ----------------------------------------------------------------------------- */
 
-/* 10 * log10 of how many are there, at least 10; rounded up to a whole binary digit. */
+/* 10 * log10 of the number of nodes that are up, rounded up to a power of two; at least 10. */
 static uint32_t log10_tenths(const struct membership *m)
 {
     uint32_t digits = 0;
@@ -174,8 +174,8 @@ static uint32_t log10_tenths(const struct membership *m)
     return 3 * digits > 10 ? 3 * digits : 10;
 }
 
-/* Of 64ths: what each confirmation takes off the difference: log(c + 1) / log(k + 1), k
- * confirmations being all that may come. */
+/* The part of a suspect's extra time, in 64ths, that n of `of` possible confirmations take away:
+ * log(n + 1) / log(of + 1). */
 static uint32_t confirmed_64ths(uint32_t n, uint32_t of)
 {
     if (n >= of)
@@ -188,7 +188,7 @@ static uint64_t suspect_until_ms(const struct membership *m, const struct node *
     uint64_t least_ms =
         (uint64_t)MEMBERSHIP_PROBE_MS * MEMBERSHIP_SUSPECT_TENTHS * log10_tenths(m) / 100;
     uint64_t more_ms = least_ms * (MEMBERSHIP_SUSPECT_ALONE - 1);
-    /* Who may confirm: all but the suspect and the first who suspects it. */
+    /* Nodes that can confirm: all but the suspect and the first node that suspected it. */
     uint32_t others = m->n_there > 2 ? m->n_there - 2 : 0;
     uint32_t of = others < MEMBERSHIP_CONFIRMATIONS ? others : MEMBERSHIP_CONFIRMATIONS;
     uint32_t n_confirmed = n->n_confirmers > 0 ? n->n_confirmers - 1u : 0;
@@ -196,7 +196,7 @@ static uint64_t suspect_until_ms(const struct membership *m, const struct node *
     return n->since_ms + least_ms + more_ms * (64 - confirmed_64ths(n_confirmed, of)) / 64;
 }
 
-/* A further node suspects it: worth telling. */
+/* Records that `by` suspects the node. True if that is new, and so worth a rumour. */
 static bool confirm(struct node *n, uint32_t by, const struct wire_id *by_id)
 {
     for (uint32_t i = 0; i < n->n_confirmers; i++)
@@ -259,8 +259,8 @@ void table_postpone(struct membership *m, uint64_t ms)
 
 /* ---- this node ----------------------------------------------------------------------------- */
 
-/* Whom others took for down got no puts: it has stood still, or was cut off. That counts as well if
- * we have refuted it already, with the suspicion before it. */
+/* A node that others took for down got no puts, because it stood still or was cut off. It counts as
+ * behind even if it has already refuted the suspicion that came before. */
 static void refute(struct membership *m, const struct wire_rumour *r)
 {
     struct node *self = m->nodes[0];
@@ -292,7 +292,7 @@ static void learn_of_self(struct membership *m, const struct wire_rumour *r)
     } else if (r->boot < self->boot) {
         tell_news(m, self, true);
     } else if (r->state != MEMBER_ALIVE || r->refutation > self->refutation) {
-        refute(m, r); /* nobody but us raises it: such an ALIVE is of a copy */
+        refute(m, r); /* a higher refutation than ours comes from a copy of this node */
     }
 }
 
@@ -310,13 +310,13 @@ static bool is_newer(const struct wire_rumour *r, const struct node *n)
 static void learn_state(struct membership *m, const struct wire_rumour *r, struct node *n)
 {
     if (r->boot > n->boot) {
-        n->profile.number = 0; /* what is known stays known until the new one is */
+        n->profile.number = 0; /* the old profile is kept until the new one comes */
         n->load.number = 0;
         if (n->boot > 0)
-            n->load.flags |= LOAD_BEHIND; /* it was away; its own word comes a moment later */
+            n->load.flags |= LOAD_BEHIND; /* it was away; its own report follows */
         set_changed(m, n);
     }
-    /* An older suspicion is over, its time as well. */
+    /* A newer suspicion replaces the older one, and restarts its time. */
     if (n->state == MEMBER_SUSPECT && r->state == MEMBER_SUSPECT)
         set_state(m, n, MEMBER_ALIVE);
     n->boot = r->boot;
@@ -356,8 +356,8 @@ void table_learn(struct membership *m, const struct wire_rumour *r)
     learn_profile(m, r, n);
 }
 
-/* A process that talks is there, whatever was said of those before it. One of which it was said
- * that it is gone, at this boot, must refute that itself. */
+/* A hello with a higher boot makes the node alive, whatever was said of earlier boots. A rumour
+ * about this very boot must be refuted by the node itself. */
 void table_heard(struct membership *m, struct node *n, uint64_t boot)
 {
     struct wire_rumour alive = {.id = n->id, .boot = boot, .state = MEMBER_ALIVE};

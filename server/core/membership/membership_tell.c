@@ -1,15 +1,15 @@
-/* membership_tell: which rumours go out next, and messages with them.
+/* membership_tell: chooses the rumours for each message.
  *
- * News are told MEMBERSHIP_SENDS times the digits of the size of the cluster, those told least
- * first; a newer rumour about a node takes the place of the older one. They travel in whatever is
- * sent anyway and in messages of their own (membership.c). A receiver hears first what is said
- * about itself: a suspect is to know (the "buddy system" of Lifeguard).
+ * A rumour is sent MEMBERSHIP_SENDS times for each decimal digit of the cluster's size, the least
+ * sent first. A newer rumour about a node replaces the older one. Rumours ride on all gossip
+ * messages, and also get messages of their own (membership.c). A rumour about the receiver comes
+ * first, so that a suspect learns of the suspicion (Lifeguard's "buddy system").
  */
 #include "server/core/membership/membership_impl.h"
 
 #include <stdlib.h>
 
-/* How often news are sent. */
+/* Number of times that a rumour is sent. */
 static uint32_t sends(const struct membership *m)
 {
     uint32_t digits = 1;
@@ -41,7 +41,7 @@ static void fill(struct wire_rumour *r, const struct node *n, bool profile)
                               .profile = profile && n->profile.number ? &n->profile : NULL};
 }
 
-/* It was sent once more. */
+/* The rumour about `n` has been sent once more. */
 static void count_sent(struct membership *m, struct node *n)
 {
     uint32_t max = sends(m);
@@ -55,7 +55,8 @@ static void count_sent(struct membership *m, struct node *n)
         m->n_telling--;
 }
 
-/* Those that were told least, without a change: counting moves them. */
+/* Up to `max` nodes whose rumours were sent least. The caller counts them afterwards, because
+ * counting moves them between the lists. */
 static uint32_t find_least_told(struct membership *m, uint32_t max, struct node **out)
 {
     uint32_t n = 0;

@@ -1,6 +1,6 @@
-/* trouble: see trouble.h. One line of the table for each kind: when it is there, and its two
- * sentences. Sentences say what is true now, and what to do; never what might have caused it.
- */
+/* trouble: see trouble.h. The table has one line for each kind of problem: a test for it, and a
+ * function that writes its text and its advice. Both say what is true now and what to do, never
+ * what might have caused it. */
 #include "server/core/membership/trouble.h"
 
 #include "server/core/membership/verdict.h"
@@ -35,14 +35,14 @@ void trouble_duration(uint64_t ms, char ret[TROUBLE_DURATION_BYTES])
 
 /* ---- the kinds ----------------------------------------------------------------------------- */
 
-/* What a sentence may be about. */
+/* The member that a problem is about, and the names that its sentences use. */
 struct subject {
     const struct wire_member_status *m;
     int name_len, peer_len;
     const char *name, *peer;
-    struct slice spare;     /* who could take its place */
-    struct slice here;      /* the node that tells */
-    struct slice here_peer; /* and where others reach it */
+    struct slice spare;     /* a candidate that could replace it */
+    struct slice here;      /* name of the reporting node */
+    struct slice here_peer; /* peer address of the reporting node */
     char since[TROUBLE_DURATION_BYTES];
 };
 
@@ -51,8 +51,8 @@ static bool is_down(const struct wire_member_status *m)
     return m->state == MEMBER_DOWN;
 }
 
-/* A node that moves tells the others where it is, unless they have moved as well. Only by one that
- * this node has never heard. */
+/* Adds advice for a member that this node has never heard. A node that moves tells the others its
+ * new address, but cannot if they have moved too. */
 static void tell_moved(const struct subject *s, char *advice)
 {
     size_t len = strlen(advice);
@@ -236,7 +236,7 @@ static void tell_behind(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
-/* Another plan took the place of its job, and did not go on with it. */
+/* The member was being drained, and a later plan replaced that job without finishing it. */
 static bool stays(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && m->member.weight == 0 && m->n_slots > 0;
@@ -244,14 +244,14 @@ static bool stays(const struct wire_member_status *m)
 
 static void tell_stays(const struct subject *s, char *text, char *advice)
 {
-    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s was to leave, and still has %u slots", s->name_len,
-             s->name, s->m->n_slots);
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s was to leave, and still has %u %s", s->name_len,
+             s->name, s->m->n_slots, s->m->n_slots == 1 ? "slot" : "slots");
     snprintf(advice, TROUBLE_TEXT_BYTES,
              "quoit admin drain %.*s goes on emptying it, quoit admin weight %.*s 1 keeps it",
              s->name_len, s->name, s->name_len, s->name);
 }
 
-/* Filled or not, they count only when a job has seen to them. */
+/* JOINING slots count only once a job has made them READY, even if they are filled. */
 static bool has_unfinished(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && m->n_joining > 0;
@@ -265,13 +265,13 @@ static void tell_unfinished(const struct subject *s, char *text, char *advice)
     snprintf(advice, TROUBLE_TEXT_BYTES, "quoit admin balance");
 }
 
-/* In the order in which they are told. */
+/* In the order of the list: the gravest first. */
 static const struct {
     enum wire_problem_kind kind;
     bool (*is_so)(const struct wire_member_status *m);
     void (*tell)(const struct subject *s, char *text, char *advice);
     bool of_absence;
-    bool of_idleness; /* a job that is under way sees to it */
+    bool of_idleness; /* reported only while no job runs */
 } kinds[] = {
     {PROBLEM_DOWN, is_down, tell_down, .of_absence = true},
     {PROBLEM_NEVER_CAME, never_came, tell_never_came, .of_absence = true},
@@ -288,7 +288,8 @@ static const struct {
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
-/* The node that waits to be added under the name of a member that is away: its disk was lost. */
+/* Id of a candidate with the name of an absent member, which means that the member's disk was lost;
+ * or NULL. */
 static const struct wire_id *heir_of(const struct wire_status_result *status,
                                      const struct wire_member_status *m)
 {
@@ -306,7 +307,7 @@ static bool has_name_of_member(const struct wire_status_result *status, struct s
     return false;
 }
 
-/* A node that waits to be used, if there is one. */
+/* Name of a candidate that is up and has no member's name; "NEW" if there is none. */
 static struct slice spare_of(const struct wire_status_result *status)
 {
     for (size_t i = 0; i < status->n_candidates; i++) {
@@ -318,7 +319,7 @@ static struct slice spare_of(const struct wire_status_result *status)
     return slice_str("NEW");
 }
 
-/* The node whose view this is. */
+/* The reporting node. */
 static struct wire_member teller_of(const struct wire_status_result *status)
 {
     for (size_t i = 0; i < status->n_members; i++)
@@ -327,7 +328,8 @@ static struct wire_member teller_of(const struct wire_status_result *status)
     return (struct wire_member){.name = slice_str("this node")};
 }
 
-/* By its id, of as many digits as the log tells: the name is that of two. */
+/* Names the candidate by as many digits of its id as the log shows, because two nodes have its
+ * name. */
 static void tell_heir(const struct subject *s, const struct wire_id *id, char *advice)
 {
     snprintf(advice, TROUBLE_TEXT_BYTES,
@@ -336,7 +338,8 @@ static void tell_heir(const struct subject *s, const struct wire_id *id, char *a
              id->b[0], id->b[1], id->b[2], s->name_len, s->name, s->name_len, s->name);
 }
 
-/* Most often it is the member itself, with an empty disk and without a list. */
+/* The other cluster is most often the member itself, started with an empty disk and without a
+ * list. */
 static void tell_usurped(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s is missed for %s: another cluster answers at %.*s",
@@ -348,7 +351,8 @@ static void tell_usurped(const struct subject *s, char *text, char *advice)
              s->name_len, s->name, s->name_len, s->name, s->name_len, s->name);
 }
 
-/* Between the released version and the next, nodes do not talk: an upgrade looks like a failure. */
+/* Versions with different protocols do not talk to each other, so an upgrade looks like a
+ * failure. */
 static void tell_foreign(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES,
@@ -367,7 +371,8 @@ static bool is_there(const struct wire_member_status *m)
     return m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT;
 }
 
-/* Nothing that clients would notice, and so easily overlooked. */
+/* True if no majority of the voters is up. Clients notice nothing of that, so it is easily
+ * overlooked. */
 static bool lacks_voters(const struct wire_status_result *status, uint32_t *ret_n, uint32_t *ret_up)
 {
     *ret_n = *ret_up = 0;
@@ -388,7 +393,8 @@ static uint32_t count_usable(const struct wire_status_result *status)
     return n;
 }
 
-/* 0: as many vote as should. Else how many should; a job that was to choose them was cancelled. */
+/* 0 if there are enough voters. Otherwise the number that there should be: a job that was to choose
+ * them has been cancelled. */
 static uint32_t missing_voters(const struct wire_status_result *status, uint32_t n_voters)
 {
     uint32_t n_wanted = voters_count(count_usable(status));
@@ -396,8 +402,8 @@ static uint32_t missing_voters(const struct wire_status_result *status, uint32_t
     return n_voters > 0 && n_voters < n_wanted ? n_wanted : 0;
 }
 
-/* Fewer than there could be; a job that was to add them was cancelled. Nothing is said of it while
- * a member is away: they cannot be made before that is mended. */
+/* True if there are fewer replicas than there could be: a job that was to add them has been
+ * cancelled. False while a member is down, because they cannot be made until that is mended. */
 static bool lacks_replicas(const struct wire_status_result *status, uint64_t *ret_n,
                            uint64_t *ret_wanted)
 {
@@ -467,7 +473,8 @@ static int tell_more(size_t n, struct arena *arena, struct wire_problem *ret)
     return keep(arena, text, &ret->text);
 }
 
-/* Halfway through an upgrade nobody is lost: to recover the cluster then would make two of it. */
+/* True if a voter runs another version. No voter is lost then, and a recovery would split the
+ * cluster. */
 static bool has_foreign(const struct wire_status_result *status)
 {
     for (size_t i = 0; i < status->n_members; i++)
@@ -519,7 +526,7 @@ static int tell_few_replicas(uint64_t n, uint64_t n_wanted, struct arena *arena,
     return keep(arena, text, &ret->text);
 }
 
-/* What is about no member in particular. Returns how many, or -ERR_NO_MEMORY. */
+/* Lists the problems of the cluster as a whole. Returns their number, or -ERR_NO_MEMORY. */
 static int list_of_cluster(const struct wire_status_result *status, bool idle, struct arena *arena,
                            struct wire_problem *out)
 {

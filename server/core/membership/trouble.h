@@ -6,13 +6,13 @@
 
 #include "proto/wire.h"
 
-/* One text or advice: a name, an address and a duration with room to spare; longer ones are cut. */
+/* Size of one text or advice: ample for a name, an address and a duration. Longer ones are cut. */
 #define TROUBLE_TEXT_BYTES 512u
 
-/* Of the status members, candidates, n_partitions and n_replicas are read; idle: no job is under
- * way. Fills out[LIMIT_PROBLEMS_MAX], the gravest first; texts live in the arena. Returns how many;
- * what has no room there is counted by the last one, of kind PROBLEM_MORE. 0 as well when nothing
- * is wrong; -ERR_NO_MEMORY. */
+/* Lists the problems in a status, the gravest first, in out[LIMIT_PROBLEMS_MAX]; their texts live
+ * in the arena. Reads members, candidates, n_partitions and n_replicas of the status. idle: no job
+ * is under way. If there are too many, the last entry is a PROBLEM_MORE that counts the rest.
+ * Returns the number of entries (0: nothing is wrong), or -ERR_NO_MEMORY. */
 int trouble_list(const struct wire_status_result *status, bool idle, struct arena *arena,
                  struct wire_problem *out);
 

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Each of them is a reason to look, whoever is up. */
+/* Any of these flags on any member makes the cluster DEGRADED. */
 static const uint32_t worrying =
     LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_CLOCK | LOAD_HANGS | LOAD_UNREACHED | LOAD_UPROOTED;
 
@@ -112,7 +112,7 @@ static void add_nodes(struct text *t, const struct verdict *v)
         add(t, "%u of %u nodes %s not up", n_away, v->n_members, plural(n_away, "is", "are"));
 }
 
-/* Of those that miss a replica, the fewest that any of them has. */
+/* If replicas are missing, reports the partitions that have the fewest. */
 static void add_replicas(struct text *t, const struct verdict *v)
 {
     uint32_t live = 0;

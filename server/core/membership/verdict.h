@@ -1,10 +1,10 @@
-/* verdict: is the cluster healthy? A function of a ring and of how its members are seen. Pure.
+/* verdict: is the cluster healthy? A function of a ring and of the states of its members. Pure.
  *
- * A replica is live when its member is taken to be there, does not hang, and is reached by the node
- * that tells; one that is only suspected is, since requests still go to it and most suspicions are
- * refuted within a second. It takes writes when its member has room for them as well. Counted are
- * READY slots: one that is being filled serves nothing yet. A partition is to have as many as the
- * ring wants, or as there are members.
+ * A replica is live when its member is up, does not hang, and is reachable from the judging node. A
+ * suspect counts as up, because requests still go to it and most suspicions are refuted within a
+ * second. A live replica takes writes if its member has room for them. Only READY slots count: a
+ * slot that is being filled serves nothing yet. A partition should have the ring's number of
+ * replicas, or one for each member if there are fewer members.
  *
  *   HEALTHY       every partition has all its replicas, and no member has a problem
  *   DEGRADED      something is wrong, but every partition can be read and written at quorum
@@ -18,20 +18,20 @@
 /* How a member is seen. */
 struct verdict_member {
     enum wire_member_state state;
-    uint32_t flags; /* enum wire_load_flag, as it said last */
+    uint32_t flags; /* enum wire_load_flag, from its last report */
 };
 
 struct verdict {
     enum wire_verdict state;
     uint32_t n_partitions;
-    uint32_t n_replicas; /* that a partition is to have */
+    uint32_t n_replicas; /* that a partition should have */
     uint32_t n_members, n_up;
     uint32_t n_awaited; /* members that this node, just started, has not heard of yet */
     uint32_t n_full;    /* partitions all of whose replicas are live */
-    uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* partitions with so many live replicas */
+    uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* [i]: partitions with i live replicas */
     uint32_t n_no_quorum, n_no_write;        /* partitions */
     uint32_t n_joining;                      /* slots that a job fills */
-    uint32_t n_behind;                       /* members that are back and may lack something */
+    uint32_t n_behind;                       /* members that are back and may lack writes */
 };
 
 /* members: one for each member of the ring, in its order. */
@@ -41,7 +41,7 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
  * replicas". Cut to size - 1 printable bytes. Returns its length. */
 size_t verdict_text(const struct verdict *v, char *ret, size_t size);
 
-/* With so many problems in the list that stands beside it: HEALTHY says that nothing is wrong. */
+/* The verdict to show beside a list of n_problems problems: never HEALTHY if the list has any. */
 enum wire_verdict verdict_beside(enum wire_verdict state, size_t n_problems);
 
 bool verdict_is_up(enum wire_member_state state);

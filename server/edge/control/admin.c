@@ -1,22 +1,22 @@
-/* admin: orders of operators: plans, jobs.
+/* admin: carries out operators' requests: plans, orders to jobs, upgrades.
  *
- *     OP_PLAN, to look        --> planner.c --> answered at once
- *              to be committed --> planner.c --+
- *     OP_JOB,  to look        -----------------|--> answered at once
- *     OP_UPGRADE, to look     --> levels.c ----|--> answered at once
- *              pause, cancel ..., raise -------+--> rebalancer_driver.c --> the register --> admin_ordered
+ *     OP_PLAN, dry run       --> planner.c --> answered at once
+ *     OP_JOB, to look        --> answered at once
+ *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
+ *     OP_PLAN, to commit     --> planner.c --+
+ *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
  *
- * A plan that is committed is made anew. It is what the operator has seen unless another plan was
- * committed since, and is refused as stale then. Steps of a job that is under way do not count:
- * they go on while somebody reads, and the plan takes the place of the rest. They may also be
- * quicker than the plan at the register; then it is made once more, of the newer ring, until the
+ * A plan is made again when it is committed. It equals what the operator saw unless another plan
+ * was committed in between; then it is refused as stale. Steps of a running job do not make it
+ * stale: they go on while the operator reads, and the plan replaces the job's remaining steps. If
+ * such a step reaches the register first, the plan is made again from the newer ring, until the
  * deadline.
  *
- * A plan that names a newcomer whom this node has not heard of waits for it a little: operators add
- * a node right after they have started it.
+ * A plan that adds a node which is not known here yet waits up to ADMIN_NEWCOMER_MS for it:
+ * operators add a node right after starting it.
  *
- * What an order has changed is in a ring; it is answered once this node serves that, so that
- * whoever asks next sees it.
+ * An order is answered once this node serves the ring that holds its change, so that the next
+ * request sees the change.
  */
 #include "server/edge/control/admin.h"
 
@@ -32,9 +32,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Steps that are told, with their reasons. */
+/* Room for the reported steps of a job, with their reasons. */
 #define ADMIN_ARENA_BYTES (1u << 20)
-/* Steps at the head of the list that are asked for their reasons: each looks at the others. */
+/* Only this many steps at the head of the list are asked why they wait, because each such question
+ * scans the other steps. */
 #define ADMIN_STEPS_ASKED 4096u
 
 struct admin_order {
@@ -43,7 +44,7 @@ struct admin_order {
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
     bool raises;             /* OP_UPGRADE */
-    bool done;               /* with this: */
+    bool done;               /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
     uint32_t job;
@@ -56,9 +57,9 @@ struct admin_wait {
     uint64_t until_ms, newcomer_ms;
 };
 
-/* ---- a job, as it is told ------------------------------------------------------------------ */
+/* ---- reporting a job ----------------------------------------------------------------------- */
 
-/* Who holds the slot that a step moves; of a lost one it is not known any more. */
+/* Name of the member that a step moves a slot from. Empty for a new or a lost slot. */
 static struct slice holder_of(const struct wire_ring *ring, const struct wire_step *step)
 {
     size_t at = (size_t)step->partition * ring->n_slots + step->slot;
@@ -68,7 +69,7 @@ static struct slice holder_of(const struct wire_ring *ring, const struct wire_st
     return ring->members[ring->slot_member[at]].name;
 }
 
-/* Those that have begun, and those that wait for something. */
+/* Lists the steps that have begun, and those that have a reason to wait. */
 static int tell_steps(struct control *c, struct arena *arena, struct wire_job_result *ret)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
@@ -91,7 +92,7 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
         why = rebalancer_driver_why(&c->rebalancer, step, text, LIMIT_ERROR_TEXT_BYTES);
         if (!step->incarnation && !why)
             continue;
-        text = why == text ? NULL : text; /* it is in use */
+        text = why == text ? NULL : text; /* the buffer is in use now */
         steps[ret->n_steps++] = (struct wire_job_step){.kind = step->kind,
                                                        .partition = step->partition,
                                                        .slot = step->slot,
@@ -103,7 +104,7 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
     return 0;
 }
 
-/* Of the node that is to get the most. */
+/* The largest number of remaining steps that lead to one member. */
 static uint32_t most_steps(const struct wire_ring *ring)
 {
     uint32_t n[LIMIT_MEMBERS_MAX] = {0}, most = 0;
@@ -180,7 +181,7 @@ static void answer(struct control *c, struct admin_order *o)
     free(o);
 }
 
-/* Another ring was decided first. */
+/* True if another ring was decided before the plan's ring. */
 static bool is_beaten(const struct admin_order *o)
 {
     return o->done && o->planned && o->error == -ERR_STALE_PLAN;
@@ -267,7 +268,7 @@ static void refuse_stale(struct control *c, struct letter *letter, uint64_t made
     question_refuse(c, letter, ERR_STALE_PLAN, slice_str(text));
 }
 
-/* False: nobody can wait, for want of memory. */
+/* False: out of memory. */
 static bool await_newcomer(struct admin *a, struct letter *letter, uint64_t until_ms,
                            uint64_t newcomer_ms)
 {
@@ -281,7 +282,7 @@ static bool await_newcomer(struct admin *a, struct letter *letter, uint64_t unti
     return true;
 }
 
-/* newcomer_ms: until then those who are to be added may come. */
+/* newcomer_ms: the time until which the plan waits for nodes that are to be added. */
 static void take_plan(struct admin *a, struct control *c, struct letter *letter,
                       const struct wire_request *req, uint64_t until_ms, uint64_t newcomer_ms)
 {
@@ -293,14 +294,14 @@ static void take_plan(struct admin *a, struct control *c, struct letter *letter,
 
     if (rc < 0) {
         question_refuse(c, letter, rc, (struct slice){0});
-    } else if (commit > planned->told.epoch) { /* another node has told it, which is ahead */
+    } else if (commit > planned->told.epoch) { /* the plan came from a node with a newer ring */
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
     } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
                loop_now_ms(&c->loop) < newcomer_ms &&
                await_newcomer(a, letter, until_ms, newcomer_ms)) {
-        /* admin_look goes on */
+        /* admin_look retries it */
     } else if (commit && planned->told.n_refusals > 0) {
         question_refuse(c, letter, ERR_REFUSED, planned->told.refusals[0]);
     } else if (commit) {
@@ -334,7 +335,8 @@ static void take_job(struct admin *a, struct control *c, struct letter *letter,
     }
 }
 
-/* Who is too old, or away, is told before any directory is marked, which nothing takes back. */
+/* Members that are too old or down are reported before any directory is marked, because a mark
+ * cannot be undone. */
 static void take_upgrade(struct admin *a, struct control *c, struct letter *letter,
                          const struct wire_request *req, uint64_t until_ms)
 {
@@ -352,7 +354,7 @@ static void take_upgrade(struct admin *a, struct control *c, struct letter *lett
         order(a, c, letter, NULL, until_ms, &event);
 }
 
-/* No longer than half of the time that the request has: the plan takes some as well. */
+/* Waits at most half of the request's time-out, because the plan needs time too. */
 static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
 {
     uint64_t half_ms = (until_ms - now_ms) / 2;
@@ -360,7 +362,7 @@ static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
     return now_ms + (half_ms < ADMIN_NEWCOMER_MS ? half_ms : ADMIN_NEWCOMER_MS);
 }
 
-/* until_ms 0: as the request says, from now on. */
+/* until_ms 0: the deadline is the request's time-out from now. */
 static void take(struct admin *a, struct control *c, struct letter *letter, uint64_t until_ms,
                  uint64_t newcomer_ms)
 {
@@ -395,7 +397,7 @@ void admin_look(struct admin *a, struct control *c)
 {
     struct admin_wait *wait = a->waits, *next;
 
-    a->waits = NULL; /* those that go on waiting come back */
+    a->waits = NULL; /* plans that must wait longer are added again */
     for (; wait; wait = next) {
         next = wait->next;
         take(a, c, wait->letter, wait->until_ms, wait->newcomer_ms);
@@ -405,7 +407,8 @@ void admin_look(struct admin *a, struct control *c)
 
 /* ---- once more ----------------------------------------------------------------------------- */
 
-/* Orders whose plans are of a ring that holds no more. Those that follow may be beaten at once. */
+/* Unlinks and returns the orders whose plans were made from an outdated ring. They are collected
+ * first, because a retried order may be beaten again at once. */
 static struct admin_order *take_beaten(struct admin *a, const struct control *c)
 {
     struct admin_order **at = &a->orders, *beaten = NULL;

@@ -1,4 +1,4 @@
-/* admin: orders of operators: plans, jobs. Control thread. See admin.c. */
+/* admin: carries out operators' requests: plans, and orders to jobs. Control thread. */
 #ifndef QUOIT_EDGE_ADMIN_H
 #define QUOIT_EDGE_ADMIN_H
 
@@ -9,24 +9,24 @@ struct admin_wait;
 struct control;
 struct letter;
 
-/* The longest that a plan waits for a node that is to be added and was started a moment ago: some
- * times what a node needs to join and to be heard of by all. */
+/* Longest time that a plan waits for a node to be added that was only just started. Several times
+ * what a node needs to join and to become known to all. */
 #define ADMIN_NEWCOMER_MS 3000u
 
 struct admin {
-    struct admin_order *orders; /* that wait for their outcome; at most QUESTIONS_MAX of a worker */
-    struct admin_wait *waits;   /* plans that wait for a newcomer; the same */
+    struct admin_order *orders; /* awaiting their outcome; at most QUESTIONS_MAX a worker */
+    struct admin_wait *waits;   /* plans that wait for a new node; the same limit */
     uint64_t last_id;
 };
 
 /* OP_PLAN, OP_JOB: takes the letter, and answers now or when the register has decided. */
 void admin_take(struct admin *a, struct control *c, struct letter *letter);
-/* An order has its outcome: REBALANCER_DONE. */
+/* Reports the outcome of an order: REBALANCER_DONE. */
 void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_effect *done);
-/* No newer ring is on its way to the disk any more: what waited for one is answered, or tried
- * again. Not in a step of the rebalancer. */
+/* No ring is being written any more: answers or retries the orders that waited for one. Must not be
+ * called during a step of the rebalancer. */
 void admin_ring_kept(struct admin *a, struct control *c);
-/* Who is there may have changed. */
+/* The set of nodes that are up may have changed: retries the plans that wait. */
 void admin_look(struct admin *a, struct control *c);
 void admin_deinit(struct admin *a);
 

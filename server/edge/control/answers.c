@@ -1,15 +1,16 @@
-/* answers: what clients ask by way of their workers (question.c), one at a time.
+/* answers: takes the questions that clients ask by way of their workers (question.c), one at a
+ * time.
  *
- *     LETTER_QUESTION --> waits --> a plan, an order to a job   admin.c
+ *     LETTER_QUESTION --> queue --> a plan, an order to a job   admin.c
  *                                   the members                 here
  *                                   the status                  status.c
- *     LETTER_ANSWER   <------------ the packed response
+ *     LETTER_ANSWER   <------------ the packed response         answers_send.c
  *
- * Control has a cluster to look after, and a plan for a large one can take it a tenth of a second:
- * it answers one question in each wake-up, so that gossip never waits for more than that.
+ * A plan for a large cluster can take a tenth of a second. Control therefore handles one question
+ * in each wake-up, so that gossip never waits longer than that.
  *
- * A status is put together at once. A plan that is committed, or an order to a job, is answered
- * when the register has decided: its letter waits with admin.c.
+ * A status is answered at once. A committed plan, or an order to a job, is answered when the
+ * register has decided; admin.c keeps its letter until then.
  */
 #include "server/edge/control/answers.h"
 

@@ -1,4 +1,4 @@
-/* answers: control's side of what clients ask by way of their workers. Control thread. See
+/* answers: questions that clients ask control by way of their workers. Control thread. See
  * answers.c. */
 #ifndef QUOIT_EDGE_ANSWERS_H
 #define QUOIT_EDGE_ANSWERS_H
@@ -8,13 +8,14 @@
 struct control;
 struct letter;
 
-/* Takes the letter, which waits for its turn. */
+/* Queues a question. Takes the letter. */
 void question_take(struct control *c, struct letter *letter);
-/* In each wake-up: the first that waits is answered, now or when the register decides. */
+/* Call once in each wake-up. Handles the oldest question; its answer may have to wait for the
+ * register. */
 void question_next(struct control *c);
-/* This is the answer; its id and epoch are filled in. Takes the letter. */
+/* Sends the response, with its id and epoch filled in. Takes the letter. */
 void question_answer(struct control *c, struct letter *letter, struct wire_response *res);
-/* The same with an error in its place, of either sign. text empty: the sentence of the table. */
+/* Sends an error, of either sign, as the response. With an empty text, err_text is used. */
 void question_refuse(struct control *c, struct letter *letter, int error, struct slice text);
 
 #endif

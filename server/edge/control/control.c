@@ -1,29 +1,24 @@
-/* control: the main thread: starts the node, owns the ring, forms the cluster, stops it all.
+/* control: the main thread: owns the ring, connects the parts of this room, and stops the node.
  *
- * Start, each step only after the one before: lock and identity (boot + 1 synced) -> listening
- * sockets -> store -> guard against damaged files -> the ring, if one was decided -> workers ->
- * serve. Without a ring the workers answer NOT_READY until the former has one. A ring is durable in
- * the store before quoit.json names its cluster, and both before it is published; a crash between
- * them is repaired at the next start.
+ * The order of the start is in ../start.c. Until there is a ring, the workers answer NOT_READY. A
+ * ring is durable in the store before quoit.json names its cluster, and both happen before the ring
+ * is published. A crash in between is repaired at the next start.
  *
- * Publishing: one immutable ring, a reference per worker, by letter. Handles for its members come
- * from the directory. This node's own entry shows the addresses that it has now, but for what other
- * nodes are told: that is the ring as it was decided, the same everywhere.
+ * Publishing: each worker gets a reference to one immutable ring, by letter. The handles of its
+ * members come from the directory. In that ring this node's own entry has its present addresses.
+ * Other nodes are sent the ring as it was decided, which is the same everywhere.
  *
- * A candidate holds a ring that does not name it: it gossips, and serves nothing. Its workers learn
- * of no ring before one names it; from then on it is a member like all others.
+ * A candidate holds a ring that does not name it: it gossips and serves nothing. Its workers get no
+ * ring until one names the node. A member that learns of a later ring without itself has been
+ * removed: it records that in quoit.json, and stops.
  *
- * A member that learns of a later ring without it has been removed: quoit.json says so, and it
- * stops by itself.
+ * Stopping (SIGTERM, SIGINT) ends with status 0:
  *
- * Stop (SIGTERM, SIGINT): no new connections; every worker finishes what is in flight, refuses what
- * is new with SHUTTING_DOWN, and tells when that has come to rest; when all have, connections are
- * finished politely, so that nobody loses an answer; when they are gone, or stop_ms have passed
- * since the signal, everything is closed, the threads joined, the store closed. A second signal
- * does not wait. Exit status 0.
- *
- * What cannot go on ends in control_die or store_fatal: a sentence on stderr, status 1, at once.
- * The store is made to be killed, so nothing is tidied on that way.
+ *   1. No new connections. Each worker finishes its requests in flight, refuses new ones with
+ *      SHUTTING_DOWN, and reports when it is idle.
+ *   2. When all are idle, connections are closed after their last responses have been sent.
+ *   3. When they are gone, or stop_ms after the signal, or at a second signal: all handles are
+ *      closed, the threads are joined, and the store is closed.
  */
 #include "server/edge/control/control.h"
 #include "proto/err.h"
@@ -54,8 +49,9 @@ static bool differs_from(struct node *n, const char *whose, struct slice theirs,
     return true;
 }
 
-/* Own addresses and flags against what the ring says: the ring wins, but for our own addresses in
- * our own copy, which clients of this node are given. True: those differ. */
+/* Compares this node's addresses and flags with its entry in the ring. The ring wins, except that
+ * `self` gets the present addresses, which this node's clients are given. True: the addresses
+ * differ. */
 static bool settle_self(struct control *c, struct wire_member *self)
 {
     struct node *n = c->node;
@@ -73,7 +69,8 @@ static bool settle_self(struct control *c, struct wire_member *self)
     return for_clients || for_peers;
 }
 
-/* The ring with handles, and with our present addresses. 0 or negative: neither. */
+/* Makes the ring as decided, and the ring with our present addresses; both with handles. 0; or
+ * negative, and neither is made. */
 static int make_rings(struct control *c, const struct wire_ring *wire, struct ring **ret_decided,
                       struct ring **ret)
 {
@@ -108,7 +105,7 @@ static void publish(struct control *c, struct ring *ring)
     }
 }
 
-/* Of the many rings of a job only the first and the last are news. */
+/* Of the many rings of a job, only the first and the last are logged at level info. */
 static void log_serving(struct node *n, const struct wire_ring *wire, bool first)
 {
     log_write(&n->log, first || wire->n_steps == 0 ? LOG_INFO : LOG_DEBUG, "serving",
@@ -118,7 +115,7 @@ static void log_serving(struct node *n, const struct wire_ring *wire, bool first
               wire->n_partitions, wire->n_replicas, n->n_workers, n->client_text, n->peer_text);
 }
 
-/* A later ring than those that named this node does not: others have what it held. */
+/* This node was a member, and a later ring does not name it. Other nodes hold its data now. */
 static void retire(struct control *c, const struct wire_ring *wire)
 {
     struct node *n = c->node;
@@ -134,7 +131,8 @@ static void retire(struct control *c, const struct wire_ring *wire)
     control_stop(c);
 }
 
-/* What quoit.json says of the cluster against what the ring says. */
+/* Checks the cluster in quoit.json against the ring. Records a first cluster, or the end of being a
+ * candidate. */
 static void settle_cluster(struct control *c, const struct wire_ring *wire, bool named)
 {
     struct disk *d = &c->node->disk;
@@ -149,7 +147,7 @@ static void settle_cluster(struct control *c, const struct wire_ring *wire, bool
         control_die(c, "%s.", why);
 }
 
-/* Tells everybody in the house. */
+/* Gives the new ring to the workers and to all drivers. */
 static void spread(struct control *c)
 {
     int rc;
@@ -178,7 +176,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     named = ring_member_of(ring, &n->disk.node_id) >= 0;
     settle_cluster(c, wire, named);
     if (!named && !n->disk.candidate) {
-        if (c->serving) /* what they have begun ends by it, and need not wait for its deadline */
+        if (c->serving) /* the workers' requests then end at once, not at their deadlines */
             publish(c, ring);
         ring_unref(ring);
         ring_unref(decided);
@@ -231,7 +229,7 @@ static void close_all(struct control *c)
     loop_close_all(&c->loop);
 }
 
-/* Every worker has done the present one. */
+/* All workers have finished the present step of stopping. */
 static void next_stop_step(struct control *c)
 {
     c->n_idle = 0;

@@ -38,14 +38,14 @@ struct control {
     struct scrub scrub;
     struct load load;
     struct full_nodes full_nodes;
-    struct list questions; /* letters of workers, in their order */
+    struct list questions; /* letters from workers, oldest first */
     struct ring *ring;     /* the decided ring with our present addresses; NULL: there is none */
-    struct ring *decided;  /* as it was decided: what others are told */
+    struct ring *decided;  /* the ring as decided, which other nodes are sent */
     bool serving;          /* the ring names this node */
     uv_signal_t term, interrupt;
     uv_timer_t stop_timer;
     uint64_t n_refused, refused_told_ms; /* connections at the peer address beyond the limit */
-    uint32_t n_idle; /* workers that have told so in the present step of stopping */
+    uint32_t n_idle; /* workers that have finished the present step of stopping */
     bool stopping, finishing, closing;
 };
 

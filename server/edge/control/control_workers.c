@@ -29,7 +29,7 @@ void control_nudge(struct control *c, uint32_t node)
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
         struct letter *letter = letter_new(LETTER_DIAL, c->loop.index);
         if (!letter)
-            return; /* they dial by themselves, a little later */
+            return; /* the workers dial by themselves, a little later */
         letter->u.dial.node = node;
         loop_post_one(&c->node->workers[i]->loop, letter);
     }

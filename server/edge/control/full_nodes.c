@@ -19,7 +19,7 @@ void full_nodes_look(struct full_nodes *f, struct control *c)
             continue;
         event.u.node_full.node = node;
         event.u.node_full.full = !f->told[node];
-        if (control_feed_all(c, &event)) /* else once more in a second */
+        if (control_feed_all(c, &event)) /* else retry in a second */
             f->told[node] = !f->told[node];
     }
 }

@@ -1,5 +1,5 @@
-/* full_nodes: workers hear which members refuse puts for want of room; what is left of deletions
- * goes sooner there (server/core/upkeep/purge.h). */
+/* full_nodes: tells the workers which members refuse puts for lack of room. Tombstones are purged
+ * sooner there (server/core/upkeep/purge.h). */
 #ifndef QUOIT_EDGE_FULL_NODES_H
 #define QUOIT_EDGE_FULL_NODES_H
 
@@ -10,10 +10,10 @@
 struct control;
 
 struct full_nodes {
-    bool told[LIMIT_NODES_MAX]; /* by node */
+    bool told[LIMIT_NODES_MAX]; /* by handle: the workers were told that it is full */
 };
 
-/* Once a second: tells of those that have changed. */
+/* Call once a second. Tells the workers of the members that have changed. */
 void full_nodes_look(struct full_nodes *f, struct control *c);
 
 #endif

@@ -1,16 +1,16 @@
-/* levels: what this node and the others understand.
+/* levels: checks that this node and the cluster understand each other.
  *
- * A cluster has a level: it stands in the ring, and says which formats and messages all members
- * know. Each process knows a range of levels, and says so in its own hello; nobody is believed
- * about another. Of the checks of a hello this one is the last, after cluster, id and start: an old
- * copy of a node still hears that it is one, and a node that was removed is still told the ring.
+ * The ring holds the cluster's level, which names the formats and messages that all members
+ * support. Each process supports a range of levels and states it in its own hello; no node's word
+ * about another is used. The level is the last check of a hello, after cluster, id and boot. So an
+ * old copy of a node still learns that it is one, and a removed node is still sent the ring.
  *
- * Who meets a cluster of a level that it does not know ends with a sentence. To go on would be to
- * read half of each ring. It ends when it is refused, or told the ring: that may say instead that
- * it was removed.
+ * A node that meets a cluster of a level that it does not support ends with a sentence, because it
+ * could read only a part of each ring. It ends when its hello is refused, or when it receives the
+ * ring. If that ring no longer names it, the sentence says that it was removed.
  *
- * Versions before there were levels speak another protocol, so the two do not talk at all; each
- * takes the other for down. That is said in the log and in the status, for it looks like a failure.
+ * Versions from before levels speak another protocol, so each side takes the other for down. That
+ * looks like a failure, so the log and the status explain it.
  */
 #include "server/edge/control/levels.h"
 

@@ -1,4 +1,5 @@
-/* levels: what this node and the others understand. Control thread. See levels.c. */
+/* levels: which formats and messages this node, the others and the cluster support. Control thread.
+ * See levels.c. */
 #ifndef QUOIT_EDGE_LEVELS_H
 #define QUOIT_EDGE_LEVELS_H
 
@@ -7,29 +8,29 @@
 struct control;
 struct letter;
 
-/* The node of that handle has introduced itself, on a link of either side, and is who it says. 0,
- * or ERR_LEVEL: it cannot live in a cluster of this level. */
+/* Records the levels in a node's hello, from a link of either side. The hello has passed all other
+ * checks. 0, or ERR_LEVEL: the node does not support the cluster's level. */
 int levels_meet(struct control *c, uint32_t node, const struct wire_hello *hello);
-/* The process ends if another node's ring has a level that it does not know. */
+/* Ends the process if another node's ring has a level that this version does not support. */
 void levels_check_ring(struct control *c, const struct wire_ring *ring);
-/* Somebody speaks another protocol: if it is a member, status and log say so. */
+/* A hello has another protocol. If it is a member's, the log and the status report that. */
 void levels_foreign(struct control *c, const struct wire_hello *hello);
-/* A member that runs a version which this one does not talk to. *ret: "quoitd 0.1.0". */
+/* True if the member runs a version that this one does not talk to. *ret: "quoitd 0.1.0". */
 bool levels_is_foreign(const struct control *c, uint32_t node, char ret[LIMIT_NAME_BYTES + 1]);
-/* The highest level that all members know, as far as they have said so; else the present one. */
+/* The highest level that all members have reported to support; at least the present level. */
 uint32_t levels_possible(struct control *c);
-/* OP_UPGRADE, to look: who knows what. Takes the letter. */
+/* Answers an OP_UPGRADE that only asks: the levels of each member. Takes the letter. */
 void levels_answer(struct control *c, struct letter *letter);
-/* No program that does not know the level starts on this directory from now on. To be called before
- * anything of that level is stored. Waits for the disk, but only where the mark is lower: when this
- * node joins or forms a cluster. Dies if it cannot. */
+/* Marks the directory so that no version without this level starts on it. Call before anything of
+ * that level is stored. Blocks on the disk only if the mark is lower, which happens when this node
+ * joins or forms a cluster. Ends the process on failure. */
 void levels_mark(struct control *c, uint32_t level);
-/* Whether the whole cluster can be asked for something of the level. False: text names the members
- * that are too old. */
+/* True if no member is known to be too old for the level. Otherwise text names those members. */
 bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES]);
-/* Whether all members are up, as a raise needs them. False: text names the others. */
+/* True if all members are up, as raising the level requires. Otherwise text names the others. */
 bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES]);
-/* The cluster has a level that this version does not know; 0: it is not known which. */
+/* Ends the process: this version does not support the cluster's level. 0: the level is not
+ * known. */
 __attribute__((noreturn)) void levels_die(struct control *c, uint32_t level);
 
 #endif

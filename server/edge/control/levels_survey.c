@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Of a member; 0 to 0: it has said nothing since this process began, or runs another version. */
+/* The levels of a member. 0 to 0: it has sent no hello since this process started, or speaks
+ * another protocol. */
 static void look_at(struct control *c, uint32_t member, struct directory_speech *ret)
 {
     uint32_t node = ring_member_node(c->decided, member);
@@ -64,7 +65,7 @@ void levels_answer(struct control *c, struct letter *letter)
     free(nodes);
 }
 
-/* Names in one sentence; of more members the number is told. */
+/* Most members named in one sentence; the rest are counted. */
 #define NAMED_MAX 4u
 
 static bool is_too_old(struct control *c, uint32_t member, uint32_t level)
@@ -84,7 +85,7 @@ static bool is_away(struct control *c, uint32_t member, uint32_t level)
            (!membership_driver_view(&c->membership, node, &view) || !verdict_is_up(view.state));
 }
 
-/* "n1, n2 and 3 more", of the members that are so. Returns how many they are. */
+/* Writes "n1, n2 and 3 more" for the members that pass `is_so`. Returns their number. */
 static size_t name_those(struct control *c, uint32_t level,
                          bool (*is_so)(struct control *c, uint32_t member, uint32_t level),
                          char text[LIMIT_ERROR_TEXT_BYTES])

@@ -1,9 +1,9 @@
-/* load: what this node holds and does, looked at once a second.
+/* load: what this node holds and does, measured once a second.
  *
- * Each look asks the workers to bring their meters up to date, which the next look finds, and tells
- * gossip what the others should know: keys, bytes, requests per second, how long they take, how
- * full the disk is, whether writes are refused. The log is told when the disk fills up, when writes
- * are refused, and when each is over. Nothing is decided here.
+ * Each measurement asks the workers to update their meters, for the next measurement to read. It
+ * gives membership the figures to gossip: keys, bytes, requests per second, their latency, how full
+ * the disk is, and whether writes are refused. The log reports when room runs low, when writes are
+ * refused, and when either ends. Nothing is decided here.
  */
 #include "server/edge/control/load.h"
 #include "server/core/value/ring.h"
@@ -35,7 +35,7 @@ static void mark(const struct node *n, uint64_t now_ms, struct load_mark *ret)
                 ret->took[b] += meter_get(&n->workers[i]->meters.took[verb][b]);
 }
 
-/* What came between two marks: into *to. */
+/* Subtracts *from from *to. Returns the number of responses between the two marks. */
 static uint64_t since(const struct load_mark *from, struct load_mark *to)
 {
     uint64_t n = 0;
@@ -47,7 +47,8 @@ static uint64_t since(const struct load_mark *from, struct load_mark *to)
     return n;
 }
 
-/* Without what is free in the data file, which does not shrink and is written again. */
+/* Used bytes of the file system, less the free pages of the data file. That file never shrinks, but
+ * its free pages are reused. */
 static uint64_t fs_used_bytes(const struct store_stats *s)
 {
     uint64_t used = s->fs_bytes - s->fs_free_bytes;
@@ -68,7 +69,7 @@ uint32_t load_slots_filling(const struct control *c)
     return n;
 }
 
-/* Map and file system have a limit each; what counts is where less room is left. */
+/* The map and the file system each have a limit. True if the map has less room left. */
 static bool is_room_of_map(const struct store_stats *s)
 {
     uint64_t used = s->used_bytes + s->in_memory_bytes;
@@ -111,7 +112,7 @@ static void tell_room(const struct load *l, enum disk_state before)
     }
 }
 
-/* The figure that all others are told, plans go by, and at which writes are refused: one. */
+/* One figure for the disk serves gossip, plans and the refusal of writes. */
 static void look_at_room(struct load *l)
 {
     const struct store_stats *s = &l->store;
@@ -150,7 +151,7 @@ bool load_is_nothing(const struct load *l)
 
     for (uint32_t i = 0; i < n->n_workers; i++)
         if (meter_get(&n->workers[i]->meters.looked_ms) == 0)
-            return false; /* what it has in memory is not known yet */
+            return false; /* its records in memory are not counted yet */
     return n->store->ops->stats(n->store, l->control->loop.index, &s) == 0 &&
            count_keys(n, &s) == 0;
 }
@@ -160,7 +161,7 @@ static void look_at_store(struct load *l, struct node *n)
     struct store_stats *s = &l->store;
 
     if (n->store->ops->stats(n->store, l->control->loop.index, s) < 0)
-        return; /* the last look still holds, more or less */
+        return; /* keep the last measurement */
     l->now.n_keys = count_keys(n, s);
     l->now.n_bytes = s->used_bytes + s->in_memory_bytes;
     look_at_room(l);
@@ -226,7 +227,7 @@ void load_damaged(struct load *l, uint64_t filling, bool damaged)
         l->now.damaged[i] = l->now.damaged[--l->now.n_damaged];
 }
 
-/* The node stays: as long as it runs its records can be read, and copied by others. */
+/* A node whose files are gone keeps running: until it ends, its records can be read and copied. */
 static void look_at_anchors(struct load *l)
 {
     struct control *c = l->control;
@@ -236,7 +237,7 @@ static void look_at_anchors(struct load *l)
     if (l->uprooted == (lost != NULL))
         return;
     if (!control_feed_all(c, &event))
-        return; /* no memory: in a second */
+        return; /* no memory: retry in a second */
     l->uprooted = lost != NULL;
     if (lost)
         log_error(&c->node->log,

@@ -1,4 +1,4 @@
-/* load: what this node holds and does, looked at once a second. Control thread. See load.c. */
+/* load: what this node holds and does, measured once a second. Control thread. See load.c. */
 #ifndef QUOIT_EDGE_LOAD_H
 #define QUOIT_EDGE_LOAD_H
 
@@ -15,48 +15,49 @@ struct control;
 /* Rates and times are those of the last 5 to 10 seconds. */
 #define LOAD_WINDOW_MS 5000u
 
-/* Answers by their times, of all workers since start. */
+/* Histogram of response times, over all workers since the start. */
 struct load_mark {
     uint64_t at_ms;
     uint64_t took[METER_BUCKETS];
 };
 
-/* Who has not answered for so long hangs; a busy machine, or disk, may take a second or two. */
+/* A worker or disk that is silent for this long hangs. A busy one may take a second or two. */
 #define LOAD_SILENT_MS 5000u
 
 struct load {
     struct control *control;
     uv_timer_t timer;
-    struct load_mark from, next; /* the window's start; what it will be, LOAD_WINDOW_MS later */
-    struct store_stats store;    /* as of the last look; all zero if there was none */
-    struct disk_watch disk;      /* how full it is */
+    struct load_mark from, next; /* the window's start, and its start LOAD_WINDOW_MS later */
+    struct store_stats store;    /* of the last measurement; all zero before the first */
+    struct disk_watch disk;      /* how full the disk is */
     struct pauses pauses;
-    struct wire_load now; /* what the others are told */
+    struct wire_load now; /* gossiped to the other nodes */
     struct anchors anchors;
-    bool uprooted; /* and the workers know */
+    bool uprooted; /* a data file is out of place (anchor.h); the workers know */
 };
 
-/* Looks at once, and from then on. The workers exist. */
+/* Measures now, and then every LOAD_TICK_MS. The workers must exist. */
 void load_start(struct load *l, struct control *c);
 
-/* Looks now, for who cannot wait for the next second. */
+/* Measures now, for a caller that cannot wait for the next tick. */
 void load_look(struct load *l);
 
-/* This node stores no record; of the last second it may not know. */
+/* True if this node stores no record. Writes of the last second may be missed. */
 bool load_is_nothing(const struct load *l);
 
-/* A slot was taken over here, and nobody served it for so long. */
+/* A slot has moved here, and no node served it for `us` microseconds. */
 void load_pause(struct load *l, uint64_t us);
 
-/* A slot that is filled here, by its incarnation, waits because of a damaged record, or not. */
+/* Sets whether the slot with incarnation `filling`, which is being filled here, waits because of a
+ * damaged record. */
 void load_damaged(struct load *l, uint64_t filling, bool damaged);
 
-/* A worker is asked each second how it is: it does not answer any more; the disk confirms nothing
- * of what it was given. */
+/* A worker hangs if it no longer answers the query sent each second. Its disk hangs if none of its
+ * writes is confirmed. */
 bool load_worker_hangs(const struct meters *m, uint64_t now_ms);
 bool load_disk_hangs(const struct meters *m, uint64_t now_ms);
 
-/* Slots that a job fills here. */
+/* Number of slots that a job is filling on this node. */
 uint32_t load_slots_filling(const struct control *c);
 
 #endif

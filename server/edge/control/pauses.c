@@ -1,5 +1,5 @@
-/* pauses: see pauses.h. Told as they were, not as the bound of a bucket: they are few, and an
- * operator compares them with a time that he has promised to somebody. */
+/* pauses: see pauses.h. Pauses are kept exactly, not in a histogram: they are few, and operators
+ * compare them with a time that they have promised. */
 #include "server/edge/control/pauses.h"
 
 #include <stdlib.h>

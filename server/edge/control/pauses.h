@@ -1,13 +1,14 @@
-/* pauses: for how long slots that have come here were served by nobody. */
+/* pauses: for how long the slots that moved to this node were served by no node. */
 #ifndef QUOIT_EDGE_PAUSES_H
 #define QUOIT_EDGE_PAUSES_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* More slots seldom come to one node within the time; then the latest tell. */
+/* Pauses kept. More slots seldom move to one node within PAUSES_MS; if they do, the latest
+ * count. */
 #define PAUSES_MAX 1024u
-/* Older ones say nothing about a job of today. */
+/* Age at which a pause no longer counts: it says nothing about the present job. */
 #define PAUSES_MS 60000u
 
 struct pauses {
@@ -15,12 +16,12 @@ struct pauses {
         uint64_t at_ms;
         uint64_t us;
     } list[PAUSES_MAX]; /* the oldest is overwritten */
-    uint64_t n;         /* ever */
+    uint64_t n;         /* pauses added since the start */
 };
 
-/* One that has ended. */
+/* Records a pause of `us` microseconds that has just ended. */
 void pauses_add(struct pauses *p, uint64_t now_ms, uint64_t us);
-/* What 99 % of the last minute's did not exceed; 0: there were none. */
+/* 99th percentile of the last minute's pauses; 0: there were none. */
 uint64_t pauses_p99_us(const struct pauses *p, uint64_t now_ms);
 
 #endif

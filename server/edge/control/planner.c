@@ -1,15 +1,16 @@
-/* planner: what an operator asks for, as a plan.
+/* planner: turns an operator's request into a plan.
  *
- *     names or ids --> who is meant --> plan_change --+
- *     ring, who is up, disks, bytes (gossip) ---------+--> plan_make --> as a client is told it
+ *     names or ids --> nodes --> plan_change --------+
+ *     ring; states, disks and bytes from gossip -----+--> plan_make --> the result for the client
  *
- * Who is to be added is looked for among the candidates, everybody else among the members: a new
- * node may have the name of a lost one. A name that is nobody's, or two candidates', is refused
- * here; what else is wrong is found by the plan. Nobody is changed by a plan, so that anybody may
- * ask for one at any time.
+ * A node to be added is looked up among the candidates, any other among the members, because a new
+ * node may have the name of a lost one. A name that matches no node, or two candidates, is refused
+ * here; plan_make finds all other faults. Making a plan changes nothing, so anybody may ask for one
+ * at any time.
  *
- * How large partitions are is an estimate: what the members that are there hold, spread over their
- * slots alike. One that is away may never have been heard of, or have had its slots replaced.
+ * The size of a partition is an estimate: the bytes of the members that are up, divided evenly over
+ * their slots. Members that are down are left out: their load may be unknown, or their slots
+ * replaced.
  */
 #include "server/edge/control/planner.h"
 
@@ -22,7 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Under way. */
+/* A plan while it is being made. */
 struct work {
     struct control *c;
     struct planned *out;
@@ -84,7 +85,8 @@ static const struct wire_member *find_member(const struct work *w, struct slice 
     return NULL;
 }
 
-/* How many candidates are meant; *ret: the last of them, whose bytes are gossip's. */
+/* Number of candidates with this name or id. *ret: the last of them; its slices belong to
+ * membership. */
 static uint32_t find_candidates(const struct work *w, struct slice text,
                                 struct membership_view *ret)
 {
@@ -113,7 +115,7 @@ static bool keep(struct arena *arena, struct slice *s)
     return true;
 }
 
-/* What the node says of itself, kept for the plan. weight 0: its own. */
+/* Copies a candidate's description into the plan's arena. weight 0: the candidate's own weight. */
 static struct wire_member *keep_member(struct arena *arena, const struct wire_member *m,
                                        uint32_t weight)
 {
@@ -145,8 +147,8 @@ static int refuse_missing(struct work *w, struct slice name)
                        "is not there: start it with --join and the peer address of a member");
 }
 
-/* Who comes, perhaps in the place of a lost member, whose name it may have. 0 with *ret, 1: it was
- * refused, or negative. */
+/* Finds the candidate to add. lost: the member that it replaces, whose name it may have; or NULL. 0
+ * with *ret; 1: refused; negative. */
 static int take_newcomer(struct work *w, struct slice text, uint32_t weight,
                          const struct wire_member *lost, const struct wire_member **ret)
 {
@@ -212,7 +214,7 @@ static int take_change(struct work *w, const struct wire_change *change)
     rc = 0;
     if (change->kind == CHANGE_ADD)
         rc = take_newcomer(w, change->node, change->weight, NULL, &to->member);
-    else if (change->kind == CHANGE_REPLACE) /* 0, of one that was to leave: the newcomer's own */
+    else if (change->kind == CHANGE_REPLACE) /* weight 0 (it was to leave): the newcomer's own */
         rc = take_newcomer(w, change->by, member->weight, member, &to->member);
     w->in.n_changes += rc == 0;
     return rc;
@@ -220,7 +222,7 @@ static int take_change(struct work *w, const struct wire_change *change)
 
 /* ---- what is known ------------------------------------------------------------------------- */
 
-/* Of the members. Also spreads what they hold over the partitions. */
+/* Takes the members' states, and estimates the size of the partitions. */
 static void look_at_members(struct work *w)
 {
     const struct wire_ring *ring = wire_of(w);
@@ -362,7 +364,7 @@ static uint32_t n_replicas(const struct ring *ring)
     return most;
 }
 
-/* What becomes of the job under way. Its bounds are those of the new one. */
+/* Reports the running job that the plan replaces. The new job inherits its rate limits. */
 static void tell_replaced(struct work *w)
 {
     const struct wire_job *job = ring_job(w->out->ring);
@@ -427,7 +429,7 @@ static int make(struct work *w)
 
     for (size_t i = 0; i < w->request->n_changes && rc >= 0; i++)
         rc = take_change(w, &w->request->changes[i]);
-    if (rc < 0 || w->out->told.n_refusals > 0) /* it makes no sense */
+    if (rc < 0 || w->out->told.n_refusals > 0) /* the request names wrong nodes */
         return rc < 0 ? rc : 0;
     look_at_members(w);
     rc = plan_make(&w->in, &w->out->arena, &w->out->plan);
@@ -442,7 +444,7 @@ int planner_make(struct control *c, const struct wire_plan_request *request, str
 
     if (!p)
         return c->serving ? -ERR_NO_MEMORY : -ERR_NOT_READY;
-    load_look(&c->load); /* who plans after an import sees what was imported */
+    load_look(&c->load); /* so that a plan after an import sees the imported data */
     arena_init(&p->arena, PLANNER_ARENA_BYTES);
     p->ring = ring_ref(c->decided);
     rc = make(&w);

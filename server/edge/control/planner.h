@@ -1,4 +1,4 @@
-/* planner: what an operator asks for, as a plan. Control thread. See planner.c. */
+/* planner: turns an operator's request into a plan. Control thread. See planner.c. */
 #ifndef QUOIT_EDGE_PLANNER_H
 #define QUOIT_EDGE_PLANNER_H
 
@@ -6,20 +6,20 @@
 
 struct control;
 
-/* A plan of the largest ring, and what is told of it. */
+/* Room for a plan of the largest ring, and for its description to the client. */
 #define PLANNER_ARENA_BYTES (64u << 20)
-/* What one node is thought to take in per second while clients are served, for an estimate of how
- * long it will take: one worker's part (fill.h). Nodes with more of them are faster. */
+/* Bytes a second that a node is assumed to take in while it serves clients, for the estimate of a
+ * job's duration. It is the rate of one worker (fill.h); nodes with more workers are faster. */
 #define PLANNER_RATE (32u << 20)
 
-/* Its bytes are in the arena, or in the ring. */
+/* A plan. All its pointers lead into the arena or the ring. */
 struct planned {
     struct arena arena;
-    struct ring *ring; /* for which it was made; a reference */
+    struct ring *ring; /* that the plan starts from; a reference */
     struct plan plan;
     struct wire_plan_result told;
     struct slice text; /* "add n4 n5": at most LIMIT_JOB_TEXT_BYTES */
-    size_t n_missing;  /* refusals that only say that a newcomer is not there yet */
+    size_t n_missing;  /* refusals that only say that a new node is not up yet */
 };
 
 /* Plans the changes against the ring that is served. 0, -ERR_NOT_READY without one, -ERR_NO_MEMORY.

@@ -1,16 +1,16 @@
-/* rebalancer_driver: ears and hands of server/core/rebalancer, on the control thread.
+/* rebalancer_driver: feeds the rebalancer, and carries out its effects.
  *
- *     rings served, who is up (membership_driver.c) --> +------------+ --> reports, to other nodes
- *     reports of other nodes --------------> | rebalancer | --> rings, to the register
- *     how slots are filled, of workers ----> +------------+ --> permits, to the workers
- *     orders of operators (admin.c) --------------^   |
- *                        ^------- the outcome --------+
+ *     rings served, states of members --> +------------+ --> reports, to other nodes
+ *     reports of other nodes -----------> | rebalancer | --> rings, to the register
+ *     the workers' progress in filling -> |            | --> permits, to the workers
+ *     orders of operators (admin.c) ----> +------------+ --> outcomes of orders, to on_done
  *
- * There is one once a ring names this node. It is told of members alone, and of each as soon as the
- * ring names it: who is up is known of candidates as well, and may not change for a long time.
+ * The machine starts once a ring names this node. It is told only of members, and of each one as
+ * soon as a ring names it: the node's state was known while it was a candidate, and may not change
+ * again for a long time.
  *
- * A change of the ring may have its outcome before the effects of the step that wanted it have all
- * been carried out; it waits for their end.
+ * The register may report the outcome of a change while the effects of the step that asked for it
+ * are still being carried out. The outcome is then fed after those effects.
  */
 #include "server/edge/control/rebalancer_driver.h"
 
@@ -32,7 +32,7 @@ enum seen {
 
 /* ---- effects ------------------------------------------------------------------------------- */
 
-/* Of what the node may take in. 0 has a meaning of its own. */
+/* One worker's share of the node's rate. Never rounded down to 0, which has its own meaning. */
 static uint64_t share_of(uint64_t per_s, uint32_t n_workers)
 {
     return per_s && per_s < n_workers ? 1 : per_s / n_workers;
@@ -45,7 +45,7 @@ static void tell_permit(const struct rebalancer_driver *j, const struct rebalanc
 
     event.u.permit.limit_per_s = share_of(e->permit.limit_per_s, n_workers);
     event.u.permit.least_per_s = share_of(e->permit.least_per_s, n_workers);
-    (void)control_feed_all(j->control, &event); /* else the next one comes soon */
+    (void)control_feed_all(j->control, &event); /* on failure the next permit comes soon */
 }
 
 static void on_changed(struct control *c, enum register_outcome outcome, const char *why);
@@ -137,7 +137,7 @@ static void on_changed(struct control *c, enum register_outcome outcome, const c
 
 /* ---- the directory's mark ------------------------------------------------------------------ */
 
-/* On a thread of libuv's: it waits for the disk, and for the store's own writer. */
+/* Runs on libuv's thread pool, because it waits for the disk and for the store's writer. */
 static void write_mark(uv_work_t *work)
 {
     struct rebalancer_driver *j = work->data;
@@ -162,7 +162,7 @@ static void on_marked(uv_work_t *work, int status)
     feed(j, &event);
 }
 
-/* One at a time, as the core has it. */
+/* The core asks for one mark at a time. */
 static void begin_mark(struct rebalancer_driver *j, uint32_t level)
 {
     j->mark_level = level;
@@ -208,10 +208,10 @@ const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struc
 
 /* ---- who is up ----------------------------------------------------------------------------- */
 
-/* Who goes on with a ring from before the cluster was recovered (register_recover.c), and does not
- * follow, neither drives a job nor votes: to the others it is not there. Nor is who has a ring that
- * was recovered since ours: we are about to hear of that, and a ring of ours that it helped to
- * decide would stand against its own. */
+/* True if a recovery (register_recover.c) lies between the member's ring and ours. Such a member
+ * counts as down. If its ring is the older one, it must neither drive a job nor vote. If its ring
+ * is the recovered one, we are about to receive that, and a ring of ours that the member helped to
+ * decide would conflict with it. */
 static bool is_apart(const struct rebalancer_driver *j, const struct membership_view *view)
 {
     uint64_t ours = ring_epoch(j->control->decided), theirs = view->ring_epoch;
@@ -236,7 +236,7 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
     feed(j, &event);
 }
 
-/* Who is no member any more is forgotten. */
+/* Also forgets nodes that are no longer members. */
 void rebalancer_driver_look(struct rebalancer_driver *j)
 {
     const struct ring *ring = j->core ? j->control->decided : NULL;
@@ -268,13 +268,13 @@ static const char *const state_text[] = {"",
                                          "a job was cancelled",
                                          "a job is being cancelled"};
 
-/* Number of the job whose place it has taken; 0: there was none under way. */
+/* Number of the job that `job` has replaced; 0: none was running. */
 static uint32_t replaced_by(const struct wire_ring *ring, const struct wire_job *job)
 {
     return job > ring->jobs && job[-1].replaced_by == job->number ? job[-1].number : 0;
 }
 
-/* What has become of the last job since the ring before. */
+/* Logs a change of the last job's state. */
 static void tell_job(struct rebalancer_driver *j)
 {
     const struct wire_ring *ring = ring_wire(j->control->decided);
@@ -285,7 +285,7 @@ static void tell_job(struct rebalancer_driver *j)
         return;
     j->number = job->number;
     j->state = job->state;
-    if (!first || !wire_job_has_ended(job)) /* at the start old ones are no news */
+    if (!first || !wire_job_has_ended(job)) /* jobs that ended before this start are not logged */
         log_info(&j->control->node->log, state_text[job->state],
                  "job=%u what=%s by=%s epoch=%" PRIu64 " slots=%u left=%zu replaces=%u",
                  job->number, LOG_SLICE(job->text), LOG_SLICE(job->by), ring->epoch, job->n_steps,

@@ -16,36 +16,37 @@ struct rebalancer_driver {
     struct rebalancer *core; /* NULL: no ring has named this node */
     struct rebalancer_effects effects;
     uv_timer_t timer;
-    uint8_t seen[LIMIT_NODES_MAX]; /* by handle: what the core knows of a member; enum seen */
+    uint8_t seen[LIMIT_NODES_MAX]; /* by handle: what the core was told; enum seen */
     bool stepping;                 /* its effects are being carried out */
-    bool has_outcome;              /* of a change, that came meanwhile */
+    bool has_outcome;              /* a change of the ring ended during the step */
     enum register_outcome outcome;
     const char *why;
-    uv_work_t mark; /* of the directory, for a higher level: one at a time */
+    uv_work_t mark; /* marks the directory for a higher level; one at a time */
     uint32_t mark_level;
     int mark_error;
     char mark_why[STORE_WHY_BYTES];
-    uint32_t number; /* of the last job, and how it was, as the log has told */
+    uint32_t number; /* number and state of the last job, as logged */
     enum wire_job_state state;
-    bool stopped; /* nothing is done any more */
+    bool stopped; /* events are ignored */
 };
 
-/* A newer ring is served. 0 or -ERR_NO_MEMORY. */
+/* Call with each ring that is served. 0 or -ERR_NO_MEMORY. */
 int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct control *c);
-/* How a node is seen: gossip tells each change. */
+/* Call when membership reports a new state of a node. */
 void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
                             const struct membership_view *view);
-/* The same of all members, for what else may have changed. */
+/* Calls rebalancer_driver_seen for all members: their ring epochs and reachability change without a
+ * new state. */
 void rebalancer_driver_look(struct rebalancer_driver *j);
-/* A worker tells how the filling of a slot comes on. */
+/* A worker reports the progress of a slot that it fills. */
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling);
 /* A report, or the answer to one, that a node has sent over its control link. */
 void rebalancer_driver_recv(struct rebalancer_driver *j, const struct wire_id *from,
                             const struct wire_peer *msg);
-/* An order: fills in type and times but until_ms. admin_ordered tells the outcome, perhaps before
- * this returns. 0, or -ERR_NOT_READY: no ring names this node. */
+/* Feeds an order. Sets the event's type and times, except until_ms. on_done is called with the
+ * outcome, perhaps before this returns. 0, or -ERR_NOT_READY: no ring names this node. */
 int rebalancer_driver_order(struct rebalancer_driver *j, struct rebalancer_event *event);
-/* Why a step does not go on; NULL: why nothing does. As rebalancer_why. */
+/* Why a step of a job is waiting; with step NULL, why the whole job is. See rebalancer_why. */
 const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struct wire_step *step,
                                   char *text, size_t bytes);
 void rebalancer_driver_close(

@@ -1,20 +1,20 @@
-/* register_driver: ears and hands of server/core/register, on the control thread.
+/* register_driver: feeds the register, and carries out its effects.
  *
- *     control links (membership_driver.c) --> recv --> +----------+ --> gossip_send
- *     whoever changes rings ----> change -> | register | --> the outcome, to whoever it was
- *     the store --------------> synced ---> +----------+ --> facts to the store
- *                                                |
- *                                                +--> ring_keeper: synced, served, told to others
+ *     messages (dispatch.c) -----> +----------+ --> messages, to control_links.c
+ *     changes (the rebalancer) --> | register | --> the outcome, to the caller
+ *     the store's done events ---> +----------+ --> facts, to the store
+ *                                        +--------> decided rings: ring_keeper.c, ring_transfer.c
  *
- * Every node that has a ring has one, candidates as well: a new voter has the ring that names it
- * before anybody else hears of that ring. What it promises and accepts are two small facts in the
- * store, in the queue of control; they are read once, when the first ring is set.
+ * Every node with a ring runs a register, candidates too: a new voter gets the ring that names it
+ * before any other node hears of that ring. Its promise and its accepted ring are two meta records
+ * ("facts") in the store, written on control's queue. They are read once, when the first ring is
+ * set.
  *
- * A ring may have been decided and nobody have kept it: all nodes went down at that moment. So
- * whoever has accepted a later ring than it serves asks at its start which one holds.
+ * If all nodes go down just as a ring is decided, no node may have stored it as served. A node that
+ * has accepted a later ring than it serves therefore reads the register at its start.
  *
- * An outcome is told after the effects of its step have been carried out: whoever hears of it may
- * have the next ring ready, and begin the next step.
+ * An outcome is reported after all effects of its step, because the callback may begin the next
+ * step.
  */
 #include "server/edge/control/register_driver.h"
 
@@ -26,9 +26,9 @@
 
 #include <inttypes.h>
 
-/* Tells the register's writes from the others of control, which are small numbers. */
+/* Set in the cookies of the register's writes. Control's other cookies are small numbers. */
 #define REGISTER_DRIVER_COOKIES (1ull << 63)
-/* Operations: one that somebody has asked for, and our own question at the start. */
+/* Ids of operations: the one that a caller has asked for, and our own read at the start. */
 #define REGISTER_DRIVER_ASKED 1u
 #define REGISTER_DRIVER_START 2u
 
@@ -46,7 +46,7 @@ static void store(struct register_driver *r, const struct register_effect *e)
     }
 }
 
-/* Also of what an outcome tells: another may have decided it, and have told nobody. */
+/* Also called for the ring in an outcome: another node may have decided it and told nobody. */
 static void publish(struct register_driver *r, const struct register_effect *e)
 {
     struct control *c = r->control;
@@ -98,7 +98,7 @@ static void on_register_timer(uv_timer_t *timer)
     feed(timer->data, &event);
 }
 
-/* Once: it stays so. */
+/* Logged once, because the condition does not end. */
 static void tell_forgotten(struct register_driver *r)
 {
     if (r->has_told_forgotten || register_driver_stats(r).n_forgotten == 0)
@@ -208,7 +208,7 @@ static bool is_later(const struct control *c, struct slice fact)
     return later;
 }
 
-/* Until there is an answer: nothing can be changed before. */
+/* The read has no deadline: no change is possible before it has succeeded. */
 static void find_out(struct register_driver *r)
 {
     struct register_event event = {.type = REGISTER_READ,
@@ -258,7 +258,7 @@ int register_driver_set_ring(struct register_driver *r, struct control *c)
     struct buf ring;
     int rc;
 
-    if (r->core && epoch <= r->epoch) /* its own */
+    if (r->core && epoch <= r->epoch) /* the core has decided this ring itself */
         return 0;
     buf_init(&ring);
     rc = wire_ring_pack(ring_wire(c->decided), &ring);

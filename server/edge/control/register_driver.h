@@ -1,4 +1,4 @@
-/* register_driver: ears and hands of server/core/register, on the control thread. See register_driver.c. */
+/* register_driver: runs server/core/register on the control thread. */
 #ifndef QUOIT_EDGE_REGISTER_DRIVER_H
 #define QUOIT_EDGE_REGISTER_DRIVER_H
 
@@ -8,7 +8,7 @@
 
 struct control;
 
-/* Told the outcome of an operation, with the reason of a refusal (static). */
+/* Called with the outcome of an operation. why: the reason of a refusal, a static string. */
 typedef void register_driver_told(struct control *c, enum register_outcome outcome,
                                   const char *why);
 
@@ -19,29 +19,30 @@ struct register_driver {
     uv_timer_t timer;
     uint64_t epoch; /* of the newest ring that the core knows to be decided */
     register_driver_told *told;
-    /* Of this step. */
+    /* Valid during one step. */
     bool has_outcome;
     enum register_outcome outcome;
     const char *why;
-    uint64_t lost_cookie; /* a fact that could not be handed to the store; 0: none */
+    uint64_t lost_cookie; /* of a fact that the store did not accept; 0: none */
     int lost_error;
-    bool has_told_forgotten; /* the log says that voters have forgotten a ring */
-    bool stopped;            /* nothing is done any more */
+    bool has_told_forgotten; /* it has been logged that voters forgot a ring */
+    bool stopped;            /* events are ignored */
 };
 
-/* A decided ring is served, or known to a candidate: the first one, and each newer one. 0 or
- * negative: the facts cannot be read, or there is no memory. */
+/* Call with the first decided ring and with each newer one, on a candidate too. 0, or negative: the
+ * stored facts cannot be read, or there is no memory. */
 int register_driver_set_ring(struct register_driver *r, struct control *c);
-/* Puts a packed ring to the register; empty: only asks which one holds. `told` hears the outcome,
- * perhaps before this returns. One at a time. until_ms: of the loop's clock. */
+/* Proposes a packed ring to the register; an empty slice only reads the decided ring. `told` is
+ * called with the outcome, perhaps before this returns. One operation at a time. until_ms: the
+ * deadline, on the loop's clock. */
 void register_driver_change(struct register_driver *r, struct slice ring, uint64_t until_ms,
                             register_driver_told *told);
 /* A message of the register that a node has sent over its control link. */
 void register_driver_recv(struct register_driver *r, const struct wire_id *from,
                           const struct wire_peer *msg);
-/* The store is done with an operation of control. */
+/* A store operation of control has ended. Operations of other parts are ignored. */
 void register_driver_synced(struct register_driver *r, const struct store_done *done);
-/* All zero before there is a ring. */
+/* The machine's counters; all zero before there is a ring. */
 struct register_stats register_driver_stats(const struct register_driver *r);
 void register_driver_close(struct register_driver *r); /* before the loop's handles are closed */
 void register_driver_deinit(struct register_driver *r);

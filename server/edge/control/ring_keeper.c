@@ -1,20 +1,21 @@
 /* ring_keeper: makes a decided ring durable before it is served.
  *
- *   gossip: a good ring -----+
- *                            +--> packed --> the store, as this node's ring --> control_set_ring
- *   the register: decided ---+                                              --> others are told
+ *   a ring from another node --+
+ *                              +--> packed --> the store --> on_durable: served, epoch announced
+ *   a ring decided here -------+
  *
- * The order is that of the first ring: on disk, then to the workers, then (its epoch is in every
- * message) to others; but whoever has decided a ring sends it to others at once, since a majority
- * of the voters has it on disk. A crash before the sync leaves the older ring, one after it the
- * newer; either is whole, and the rest is told again. The loop does not wait: the store syncs on
- * its own thread.
+ * A ring goes to the disk first, then to the workers, and then its epoch goes to other nodes in
+ * every message. Only the deciding node sends a ring before its own sync, because a majority of the
+ * voters has it on disk already. A crash before the sync leaves the older ring and a crash after it
+ * the newer. Either is whole, and a missing ring is fetched again. The loop never waits: the store
+ * syncs on its own thread.
  *
- * One is written at a time; of those that come meanwhile the newest waits, and an older one than
- * what is under way is not needed any more. Whoever told it is served by what comes instead.
+ * One ring is written at a time. Of the rings that arrive meanwhile only the newest is kept, and
+ * one older than the ring being written is dropped. Serving the newer ring satisfies its sender
+ * too.
  *
- * What is served are the bytes that were synced, unpacked again: the arena of the frame that they
- * came in is long used for others.
+ * The served ring is unpacked again from the synced bytes, because the arena of the frame that it
+ * came in has been reused by then.
  */
 #include "server/edge/control/ring_keeper.h"
 
@@ -27,7 +28,7 @@
 #include "storage/bytes.h"
 #include <inttypes.h>
 
-/* Tells our writes from the former's, which come to the same queue. */
+/* Cookies of our writes. form_driver.c has cookie 1 on the same queue. */
 #define RING_KEEPER_COOKIE 2u
 #define REFUSED_COOKIE 3u /* nobody waits for it */
 #define CORRECT_COOKIE 4u
@@ -63,8 +64,8 @@ static const char *fault_of(const struct control *c, const struct wire_ring *wir
     return fault;
 }
 
-/* Most rings were made from the one served. But one that was recovered may come from an older one,
- * whoever has decided it or its followers since. */
+/* Most rings derive from the served one. But a recovered ring, and the rings after it, may derive
+ * from an older one, so even decided rings are checked. */
 static bool may_follow(const struct control *c, uint64_t epoch, struct slice bytes)
 {
     const char *fault = "it cannot be read";
@@ -101,7 +102,7 @@ static void on_ring_keeper_timer(uv_timer_t *timer)
     write_next(&c->keeper, c);
 }
 
-/* One of ours waits for another attempt, unless a newer one waits already. */
+/* Queues a ring that was decided here for a retry, unless a newer one is queued. */
 static void try_later(struct ring_keeper *k, struct control *c)
 {
     if (k->next.epoch < k->now.epoch) {
@@ -150,7 +151,7 @@ static void write_next(struct ring_keeper *k, struct control *c)
     }
 }
 
-/* Whether it is newer than what is served, written or waits. */
+/* True if the epoch is newer than the rings served, being written and queued. */
 static bool is_news(const struct ring_keeper *k, const struct control *c, uint64_t epoch)
 {
     return epoch > k->now.epoch && epoch > k->next.epoch && epoch > served_epoch(c);
@@ -195,7 +196,7 @@ bool ring_keeper_hear(struct ring_keeper *k, struct control *c, const struct wir
     }
     log_info(&c->node->log, "nodes that are new to this one have a newer ring",
              "epoch=%" PRIu64 " ours=%" PRIu64, ring->epoch, ring_epoch(c->decided));
-    (void)ring_keeper_take(k, c, ring); /* if it fails, it is heard of again */
+    (void)ring_keeper_take(k, c, ring); /* on failure the ring is offered again later */
     return true;
 }
 
@@ -205,7 +206,7 @@ void ring_keeper_refused(struct control *c, uint64_t epoch)
 
     bytes_put_le(bytes, epoch, sizeof(bytes));
     (void)ring_keeper_submit(c, REGISTER_FACT_REFUSED, slice_of(bytes, sizeof(bytes)),
-                             REFUSED_COOKIE); /* if it fails, there will be others */
+                             REFUSED_COOKIE); /* on failure a later refusal is stored */
 }
 
 void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoch,
@@ -223,14 +224,15 @@ void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoc
     write_next(k, c);
 }
 
-/* It is not known to happen: all versions that can meet carry on what they do not know. Everything
- * here goes by epochs, so the ring of one cannot be exchanged while it is served. A newer one that
- * is on its way takes its place anyway, and must not be written over. */
+/* No case is known in which this happens: all versions that can meet preserve fields that they do
+ * not know. Everything in the node identifies rings by epoch, so a served ring cannot be exchanged,
+ * and the process must end. A newer ring that is on its way replaces it anyway, and must not be
+ * overwritten. */
 void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice ring)
 {
     const struct shelved_ring *ours = ring_shelf_find(&c->shelf, ring_epoch(c->decided));
     bool is_there = ours && ours->epoch == ring_epoch(c->decided) &&
-                    slice_equal(buf_slice(&ours->bytes), ring); /* to end again would not help */
+                    slice_equal(buf_slice(&ours->bytes), ring); /* a restart would not help */
 
     if (!is_there && !k->corrects && ring_keeper_is_idle(k))
         k->corrects = ring_keeper_submit(c, FORM_META_RING, ring, CORRECT_COOKIE) == 0;
@@ -238,7 +240,7 @@ void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice 
 
 static void corrected(struct ring_keeper *k, struct control *c, int error)
 {
-    k->corrects = false; /* if it failed, the register tells it again */
+    k->corrects = false; /* after a failure the register reports it again */
     if (error == 0)
         control_die(c,
                     "the ring of epoch %" PRIu64 " was not complete on this node. The one that the "

@@ -8,16 +8,16 @@
 
 struct control;
 
-/* A ring that was decided here and could not be written is written again after so long: nobody else
- * may know of it. */
+/* Pause before a failed write of a ring that was decided here is retried. It must be retried,
+ * because no other node may know that ring. */
 #define RING_KEEPER_RETRY_MS 500u
 
 struct kept_ring {
     struct buf bytes; /* packed */
     uint64_t epoch;   /* 0: none */
-    uint32_t level;   /* 0: decided here, and marked for before */
-    uint64_t after;   /* of the ring that it is known to follow */
-    bool ours;        /* decided by this node: it tells the others */
+    uint32_t level;   /* 0: decided here, and the directory is marked already */
+    uint64_t after;   /* epoch of the ring that it was checked against */
+    bool ours;        /* decided by this node, which announces it */
 };
 
 struct ring_keeper_hooks {
@@ -31,38 +31,39 @@ struct ring_keeper_hooks {
 
 struct ring_keeper {
     const struct ring_keeper_hooks *hooks;
-    struct kept_ring now;  /* under way to the disk */
+    struct kept_ring now;  /* being written */
     struct kept_ring next; /* the newest that came meanwhile */
-    uv_timer_t timer;      /* once one could not be written */
+    uv_timer_t timer;      /* for retries; set up at the first failure */
     bool has_timer, resting;
-    bool corrects; /* the ring of an epoch that is served is being written */
+    bool corrects; /* ring_keeper_correct is writing */
 };
 
-/* Hands a packed ring, or another small fact, to the store as `name`; its done event has the
- * cookie. The bytes are copied. On the control thread. 0 or negative, then nothing comes. */
+/* Submits a packed ring, or another small record, to the store under `name`. The bytes are copied,
+ * and the done event carries the cookie. Control thread. 0; or negative, and no event follows. */
 int ring_keeper_submit(struct control *c, const char *name, struct slice bytes, uint64_t cookie);
-/* Begins to write a ring that a member has told, which is copied; or keeps it until the one before
- * is written. 0 or negative: nothing was begun. */
+/* Copies a checked ring from another node and starts to write it, or queues it behind the present
+ * write. 0; or negative, and nothing was started. */
 int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire_ring *ring);
-/* The same of one that was asked for with control_ask_ring, and that nobody has checked. False: it
- * must not follow ours. */
+/* Like ring_keeper_take, for an unchecked reply to control_ask_ring. False: the ring may not follow
+ * ours. */
 bool ring_keeper_hear(struct ring_keeper *k, struct control *c, const struct wire_ring *ring);
-/* Keeps the epoch of a ring that was refused, for whoever recovers the cluster on this node. */
+/* Stores the epoch of a refused ring, for `quoitd recover` on this node. */
 void ring_keeper_refused(struct control *c, uint64_t epoch);
-/* The same of a packed ring that was decided here: it is not lost while this process lives. */
+/* Like ring_keeper_take, for a packed ring that was decided here. A failed write is retried for as
+ * long as this process lives. */
 void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoch,
                          struct slice ring);
-/* The ring that is served is not byte for byte what the voters have decided under its epoch: theirs
- * is written in its place, and the process ends. */
+/* The served ring differs in its bytes from what the voters decided for that epoch. Writes the
+ * voters' ring in its place, and then ends the process. */
 void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice ring);
-/* The store is done with an operation of control: a ring that is durable is served. */
+/* A store operation of control has ended. A ring that is now durable goes to on_durable. */
 void ring_keeper_synced(struct ring_keeper *k, struct control *c, const struct store_done *done);
-/* No newer ring is on its way to be served. */
+/* True if no ring is being written or queued. */
 static inline bool ring_keeper_is_idle(const struct ring_keeper *k)
 {
     return !k->now.epoch && !k->next.epoch;
 }
 void ring_keeper_close(struct ring_keeper *k);  /* before the loop's handles are closed */
-void ring_keeper_deinit(struct ring_keeper *k); /* also of one that is all zero */
+void ring_keeper_deinit(struct ring_keeper *k); /* accepts one that is all zero */
 
 #endif

@@ -1,13 +1,14 @@
-/* ring_shelf: the last rings, and what has changed from one to the next.
+/* ring_shelf: keeps the last rings, and makes and applies patches between rings.
  *
- * A job decides a ring for every few slots that change hands, and each differs from the one before
- * in a few places. Told whole to every member, a large one would be most of what the network
- * carries. So what is sent is a patch: the new ring compressed by zstd with the old one as its
- * dictionary (`zstd --patch-from`). Some hundred bytes are left, whatever has changed, and nothing
- * here has to know what a ring is made of.
+ * A job decides a ring for every few slots that move, and each ring differs from the previous one
+ * in a few places. Sent whole to every member, large rings would be most of the network's traffic.
+ * So a patch is sent: the new ring compressed by zstd with the old ring as its dictionary (`zstd
+ * --patch-from`). That leaves some hundred bytes whatever has changed, and needs no knowledge of a
+ * ring's format.
  *
- * Packed rings are equal byte for byte wherever they come from, unless nodes run different
- * versions; the old one's hash tells. Who has another one, or none, is told the new one whole.
+ * A packed ring is the same byte for byte on every node, unless nodes run different versions; the
+ * hash of the old ring shows that. A node whose old ring differs, or that has none, is sent the
+ * whole ring.
  */
 #include "server/edge/control/ring_shelf.h"
 
@@ -111,7 +112,7 @@ int ring_shelf_patch(const struct ring_shelf *s, const struct wire_ring_patch *p
 
     if (!from || from->epoch != patch->from || from->hash != patch->from_hash)
         return -ERR_NOT_YET;
-    if (len > LIMIT_REGISTER_RING_BYTES) /* or not known, or an error: both are larger */
+    if (len > LIMIT_REGISTER_RING_BYTES) /* also catches zstd's "unknown" and "error" */
         return -ERR_CORRUPT;
     return unpack(from, patch->bytes, out, (size_t)len);
 }

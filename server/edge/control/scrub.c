@@ -1,14 +1,13 @@
-/* scrub: asks the store for one slice of its scrub after another, slowly, and tells what it found.
+/* scrub: has the store reread its records one slice at a time, and logs the damage found.
  *
- *   timer --> ask --> (a thread of the store) --> woken --> tell, count, pause --> timer
+ *   timer --> request --> (a thread of the store) --> woken --> log, count, pause --> timer
  *
- * The store decides what is wrong and puts its own summaries right; only the pace is kept here.
- * Damaged records are reported to the worker that owns them, which has them healed by the other
- * replicas (server/core/upkeep/heal.h); a summary that was made anew is enough for replicas to see
- * what is missing.
+ * The store decides what is damaged and repairs its own summaries; this file only sets the pace. A
+ * damaged record is reported to the worker that owns it, which heals it from the other replicas
+ * (server/core/upkeep/heal.h). A rebuilt summary is enough for the replicas to see what is missing.
  *
- * A round begins in a zone chosen at random, and again so after each start: a node that is started
- * every few hours gets around all the same.
+ * After each start the round begins in a random zone, so that a node that is restarted every few
+ * hours still covers all zones.
  */
 #include "server/edge/control/scrub.h"
 
@@ -19,8 +18,8 @@
 #include "server/edge/worker/worker_loop.h"
 
 #define PAUSE_MIN_MS 1u
-/* Longer than this there is no pause while nobody has set a rate: not between zones, however little
- * is in them, and not after what was much for a store that may be larger in a minute. */
+/* Longest pause with the automatic rate. It keeps nearly empty zones from being slow, and a small
+ * store, which may be larger in a minute, from pausing long after one full slice. */
 #define PAUSE_MAX_MS ((uint64_t)SCRUB_ROUND_S * 1000 / STORE_ZONES)
 
 uint64_t scrub_rate_of(uint64_t used_bytes)
@@ -52,8 +51,8 @@ static struct log *log_of(const struct scrub *s)
     return &s->control->node->log;
 }
 
-/* The rate nobody has set is taken anew for each slice: a store that fills while a round is under
- * way is not looked through at the pace of an empty one. */
+/* The automatic rate is computed again for each slice, so that a store that fills during a round is
+ * not read at the pace of an empty one. */
 static uint64_t pause_after(const struct scrub *s, uint64_t cost_bytes)
 {
     uint64_t fixed = s->control->node->config.scrub_rate, ms;
@@ -105,7 +104,7 @@ static void tell_bad(const struct scrub *s, const struct store_scrub *found)
               LOG_SLICE(key.partition), token);
 }
 
-/* To their owners, who have them healed. */
+/* Reports damaged records to the workers that own them, which heal them. */
 static void report_bad(const struct scrub *s, const struct store_scrub *found)
 {
     struct control *c = s->control;
@@ -118,11 +117,11 @@ static void report_bad(const struct scrub *s, const struct store_scrub *found)
 
         event.u.damaged.store_key = blob_slice(key);
         if (!key || !control_feed(c, owner, &event, key))
-            return; /* met again by the next comparison */
+            return; /* the next comparison finds them again */
     }
 }
 
-/* So that the zone is compared with other replicas at once. */
+/* Reports a rebuilt summary, so that the zone is compared with other replicas at once. */
 static void report_remade(const struct scrub *s, uint32_t zone)
 {
     struct control *c = s->control;
@@ -130,11 +129,11 @@ static void report_remade(const struct scrub *s, uint32_t zone)
     struct event event = {.type = EVENT_REMADE,
                           .u.remade.range = {first, first + UINT64_MAX / STORE_ZONES}};
 
-    /* else compared within a round anyway */
+    /* on failure the zone is still compared within a round */
     (void)control_feed(c, token_worker(first, c->node->n_workers), &event, NULL);
 }
 
-/* Nothing heals that: the rest of the zone is left out each time. */
+/* This damage cannot be healed: the rest of the zone is skipped in every round. */
 static bool is_unreadable(const struct store_scrub *found)
 {
     return found->error == -ERR_CORRUPT || found->error == -ERR_FORMAT;

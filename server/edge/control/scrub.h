@@ -1,4 +1,4 @@
-/* scrub: how fast what is stored is read again, and what is told of it. See scrub.c. */
+/* scrub: has the store reread its records slowly, and logs the damage found. See scrub.c. */
 #ifndef QUOIT_EDGE_SCRUB_H
 #define QUOIT_EDGE_SCRUB_H
 
@@ -7,20 +7,21 @@
 
 struct control;
 
-/* Once around in a day: a copy that has rotted is found long before another one is likely to. */
+/* Target duration of one round: a day. A damaged copy is then found long before a second copy is
+ * likely to be damaged. */
 #define SCRUB_ROUND_S 86400u
-/* But no faster than this, unless told to: some tenths of a percent of a core, and a hundredth of
- * what a slow disk reads. A store of more than 84 GiB takes longer than a day then. */
+/* Highest rate in bytes a second, unless one is configured: some tenths of a percent of a core, and
+ * a hundredth of what a slow disk reads. A store of more than 84 GiB then takes more than a day. */
 #define SCRUB_RATE_MAX (1u << 20)
-/* One slice: some milliseconds of a disk, and not many wake-ups. */
+/* Bytes read at a time: a few milliseconds of disk time, and few wake-ups. */
 #define SCRUB_SLICE_BYTES (256u << 10)
-/* What reading a slice costs besides its records: the zone's summary. */
+/* Bytes charged for a slice besides its records: the zone's summary. */
 #define SCRUB_SLICE_COST_BYTES 8192u
-/* Of a record: its header and its place in a page. */
+/* Bytes charged for each record: its header and its place in a page. */
 #define SCRUB_RECORD_COST_BYTES 64u
-/* After a slice that found no room or no memory. */
+/* Pause after a slice that failed for lack of room or memory. */
 #define SCRUB_RETRY_MS 60000u
-/* The end of a round is told if it took so long or found something. */
+/* The end of a round is logged if the round took at least this long, or found damage. */
 #define SCRUB_TELL_ROUND_MS 600000u
 
 /* Since the start of the process, or of a round. */
@@ -33,23 +34,23 @@ struct scrub {
     uv_timer_t timer;
     struct store_scrub_place at;
     struct store_scrub found; /* scratch */
-    uint32_t first_zone;      /* of the round: somewhere, as starts may be many */
+    uint32_t first_zone;      /* of the round; it varies, because restarts may be frequent */
     uint64_t round_began_ms;
     struct scrub_counts round, total;
     uint64_t n_rounds;
     bool asked, stopped;
 };
 
-/* Begins, on the control thread; nothing if the configuration says 0. */
+/* Starts on the control thread. Does nothing if the configured rate is 0. */
 void scrub_start(struct scrub *s, struct control *c);
-/* The store has woken the loop: takes an outcome if there is one. */
+/* Call when the store has woken the loop. Takes the result of a slice, if there is one. */
 void scrub_woken(struct scrub *s);
-/* Asks for nothing more. */
+/* Requests no further slices. */
 void scrub_stop(struct scrub *s);
 
-/* The pause after a slice that cost so much, in ms. Pure; for the tests too. */
+/* Milliseconds to pause after a slice of cost_bytes, at `rate` bytes a second. Pure. */
 uint64_t scrub_pause_ms(uint64_t cost_bytes, uint64_t rate);
-/* The rate when none is configured, for a store that uses so many bytes. Pure. */
+/* Default rate, in bytes a second, for a store of used_bytes. Pure. */
 uint64_t scrub_rate_of(uint64_t used_bytes);
 
 #endif

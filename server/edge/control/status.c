@@ -1,8 +1,8 @@
-/* status: how the cluster is, as this node sees it.
+/* status: the state of the cluster, as this node sees it.
  *
- * Everything is put together when somebody asks: a client (answers.c) or a monitor. What others
- * hold and do is what they have said of themselves by gossip; the verdict and the sentences are the
- * core's.
+ * A status is put together on each request, from a client (answers.c) or a monitor. The figures of
+ * other nodes are the ones that they have gossiped. The verdict and the sentences come from the
+ * core (verdict.c, trouble.c).
  */
 #include "server/edge/control/status.h"
 #include "proto/err.h"
@@ -16,7 +16,7 @@
 
 /* ---- the picture --------------------------------------------------------------------------- */
 
-/* Where it says it is now, if that differs from the ring. */
+/* The addresses that the node gossips take the place of the ring's. */
 static void take_addresses(const struct wire_profile *profile, struct wire_member *ret)
 {
     if (profile && profile->member.client_address.len)
@@ -62,7 +62,7 @@ static bool is_candidate(const struct control *c, const struct membership_view *
            ring_member_of(c->ring, &view->id) < 0;
 }
 
-/* Those that are there; ret: LIMIT_CANDIDATES_MAX. Returns how many. */
+/* Lists the candidates that are up in ret[LIMIT_CANDIDATES_MAX]. Returns their number. */
 static size_t look_for_candidates(struct control *c, struct wire_member_status *ret)
 {
     struct membership_view view;
@@ -89,7 +89,7 @@ static void count_slots(const struct wire_ring *wire, struct wire_member_status 
         members[wire->voters[i]].voter = true;
 }
 
-/* Those that run a version which this one does not talk to. Their hellos say which. */
+/* Marks the members that run a version which this one does not talk to, and notes that version. */
 static int note_foreign(const struct control *c, struct arena *arena,
                         struct wire_member_status *members)
 {
@@ -110,7 +110,7 @@ static int note_foreign(const struct control *c, struct arena *arena,
     return 0;
 }
 
-/* All of the ring; NULL: no memory. */
+/* One entry for each member of the ring; NULL: no memory. */
 static struct wire_member_status *look_at_members(const struct control *c, struct arena *arena)
 {
     size_t n = ring_wire(c->ring)->n_members;

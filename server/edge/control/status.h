@@ -1,4 +1,4 @@
-/* status: how the cluster is, as this node sees it. See status.c. */
+/* status: the state of the cluster, as this node sees it. See status.c. */
 #ifndef QUOIT_EDGE_STATUS_H
 #define QUOIT_EDGE_STATUS_H
 
@@ -7,18 +7,18 @@
 struct control;
 struct letter;
 
-/* Texts of problems, members: what a status takes, at most. */
+/* Most memory that one status takes, for its members and the texts of its problems. */
 #define STATUS_ARENA_BYTES (1u << 20)
 
-/* Control thread. Fills *ret from the ring, the members' states and loads; its arrays and texts
- * live in the arena, names and addresses until the loop goes on. 0, -ERR_NOT_READY without a ring,
- * -ERR_NO_MEMORY. */
+/* Fills *ret from the ring and the members' states and loads. Its arrays and texts live in the
+ * arena; names and addresses are valid until the loop goes on. Control thread. 0, -ERR_NOT_READY
+ * without a ring, -ERR_NO_MEMORY. */
 int status_look(struct control *c, struct arena *arena, struct wire_status_result *ret);
 
-/* The verdict alone; with the same errors but for the first. There is a ring. */
+/* Computes only the verdict. There must be a ring. 0 or -ERR_NO_MEMORY. */
 int status_judge(const struct control *c, struct verdict *ret);
 
-/* The same for a client: takes the letter (answers.c). */
+/* Answers a client's question for the status. Takes the letter (answers.c). */
 void status_answer(struct control *c, struct letter *letter);
 
 #endif

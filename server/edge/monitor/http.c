@@ -1,20 +1,20 @@
-/* http: what monitors ask for, on a port of its own, in clear text and read-only.
+/* http: serves monitors on a port of its own, in clear text and read-only.
  *
  *   GET /metrics   figures for Prometheus (metrics.c)
- *   GET /healthz   200 while the process serves its control thread: else restart it
- *   GET /readyz    200 while clients are served here: else send them elsewhere; 503 says why
+ *   GET /healthz   200 while the control thread runs; otherwise restart the process
+ *   GET /readyz    200 while this node serves clients; otherwise 503 with the reason
  *
- * libmicrohttpd does HTTP; it has no thread of its own here. Its epoll descriptor is polled by the
- * control loop, which runs it when something is there, when it asks for time (its descriptor is
- * edge-triggered: without the timer it would stall), and once a second in any case, for the time
- * limits. So a scrape costs the data path nothing but the processor.
+ * libmicrohttpd speaks HTTP, without a thread of its own. The control loop runs it when its epoll
+ * descriptor is readable; when its own time-out is due (the descriptor is edge-triggered, so it
+ * would stall without that timer); and once a second, for our time limits. A scrape therefore costs
+ * the data path only processor time.
  *
- * Connections, their memory and their time are bounded. The library would let a monitor wait
- * outside while idle connections have all places, and whoever watches /healthz would restart a
- * healthy node. So connections are accepted here, and each has a seat that says since when it owes
- * a request: for a new one the connection that has been idle for longest makes room. The library
- * knows of idle ones only, and a byte now and then would keep a connection for ever: the seat ends
- * that too.
+ * The number, memory and lifetime of connections are bounded. With all places taken by idle
+ * connections, the library would leave a new monitor waiting, and a watcher of /healthz would
+ * restart a healthy node. So connections are accepted here, and each has a seat with the time of
+ * its last request. A new connection replaces the one that has been idle for longest. The seat also
+ * ends a connection that sends a byte now and then, which the library's idle time-out would keep
+ * for ever.
  */
 #include "server/edge/monitor/http.h"
 #include "proto/err.h"
@@ -27,7 +27,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The longest that it is not run. */
+/* Longest time between two runs of the library. */
 #define HTTP_RUN_MS 1000u
 
 static const char text_type[] = "text/plain; charset=utf-8";
@@ -45,7 +45,7 @@ static enum MHD_Result reply(struct MHD_Connection *conn, unsigned status, const
         return MHD_NO;
     MHD_add_response_header(res, MHD_HTTP_HEADER_CONTENT_TYPE, type);
     MHD_add_response_header(res, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    if (status == MHD_HTTP_METHOD_NOT_ALLOWED) /* which has to say what is */
+    if (status == MHD_HTTP_METHOD_NOT_ALLOWED) /* a 405 must list the allowed methods */
         MHD_add_response_header(res, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     r = MHD_queue_response(conn, status, res);
     MHD_destroy_response(res);
@@ -76,8 +76,9 @@ static enum MHD_Result get_health(struct control *c, struct MHD_Connection *conn
     return say(conn, MHD_HTTP_OK, "ok\n");
 }
 
-/* Where some partitions have no quorum the others are served: were a node taken away for that, all
- * would be. One that is cut off lacks most of them, and those beside it do not. */
+/* True if more than half of the partitions have no quorum from here, as on a node that is cut off.
+ * A few partitions without a quorum must not count: all nodes would be unready, although they serve
+ * the other partitions. */
 static bool lacks_quorum(const struct control *c)
 {
     struct verdict v;
@@ -122,7 +123,7 @@ static enum MHD_Result get_ready(struct control *c, struct MHD_Connection *conn)
 
 /* ---- seats --------------------------------------------------------------------------------- */
 
-/* conn NULL: a free one. NULL: there is none. */
+/* The seat of a connection; with conn NULL, a free seat. NULL: there is none. */
 static struct http_seat *seat_of(struct http *h, const struct MHD_Connection *conn)
 {
     for (size_t i = 0; i < HTTP_SEATS; i++)
@@ -162,7 +163,7 @@ void http_sweep(struct http *h, uint64_t now_ms)
     }
 }
 
-/* Idle ones first, then the one that came or asked first. */
+/* Order of eviction: idle connections first, then the one whose last request is oldest. */
 static bool goes_before(const struct http_seat *a, const struct http_seat *b)
 {
     return a->answering != b->answering ? b->answering : a->since_ms < b->since_ms;
@@ -193,8 +194,8 @@ static const struct {
     enum MHD_Result (*get)(struct control *c, struct MHD_Connection *conn);
 } pages[] = {{"/metrics", get_metrics}, {"/healthz", get_health}, {"/readyz", get_ready}};
 
-/* Called twice per request at least: with *seen NULL, its headers are there; then until its body is
- * through, of which nothing is kept. */
+/* Called at least twice for a request: first with *seen NULL, when the headers are in; then until
+ * the body has been read. The body is discarded. */
 static enum MHD_Result on_request(void *ctx, struct MHD_Connection *conn, const char *path,
                                   const char *method, const char *version, const char *body,
                                   size_t *body_len, void **seen)

@@ -1,4 +1,4 @@
-/* http: what monitors ask for: /metrics, /healthz, /readyz. Control thread. See http.c. */
+/* http: serves /metrics, /healthz and /readyz to monitors. Control thread. See http.c. */
 #ifndef QUOIT_EDGE_HTTP_H
 #define QUOIT_EDGE_HTTP_H
 
@@ -8,20 +8,21 @@ struct MHD_Connection;
 struct MHD_Daemon;
 struct control;
 
-/* Connections at a time: a few monitors, each with one or two. Whoever comes then takes the place
- * of the one that has been idle for longest. */
+/* Open connections: enough for a few monitors with one or two each. A further one replaces the one
+ * that has been idle for longest. */
 #define HTTP_CONNECTIONS_MAX 32u
-/* Those that were ended keep their seat until the library has seen it. */
+/* A connection that we have ended keeps its seat until the library has noticed. */
 #define HTTP_SEATS (2 * HTTP_CONNECTIONS_MAX)
-/* A connection is closed so long after it came or last asked, whatever it has sent or taken since.
- * Longer than the usual time between two scrapes would keep idle ones for nothing. */
+/* Seconds after its start or its last request at which a connection is closed, whatever bytes have
+ * moved since. A time-out longer than the usual scrape interval would only keep idle
+ * connections. */
 #define HTTP_TIMEOUT_S 10u
-/* Of one request: its line and headers, and what the library keeps of it. */
+/* Memory for one request: its line, its headers, and the library's state. */
 #define HTTP_CONNECTION_BYTES (16u << 10)
 
 struct http_seat {
     struct MHD_Connection *conn; /* NULL: free */
-    uint64_t since_ms;           /* when it came, or last asked */
+    uint64_t since_ms;           /* time of its start, or of its last request */
     bool answering;              /* from its request to the end of the answer; else it is idle */
     bool ended;                  /* the library will find it closed */
 };
@@ -37,12 +38,12 @@ struct http {
 
 /* Takes the listening sockets. 0, or -ERR_IO: the library cannot start (they are closed). */
 int http_start(struct http *h, struct control *c, struct listener_fds *fds);
-/* After the control loop has ended: it watches descriptors that are closed here. More than once, or
- * never started: nothing. */
+/* Call after the control loop has ended, because that loop watches descriptors that are closed
+ * here. Does nothing if the server is stopped or was never started. */
 void http_stop(struct http *h);
 /* Closes connections whose time is up. Called whenever the library is run. */
 void http_sweep(struct http *h, uint64_t now_ms);
-/* Why clients should rather go elsewhere, a sentence with its newline; NULL: they need not. */
+/* Why clients should use another node: a sentence with its newline. NULL: this node is ready. */
 const char *http_not_ready(const struct control *c);
 
 #endif

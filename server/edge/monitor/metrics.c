@@ -1,12 +1,12 @@
-/* metrics: this node's figures as Prometheus reads them (text format 0.0.4).
+/* metrics: this node's figures in Prometheus' text format 0.0.4.
  *
- * One table: a name, what it is, and where its value comes from. To add a figure, add a line; a
- * counter of the workers needs nothing else. Names have the prefix quoit_, base units and, if they
- * only grow, the end _total; figures are per node, never per partition, so that a scrape of a large
- * ring is not larger.
+ * One table gives each metric's name, help text and source. To add a metric, add a line; a counter
+ * of the workers needs nothing else. Names have the prefix quoit_ and base units, and counters end
+ * in _total. Figures are per node, never per partition, so that a large ring does not make a scrape
+ * larger.
  *
- * Figures of the workers and of the store are those of the last look (load.c), a second old at
- * most; answers and times are up to date.
+ * Figures of the workers and the store come from the last measurement (load.c), and are at most a
+ * second old. Counts and times of responses are up to date.
  */
 #include "server/edge/monitor/metrics.h"
 #include "proto/err.h"
@@ -22,7 +22,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
-/* Times are told in buckets with these bounds: powers of two of a microsecond, 64 us to 67 s. */
+/* Bounds of the histogram's buckets: powers of two of a microsecond, from 64 us to 67 s. */
 #define TIME_FIRST 6u
 #define TIME_LAST 26u
 #define LINE_BYTES 512u
@@ -52,7 +52,7 @@ static void put(struct page *p, const char *fmt, ...)
         p->rc = -ERR_NO_MEMORY;
 }
 
-/* A label's value: printable ASCII here, of which two need escaping. */
+/* A label's value. It is printable ASCII, in which two characters need escaping. */
 struct label {
     char s[2 * LIMIT_NAME_BYTES + 1];
 };
@@ -96,7 +96,7 @@ static bool is_data(uint32_t verb)
     return verb == OP_GET || verb == OP_PUT || verb == OP_DELETE || verb == OP_SCAN;
 }
 
-/* Of all workers; offset of a meter in struct meters. */
+/* Sum over all workers of the meter at `offset` in struct meters. */
 static uint64_t sum(const struct control *c, size_t offset)
 {
     uint64_t n = 0;
@@ -107,8 +107,8 @@ static uint64_t sum(const struct control *c, size_t offset)
     return n;
 }
 
-/* Those on data are there from the start, so that a rate finds the first error; of the others only
- * what has happened. */
+/* Series for operations on data exist from the start, so that a rate shows the first error. Other
+ * series appear once they have counted something. */
 static void write_requests(struct page *p, const char *name)
 {
     for (uint32_t verb = 1; verb < METER_VERBS; verb++)
@@ -392,14 +392,17 @@ static const struct metric metrics[] = {
     {"quoit_request_seconds", HISTOGRAM,
      "From the wake-up that read a request to the write of its answer.", .write = write_times},
     {"quoit_requests_in_flight", GAUGE, "Requests on data being served.", METER(ops)},
-    {"quoit_requests_in_flight_bytes", GAUGE, "Keys and values of these.", METER(ops_bytes)},
+    {"quoit_requests_in_flight_bytes", GAUGE,
+     "Bytes of keys and values in the requests being served.", METER(ops_bytes)},
     {"quoit_client_connections", GAUGE, "Connections of clients.", .value = clients},
-    {"quoit_client_connections_limit", GAUGE, "More are refused.", .value = clients_max},
+    {"quoit_client_connections_limit", GAUGE, "Most connections of clients; more are refused.",
+     .value = clients_max},
     {"quoit_client_connections_refused_total", COUNTER, "Connections beyond the limit.",
      METER(conns_refused)},
     {"quoit_connections", GAUGE,
      "Connections of the workers: of clients, and links to other nodes.", METER(conns)},
-    {"quoit_unsent_bytes", GAUGE, "Packed for these and not taken by the kernel yet.",
+    {"quoit_unsent_bytes", GAUGE,
+     "Bytes queued on the workers' connections that the kernel has not taken yet.",
      METER(unsent_bytes)},
     {"quoit_peer_messages_total", COUNTER, "Messages of other nodes and workers.",
      METER(peer_requests)},
@@ -411,16 +414,18 @@ static const struct metric metrics[] = {
      METER(repairs)},
     {"quoit_repair_comparisons_total", COUNTER, "Replicas compared with others in the background.",
      METER(compared)},
-    {"quoit_repair_comparisons_equal_total", COUNTER, "Those of them that held the same.",
-     METER(compared_equal)},
-    {"quoit_repair_comparisons_failed_total", COUNTER, "Those that came to no result.",
-     METER(compare_failed)},
+    {"quoit_repair_comparisons_equal_total", COUNTER,
+     "Background comparisons that found both replicas equal.", METER(compared_equal)},
+    {"quoit_repair_comparisons_failed_total", COUNTER,
+     "Background comparisons that came to no result.", METER(compare_failed)},
     {"quoit_repair_fetched_records_total", COUNTER, "Records that were missing and were fetched.",
      METER(pulled)},
-    {"quoit_repair_fetched_bytes_total", COUNTER, "Their keys and values.", METER(pulled_bytes)},
+    {"quoit_repair_fetched_bytes_total", COUNTER,
+     "Bytes of keys and values that repair has fetched.", METER(pulled_bytes)},
     {"quoit_repair_given_records_total", COUNTER, "Records that others fetched from here.",
      METER(told)},
-    {"quoit_repair_given_bytes_total", COUNTER, "Their keys and values.", METER(told_bytes)},
+    {"quoit_repair_given_bytes_total", COUNTER,
+     "Bytes of keys and values that other nodes have fetched from here.", METER(told_bytes)},
     {"quoit_repair_differing_pairs", GAUGE, "Pairs of replicas that differed when last compared.",
      METER(pairs_differ)},
     {"quoit_repair_pairs_left", GAUGE,
@@ -430,7 +435,7 @@ static const struct metric metrics[] = {
      "Partitions of which all replicas let their tombstones go, driven from here.",
      METER(purge_rounds)},
     {"quoit_purge_rounds_abandoned_total", COUNTER,
-     "Rounds that came to no end; they are tried again.", METER(purge_abandoned)},
+     "Purge rounds that were abandoned; they are retried.", METER(purge_abandoned)},
     {"quoit_repair_healed_records_total", COUNTER,
      "Damaged records that were healed from other replicas.", METER(healed)},
     {"quoit_repair_damaged_records", GAUGE, "Damaged records that wait to be healed.",
@@ -462,7 +467,8 @@ static const struct metric metrics[] = {
      STORE(snapshot_age)},
     {"quoit_store_memory_records", GAUGE, "Records on their way from the log to the data file.",
      METER(records_in_memory)},
-    {"quoit_store_memory_bytes", GAUGE, "What these may take there.", STORE(in_memory_bytes)},
+    {"quoit_store_memory_bytes", GAUGE,
+     "Bytes that the records in memory may take in the data file.", STORE(in_memory_bytes)},
     {"quoit_store_waiting_operations", GAUGE, "Operations that the store had no room for yet.",
      METER(store_waiting)},
     {"quoit_store_operations_total", COUNTER, "Operations that the store was given.", STORE(n_ops)},
@@ -473,36 +479,40 @@ static const struct metric metrics[] = {
      .value = space_low},
     {"quoit_store_room_low", GAUGE, "1 while little room is left for puts, or none.",
      .value = room_low},
-    {"quoit_store_room_bytes", GAUGE, "That puts may still bring, on map and disk.",
-     STORE(room_bytes)},
-    {"quoit_store_missing_bytes", GAUGE, "That must become free before puts are taken again.",
-     STORE(missing_bytes)},
+    {"quoit_store_room_bytes", GAUGE,
+     "Bytes that puts may still add, within the limits of map and disk.", STORE(room_bytes)},
+    {"quoit_store_missing_bytes", GAUGE,
+     "Bytes that must become free before puts are accepted again.", STORE(missing_bytes)},
     {"quoit_disk_used_ratio", GAUGE,
-     "DISK of `quoit admin status`: used of what puts may take; 1: they are refused.",
+     "DISK of `quoit admin status`: used part of the room for puts; 1: puts are refused.",
      .value = disk_used},
     {"quoit_filesystem_bytes", GAUGE, "Size of the file system of the data.", STORE(fs_bytes)},
-    {"quoit_filesystem_free_bytes", GAUGE, "Free of it.", STORE(fs_free_bytes)},
+    {"quoit_filesystem_free_bytes", GAUGE, "Free bytes in the file system of the data.",
+     STORE(fs_free_bytes)},
 
     {"quoit_scrub_records_total", COUNTER, "Records that were read again in the background.",
      .value = scrubbed_records},
-    {"quoit_scrub_bytes_total", COUNTER, "Their keys and values.", .value = scrubbed_bytes},
-    {"quoit_scrub_bad_records_total", COUNTER, "Those of them that were found damaged.",
+    {"quoit_scrub_bytes_total", COUNTER, "Bytes of keys and values that the scrub has read.",
+     .value = scrubbed_bytes},
+    {"quoit_scrub_bad_records_total", COUNTER, "Records that the scrub has found damaged.",
      .value = scrubbed_bad},
     {"quoit_scrub_unreadable_parts_total", COUNTER,
      "Parts of the data file that could not be read: the node is to be replaced.",
      .value = scrubbed_unreadable},
-    {"quoit_scrub_rounds_total", COUNTER, "Times that all was read again.", .value = scrub_rounds},
+    {"quoit_scrub_rounds_total", COUNTER, "Complete passes of the scrub over all records.",
+     .value = scrub_rounds},
 
     {"quoit_ring_epoch", GAUGE, "Epoch of the ring; 0 while there is none.", .value = epoch},
     {"quoit_register_rounds_total", COUNTER, "Attempts to read or change the ring, from here.",
      .value = rounds},
-    {"quoit_register_failed_rounds_total", COUNTER, "Those of them that others hindered, or time.",
+    {"quoit_register_failed_rounds_total", COUNTER,
+     "Attempts to read or change the ring that met a conflict or timed out.",
      .value = failed_rounds},
     {"quoit_job_running", GAUGE, "1 while the cluster is being changed.", .value = job_running},
     {"quoit_job_steps_left", GAUGE, "Slots that are still to change hands.", .value = steps_left},
     {"quoit_slots_filling", GAUGE, "Slots that this node is taking over.", .value = slots_filling},
     {"quoit_slot_pause_seconds", GAUGE,
-     "99 % of the slots taken over here in the last minute served nobody for no longer.",
+     "99th percentile of the time unserved, of slots that moved here in the last minute.",
      .value = pause_seconds},
     {"quoit_cluster_verdict", GAUGE, "1 for the verdict of `quoit admin status`.",
      .write = write_verdict},
@@ -515,13 +525,13 @@ static const struct metric metrics[] = {
     {"quoit_gossip_messages_total", COUNTER, "Gossip messages sent.", .value = gossip_sent},
     {"quoit_gossip_probes_total", COUNTER, "Members asked whether they are there.",
      .value = gossip_probes},
-    {"quoit_gossip_failed_probes_total", COUNTER, "Those of them that did not answer.",
+    {"quoit_gossip_failed_probes_total", COUNTER, "Probes that got no answer.",
      .value = gossip_failed},
     {"quoit_gossip_refuted_total", COUNTER, "Suspicions of this node that it refuted.",
      .value = gossip_refuted},
-    {"quoit_gossip_rings_total", COUNTER, "Rings told to this node.", .value = rings_told},
+    {"quoit_gossip_rings_total", COUNTER, "Rings received from other nodes.", .value = rings_told},
     {"quoit_gossip_ring_patches_total", COUNTER,
-     "Those of them told as what had changed since the one before.", .value = rings_patched},
+     "Rings received as a patch against an earlier ring.", .value = rings_patched},
     {"quoit_gossip_slowness", GAUGE, "0 while this node is quick enough to judge others; up to 8.",
      .value = gossip_health},
 };
