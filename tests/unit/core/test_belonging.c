@@ -213,8 +213,9 @@ static void candidates_are_limited_and_leave_handles_to_members(void **state)
 static void the_sender_must_support_the_level_of_the_ring(void **state)
 {
     struct fixture *f = *state;
-    struct wire_hello hello = {.level_least = f->wire.level, .level_most = f->wire.level};
-    struct wire_hello newer = {.level_least = f->wire.level + 1, .level_most = f->wire.level + 1};
+    uint32_t level = ring_wire(f->ring)->level;
+    struct wire_hello hello = {.level_least = level, .level_most = level};
+    struct wire_hello newer = {.level_least = level + 1, .level_most = level + 1};
 
     assert_int_equal(belonging_check_level(&f->self, &hello), 0);
     assert_int_equal(belonging_check_level(&f->self, &newer), ERR_LEVEL);
