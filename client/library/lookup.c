@@ -1,10 +1,10 @@
-/* lookup: the names that the connections of one handle look up.
+/* lookup: lets the connections of one handle share their name look-ups.
  *
- * A connection gives up after POOL_CONNECT_MS and its successor asks again, while the thread of a
- * question lives for as long as the resolver is silent. So who asks for a name joins the question
- * that is under way, and one that nobody waits for any more is kept until its answer: a resolver
- * that is silent for half a minute holds half a dozen threads a name. Answers are not kept, the
- * system's resolver does that: a node may move.
+ * A connection gives up after POOL_CONNECT_MS and the next one asks again, but the thread of a
+ * look-up (proto/resolve.h) lives until the resolver answers. So a connection joins a look-up of
+ * the same name that is under way, and a look-up without users is kept until its answer. A resolver
+ * that is silent for half a minute then holds six threads per name. Answers are not cached here,
+ * because a node may move.
  */
 #include "client/library/lookup.h"
 

@@ -1,4 +1,4 @@
-/* lookup: the names that the connections of one handle look up. See lookup.c. */
+/* lookup: lets the connections of one handle share their name look-ups. See lookup.c. */
 #ifndef QUOIT_CLIENT_LOOKUP_H
 #define QUOIT_CLIENT_LOOKUP_H
 
@@ -13,16 +13,16 @@ struct lookups {
     void *ctx;
 };
 
-/* So old a question is asked anew: its resolver may ask a server that is gone. */
+/* A look-up of this age is not joined any more: its resolver may be asking a dead server. */
 #define LOOKUP_JOIN_MS 5000u
 
-/* Asks for a name, or joins those who wait for it. `now_ms` runs evenly. NULL: no memory. */
+/* Starts a look-up, or joins one of the same address. now_ms is monotonic. NULL: no memory. */
 struct lookup *lookup_join(struct lookups *all, const struct address *address, uint64_t now_ms);
 /* As resolve_answer; the list lives until lookup_leave. */
 bool lookup_answer(struct lookup *lookup, int *ret_status, const struct addrinfo **ret_list);
 void lookup_leave(struct lookups *all, struct lookup *lookup);
-/* Forgets what nobody waits for: what is answered, or, before the handle is freed, all of it. Then
- * `wake` is not called any more. */
+/* Frees the answered look-ups that have no users. With `unanswered`, before the handle is freed,
+ * also those still under way: `wake` is then not called any more. */
 void lookups_tidy(struct lookups *all, bool unanswered);
 
 #endif

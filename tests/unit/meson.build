@@ -80,7 +80,7 @@ unit_tests = {
     'edge_disk': edge_dep,
     'edge_listener': edge_dep,
     'edge_log': edge_dep,
-    'edge_lookup': edge_dep,
+    'edge_resolve': edge_dep,
     'edge_effects': [edge_dep, wrap_malloc_dep],
     'edge_machine': edge_dep,
     'edge_mailbox': edge_dep,
@@ -110,7 +110,7 @@ unit_tests = {
   },
 }
 # Those with more than one thread: TSan has nothing to say of the others.
-unit_threads = ['slice', 'memtable', 'client_uv', 'edge_conn', 'edge_disk', 'edge_lookup',
+unit_threads = ['slice', 'memtable', 'client_uv', 'edge_conn', 'edge_disk', 'edge_resolve',
   'edge_effects', 'edge_mailbox']
 unit_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP'})
 unit_env.set('QUOIT_SOURCE', meson.project_source_root())

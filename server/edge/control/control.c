@@ -25,7 +25,7 @@
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/dispatch.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -225,7 +225,7 @@ static void close_all(struct control *c)
     register_driver_close(&c->ring_register);
     rebalancer_driver_close(&c->rebalancer);
     ring_keeper_close(&c->keeper);
-    lookup_cancel(&c->loop.uv);
+    loop_resolve_cancel(&c->loop.uv);
     loop_close_all(&c->loop);
 }
 

@@ -18,7 +18,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -256,8 +256,8 @@ static void dial(struct control_links *l, struct control_peer *p)
         return;
     choose_address(l, p, &address);
     p->looking_up = true;
-    if (!address.host[0] || lookup_start(&l->control->loop.uv, &address, p->attempt++, on_looked_up,
-                                         l, p->node, 0) < 0) {
+    if (!address.host[0] || loop_resolve_start(&l->control->loop.uv, &address, p->attempt++,
+                                               on_looked_up, l, p->node, 0) < 0) {
         p->looking_up = false;
         back_off(l, p);
     }

@@ -9,7 +9,7 @@
 #include "proto/wire.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/loop/conn.h"
-#include "server/edge/process/address.h"
+#include "server/edge/process/sockaddr.h"
 
 struct control;
 

@@ -16,7 +16,7 @@
 
 #include "proto/err.h"
 #include "server/edge/control/levels.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -53,7 +53,7 @@ static void run_persist(struct form_driver *f, const struct form_effect *e)
 
 static void run_effect(struct form_driver *f, const struct form_effect *e)
 {
-    struct log *log = &f->control->node->log;
+    struct logger *log = &f->control->node->log;
 
     switch (e->type) {
     case FORM_EFFECT_SEND:
@@ -320,7 +320,8 @@ static void on_form_timer(uv_timer_t *timer)
         if (p->phase != LISTED_WAITING || p->backoff.retry_ms > now_ms)
             continue;
         listed_move(p, LISTED_LOOKING_UP);
-        if (lookup_start(&l->uv, &p->address, p->attempt++, on_looked_up, f, (uint32_t)i, 0) < 0)
+        if (loop_resolve_start(&l->uv, &p->address, p->attempt++, on_looked_up, f, (uint32_t)i, 0) <
+            0)
             back_off(f, p);
     }
     if (f->core && form_deadline_ms(f->core) <= now_ms)

@@ -21,17 +21,12 @@ static void ask_workers(struct control *c)
     }
 }
 
-static bool is_timed(uint32_t verb)
-{
-    return verb == OP_GET || verb == OP_PUT || verb == OP_DELETE || verb == OP_SCAN;
-}
-
 static void mark(const struct node *n, uint64_t now_ms, struct load_mark *ret)
 {
     *ret = (struct load_mark){.at_ms = now_ms};
     for (uint32_t i = 0; i < n->n_workers; i++)
         for (uint32_t verb = 0; verb < METER_VERBS; verb++)
-            for (uint32_t b = 0; is_timed(verb) && b < METER_BUCKETS; b++)
+            for (uint32_t b = 0; op_touches_records((enum wire_op)verb) && b < METER_BUCKETS; b++)
                 ret->took[b] += meter_get(&n->workers[i]->meters.took[verb][b]);
 }
 
@@ -85,7 +80,7 @@ static const char *limit_of(const struct load *l)
 
 static void tell_room(const struct load *l, enum disk_state before)
 {
-    struct log *log = &l->control->node->log;
+    struct logger *log = &l->control->node->log;
     const char *dir = l->control->node->disk.dir;
     const struct store_stats *s = &l->store;
 

@@ -46,7 +46,7 @@ static uint32_t queue_of(const struct scrub *s)
     return s->control->loop.index;
 }
 
-static struct log *log_of(const struct scrub *s)
+static struct logger *log_of(const struct scrub *s)
 {
     return &s->control->node->log;
 }

@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_LISTENER_H
 
 #include "server/edge/loop/loop.h"
-#include "server/edge/process/address.h"
+#include "server/edge/process/sockaddr.h"
 
 #define LISTENER_BACKLOG 1024
 /* Connections accepted per wake-up, so that a burst of new ones does not starve existing ones. */

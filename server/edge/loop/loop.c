@@ -180,7 +180,7 @@ static void set_bounds(struct loop *l)
 }
 
 int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
-              const struct loop_limits *limits, struct log *log)
+              const struct loop_limits *limits, struct logger *log)
 {
     uint64_t seed;
 

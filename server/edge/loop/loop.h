@@ -74,7 +74,7 @@ struct loop {
     const struct loop_hooks *hooks;
     struct loop_limits limits;
     struct loop_bounds bounds;
-    struct log *log;
+    struct logger *log;
     struct mailbox mailbox;
 
     uv_poll_t wake;
@@ -104,7 +104,7 @@ struct loop {
 
 /* 0 or -ERR_NO_MEMORY, -ERR_IO. index 0 .. 63 are workers. */
 int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
-              const struct loop_limits *limits, struct log *log);
+              const struct loop_limits *limits, struct logger *log);
 /* Runs until loop_close_all was called and everything is closed. */
 void loop_run(struct loop *l);
 /* Closes every handle and connection; loop_run then returns. Loop thread only. */

@@ -73,11 +73,6 @@ static struct label label(struct slice s)
 
 /* ---- those with labels --------------------------------------------------------------------- */
 
-static const char *const verb_names[METER_VERBS] = {
-    [OP_HELLO] = "hello", [OP_PING] = "ping", [OP_GET] = "get",        [OP_PUT] = "put",
-    [OP_DELETE] = "del",  [OP_SCAN] = "scan", [OP_RING] = "ring",      [OP_STATUS] = "status",
-    [OP_PLAN] = "plan",   [OP_JOB] = "job",   [OP_UPGRADE] = "upgrade"};
-
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_FOUND] = "not_found",
                                                           [METER_NO_QUORUM] = "no_quorum",
@@ -90,11 +85,6 @@ static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_CORRUPT] = "corrupt",
                                                           [METER_BAD_REQUEST] = "bad_request",
                                                           [METER_ERROR] = "error"};
-
-static bool is_data(uint32_t verb)
-{
-    return verb == OP_GET || verb == OP_PUT || verb == OP_DELETE || verb == OP_SCAN;
-}
 
 /* Sum over all workers of the meter at `offset` in struct meters. */
 static uint64_t sum(const struct control *c, size_t offset)
@@ -116,8 +106,8 @@ static void write_requests(struct page *p, const char *name)
             uint64_t n = sum(p->c, offsetof(struct meters, answers[0][0]) +
                                        (verb * METER_OUTCOMES + o) * sizeof(meter));
 
-            if (n > 0 || is_data(verb))
-                put(p, "%s{verb=\"%s\",outcome=\"%s\"} %" PRIu64 "\n", name, verb_names[verb],
+            if (n > 0 || op_touches_records((enum wire_op)verb))
+                put(p, "%s{verb=\"%s\",outcome=\"%s\"} %" PRIu64 "\n", name, op_table[verb].label,
                     outcome_names[o], n);
         }
 }
@@ -131,22 +121,22 @@ static void write_times_of(struct page *p, const char *name, uint32_t verb)
         for (; b < METER_BUCKETS && meter_bucket_us(b) < 1ull << e; b++)
             n += sum(p->c, offsetof(struct meters, took[0][0]) +
                                (verb * METER_BUCKETS + b) * sizeof(meter));
-        put(p, "%s_bucket{verb=\"%s\",le=\"%.9g\"} %" PRIu64 "\n", name, verb_names[verb],
+        put(p, "%s_bucket{verb=\"%s\",le=\"%.9g\"} %" PRIu64 "\n", name, op_table[verb].label,
             (double)(1ull << e) / 1e6, n);
     }
     for (; b < METER_BUCKETS; b++)
         n += sum(p->c,
                  offsetof(struct meters, took[0][0]) + (verb * METER_BUCKETS + b) * sizeof(meter));
     total_us = sum(p->c, offsetof(struct meters, took_us[0]) + verb * sizeof(meter));
-    put(p, "%s_bucket{verb=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", name, verb_names[verb], n);
-    put(p, "%s_sum{verb=\"%s\"} %.6f\n", name, verb_names[verb], (double)total_us / 1e6);
-    put(p, "%s_count{verb=\"%s\"} %" PRIu64 "\n", name, verb_names[verb], n);
+    put(p, "%s_bucket{verb=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", name, op_table[verb].label, n);
+    put(p, "%s_sum{verb=\"%s\"} %.6f\n", name, op_table[verb].label, (double)total_us / 1e6);
+    put(p, "%s_count{verb=\"%s\"} %" PRIu64 "\n", name, op_table[verb].label, n);
 }
 
 static void write_times(struct page *p, const char *name)
 {
     for (uint32_t verb = 1; verb < METER_VERBS; verb++)
-        if (is_data(verb))
+        if (op_touches_records((enum wire_op)verb))
             write_times_of(p, name, verb);
 }
 

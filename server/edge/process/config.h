@@ -3,8 +3,8 @@
 #define QUOIT_EDGE_CONFIG_H
 
 #include "server/core/membership/form.h"
-#include "server/edge/process/address.h"
 #include "server/edge/process/log.h"
+#include "server/edge/process/sockaddr.h"
 
 #define CONFIG_WHY_BYTES 512
 #define CONFIG_ADDRESSES_MAX FORM_NODES_MAX

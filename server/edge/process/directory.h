@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_DIRECTORY_H
 
 #include "proto/wire.h"
-#include "server/edge/process/address.h"
+#include "server/edge/process/sockaddr.h"
 #include <pthread.h>
 
 /* Nodes that one process can number in its lifetime: members of rings, and some candidates. The

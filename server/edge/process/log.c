@@ -29,13 +29,13 @@ _Static_assert(LOG_LINE_BYTES <= PIPE_BUF, "a line could wait for its reader");
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
 
-void log_init(struct log *log, enum log_level level, int fd)
+void log_init(struct logger *log, enum log_level level, int fd)
 {
-    *log = (struct log){.level = level, .fd = fd};
+    *log = (struct logger){.level = level, .fd = fd};
     pthread_mutex_init(&log->lock, NULL);
 }
 
-void log_deinit(struct log *log)
+void log_deinit(struct logger *log)
 {
     pthread_mutex_destroy(&log->lock);
 }
@@ -71,7 +71,7 @@ static uint64_t monotonic_ms(void)
 
 /* Whether a line with this text may pass; *ret_held = lines held back before it. Texts beyond the
  * table always pass. Called with the lock held. */
-static bool log_admit(struct log *log, const char *msg, uint32_t *ret_held)
+static bool log_admit(struct logger *log, const char *msg, uint32_t *ret_held)
 {
     uint64_t now_ms = monotonic_ms();
     struct log_repeat *r = NULL;
@@ -160,7 +160,7 @@ static bool takes_line(int fd, int wait_ms)
 }
 
 /* False: lost. */
-static bool write_line(struct log *log, const struct line *l)
+static bool write_line(struct logger *log, const struct line *l)
 {
     char out[LOG_LINE_BYTES];
     size_t n;
@@ -173,7 +173,7 @@ static bool write_line(struct log *log, const struct line *l)
     return write(log->fd, out, n) >= 0;
 }
 
-void log_write(struct log *log, enum log_level level, const char *msg, const char *fmt, ...)
+void log_write(struct logger *log, enum log_level level, const char *msg, const char *fmt, ...)
 {
     char fields[LOG_LINE_BYTES];
     struct line line = {.level = level, .msg = msg, .fmt = fmt, .fields = fields};

@@ -35,7 +35,7 @@ struct log_repeat {
     uint32_t n;
 };
 
-struct log {
+struct logger {
     pthread_mutex_t lock;
     enum log_level level;
     enum log_format format;
@@ -45,8 +45,8 @@ struct log {
 };
 
 /* In logfmt, unless log.format is set before the first line. */
-void log_init(struct log *log, enum log_level level, int fd);
-void log_deinit(struct log *log);
+void log_init(struct logger *log, enum log_level level, int fd);
+void log_deinit(struct logger *log);
 
 /* 0, or -ERR_CONFIG: "error", "warn", "info", "debug". */
 int log_level_parse(const char *text, enum log_level *ret);
@@ -55,7 +55,7 @@ int log_format_parse(const char *text, enum log_format *ret);
 
 /* msg is a literal (it is the key by which repeats are counted). fmt and what follows are the
  * fields, "name=%s ..."; text that came from elsewhere goes through log_text. */
-void log_write(struct log *log, enum log_level level, const char *msg, const char *fmt, ...)
+void log_write(struct logger *log, enum log_level level, const char *msg, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
 /* Writes "quoitd: sentence" on a line of its own. The line is lost unless fd becomes writable

@@ -20,7 +20,7 @@ struct node {
     struct machine machine;                      /* the share that this process may use */
     struct disk disk;                            /* control only, except node_id, boot and name */
     uint64_t start;                              /* random: tells copies of one directory apart */
-    struct log log;                              /* thread-safe */
+    struct logger log;                           /* thread-safe */
     struct store *store;                         /* thread-safe by queue */
     struct directory *directory;                 /* thread-safe */
     struct address client_address, peer_address; /* as advertised */

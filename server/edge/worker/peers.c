@@ -16,7 +16,7 @@
 #include "proto/err.h"
 #include "server/core/membership/belonging.h"
 #include "server/core/value/ring.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
 #include <stdio.h>
@@ -177,8 +177,8 @@ static void slot_dial(struct peer_slot *slot)
     if (!directory_address(wl->node->directory, peer->node, &address))
         address = peer->address;
     slot_set_phase(slot, DIAL_LOOKING_UP);
-    if (lookup_start(&wl->loop.uv, &address, slot->attempt++, on_looked_up, peer->peers, peer->node,
-                     slot->worker) < 0)
+    if (loop_resolve_start(&wl->loop.uv, &address, slot->attempt++, on_looked_up, peer->peers,
+                           peer->node, slot->worker) < 0)
         wait_again(slot);
 }
 

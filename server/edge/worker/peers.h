@@ -4,8 +4,8 @@
 
 #include "server/edge/loop/backoff.h"
 #include "server/edge/loop/conn.h"
-#include "server/edge/process/address.h"
 #include "server/edge/process/directory.h"
+#include "server/edge/process/sockaddr.h"
 #include "server/edge/worker/link.h"
 #include "server/edge/worker/meter.h"
 

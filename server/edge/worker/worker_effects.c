@@ -596,7 +596,7 @@ void worker_effects_submit(struct worker_loop *wl)
 
 static void run_trace(struct worker_loop *wl, const struct effect *e)
 {
-    struct log *log = &wl->node->log;
+    struct logger *log = &wl->node->log;
     uint64_t a = e->u.trace.a, b = e->u.trace.b;
 
     switch (e->u.trace.type) {

@@ -21,7 +21,7 @@
 #include "server/core/value/floor_facts.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/conn.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/question.h"
 #include <assert.h>
@@ -233,7 +233,7 @@ static void take_close(struct worker_loop *wl)
     wl->closing = true;
     listener_stop(&wl->listener);
     peers_stop(&wl->peers);
-    lookup_cancel(&wl->loop.uv);
+    loop_resolve_cancel(&wl->loop.uv);
     loop_close_all(&wl->loop);
 }
 

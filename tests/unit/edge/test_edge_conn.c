@@ -22,7 +22,7 @@ struct peer {
 /* One loop, one connection; the test plays the other end of the socket. */
 struct test {
     struct loop loop;
-    struct log log;
+    struct logger log;
     struct peer *peer; /* NULL once closed */
     int fd;
     unsigned n_frames;
@@ -986,7 +986,7 @@ static void wakes_of_another_thread_arrive_and_coalesce(void **state)
     struct loop_limits limits = {60000, 60000, 60000, 0};
     struct waker w;
     struct loop l;
-    struct log log;
+    struct logger log;
     pthread_t thread;
 
     n_woken = 0;

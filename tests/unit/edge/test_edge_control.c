@@ -7,7 +7,7 @@
 #include "server/edge/control/caller.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/worker/worker_loop.h"
 #include <arpa/inet.h>
@@ -433,7 +433,7 @@ static void a_ring_that_could_not_be_written_is_asked_for_again(void **state)
     }
     membership_driver_close(&r->control.membership);
     control_links_close(&r->control.links);
-    lookup_cancel(&r->control.loop.uv);
+    loop_resolve_cancel(&r->control.loop.uv);
     rig_free(r);
     directory_deinit(&directory);
     buf_deinit(&s.in);

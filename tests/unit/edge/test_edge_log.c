@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 struct fixture {
-    struct log log;
+    struct logger log;
     int fds[2];
     char text[8 * LOG_LINE_BYTES];
 };

@@ -50,7 +50,7 @@ static void a_change_is_small_and_makes_the_same_ring(void **state)
 
     set_up(&s);
     diff(&s, &patch);
-    print_message("a slot of %u changes hands: %zu bytes instead of %zu\n", N_PARTITIONS,
+    print_message("# a slot of %u changes hands: %zu bytes instead of %zu\n", N_PARTITIONS,
                   patch.bytes.len, s.new.len);
     assert_true(patch.bytes.len < s.new.len / 100);
     assert_int_equal(patch.from, 7);

@@ -1,7 +1,7 @@
 /* Looking names up: the answer reaches the loop, and a resolver that never answers keeps nobody. */
 #include "tests/unit/test.h"
 
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include <dlfcn.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -50,7 +50,7 @@ static int start(uv_loop_t *uv, const char *text, struct heard *h)
     struct address address;
 
     assert_int_equal(address_parse(slice_str(text), 0, &address), 0);
-    return lookup_start(uv, &address, 0, on_done, h, 7, 8);
+    return loop_resolve_start(uv, &address, 0, on_done, h, 7, 8);
 }
 
 static void names_are_answered_through_the_loop(void **state)
@@ -98,11 +98,11 @@ static void a_dead_resolver_holds_no_loop(void **state)
     alarm(60); /* a loop that waits for the resolver waits for ever */
     set_dead(true);
     assert_int_equal(uv_loop_init(&uv), 0);
-    for (unsigned i = 0; i < LOOKUPS_MAX; i++)
+    for (unsigned i = 0; i < LOOP_RESOLVES_MAX; i++)
         assert_int_equal(start(&uv, "known:71", &h), 0);
     assert_true(start(&uv, "known:71", &h) < 0); /* the limit */
-    wait_inside((int)LOOKUPS_MAX);
-    lookup_cancel(&uv);
+    wait_inside((int)LOOP_RESOLVES_MAX);
+    loop_resolve_cancel(&uv);
     uv_run(&uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&uv), 0);
     set_dead(false); /* the late answers find nobody */

@@ -1,6 +1,6 @@
-/* address: an address (proto/address.h) as a socket address. */
-#ifndef QUOIT_EDGE_ADDRESS_H
-#define QUOIT_EDGE_ADDRESS_H
+/* sockaddr: an address (proto/address.h) as a socket address. */
+#ifndef QUOIT_EDGE_SOCKADDR_H
+#define QUOIT_EDGE_SOCKADDR_H
 
 #include "proto/address.h"
 #include <sys/socket.h>

@@ -1,5 +1,5 @@
-/* address: an address (proto/address.h) as a socket address. */
-#include "server/edge/process/address.h"
+/* sockaddr: an address (proto/address.h) as a socket address. */
+#include "server/edge/process/sockaddr.h"
 #include "proto/err.h"
 #include <arpa/inet.h>
 #include <netdb.h>

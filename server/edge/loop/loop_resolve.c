@@ -1,18 +1,18 @@
-/* lookup: an address becomes a socket address without blocking the loop.
+/* loop_resolve: an address becomes a socket address without blocking the loop.
  *
  * proto/resolve calls the system's resolver in a thread; one async handle per lookup brings the
  * result to the loop. The requester may be gone by then, so it is identified by two numbers, not by
  * a pointer. The loops have no other async handles, so uv_walk finds the lookups.
  */
-#include "server/edge/loop/lookup.h"
+#include "server/edge/loop/loop_resolve.h"
 #include "proto/err.h"
 #include "proto/resolve.h"
 #include <stdlib.h>
 
-struct lookup {
+struct loop_resolve {
     uv_async_t async; /* first */
     struct resolve *question;
-    lookup_done *done;
+    loop_resolve_done *done;
     void *ctx;
     uint32_t a, b;
     unsigned attempt;
@@ -23,7 +23,7 @@ static void on_closed(uv_handle_t *handle)
     free(handle);
 }
 
-static void let_go(struct lookup *lookup)
+static void let_go(struct loop_resolve *lookup)
 {
     if (lookup->question)
         resolve_drop(lookup->question);
@@ -42,7 +42,7 @@ static const struct sockaddr *nth(const struct addrinfo *list, unsigned attempt)
 
 static void on_answer(uv_async_t *async)
 {
-    struct lookup *lookup = (struct lookup *)async;
+    struct loop_resolve *lookup = (struct loop_resolve *)async;
     struct resolve *question = lookup->question;
     const struct addrinfo *list;
     int status;
@@ -69,18 +69,18 @@ static void count_one(uv_handle_t *handle, void *n)
 static void cancel_one(uv_handle_t *handle, void *unused)
 {
     if (handle->type == UV_ASYNC && !uv_is_closing(handle))
-        let_go((struct lookup *)handle);
+        let_go((struct loop_resolve *)handle);
 }
 
-void lookup_cancel(uv_loop_t *uv)
+void loop_resolve_cancel(uv_loop_t *uv)
 {
     uv_walk(uv, cancel_one, NULL);
 }
 
 /* ---- starting ------------------------------------------------------------------------------ */
 
-int lookup_start(uv_loop_t *uv, const struct address *address, unsigned attempt, lookup_done *done,
-                 void *ctx, uint32_t a, uint32_t b)
+int loop_resolve_start(uv_loop_t *uv, const struct address *address, unsigned attempt,
+                       loop_resolve_done *done, void *ctx, uint32_t a, uint32_t b)
 {
     struct sockaddr_storage ss;
     socklen_t len;
@@ -91,9 +91,9 @@ int lookup_start(uv_loop_t *uv, const struct address *address, unsigned attempt,
         return 0;
     }
     uv_walk(uv, count_one, &n);
-    if (n >= LOOKUPS_MAX)
+    if (n >= LOOP_RESOLVES_MAX)
         return -ERR_OVERLOADED;
-    struct lookup *lookup = calloc(1, sizeof(*lookup));
+    struct loop_resolve *lookup = calloc(1, sizeof(*lookup));
     if (!lookup || uv_async_init(uv, &lookup->async, on_answer) < 0) {
         free(lookup);
         return -ERR_NO_MEMORY;
