@@ -1,4 +1,5 @@
-/* loop_resolve: an address becomes a socket address without blocking the loop. See loop_resolve.c. */
+/* loop_resolve: an address becomes a socket address without blocking the loop. See
+ * loop_resolve.c. */
 #ifndef QUOIT_EDGE_LOOP_RESOLVE_H
 #define QUOIT_EDGE_LOOP_RESOLVE_H
 
