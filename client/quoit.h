@@ -13,37 +13,37 @@
  *         fwrite(r.value, 1, r.value_len, stdout);
  *     quoit_free(q);
  *
- * One handle is one event loop, driven by the thread that calls it: nothing happens behind your
- * back, and nothing happens unless you call. Asynchronous calls (quoit_x_async) queue a request and
- * return; their callbacks run inside quoit_poll. Blocking calls (quoit_x) are the same request and
- * a loop of polls; callbacks of other requests may run meanwhile. A handle is NOT thread-safe: use
- * one per thread. Different handles share nothing. Requests under way together have no order: of
- * two asynchronous puts of one key, either may be the one that stays.
+ * A handle is an event loop that runs only inside your calls, in the calling thread. Asynchronous
+ * calls (quoit_x_async) queue a request and return; their callbacks run inside quoit_poll. Blocking
+ * calls (quoit_x) queue the same request and poll until it ends; callbacks of other requests may
+ * run meanwhile. A handle is NOT thread-safe: use one per thread. Handles share nothing. Requests
+ * in flight together have no order: of two asynchronous puts of one key, either may win.
  *
- * A process that was forked needs handles of its own. Those that it inherited refuse every request
- * and quoit_poll with -QUOIT_ERR_BAD_REQUEST there; quoit_free gives their memory and descriptors
- * back, runs no callbacks, and changes nothing for the process that made them. A handle that was in
- * a call at the moment of the fork, in another thread or because a callback forked, stays as it is.
- * What a callback forked must not return from it, but end or exec there: it would go on with the
- * sockets of its parent.
+ * After fork, the child needs handles of its own. In the child, an inherited handle refuses every
+ * request and quoit_poll with -QUOIT_ERR_BAD_REQUEST; quoit_free releases its memory and
+ * descriptors, runs no callbacks, and does not affect the parent. A handle that was inside a call
+ * at the moment of the fork (in another thread, or because a callback forked) is not released. A
+ * child that was forked in a callback must exit or exec there: if the callback returned, the child
+ * would go on using its parent's sockets.
  *
- * What the library does by itself, always within the timeout of the call:
- *   - connects when needed, and again after a loss, with jittered exponential back-off;
- *   - learns the cluster's ring and sends a request straight to the primary owner of its key, or to
- *     another owner, or to any endpoint (`direct` turns this off);
- *   - moves a get, scan, ping or ring on to another node when a connection is lost, a node does not
- *     answer for a third of the timeout, or refuses with OVERLOADED, NOT_READY, SHUTTING_DOWN,
- *     TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY (these with back-off), and, a few times only, with
- *     NO_QUORUM; the same with a put or del that was certainly not sent, or was refused so;
- *   - NEVER sends a put or del a second time that may have been received: the call ends with
- *     QUOIT_ERR_UNKNOWN_OUTCOME, and it may have been stored or may still be. QUOIT_REPEAT in the
- *     options of the call allows it, where writing the same value twice does no harm. The same
- *     holds for changes of the cluster (quoit_plan, quoit_job, quoit_upgrade), and nothing allows
- *     it there.
+ * Within the timeout of a call, the library:
+ *   - connects when needed, and reconnects after a loss with jittered exponential back-off;
+ *   - learns the cluster's ring and sends a request to the primary owner of its key, else to
+ *     another owner, else to any endpoint (`direct` turns this off);
+ *   - retries a get, scan, ping or ring on another node when the connection is lost or the node is
+ *     silent for a third of the timeout; with back-off when the node refuses with OVERLOADED,
+ *     NOT_READY, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times only
+ *     after NO_QUORUM;
+ *   - retries a put or del in the same way if it was certainly not sent, or got such a refusal;
+ *   - NEVER resends a put or del that may have been received: the call ends with
+ *     QUOIT_ERR_UNKNOWN_OUTCOME, and the write may have been stored or may still be. Where writing
+ *     the same value twice does no harm, QUOIT_REPEAT in the call's options allows resending.
+ *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade) are not resent either, even
+ *     with QUOIT_REPEAT.
  *
- * Failures are negative: -QUOIT_ERR_x, 0 is success, QUOIT_NOT_FOUND (positive) is a result. Bytes
- * in a result are borrowed: in a callback until it returns, after a blocking call until the next
- * call with the same handle.
+ * Calls return 0 for success, QUOIT_NOT_FOUND (positive) for a missing key, and -QUOIT_ERR_x for a
+ * failure. Bytes in a result are borrowed: in a callback until it returns, after a blocking call
+ * until the next call with the same handle.
  */
 #ifndef QUOIT_H
 #define QUOIT_H
@@ -59,6 +59,15 @@ extern "C" {
 #ifndef QUOIT_API
 #define QUOIT_API __attribute__((visibility("default")))
 #endif
+
+/* Version of this header; quoit_version_string returns that of the library that is loaded. */
+#define QUOIT_VERSION "0.2.0"
+#define QUOIT_VERSION_MAJOR 0
+#define QUOIT_VERSION_MINOR 2
+#define QUOIT_VERSION_PATCH 0
+/* For #if: 1.2.3 is 10203. Not defined by the header of 0.1.0. */
+#define QUOIT_VERSION_NUMBER                                                                       \
+    (QUOIT_VERSION_MAJOR * 10000 + QUOIT_VERSION_MINOR * 100 + QUOIT_VERSION_PATCH)
 
 #define QUOIT_KEY_BYTES_MAX 400u         /* key and sort key together */
 #define QUOIT_VALUE_BYTES_MAX (8u << 20) /* one value */
@@ -76,7 +85,7 @@ extern "C" {
 /* The same numbers as on the wire; calls return them negated. */
 enum quoit_error {
     QUOIT_ERR_INTERNAL = 1,
-    QUOIT_ERR_BAD_REQUEST = 2,   /* an argument, or a call inside a callback or after fork */
+    QUOIT_ERR_BAD_REQUEST = 2,   /* bad argument; call inside a callback or after fork */
     QUOIT_ERR_UNSUPPORTED = 3,   /* the node speaks another version */
     QUOIT_ERR_KEY_TOO_LARGE = 4, /* limit and actual in the result */
     QUOIT_ERR_KEY_EMPTY = 5,
@@ -85,7 +94,7 @@ enum quoit_error {
     QUOIT_ERR_UNKNOWN_BUCKET = 8,
     QUOIT_ERR_OVERLOADED = 9,
     QUOIT_ERR_TOO_MANY_CONNECTIONS = 10,
-    QUOIT_ERR_DEADLINE = 11,        /* no answer in time; nothing was written */
+    QUOIT_ERR_DEADLINE = 11,        /* no reply in time; nothing was written */
     QUOIT_ERR_UNKNOWN_OUTCOME = 12, /* put, del: may have been stored, or may still be */
     QUOIT_ERR_NO_QUORUM = 13,       /* too few replicas are up; nothing was written */
     QUOIT_ERR_NO_SPACE = 14,        /* writes are refused; reads and deletes work */
@@ -100,24 +109,24 @@ enum quoit_error {
     QUOIT_ERR_NO_MEMORY = 23,
     QUOIT_ERR_IO = 24,
     QUOIT_ERR_UNREACHABLE = 25, /* no node could be reached; nothing was sent */
-    QUOIT_ERR_CLOSED = 26,      /* the handle was freed before the answer; nothing was sent */
+    QUOIT_ERR_CLOSED = 26,      /* the handle was freed before the reply; nothing was sent */
     QUOIT_ERR_FORMAT = 27,
     QUOIT_ERR_IN_USE = 28,
     QUOIT_ERR_CONFIG = 29, /* quoit_new: the configuration is not valid */
-    QUOIT_ERR_FULL = 30,   /* max_requests or max_bytes are under way: poll, then try again */
+    QUOIT_ERR_FULL = 30,   /* max_requests or max_bytes are in flight: poll, then retry */
     QUOIT_ERR_SLOW = 31,
     QUOIT_ERR_SUSPECT = 32,
     QUOIT_ERR_STALE_PLAN = 33, /* another plan was committed since this one was made */
     QUOIT_ERR_REFUSED = 34,    /* by a safety check; nothing was changed */
     QUOIT_ERR_NO_JOB = 35,
-    QUOIT_ERR_LEVEL = 36 /* the cluster's level is none that the node, or all of its nodes, know */
+    QUOIT_ERR_LEVEL = 36 /* the node, or some member, does not know the cluster level */
 };
 
-/* Name ("NO_QUORUM", "NOT_FOUND") and sentence of what a call returned; static storage. Numbers of
- * enum quoit_error will do as well, but for QUOIT_ERR_INTERNAL: 1 is QUOIT_NOT_FOUND. */
+/* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive
+ * numbers of enum quoit_error work too, except QUOIT_ERR_INTERNAL: 1 means QUOIT_NOT_FOUND. */
 QUOIT_API const char *quoit_error_name(int code);
 QUOIT_API const char *quoit_error_text(int code);
-/* "0.1.0" */
+/* Version of the library that is loaded, in the form of QUOIT_VERSION. */
 QUOIT_API const char *quoit_version_string(void);
 
 /* ---- the handle ---------------------------------------------------------------------------- */
@@ -129,21 +138,21 @@ struct quoit_jobs;
 
 /* How many replicas must have synced a write, or answered a read. */
 enum quoit_level {
-    QUOIT_LEVEL_DEFAULT = 0, /* the handle's, and there: quorum */
+    QUOIT_LEVEL_DEFAULT = 0, /* in options: the handle's level; in quoit_config: quorum */
     QUOIT_ONE = 1,
     QUOIT_QUORUM = 2,
     QUOIT_ALL = 3
 };
 
-/* Always set by quoit_config_init first, so that new fields get their defaults. */
+/* Always call quoit_config_init first, so that fields added later get their defaults. */
 struct quoit_config {
     const char *endpoints;  /* "host:port,..."; [::1]:port for IPv6; default 127.0.0.1:7400 */
-    uint32_t timeout_ms;    /* of a call, unless its options say otherwise; default 5000 */
-    enum quoit_level level; /* likewise; default quorum */
+    uint32_t timeout_ms;    /* timeout of a call whose options set none; default 5000 */
+    enum quoit_level level; /* level of a call whose options set none; default quorum */
     bool direct;            /* use exactly the endpoints given: no ring, no routing */
-    uint32_t connections;   /* to each node; default 1 */
-    uint32_t max_requests;  /* under way at once; default 4096; beyond: -QUOIT_ERR_FULL */
-    size_t max_bytes;       /* of keys and values under way; default 32 MiB */
+    uint32_t connections;   /* connections to each node; default 1 */
+    uint32_t max_requests;  /* requests in flight; default 4096; beyond: -QUOIT_ERR_FULL */
+    size_t max_bytes;       /* bytes of keys and values in flight; default 32 MiB */
     const char *client;     /* name for the nodes' logs, at most 64 characters of printable ASCII;
                                default "libquoit <version>" */
     void *reserved[4];
@@ -151,22 +160,22 @@ struct quoit_config {
 
 QUOIT_API void quoit_config_init(struct quoit_config *config);
 
-/* Copies the configuration; connects to nothing yet. If the process has left SIGPIPE at its
- * default, it is set to be ignored: writing to a lost connection must be an error and not the end.
- * 0, -QUOIT_ERR_CONFIG, -QUOIT_ERR_NO_MEMORY. */
+/* Makes a handle. Copies the configuration and connects to nothing yet. If SIGPIPE has its default
+ * action, it is set to be ignored, so that writing to a lost connection does not end the process.
+ * Returns 0, -QUOIT_ERR_CONFIG or -QUOIT_ERR_NO_MEMORY. */
 QUOIT_API int quoit_new(const struct quoit_config *config, struct quoit **ret);
 
-/* Closes all connections. Callbacks of requests under way run first, with -QUOIT_ERR_CLOSED, or
- * -QUOIT_ERR_UNKNOWN_OUTCOME for a write that was sent; what they queue is refused so. Not from a
- * callback. Accepts NULL. */
+/* Closes all connections and frees the handle. Callbacks of pending requests run first, with
+ * -QUOIT_ERR_CLOSED, or -QUOIT_ERR_UNKNOWN_OUTCOME for a write that was sent; requests that they
+ * queue are refused with -QUOIT_ERR_CLOSED. Must not be called from a callback. Accepts NULL. */
 QUOIT_API void quoit_free(struct quoit *q);
 
-/* Sends what is queued, waits until at least one callback has run or timeout_ms has passed (0: does
- * not wait; negative: waits as long as requests are under way), and returns how many callbacks ran.
- * -QUOIT_ERR_BAD_REQUEST inside a callback. */
+/* Sends queued requests, waits until at least one callback has run or timeout_ms has passed (0: no
+ * wait; negative: as long as requests are pending), and returns the number of callbacks that ran.
+ * Returns -QUOIT_ERR_BAD_REQUEST inside a callback. */
 QUOIT_API int quoit_poll(struct quoit *q, int timeout_ms);
 
-/* Requests whose callbacks have not run yet. */
+/* Number of requests whose callbacks have not run yet. */
 QUOIT_API size_t quoit_pending(const struct quoit *q);
 
 /* For other event loops: call quoit_poll(q, 0) when this descriptor is readable, and after at most
@@ -176,16 +185,15 @@ QUOIT_API int quoit_wait_ms(struct quoit *q);
 
 /* ---- results ------------------------------------------------------------------------------- */
 
-/* How results grow. Programs own the memory of struct quoit_result, quoit_record and quoit_options,
- * also programs that were compiled long ago, so these three keep their size for ever. What a newer
- * call tells stands in a struct of its own, which begins with its size. The program sets the size
- * before the call:
+/* How results grow. Programs allocate struct quoit_result, quoit_record and quoit_options, so these
+ * three never change their size: old binaries depend on it. A newer call returns its data in a
+ * struct of its own, whose first field is its size. The program sets the size before the call:
  *
  *     struct quoit_upgrade u = {.size = sizeof(u)};
  *
  * Later versions add fields at the end of such a struct. The library writes no more bytes than the
  * size says, and sets fields that it does not know itself to zero. Structs in a list keep their
- * size; what is to be told of them later comes as another list. */
+ * size; new data about them comes as another list. */
 
 /* When and by whom a record was written; compare hlc, then actor. */
 struct quoit_version {
@@ -206,11 +214,11 @@ struct quoit_record {
 /* Fields that the call does not fill are zero. */
 struct quoit_result {
     int code;                     /* 0, QUOIT_NOT_FOUND or -QUOIT_ERR_x: what the call returns */
-    const char *text;             /* what went wrong, in a sentence; never NULL, "" on success */
+    const char *text;             /* the failure in a sentence; never NULL, "" on success */
     const char *node;             /* address that answered, or was tried last; never NULL */
-    uint64_t limit, actual;       /* where a limit was exceeded: the limit, and what was given */
+    uint64_t limit, actual;       /* where a limit was exceeded: the limit, the actual size */
     uint32_t attempts;            /* times the request was sent; 0: never */
-    uint32_t replicas;            /* get: answers counted; put, del: replicas that had synced it */
+    uint32_t replicas;            /* get: replies counted; put, del: replicas that had synced it */
     struct quoit_version version; /* get: of the value, or of its deletion; put, del: written */
 
     const void *value; /* get */
@@ -229,8 +237,8 @@ struct quoit_result {
     uint64_t epoch;        /* ring */
     uint32_t n_partitions; /* ring */
 
-    /* Each lives until the next one of its kind of this handle; that of a blocking call until the
-     * next one of a blocking call. */
+    /* Each is valid until the handle's next result of the same kind. One that a blocking call
+     * returned is valid until the next blocking call that returns this kind. */
     const struct quoit_status *status;
     const struct quoit_plan *plan;
     const struct quoit_jobs *jobs; /* job */
@@ -242,7 +250,7 @@ typedef void (*quoit_callback)(struct quoit *q, const struct quoit_result *resul
 /* ---- requests ------------------------------------------------------------------------------ */
 
 enum quoit_flag {
-    QUOIT_REPEAT = 1,   /* put, del: may be sent again after a loss: twice does no harm */
+    QUOIT_REPEAT = 1,   /* put, del: may be resent after a loss; writing twice is harmless */
     QUOIT_FAIL_FAST = 2 /* UNREACHABLE as soon as every node has failed once, not at the timeout */
 };
 
@@ -251,14 +259,14 @@ struct quoit_options {
     enum quoit_level level;
     uint32_t timeout_ms; /* 0: the handle's; at most QUOIT_TIMEOUT_MS_MAX */
     uint32_t flags;      /* enum quoit_flag */
-    uint32_t lane;       /* 1 + index of the connection to use of those to a node; 0: any */
+    uint32_t lane;       /* which of the connections to a node to use, from 1; 0: any */
     uint32_t bucket;     /* 0: the default bucket */
     const void *sort_key;
     size_t sort_key_len;
 };
 
-/* Each copies what it is given, queues the request and returns 0, or a failure without ever running
- * the callback: -QUOIT_ERR_FULL, -QUOIT_ERR_NO_MEMORY, -QUOIT_ERR_KEY_EMPTY,
+/* Each call copies its arguments, queues the request and returns 0, or fails and never runs the
+ * callback: -QUOIT_ERR_FULL, -QUOIT_ERR_NO_MEMORY, -QUOIT_ERR_KEY_EMPTY,
  * -QUOIT_ERR_KEY_TOO_LARGE, -QUOIT_ERR_VALUE_TOO_LARGE, -QUOIT_ERR_BAD_REQUEST. Otherwise the
  * callback (may be NULL) runs exactly once, at the timeout at the latest. */
 QUOIT_API int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
@@ -273,19 +281,19 @@ QUOIT_API int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
 /* Asks any endpoint. */
 QUOIT_API int quoit_ping_async(struct quoit *q, const struct quoit_options *options,
                                quoit_callback callback, void *ctx);
-/* One page of a partition, 0 .. n_partitions - 1 of the ring known (call quoit_ring first). cursor
- * as a page before returned it, or NULL, 0. page_bytes 0: as much as a node gives (256 KiB; a page
- * holds at least one record whatever its size). */
+/* Reads one page of a partition, 0 .. n_partitions - 1 (call quoit_ring first). cursor: as the
+ * previous page returned it, or NULL and 0 for the first page. page_bytes 0: the node's largest
+ * page, 256 KiB. A page holds at least one record, however large the record is. */
 QUOIT_API int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor,
                                size_t cursor_len, uint32_t page_bytes,
                                const struct quoit_options *options, quoit_callback callback,
                                void *ctx);
-/* Fetches the ring, for quoit_locate and quoit_scan. Routing does it by itself. */
+/* Fetches the ring, for quoit_locate and quoit_scan. Routing fetches it by itself. */
 QUOIT_API int quoit_ring_async(struct quoit *q, const struct quoit_options *options,
                                quoit_callback callback, void *ctx);
 
-/* The same, waiting. Return result->code; `ret` may be NULL. Its bytes live until the next call
- * with this handle. -QUOIT_ERR_BAD_REQUEST inside a callback. */
+/* The blocking forms. They return the result's code, or -QUOIT_ERR_BAD_REQUEST inside a callback.
+ * `ret` may be NULL; its bytes are valid until the next call with this handle. */
 QUOIT_API int quoit_get(struct quoit *q, const void *key, size_t key_len,
                         const struct quoit_options *options, struct quoit_result *ret);
 QUOIT_API int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value,
@@ -301,20 +309,20 @@ QUOIT_API int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor
 QUOIT_API int quoit_ring(struct quoit *q, const struct quoit_options *options,
                          struct quoit_result *ret);
 
-/* ---- how the cluster is --------------------------------------------------------------------- */
+/* ---- status of the cluster ------------------------------------------------------------------ */
 
 enum quoit_verdict {
     QUOIT_HEALTHY = 1,    /* every partition has all its replicas, nothing is wrong */
     QUOIT_DEGRADED = 2,   /* something is wrong; everything can be read and written at quorum */
-    QUOIT_UNAVAILABLE = 3 /* some partitions cannot */
+    QUOIT_UNAVAILABLE = 3 /* some partitions cannot be read or written at quorum */
 };
 
 enum quoit_state {
-    QUOIT_UNHEARD = 0, /* since the answering node started */
+    QUOIT_UNHEARD = 0, /* not heard from since the answering node started */
     QUOIT_UP = 1,
-    QUOIT_SUSPECT = 2, /* for a second or so; counts as up */
+    QUOIT_SUSPECT = 2, /* suspected to be down, for about a second; counts as up */
     QUOIT_DOWN = 3,
-    QUOIT_STOPPED = 4 /* it said goodbye */
+    QUOIT_STOPPED = 4 /* it announced its shutdown */
 };
 
 struct quoit_member {
@@ -324,24 +332,24 @@ struct quoit_member {
     const char *software;      /* "": not known */
     uint32_t weight;
     enum quoit_state state;
-    uint64_t state_ms; /* for so long */
-    int64_t heard_ms;  /* so long ago the answering node has heard it; -1: never */
+    uint64_t state_ms; /* time in this state */
+    int64_t heard_ms;  /* time since the answering node last heard from it; -1: never */
     bool candidate;    /* in no ring yet: it holds nothing */
     bool voter;
     uint32_t n_slots, n_joining; /* replicas that it holds; of these, those being filled */
-    uint64_t boot;               /* starts of its data directory */
-    bool has_load;               /* what follows is known: what it said last, some seconds ago */
+    uint64_t boot;               /* number of starts on its data directory */
+    bool has_load;               /* the fields below are set, from its last report (seconds old) */
     uint64_t n_keys, n_bytes;    /* records, deleted ones included; bytes of its data file */
-    uint64_t ops_per_s, p99_us;  /* of clients' requests answered by it */
-    uint32_t disk_percent;       /* used of what writes may take; 100: they are refused */
-    bool no_space, clock_off;    /* takes no writes for want of space; of clients, for its clock */
-    bool hangs;                  /* a thread of it, or its disk, does not answer */
-    bool behind;                 /* it was away, or full, and lacks what was written meanwhile */
+    uint64_t ops_per_s, p99_us;  /* rate and latency of the client requests that it answers */
+    uint32_t disk_percent;       /* used share of the space for writes; 100: writes are refused */
+    bool no_space, clock_off;    /* refuses writes: disk full; clients' writes: clock wrong */
+    bool hangs;                  /* one of its threads, or its disk, does not respond */
+    bool behind;                 /* it lacks the writes of a time when it was away or full */
 };
 
 struct quoit_problem {
-    uint32_t kind;                     /* as in proto/README.md; 0: of a newer version */
-    const struct quoit_member *member; /* NULL: of none */
+    uint32_t kind;                     /* as in proto/README.md; 0: a kind of a newer version */
+    const struct quoit_member *member; /* NULL: the problem is not one member's */
     const char *text, *advice;
 };
 
@@ -350,14 +358,14 @@ struct quoit_replica {
     const struct quoit_member *member;
     uint64_t incarnation;
     bool joining; /* being filled: serves nothing yet */
-    bool counted; /* what follows is known: of the answering node's replicas only */
-    uint64_t n_records, n_tombstones; /* deleted ones included; and those of them */
-    uint64_t digest;                  /* of its records: the same where replicas agree */
+    bool counted; /* the fields below are set: only for the answering node's replicas */
+    uint64_t n_records, n_tombstones; /* records, deleted ones included; deleted ones */
+    uint64_t digest;                  /* hash of its records: equal where replicas agree */
 };
 
 struct quoit_partition {
     uint32_t fence;
-    uint32_t primary; /* slot */
+    uint32_t primary; /* slot of the primary replica */
     uint32_t n_live;  /* replicas that serve, on members that are up */
     uint32_t n_replicas;
     struct quoit_replica replicas[QUOIT_OWNERS_MAX]; /* in order of slot */
@@ -369,19 +377,20 @@ struct quoit_status {
     const char *text; /* the verdict in a sentence */
     uint8_t node_id[16], cluster_id[16];
     uint64_t epoch;
-    uint32_t n_partitions, n_replicas;        /* that each is to have */
-    uint32_t n_up;                            /* members */
-    uint32_t n_by_live[QUOIT_OWNERS_MAX + 1]; /* partitions with so many live replicas */
+    uint32_t n_partitions, n_replicas;        /* n_replicas: wanted for each partition */
+    uint32_t n_up;                            /* members that are up */
+    uint32_t n_by_live[QUOIT_OWNERS_MAX + 1]; /* [i]: partitions with i live replicas */
     uint32_t n_no_quorum, n_no_write;         /* partitions that cannot be read, or written */
     size_t n_members, n_problems, n_candidates;
     const struct quoit_member *members;
-    const struct quoit_member *candidates; /* those that are up */
+    const struct quoit_member *candidates; /* only candidates that are up */
     const struct quoit_problem *problems;
     const struct quoit_partition *partitions; /* [n_partitions], or NULL unless asked for */
-    uint32_t level, level_possible; /* of the cluster: see quoit_upgrade; 0: of an older node */
+    uint32_t level, level_possible;           /* see quoit_upgrade; 0: the node is too old to say */
 };
 
-/* Asks any endpoint; with `partitions`, for who holds what as well (some hundred KiB). */
+/* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred
+ * KiB). */
 QUOIT_API int quoit_status_async(struct quoit *q, bool partitions,
                                  const struct quoit_options *options, quoit_callback callback,
                                  void *ctx);
@@ -392,37 +401,37 @@ QUOIT_API int quoit_status(struct quoit *q, bool partitions, const struct quoit_
 
 enum quoit_change_kind {
     QUOIT_CHANGE_ADD = 1,    /* a candidate becomes a member */
-    QUOIT_CHANGE_DRAIN = 2,  /* a member gives up all that it holds, then leaves */
-    QUOIT_CHANGE_REMOVE = 3, /* one that is down leaves; its replicas are made anew from others */
+    QUOIT_CHANGE_DRAIN = 2,  /* a member hands over all its replicas, then leaves */
+    QUOIT_CHANGE_REMOVE = 3, /* a member that is down leaves; its replicas are rebuilt */
     QUOIT_CHANGE_WEIGHT = 4,
-    QUOIT_CHANGE_REPLACE = 5 /* one that is down leaves, a candidate gets what it had */
+    QUOIT_CHANGE_REPLACE = 5 /* a member that is down leaves; a candidate gets its slots */
 };
 
 struct quoit_change {
     enum quoit_change_kind kind;
     const char *node; /* name, or id as 32 hexadecimal digits */
     const char *by;   /* REPLACE: the candidate; else NULL */
-    uint32_t weight;  /* WEIGHT: the new one; ADD: 0 = the one that it was started with */
+    uint32_t weight;  /* WEIGHT: the new weight; ADD: 0 = the node's own --weight */
 };
 
 /* What a plan means for one node. */
 struct quoit_share {
     uint8_t id[16];
     const char *name, *zone;
-    uint32_t weight; /* as wished; 0: it leaves */
+    uint32_t weight; /* requested weight; 0: the node leaves */
     bool joins, up;
-    bool leaving;                       /* it was to leave before, and this plan does not name it */
+    bool leaving;                       /* was already to leave; this plan does not name it */
     uint32_t slots_before, slots_after; /* replicas of partitions */
     uint64_t bytes_before, bytes_after; /* estimated */
     uint32_t n_in, n_out;               /* slots that are copied to it, and from it */
     uint64_t disk_bytes;                /* 0: not known */
-    uint64_t disk_used_bytes, disk_peak_bytes; /* now; while the plan is carried out, at most */
+    uint64_t disk_used_bytes, disk_peak_bytes; /* used now; peak while the plan runs */
 };
 
 enum quoit_step_kind {
-    QUOIT_STEP_MOVE = 1,    /* from the node that holds the slot and serves it until then */
+    QUOIT_STEP_MOVE = 1,    /* from the slot's holder, which serves it until the move ends */
     QUOIT_STEP_REPLACE = 2, /* in the place of a node that is lost */
-    QUOIT_STEP_GROW = 3     /* a replica more */
+    QUOIT_STEP_GROW = 3     /* an additional replica */
 };
 
 struct quoit_step {
@@ -432,32 +441,34 @@ struct quoit_step {
 };
 
 struct quoit_plan {
-    uint64_t epoch; /* of the ring that it was made for: commits it */
-    uint32_t job;   /* committed, as this job; 0: nothing was changed */
+    uint64_t epoch; /* epoch of the ring that the plan is for; pass it as commit_epoch */
+    uint32_t job;   /* number of the job, if committed; 0: nothing was changed */
     size_t n_shares, n_refusals, n_steps;
     const struct quoit_share *shares;
     const char *const *refusals; /* sentences: why it cannot be committed */
     const struct quoit_step *steps;
-    uint64_t n_bytes;     /* that the steps copy, estimated */
+    uint64_t n_bytes;     /* bytes that the steps copy, estimated */
     uint32_t lower_bound; /* steps that any plan with these shares needs */
     uint32_t n_replicas_before, n_replicas_after;
-    /* Whom the rule of zones burdens most, and with how much of what it would hold without; NULL:
-     * nobody. */
+    /* The node that the zone rule burdens most (NULL: none), and its load in thousandths of the
+     * load that it would have without the rule. */
     const struct quoit_share *zone_share;
     uint32_t zone_permille;
-    uint64_t bytes_per_s; /* that one node is thought to take in */
-    /* The job under way, whose place this plan takes, and how many of its slots have changed hands
-     * or are about to; the others stay where they are but for what this plan moves. NULL: none. */
+    uint64_t bytes_per_s; /* estimated rate at which one node receives data */
+    /* The running job that this plan replaces (NULL: none), and how many of that job's slots have
+     * moved or are about to. Its other slots stay where they are, unless this plan moves them. */
     const struct quoit_job *replaces;
     uint32_t n_replaces_moved;
     uint32_t n_left; /* slots that balancing would move afterwards */
 };
 
-/* What the changes would mean (commit_epoch 0), or their commitment: with the epoch that the plan
- * was told for. No changes: balance what there is. -QUOIT_ERR_STALE_PLAN: another plan was
- * committed since; -QUOIT_ERR_REFUSED: see the refusals of the plan. -QUOIT_ERR_UNKNOWN_OUTCOME, of
- * a commitment only: look with quoit_job. Who asks is noted with the job: this process's user, and
- * the name of the machine. */
+/* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that
+ * plan, commits the changes. With no changes, the plan balances the cluster. The job records who
+ * asked: this process's user and the name of the machine.
+ *
+ * -QUOIT_ERR_STALE_PLAN: another plan was committed meanwhile.
+ * -QUOIT_ERR_REFUSED: see the refusals of the plan.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a commit only: look with quoit_job. */
 QUOIT_API int quoit_plan_async(struct quoit *q, const struct quoit_change *changes,
                                size_t n_changes, uint64_t commit_epoch,
                                const struct quoit_options *options, quoit_callback callback,
@@ -471,7 +482,7 @@ enum quoit_job_order {
     QUOIT_JOB_PAUSE = 1, /* steps that have begun go on */
     QUOIT_JOB_RESUME = 2,
     QUOIT_JOB_CANCEL = 3, /* steps that have begun are finished, the others dropped */
-    QUOIT_JOB_LIMIT = 4,  /* this and the next: see struct quoit_job */
+    QUOIT_JOB_LIMIT = 4,  /* LIMIT, LEAST, SLOTS set limit_mb_s, least_mb_s, slots_at_once */
     QUOIT_JOB_LEAST = 5,
     QUOIT_JOB_SLOTS = 6
 };
@@ -490,11 +501,11 @@ struct quoit_job {
     const char *text;            /* what was asked for: "add n4 n5" */
     uint64_t begun_ms, ended_ms; /* since 1970; 0: it has not ended */
     uint32_t n_steps;            /* slots that were to change hands */
-    uint64_t n_bytes;            /* that these were thought to hold */
-    uint32_t limit_mb_s;         /* that one node takes in for it; 0: as much as requests allow */
-    uint32_t least_mb_s;         /* however long requests wait, up to the limit; 0: its own least */
-    uint32_t slots_at_once;      /* that one node fills; 0: as many as it can */
-    uint32_t replaced_by;        /* CANCELLED by this job, which took its place; 0: by an order */
+    uint64_t n_bytes;            /* estimated bytes of these slots */
+    uint32_t limit_mb_s;         /* highest rate into one node; 0: as fast as requests allow */
+    uint32_t least_mb_s;         /* rate kept while requests wait, up to the limit; 0: default */
+    uint32_t slots_at_once;      /* slots that one node fills at a time; 0: as many as it can */
+    uint32_t replaced_by;        /* CANCELLED: the job that replaced it; 0: by an order */
     const char *by;              /* who asked for it: "ann@desk"; "": not known */
 };
 
@@ -503,22 +514,22 @@ struct quoit_job_step {
     uint32_t partition, slot;
     const char *from, *to; /* names; GROW: from is "" */
     bool begun;
-    const char *why; /* it does not go on; "": it does */
+    const char *why; /* why the step is waiting; "": it makes progress */
 };
 
 struct quoit_jobs {
     uint64_t epoch;
     size_t n_jobs, n_steps;
     const struct quoit_job *jobs;       /* the last ones, oldest first; only the last may run */
-    const struct quoit_job_step *steps; /* begun, or waiting for something; the first of them */
+    const struct quoit_job_step *steps; /* the first of the steps that have begun or are waiting */
     uint32_t n_left, n_begun;           /* steps of the job that runs */
-    uint32_t n_left_most; /* steps left towards one node, of that which has the most */
-    uint64_t pause_us;    /* slots taken over lately: 99 % served nobody for no longer */
-    const char *why;      /* nothing goes on: why; "": it does, or its steps say more */
+    uint32_t n_left_most;               /* largest number of steps left towards any one node */
+    uint64_t pause_us; /* p99 of the time without service of slots that moved lately */
+    const char *why;   /* why the whole job is waiting; "": it is not, or see its steps */
 };
 
-/* Looks, or gives an order to job `number` (0: the one under way). value: of LIMIT and
- * LEAST, in MB/s, and of SLOTS; 0: the default. */
+/* Lists the jobs (QUOIT_JOB_LOOK), or gives an order to job `number` (0: the running job). value:
+ * MB/s for LIMIT and LEAST, a number of slots for SLOTS; 0: the default. */
 QUOIT_API int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number,
                               uint32_t value, const struct quoit_options *options,
                               quoit_callback callback, void *ctx);
@@ -536,29 +547,28 @@ QUOIT_API int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t nu
 struct quoit_node_levels {
     uint8_t id[16];
     const char *name, *software; /* software: "quoitd 0.2.0"; "": not known */
-    /* The range of levels that the node knows. 0: it has not told the answering node, or it runs
-     * the first version, which says its software and has no levels. */
+    /* The range of levels that the node knows. 0: the answering node has not heard the range, or
+     * the node runs 0.1.0, which reports its software but has no levels. */
     uint32_t least, most;
 };
 
 struct quoit_upgrade {
     size_t size; /* sizeof(struct quoit_upgrade), set by the program */
     uint32_t level;
-    uint32_t possible; /* the highest level that all members have said to know */
-    const struct quoit_node_levels *nodes; /* the members; they live until the next quoit_upgrade */
+    uint32_t possible; /* the highest level that all members report that they know */
+    const struct quoit_node_levels *nodes; /* the members; valid until the next quoit_upgrade */
     size_t n_nodes;
 };
 
-/* Raises the cluster to `level`, or only tells (0). Raising it to the level that it has succeeds.
- * *told is written on success, before the callback runs, so it must stay where it is until then;
- * it may be NULL.
+/* Raises the cluster to `level`; 0 only asks for the levels. Raising to the current level succeeds.
+ * *told is written on success, before the callback runs, so it must stay valid until then; it may
+ * be NULL.
  *
  * -QUOIT_ERR_REFUSED, -QUOIT_ERR_LEVEL, -QUOIT_ERR_NO_QUORUM, -QUOIT_ERR_DEADLINE: the level is
- * what it was, and the text says why. Some nodes may have prepared for the new level all the same,
+ * unchanged, and the text says why. Some nodes may have prepared for the new level all the same,
  * and cannot go back to an older version; the next raise goes on from there.
  * -QUOIT_ERR_UNKNOWN_OUTCOME, of a raise only: ask for the level.
- * -QUOIT_ERR_UNSUPPORTED: the node runs the first version, which has no levels; upgrade all nodes
- * first.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0, which has no levels; upgrade all nodes first.
  * -QUOIT_ERR_BAD_REQUEST: the size was not set. */
 QUOIT_API int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
                                   const struct quoit_options *options, quoit_callback callback,
@@ -585,8 +595,9 @@ struct quoit_place {
     struct quoit_owner owners[QUOIT_OWNERS_MAX]; /* in order of slot; strings as in results */
 };
 
-/* Computed from the ring known, without asking anyone: 0, -QUOIT_ERR_NOT_READY when no ring has
- * been fetched yet (quoit_ring), -QUOIT_ERR_KEY_EMPTY, -QUOIT_ERR_KEY_TOO_LARGE. */
+/* Finds the owners of a key in the ring that the handle has; sends no request. Returns 0,
+ * -QUOIT_ERR_NOT_READY if no ring has been fetched yet (quoit_ring), -QUOIT_ERR_KEY_EMPTY or
+ * -QUOIT_ERR_KEY_TOO_LARGE. */
 QUOIT_API int quoit_locate(struct quoit *q, const void *key, size_t key_len,
                            const struct quoit_options *options, struct quoit_place *ret);
 
