@@ -14,6 +14,7 @@ cc = meson.get_compiler('c')
 fs = import('fs')
 add_project_arguments(
   '-D_GNU_SOURCE',
+  # The server does not include quoit.h, which has the same definition (client/meson.build checks).
   '-DQUOIT_VERSION="@0@"'.format(meson.project_version()),
   '-fvisibility=hidden',
   '-fno-strict-aliasing',
@@ -38,18 +39,11 @@ isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
 zstd_dep = dependency('libzstd', version: '>= 1.4')
 
-if fs.exists('proto/meson.build')
-  subdir('proto')
-endif
-if fs.exists('storage/meson.build')
-  subdir('storage')
-endif
-if fs.exists('server/meson.build')
-  subdir('server')
-endif
-if fs.exists('client/meson.build')
-  subdir('client')
-endif
+subdir('proto')
+subdir('storage')
+subdir('server')
+subdir('client')
+# scripts/package builds a copy of the tree without tests.
 if fs.exists('tests/meson.build')
   subdir('tests')
 endif

@@ -1,11 +1,15 @@
 #!/usr/bin/env python3
-"""Writes man pages and completions from the built commands themselves: they cannot disagree.
+"""Writes man pages and completions from the things that they describe, so both always agree.
 
-    gen_docs.py QUOIT scd TEMPLATE          quoit.1.scd: the template with @...@ filled in
-    gen_docs.py QUOIT bash|zsh|fish         a completion script
-    gen_docs.py QUOITD scd-daemon TEMPLATE  quoitd.1.scd, with the options that --help prints
+    gen_docs.py SOURCE man TEMPLATE VERSION    the template with each @NAME@ filled in, for scdoc
+    gen_docs.py QUOIT bash|zsh|fish            a completion script
 
-`quoit __tables` prints its verbs and options as JSON. Of quoitd the help text is read.
+The SOURCE of a page depends on its template:
+
+    quoit.1        the command; `quoit __tables` prints its verbs and options as JSON
+    libquoit.3     quoit.h
+    quoit.yaml.5   the sample configuration
+    quoitd.8       the daemon; its --help is read
 """
 
 import json
@@ -13,6 +17,8 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
+from pathlib import Path
 
 CHOICES = re.compile(r"^[a-z0-9]+(\|[a-z0-9]+)+$")
 
@@ -61,7 +67,7 @@ def scd(text):
 
 
 def scd_literal(text):
-    return "```\n" + text.rstrip("\n") + "\n```"
+    return "```\n" + text.rstrip("\n").replace("\\", "\\\\") + "\n```"
 
 
 def scd_option(option):
@@ -82,23 +88,20 @@ def scd_verb(tables, verb):
     return "\n".join(out + [f"Exit: {scd(exits)}.", ""])
 
 
-def man(tables, template):
-    with open(template, encoding="utf-8") as f:
-        text = f.read()
-    fill = {
-        "VERSION": tables["version"],
+def command_parts(quoit):
+    tables = load(quoit)
+    return {
         "VERBS": "\n".join(scd_verb(tables, v) for v in tables["verbs"]),
         "COMMON": "\n".join(scd_option(o) for o in tables["common"]),
         "EXIT": scd_literal(tables["exit_codes"]),
     }
-    return re.sub(r"@([A-Z]+)@", lambda m: fill[m.group(1)], text)
 
 
 OPTION = re.compile(r"^ +(?:-., )?--([a-z-]+)(?:=(\S+))? {2,}(\S.*)$")
 GROUP = re.compile(r"^ (\S.*)$")
 
 
-def daemon_options(quoitd):
+def daemon_parts(quoitd):
     """The options of `quoitd --help` under their headings, one per line when its margin is wide."""
     env = {**os.environ, "ARGP_HELP_FMT": "rmargin=1000,opt-doc-col=60", "LC_ALL": "C"}
     help_text = subprocess.run([quoitd, "--help"], check=True, capture_output=True, env=env)
@@ -114,15 +117,73 @@ def daemon_options(quoitd):
             out.append(f"## {scd(group.group(1))}\n")
     if len(out) < 10:
         sys.exit("gen_docs: cannot read the options of quoitd --help")
-    return "\n".join(out)
+    return {"OPTIONS": "\n".join(out)}
 
 
-def man_daemon(quoitd, template):
-    version = subprocess.run([quoitd, "--version"], check=True, capture_output=True).stdout.decode()
-    with open(template, encoding="utf-8") as f:
-        text = f.read()
-    fill = {"VERSION": version.split()[1], "OPTIONS": daemon_options(quoitd)}
-    return re.sub(r"@([A-Z]+)@", lambda m: fill[m.group(1)], text)
+HEADING = re.compile(r"(?:#|/\*) ---- (.*?) -+(?: \*/)?")
+
+
+def scd_heading(line):
+    title = HEADING.fullmatch(line)[1]
+    return f"## {scd(title[0].upper() + title[1:])}\n"
+
+
+def config_parts(sample):
+    """After its first heading, each paragraph of the sample is a heading or a comment and a key."""
+    text = Path(sample).read_text(encoding="utf-8")
+    out = []
+    for paragraph in text[text.index("# ---- "):].strip().split("\n\n"):
+        *comment, last = paragraph.splitlines()
+        if comment:
+            key, value = last.lstrip("#").split(": ", 1)
+            about = " ".join(line.removeprefix("# ") for line in comment)
+            about = about.removesuffix(" Example:")
+            example = " (example)" if comment[-1].endswith("Example:") else ""
+            out.append(f"*{key}*: {scd(value)}{example}\n\t{scd(about)}\n")
+        else:
+            out.append(scd_heading(last))
+    return {"KEYS": "\n".join(out)}
+
+
+def scd_comment(comment):
+    """A C comment as paragraphs. Lines indented by four are code, lines with "- " begin items."""
+    text = re.sub(r"^(/| )\* ?", "", comment.removesuffix("*/").rstrip(), flags=re.M)
+    out = []
+    for paragraph in text.split("\n\n"):
+        if paragraph.startswith("    "):
+            out.append(scd_literal(textwrap.dedent(paragraph)))
+        else:
+            first, *items = (scd(" ".join(p.split())) for p in re.split(r"\n +- ", paragraph))
+            if first.startswith("-QUOIT"):  # a list of errors
+                out += ["\\" + e for e in re.split(r"(?<=\.) (?=-QUOIT)", first)]
+            else:
+                out.append("\n".join([first] + [f"- {item}" for item in items]))
+    return "\n\n".join(out) + "\n"
+
+
+def library_parts(header):
+    """Comments that begin in the first column become text, the declarations between them code."""
+    text = Path(header).read_text(encoding="utf-8")
+    essay = text[:text.index("*/") + 2]
+    body = text[text.index("/* Version of this header"):text.rindex("#ifdef __cplusplus")]
+    out = []
+    for piece in re.split(r"^(/\*.*?\*/)$", body, flags=re.M | re.S):
+        if HEADING.fullmatch(piece):
+            out.append(scd_heading(piece))
+        elif piece.startswith("/*"):
+            out.append(scd_comment(piece))
+        elif piece.strip():
+            code = re.sub(r"^QUOIT_API (.*?;)", lambda m: m[1].replace("\n" + " " * 10, "\n"),
+                          piece.strip("\n"), flags=re.M | re.S)
+            out.append(scd_literal(re.sub(r" +\\$", r" \\", code, flags=re.M)) + "\n")
+    return {"ESSAY": scd_comment(essay).split("\n\n", 1)[1], "DECLARATIONS": "\n".join(out)}
+
+
+def man(source, template, version):
+    parts = {"quoit.1": command_parts, "libquoit.3": library_parts, "quoit.yaml.5": config_parts,
+             "quoitd.8": daemon_parts}[Path(template).name.removesuffix(".scd.in")](source)
+    parts["VERSION"] = version
+    return re.sub(r"@([A-Z]+)@", lambda m: parts[m[1]], Path(template).read_text(encoding="utf-8"))
 
 
 # ---- completions ----
@@ -133,21 +194,56 @@ def flags(options):
             + [f"-{o['letter']}" for o in options if "letter" in o])
 
 
+def valued_flags(tables):
+    """A pattern of the shell for the options that take a value."""
+    return "|".join(flags([o for o in tables["options"] if "arg" in o]))
+
+
+def names_script(tables):
+    """complete_names.sh without its comments: each completion carries it, and runs it with sh."""
+    text = Path(__file__).with_name("complete_names.sh").read_text(encoding="utf-8")
+    return re.sub(r"^ *#.*\n", "", text, flags=re.M).replace("@VALUED@", valued_flags(tables))
+
+
+# COMP_WORDS is split at colons, also in HOST:PORT, so the line is split anew. Names from the
+# cluster never go through `compgen -W`, which would run a $(...) in them.
+BASH_BEGIN = r"""# bash completion of quoit, generated from its tables
+_quoit_names() {
+    local name head=${cur%"${cur##*[:=]}"}
+    [[ ${line##* } != *[\'\"]* ]] || return 0
+    while IFS= read -r name; do
+        [[ $name != "$cur"* ]] || COMPREPLY+=("$(printf %q "${name#"$head"}")")
+    done < <(sh -c @NAMES@ sh "${words[@]:0:last}" 2>/dev/null)
+}
+
+_quoit() {
+    local line=${COMP_LINE:0:COMP_POINT} words last cur prev verb= i
+    read -a words <<<"${line//[\'\"]/}"
+    [[ $line != *' ' ]] || words+=('')
+    last=$((${#words[@]} - 1))
+    cur=${words[last]} prev=${words[last-1]}
+    COMPREPLY=()
+    for ((i = 1; i < last; i++)); do
+        case ${words[i]} in
+        @VALUED@) ((i++)) ;;
+        -*) ;;
+        *) verb+=${verb:+ }${words[i]}
+            case $verb in @GROUPS@) ;; *) break ;; esac ;;
+        esac
+    done
+    if [[ $verb == 'admin '* && $cur != -* ]]; then
+        compopt +o default 2>/dev/null
+        _quoit_names
+        ((${#COMPREPLY[@]} == 0)) || return 0
+    fi
+    case $verb:$prev in"""
+
+
 def bash(tables):
     verbs = " ".join(words(tables) + ["help"])
-    pairs = "|".join(groups(tables))
-    valued = "|".join(f for o in tables["options"] if "arg" in o for f in flags([o]))
-    out = ["# bash completion of quoit, generated from its tables", "_quoit() {",
-           '    local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} verb= i',
-           "    for ((i = 1; i < COMP_CWORD; i++)); do",
-           "        case ${COMP_WORDS[i]} in",
-           f"        {valued}) ((i++)) ;;",
-           "        -*) ;;",
-           "        *) verb=${COMP_WORDS[i]}",
-           f"            case $verb in {pairs}) ((i + 1 < COMP_CWORD)) &&",
-           '                verb+=" ${COMP_WORDS[i+1]}" ;; esac',
-           "            break ;;",
-           "        esac", "    done", "    case $verb:$prev in"]
+    parts = {"NAMES": quote(names_script(tables)), "VALUED": valued_flags(tables),
+             "GROUPS": "|".join(groups(tables))}
+    out = [re.sub(r"@([A-Z]+)@", lambda m: parts[m[1]], BASH_BEGIN)]
     for verb in tables["verbs"]:
         for option in verb_options(tables, verb):
             taken = choices(option, verb)
@@ -186,8 +282,12 @@ def zsh_spec(option, verb):
 
 
 def zsh(tables):
-    out = ["#compdef quoit", "# zsh completion of quoit, generated from its tables", "_quoit() {",
-           "  local curcontext=$curcontext state line",
+    out = ["#compdef quoit", "# zsh completion of quoit, generated from its tables",
+           "_quoit_names() {",
+           '  local -a names=(${(f)"$(sh -c $script sh "${(@)typed}" 2>/dev/null)"})',
+           "  compadd -a names", "}", "_quoit() {",
+           f"  local curcontext=$curcontext state line script={quote(names_script(tables))}",
+           '  local -a typed=("${(@Q)words[1,CURRENT-1]}")',
            "  local -a verbs=("]
     out += ["    " + quote(f"{v['name']}:{v['summary']}") for v in tables["verbs"]
             if " " not in v["name"]]
@@ -203,7 +303,7 @@ def zsh(tables):
                               for s in zsh_spec(o, v))
         taken = " ".join(v["name"].split()[1] for v in members)
         out.append(f"    {word}) _arguments {' '.join(specs)} '1:verb:({taken})'"
-                   " '*:argument: ' ;;")
+                   " '*:argument:_quoit_names' ;;")
     for verb in tables["verbs"]:
         if " " in verb["name"]:
             continue
@@ -217,7 +317,10 @@ def zsh(tables):
 def fish(tables):
     verbs = " ".join(words(tables))
     none = f"not __fish_seen_subcommand_from {verbs} help"
-    out = ["# fish completion of quoit, generated from its tables", "complete -c quoit -f"]
+    script = re.sub(r"([\\'])", r"\\\1", names_script(tables))
+    out = ["# fish completion of quoit, generated from its tables", "function __quoit_names",
+           f"    sh -c '{script}' sh (commandline -opc) 2>/dev/null", "end", "complete -c quoit -f",
+           "complete -c quoit -n '__fish_seen_subcommand_from admin' -a '(__quoit_names)'"]
     for word in words(tables):
         summary = next(v["summary"] for v in tables["verbs"] if v["name"].split()[0] == word)
         out.append(f"complete -c quoit -n {quote(none)} -a {word} -d {quote(summary)}")
@@ -247,15 +350,11 @@ def fish(tables):
 
 
 def main():
-    program, what = sys.argv[1:3]
-    if what == "scd-daemon":
-        sys.stdout.write(man_daemon(program, sys.argv[3]))
-        return
-    tables = load(program)
-    if what == "scd":
-        sys.stdout.write(man(tables, sys.argv[3]))
+    source, what = sys.argv[1:3]
+    if what == "man":
+        sys.stdout.write(man(source, *sys.argv[3:5]))
     else:
-        sys.stdout.write({"bash": bash, "zsh": zsh, "fish": fish}[what](tables))
+        sys.stdout.write({"bash": bash, "zsh": zsh, "fish": fish}[what](load(source)))
 
 
 if __name__ == "__main__":

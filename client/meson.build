@@ -1,6 +1,15 @@
 # libquoit, and the command `quoit` on top of its public header.
 install_headers('quoit.h')
 
+# Programs outside the tree get the version from quoit.h; it must be the project's.
+version_parts = meson.project_version().split('.')
+foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
+    'QUOIT_VERSION_MAJOR ' + version_parts[0], 'QUOIT_VERSION_MINOR ' + version_parts[1],
+    'QUOIT_VERSION_PATCH ' + version_parts[2]]
+  assert(fs.read('quoit.h').contains('#define ' + macro + '\n'),
+    'client/quoit.h must say: #define ' + macro)
+endforeach
+
 libquoit_sources = files(
   'library/admin.c', 'library/client.c', 'library/client_uv.c',
   'library/lookup.c', 'library/pool.c', 'library/route.c', 'library/session.c',
@@ -8,15 +17,17 @@ libquoit_sources = files(
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
 libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
-  link_args: '-Wl,-z,nodelete',
+  link_args: ['-Wl,-z,nodelete',
+    '-Wl,--version-script=' + meson.current_source_dir() / 'libquoit.map'],
+  link_depends: 'libquoit.map',
   version: meson.project_version(), soversion: '0', install: true,
   dependencies: [proto_dep, uv_dep, threads_dep], include_directories: root_inc)
 # Everything, hidden symbols included, for unit tests.
 client_dep = declare_dependency(link_with: libquoit.get_static_lib(),
   dependencies: [proto_dep, uv_dep], include_directories: root_inc)
 
-# Whoever links with the shared library needs nothing else. Requires.private would ask for the files
-# of libuv and protobuf-c even then, so what a static program needs stands here by name.
+# A program that links with the shared library needs no other -dev package. Requires.private would
+# demand the .pc files of libuv and protobuf-c even then, so static linking lists them as flags.
 import('pkgconfig').generate(
   name: 'libquoit', filebase: 'libquoit',
   description: 'client library of the quoit key-value store',
@@ -52,26 +63,35 @@ quoit_exe = executable('quoit', [
     'command/verbs.c', 'import/cmd_import.c'],
   dependencies: [import_dep, client_dep, threads_dep], include_directories: root_inc, install: true)
 
-# Man pages and completions, written from the commands themselves.
+# Man pages and completions, generated from the programs, the header and the sample configuration.
 scdoc = find_program('scdoc', required: false)
 if not scdoc.found()
   message('scdoc was not found: man pages will not be built or installed')
 endif
 python = find_program('/usr/bin/python3', 'python3')
 gen_docs = files('gen_docs.py')
-docs = []
-pages = {'quoit': [quoit_exe, 'scd']}
-if is_variable('quoitd')
-  pages += {'quoitd': [quoitd, 'scd-daemon']}
-endif
+# page: its section, and the program or file that gen_docs.py fills the template from
+pages = {
+  'quoit': ['1', quoit_exe],
+  'libquoit': ['3', files('quoit.h')],
+  'quoit.yaml': ['5', sample_config],
+  'quoitd': ['8', quoitd],
+}
 foreach name, how : pages
-  page = custom_target(name + '.1.scd', input: name + '.1.scd.in', output: name + '.1.scd',
-    command: [python, gen_docs, how[0], how[1], '@INPUT@'], depend_files: gen_docs, capture: true,
-    build_by_default: scdoc.found())
+  page = name + '.' + how[0]
+  scd = custom_target(page + '.scd', input: page + '.scd.in', output: page + '.scd',
+    command: [python, gen_docs, how[1], 'man', '@INPUT@', meson.project_version()],
+    depend_files: gen_docs, capture: true, build_by_default: scdoc.found())
   if scdoc.found()
-    docs += custom_target(name + '.1', input: page, output: name + '.1', command: scdoc,
-      feed: true, capture: true, build_by_default: true, install: true,
-      install_dir: get_option('mandir') / 'man1')
+    custom_target(page, input: scd, output: page, command: scdoc, feed: true, capture: true,
+      build_by_default: true, install: true, install_dir: get_option('mandir') / 'man' + how[0])
+  endif
+endforeach
+# `man quoit_get` shows libquoit(3).
+foreach word : scdoc.found() ? fs.read('libquoit.map').split() : []
+  if word.startswith('quoit_') and word.endswith(';')
+    install_symlink(word.strip(';') + '.3', pointing_to: 'libquoit.3',
+      install_dir: get_option('mandir') / 'man3')
   endif
 endforeach
 # bash-completion finds quoit.bash for the command quoit
@@ -81,7 +101,7 @@ completions = {
   'fish': ['quoit.fish', 'fish/vendor_completions.d'],
 }
 foreach shell, to : completions
-  docs += custom_target('completion-' + shell, output: to[0],
-    command: [python, gen_docs, quoit_exe, shell], depend_files: gen_docs, capture: true,
+  custom_target('completion-' + shell, output: to[0], capture: true,
+    command: [python, gen_docs, quoit_exe, shell], depend_files: [gen_docs, 'complete_names.sh'],
     build_by_default: true, install: true, install_dir: get_option('datadir') / to[1])
 endforeach

@@ -17,6 +17,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'recover': [2, [quoitd, quoit_exe]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper]],
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'install': [1, [quoitd, quoit_exe]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],

@@ -17,7 +17,8 @@ def nothing_lost(lost, what):
 
 STRUCT = re.compile(r"^struct (quoit_\w+) \{(.*?)^\};", re.M | re.S)
 ENUM = re.compile(r"^enum quoit_\w+ \{(.*?)^\};", re.M | re.S)
-DEFINE = re.compile(r"^#define (QUOIT_\w+) +[^_\s]", re.M)
+# All constants but the version.
+DEFINE = re.compile(r"^#define (QUOIT_(?!VERSION)\w+) +[^_\s]", re.M)
 # The library makes these, one at a time, so that they may grow at their end. All others are made by
 # programs, or stand in arrays.
 GROWING = ("quoit_status", "quoit_plan", "quoit_jobs")

@@ -1132,84 +1132,6 @@ def a_put_after_a_restart_is_no_unknown_outcome(_):
         equal((p.returncode, out.split()[1:2]), (0, [b"1"]), out.decode())
 
 
-def it_installs_and_builds_by_pkg_config(_):
-    """As a program outside the tree would, on a machine where nothing but quoit is installed."""
-    build = QUOIT.parents[1]
-    root = Path(SCRATCH.name) / "root"
-    subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--destdir", root],
-                   check=True, capture_output=True)
-    found = {p.name: p for p in root.rglob("*") if p.is_file()}
-    for name in ("quoit", "quoitd", "quoit.h", "libquoit.a", "libquoit.pc", "quoit.bash", "_quoit",
-                 "quoit.fish"):
-        check(name in found, f"{name} is not installed")
-    env = {**os.environ, "PKG_CONFIG_LIBDIR": str(found["libquoit.pc"].parent),
-           "PKG_CONFIG_PATH": "", "PKG_CONFIG_SYSROOT_DIR": str(root)}
-    source = Path(SCRATCH.name) / "outside.c"
-    source.write_text("#include <quoit.h>\n#include <stdio.h>\n"
-                      "int main(void) { struct quoit *q; quoit_free(quoit_new(0, &q) ? 0 : q);"
-                      "return puts(quoit_version_string()) < 0; }\n")
-    program = Path(SCRATCH.name) / "outside"
-
-    def needed(*options, libquoit=None, unresolved="ignore-in-shared-libs"):
-        flags = subprocess.run(["pkg-config", "--cflags", "--libs", *options, "libquoit"], env=env,
-                               check=True, capture_output=True, text=True).stdout.split()
-        flags = [libquoit if libquoit and flag == "-lquoit" else flag for flag in flags]
-        # libraries of a sanitizer build leave symbols to the program
-        subprocess.run(["cc", str(source), "-o", str(program),
-                        f"-Wl,--unresolved-symbols={unresolved}", *flags], check=True)
-        return subprocess.run(["readelf", "-d", program], check=True, capture_output=True,
-                              text=True).stdout
-    has(needed(), "libquoit.so.0")
-    archive = found["libquoit.a"]
-    sanitized = re.search(rb"__[atu]b?san_", archive.read_bytes())
-    alone = needed("--static", libquoit=str(archive),
-                   unresolved="ignore-all" if sanitized else "report-all")
-    check("libquoit" not in alone, "a program with the archive asks for the shared library")
-    has(alone, "libuv.so")
-
-
-def completions_complete(_):
-    script = QUOIT.parent / "quoit.bash"
-
-    def complete(*words):
-        line = " ".join(words)
-        code = (f"source {script}; COMP_WORDS=({line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1));"
-                "_quoit; printf '%s\\n' \"${COMPREPLY[@]}\"")
-        return subprocess.run(["bash", "-c", code], capture_output=True, text=True,
-                              check=True).stdout.split()
-    equal(complete("quoit", "imp"), ["import"])
-    equal(complete("quoit", "-e", "n1:7400", "get", "--he"), ["--hex", "--help"])
-    equal(complete("quoit", "put", "--consistency", "q"), ["quorum"])
-    equal(complete("quoit", "export", "-o", '""'), ["raw", "json", "jsonl"])
-    equal(complete("quoit", "adm"), ["admin"])
-    equal(complete("quoit", "admin", "st"), ["status"])
-    equal(complete("quoit", "admin", "status", "--vn"), ["--vnodes"])
-    equal(complete("quoit", "admin", "status", "-o", "t"), ["table"])
-    check("--jsonl" not in complete("quoit", "get", "--"), "an option of another verb")
-
-
-def man_pages_are_clean(_):
-    for name in ("quoit.1", "quoitd.1"):
-        page = QUOIT.parent / name
-        if not page.exists():  # built without scdoc
-            continue
-        text = page.read_text()
-        check(not re.search(r"@[A-Z]+@", text), f"{name}: something was not filled in")
-        for verb in ("get", "import", "bench") if name == "quoit.1" else ("data", "cluster"):
-            has(text, verb)
-
-
-def only_the_header_is_exported(_):
-    needed = subprocess.run(["ldd", str(LIBRARY)], capture_output=True, text=True,
-                            check=True).stdout
-    path = re.search(r"libquoit\.so\.0 => (\S+)", needed).group(1)
-    names = subprocess.run(["nm", "-D", "--defined-only", path], capture_output=True, text=True,
-                           check=True).stdout.split()[2::3]
-    header = (Path(__file__).resolve().parents[2] / "client/quoit.h").read_text()
-    declared = re.findall(r"QUOIT_API[^;(]*?\b(quoit_\w+)\(", header)
-    equal(sorted(names), sorted(declared))
-
-
 # ---- running ---------------------------------------------------------------------------------
 
 TESTS = [put_get_del, options_before_and_after_the_verb, values_from_everywhere, binary_keys,
@@ -1240,9 +1162,7 @@ TESTS = [put_get_del, options_before_and_after_the_verb, values_from_everywhere,
          three_nodes, a_rolling_restart_gives_no_errors, a_node_dies_under_import,
          a_repeated_write_is_not_undone_by_its_lost_attempt,
          the_library_through_its_header, a_blocking_result_outlives_other_answers,
-         a_put_after_a_restart_is_no_unknown_outcome,
-         it_installs_and_builds_by_pkg_config,
-         completions_complete, man_pages_are_clean, only_the_header_is_exported]
+         a_put_after_a_restart_is_no_unknown_outcome]
 
 # TSan keeps a signal back until a write has ended, and this one ends only after the signal.
 if b"__tsan_init" in QUOIT.read_bytes():

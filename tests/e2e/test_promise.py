@@ -81,7 +81,8 @@ def run(*command, env=None, stdin="", cwd=None, timeout=START_S):
 def symbols(path, which):
     lines = subprocess.run(["nm", "-D", which, str(path)], check=True, capture_output=True,
                            text=True).stdout.splitlines()
-    return {name for name in (line.split()[-1] for line in lines) if name.startswith("quoit_")}
+    names = (line.split()[-1].partition("@")[0] for line in lines)  # without the symbol version
+    return {name for name in names if name.startswith("quoit_")}
 
 
 def soname(path):

@@ -1,0 +1,51 @@
+#!/bin/sh
+# Prints the node names or job numbers that may follow the words of a command line, one a line.
+#
+#     complete_names.sh QUOIT WORD...        the words before the cursor
+#
+# gen_docs.py copies this script into the completions of bash, zsh and fish. It asks the cluster
+# that the line or QUOIT_ENDPOINTS names, for one second at most; without a reply it prints no
+# names. A name may contain $( ) and other syntax of the shell: it is only ever printed.
+quoit=$1 endpoints='' group='' verb='' n_args=0
+shift
+while [ $# -gt 0 ]; do
+    case $1 in
+        --endpoints=*) endpoints=${1#*=} ;;
+        -e?*) endpoints=${1#-e} ;;
+        @VALUED@)
+            [ $# -gt 1 ] || exit 0
+            case $1 in -e | --endpoints) endpoints=$2 ;; esac
+            shift
+            ;;
+        -*) ;;
+        *)
+            case $group:$verb:$1 in
+                ::*) group=$1 ;;
+                admin::*) verb=$1 ;;
+                admin:job:[0-9]*) n_args=$((n_args + 1)) ;;
+                admin:job:* | admin:status:*) exit 0 ;;
+                # One line may hold several changes: add n4 drain n1.
+                *:add | *:drain | *:remove | *:replace | *:weight) verb=$1 n_args=0 ;;
+                *) n_args=$((n_args + 1)) ;;
+            esac
+            ;;
+    esac
+    shift
+done
+
+# ask VERB LIST FIELD: that field of each object in a list of the indented JSON. Values with an
+# escape are left out, and so are those that would be taken for an option.
+ask() {
+    "$quoit" ${endpoints:+-e "$endpoints"} -t 1s -o json admin "$1" </dev/null 2>/dev/null |
+        sed -nE '/^  "('"$2"')": \[$/,/^  \]/s/^      "'"$3"'": "?([^-"\\ ][^"\\ ]*)"?,$/\1/p'
+}
+
+case $group:$verb:$((n_args % 2)) in
+    admin:status:0) ask status 'nodes|candidates' node ;;
+    admin:add:* | admin:replace:1) ask status candidates node ;;
+    admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
+    admin:job:*)
+        [ "$n_args" -gt 0 ] || ask jobs jobs job
+        printf '%s\n' watch pause resume cancel limit least slots
+        ;;
+esac

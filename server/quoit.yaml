@@ -1,0 +1,110 @@
+# Configuration of quoitd; see quoit.yaml(5). A line such as "#weight: 1" shows the default,
+# unless its comment says "Example". After a change, check the file and restart the node:
+#
+#     quoitd --config /etc/quoit/quoit.yaml --check-config
+#
+# As it stands, this is a store of one node that only this machine can reach.
+
+# ---- node ----------------------------------------------------------------------------------------
+
+# Directory of the node's data; made if it does not exist. This key has no default.
+data: /var/lib/quoit
+
+# Name of the node, unique in the cluster; taken at the first start. By default "n-" and the
+# beginning of the node's id. Example:
+#name: n1
+
+# ---- addresses -----------------------------------------------------------------------------------
+
+# Address for clients.
+#listen: 127.0.0.1:7400
+
+# Address for the other nodes.
+#peer-listen: 127.0.0.1:7401
+
+# Address for monitors (/metrics, /healthz, /readyz), or off.
+#http-listen: 127.0.0.1:7402
+
+# Address that clients are told to dial; by default that of listen. Needed when listen is 0.0.0.0
+# or [::]. Example:
+#advertise: 10.0.0.1:7400
+
+# Address that other nodes are told to dial; by default that of peer-listen. Needed when
+# peer-listen is 0.0.0.0 or [::]. Example:
+#peer-advertise: 10.0.0.1:7401
+
+# Allows listening on addresses other than loopback. There is no encryption and no authentication:
+# anyone who reaches the ports can read and change all data. For private networks only.
+#insecure: false
+
+# ---- cluster: set these before the first start ---------------------------------------------------
+
+# Peer addresses of the nodes that form a new cluster together, this node's included. Give each of
+# them the same list. Not together with join. With neither, the node forms a cluster of its own.
+# Example:
+#cluster: [10.0.0.1:7401, 10.0.0.2:7401, 10.0.0.3:7401]
+
+# Peer addresses of some nodes of an existing cluster. This node waits there until
+# "quoit admin add" gives it data. Example:
+#join: [10.0.0.1:7401, 10.0.0.2:7401]
+
+# Number of nodes that hold each key, 1 to 7.
+#replicas: 3
+
+# Rack or site of the node: the replicas of a key go to different zones. By default none. Example:
+#zone: rack1
+
+# Share of the data that this node holds, relative to the other nodes.
+#weight: 1
+
+# ---- resources -----------------------------------------------------------------------------------
+
+# Number of threads that serve requests. By default one less than the processors that the process
+# may use. Example:
+#workers: 4
+
+# Memory that the node sizes its buffers by; not a hard limit. By default all that the machine or
+# the control group allows. Example:
+#memory: 4GiB
+
+# Directory of the write-ahead log, to put the log on a device of its own. By default the log is in
+# the data directory. The systemd unit must be allowed to write there: see quoitd(8). Example:
+#log-dir: /srv/quoit-log
+
+# Largest size of the data file. Puts are refused when it is 85 % full. It costs address space, not
+# memory, and may be raised at any start.
+#map-size: 64GiB
+
+# Least time for which the marker of a deletion is kept (on a full node only seconds). The marker is
+# then removed once all replicas agree. Use the same value on all nodes.
+#purge-age: 10m
+
+# Bytes per second at which stored records are read again and checked: 4KiB or more, or 0 for never.
+# By default all records in a day, at no more than 1MiB per second. Example:
+#scrub-rate: 10MiB
+
+# ---- messages on standard error ------------------------------------------------------------------
+
+# Least severity that is logged: error, warn, info or debug.
+#log-level: info
+
+# Format of a line: logfmt, or json for one object per line.
+#log-format: logfmt
+
+# ---- limits that rarely need a change ------------------------------------------------------------
+
+# Time after which an idle client connection is closed.
+#idle-timeout: 10m
+
+# Time within which a message must arrive whole once it has begun, plus one second per MiB.
+#frame-timeout: 10s
+
+# Time after which a connection is closed that reads nothing of its pending replies.
+#stall-timeout: 10s
+
+# Time that requests in flight get to finish when the node stops. Keep it well below TimeoutStopSec
+# of the systemd unit.
+#stop-timeout: 5s
+
+# Largest number of client connections. Clients never get more than half of the file descriptors.
+#max-connections: 16384
