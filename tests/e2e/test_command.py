@@ -1000,7 +1000,7 @@ def three_nodes(_):
 
 def a_rolling_restart_gives_no_errors(_):
     """Each node in turn is told to stop and started again, under a load of reads and writes, when
-    status says what README.md tells operators to wait for."""
+    status says what docs/operate.md tells operators to wait for."""
     ports = [(free_port(), free_port()) for _ in range(3)]
     nodes = [Node(f"n{i + 1}", p, [q for _, q in ports]) for i, p in enumerate(ports)]
     everywhere = ",".join(n.address for n in nodes)
