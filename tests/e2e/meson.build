@@ -30,6 +30,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   if get_option('b_sanitize') == 'none'
     e2e_tests += {
       'levels': [2, [quoitd, quoitd_next, quoit_exe, meson.project_source_root()]],
+      'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
   endif
   foreach name, t : e2e_tests

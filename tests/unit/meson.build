@@ -137,3 +137,6 @@ test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol:
 # Includes point down only.
 test('arrows', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('test_arrows.py'), meson.project_source_root()])
+# Links in the documentation resolve.
+test('pages', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  args: ['-B', files('test_pages.py'), meson.project_source_root()])

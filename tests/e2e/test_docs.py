@@ -1,0 +1,168 @@
+#!/usr/bin/python3
+"""The examples of README.md and docs/ work, and print what the pages say (see pages.py).
+
+The cases are one session in one shell, as for a reader who follows the pages in this order. Where a
+page says in words what to do, or a reader would pause, the case does that between the examples.
+
+    test_docs.py QUOITD QUOIT SOURCE       prints TAP
+"""
+
+import json
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+from harness import check, equal, run_all, wait_until
+from pages import Shell, blocks, examples, matches
+
+QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
+# This test runs after these commands, in the build that they have made.
+BUILDING = ("scripts/setup", "meson setup")
+# These need every node to have heard of the last change, which a reader is too slow to notice.
+OF_ALL_NODES = ("quoit admin status", "quoit get --consistency all", "until quoit admin status")
+
+
+class Reader(Shell):
+    def __init__(self, root):
+        super().__init__(root, SOURCE, QUOITD, QUOIT)
+        self.followed = set()
+        self.endpoints = [7400, 7410, 7420]  # of the tour, as the pages name them
+        self.starts, self.pids = {}, {}  # by the name of the node
+
+    def follow(self, page, heading):
+        self.followed.add((page, heading))
+        for example in examples(SOURCE / page, heading):
+            if example.command.startswith(BUILDING):
+                continue
+            if example.command.startswith(OF_ALL_NODES):
+                self.wait_healthy()
+            self.run(example)
+            if example.command.endswith("&"):
+                self.wait_started(example.command)
+
+    def wait_started(self, command):
+        name = re.search(r"--name (\S+)", command)[1]
+        self.starts[name], self.pids[name] = command, int(self.output("echo $!"))
+        if "--join" in command:
+            wait_until(f"{name} is a candidate", lambda: self.state(name, "candidates") == "up")
+        else:
+            listen = re.search(r"--listen (\S+)", command)
+            ping = "build/client/quoit ping -e " + (listen[1] if listen else "127.0.0.1:7400")
+            wait_until(f"{name} serves", lambda: self.succeeds(ping))
+
+    def state(self, name, among="nodes"):
+        """As all endpoints that answer see it; None while they differ."""
+        states = set()
+        for port in self.endpoints:
+            text = self.type(f"quoit admin status -o json -e 127.0.0.1:{port}")[1].read_text()
+            if text.startswith("{") and (told := json.loads(text)).get("nodes"):
+                states.add(next((n["state"] for n in told[among] if n["node"] == name), None))
+        return states.pop() if len(states) == 1 else None
+
+    def wait_healthy(self):
+        wait_until("the cluster is healthy", lambda: self.succeeds(
+            " && ".join(f"quoit admin status --check -q -e 127.0.0.1:{port}"
+                        for port in self.endpoints)))
+
+    def stop(self, *names):
+        pids = [self.pids[name] for name in names]
+        self.output(" && ".join([f"kill {p}" for p in pids] + [f"wait {p}" for p in pids]))
+
+    def start(self, *names):
+        for name in names:
+            self.output(self.starts[name])
+            self.pids[name] = int(self.output("echo $!"))
+        for port in self.endpoints:
+            get = f"quoit get --consistency all --direct -e 127.0.0.1:{port} a"
+            wait_until("all replicas answer", lambda: self.succeeds(get))
+
+
+def other_output_than_that_of_the_page_is_noticed(_):
+    check(matches(["a ... c", "...", "e"], "a  b c\nd\n\ne"), "dots stand for text and lines")
+    for expected, printed in ([], "a\n"), (["a"], ""), (["a"], "ab\n"), (["a ... c"], "a\nc\n"):
+        check(not matches(expected, printed), f"{expected} is not {printed!r}")
+
+
+def five_commands_lead_from_a_clone_to_a_value(reader):
+    equal(len(examples(SOURCE / "README.md", "First commands")), 5, "commands")
+    reader.follow("README.md", "First commands")
+
+
+def the_program_of_the_library_compiles_and_runs(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["A program to copy"]
+    (reader.root / "hello.c").write_text(program)
+    # In the place of an installed library.
+    (reader.root / "libquoit.pc").write_text(
+        "Name: libquoit\nDescription: not installed\nVersion: 0\n"
+        "Cflags: -Iclient -Wall -Wextra -Werror\n"
+        "Libs: -Lbuild/client -lquoit -Wl,-rpath,build/client\n")
+    reader.output("export PKG_CONFIG_PATH=$PWD")
+    reader.follow("docs/library.md", "A program to copy")
+    equal(reader.output("build/client/quoit get greeting").strip(), "hello, world")
+
+
+def the_tour_makes_a_healthy_cluster_of_three(reader):
+    reader.follow("README.md", "Tour")
+
+
+def an_export_is_restored_whole(reader):
+    reader.output(r"printf '\0\377\t\n' | quoit put --hex ff00 -")
+    reader.follow("docs/backup.md", "Export")
+    backup = (reader.root / "tmp/quoit-backup.jsonl").read_text()
+    equal(len(backup.splitlines()), 5, f"records in\n{backup}")
+    reader.follow("docs/backup.md", "Restore an export, and test it")
+
+
+def a_snapshot_brings_back_its_moment(reader):
+    nodes = "n1", "n2", "n3"
+    before = reader.output("quoit export --jsonl -q")
+    reader.stop(*nodes)
+    reader.follow("docs/backup.md", "Snapshot")
+    reader.start(*nodes)
+    reader.output("quoit del user:42 && quoit put later 1")
+    reader.stop(*nodes)
+    reader.follow("docs/backup.md", "Restore a snapshot")
+    reader.start(*nodes)
+    equal(reader.output("quoit export --jsonl -q --consistency all"), before, "records")
+
+
+def a_node_is_added_and_taken_away(reader):
+    reader.wait_healthy()
+    reader.follow("docs/operate.md", "Add nodes")
+    reader.wait_healthy()
+    reader.follow("docs/operate.md", "Take a node away")
+    reader.output(f"wait {reader.pids['n4']}")
+
+
+def a_lost_machine_is_replaced(reader):
+    reader.output(f"kill -9 {reader.pids['n3']}; ! wait {reader.pids['n3']}")
+    reader.endpoints.remove(7420)
+    wait_until("n3 is down", lambda: reader.state("n3") == "down")
+    reader.follow("docs/operate.md", "Replace a lost machine")
+    reader.follow("docs/operate.md", "Restart all nodes")
+
+
+def no_example_of_these_pages_was_left_out(reader):
+    pages = {page for page, _ in reader.followed}
+    equal({(page, heading) for page in pages for heading in blocks(SOURCE / page, "console")},
+          reader.followed, "sections with examples")
+
+
+def main():
+    tests = [other_output_than_that_of_the_page_is_noticed,
+             five_commands_lead_from_a_clone_to_a_value,
+             the_program_of_the_library_compiles_and_runs,
+             the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
+             a_snapshot_brings_back_its_moment, a_node_is_added_and_taken_away,
+             a_lost_machine_is_replaced, no_example_of_these_pages_was_left_out]
+    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+        reader = Reader(Path(scratch))
+        try:
+            return run_all(tests, reader)
+        finally:
+            reader.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""The pages (*.md) hold together: relative links and their anchors resolve, README.md is short and
+leads to every page of docs/, and the words that docs/troubleshooting.md quotes are those of status.
+
+Prints TAP. `test_pages.py ROOT`.
+"""
+
+import os
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+README_LINES_MAX = 130
+FENCED = re.compile(r"^```.*?^```", re.M | re.S)
+
+
+def pages(root):
+    """Without hidden folders and build directories."""
+    for folder, folders, files in os.walk(root):
+        folders[:] = [f for f in folders if not f.startswith((".", "build"))
+                      and not Path(folder, f, "meson-info").exists()]
+        yield from (Path(folder, name) for name in files if name.endswith(".md"))
+
+
+def prose(page):
+    return FENCED.sub("", page.read_text(encoding="utf-8"))
+
+
+def anchors(page):
+    """As GitHub makes them of headings."""
+    return {re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-")
+            for heading in re.findall(r"^#+ (.+)$", prose(page), re.M)}
+
+
+def links(page):
+    """(file, anchor) of each relative link."""
+    for target in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", prose(page))):
+        if not re.match(r"[a-z]+:", target):
+            path, _, anchor = target.partition("#")
+            yield (page.parent / path).resolve() if path else page, anchor
+
+
+def broken_links(root):
+    return [f"{page.relative_to(root)}: no {os.path.relpath(file, root)}#{anchor}".rstrip("#")
+            for page in pages(root) for file, anchor in links(page)
+            if not file.exists() or (anchor and (file.is_dir() or anchor not in anchors(file)))]
+
+
+def planted_links_are_judged(_):
+    with tempfile.TemporaryDirectory() as folder:
+        root = Path(folder).resolve()
+        (root / "a.md").write_text("# A: `b` c\n[x](#a-b-c) [x](a.md) `[x](code)` [x](b.md) "
+                                   "[x](a.md#d)\n```\n# d\n```\n")
+        found = broken_links(root)
+    return [] if found == ["a.md: no b.md", "a.md: no a.md#d"] else [f"found {found}"]
+
+
+def readme_is_short(root):
+    n = len((root / "README.md").read_text(encoding="utf-8").splitlines())
+    return [f"{n} lines, {README_LINES_MAX} are allowed"] if n > README_LINES_MAX else []
+
+
+def readme_leads_to_every_page(root):
+    linked = {file for file, _ in links(root / "README.md")}
+    return [f"no link to docs/{page.name}" for page in pages(root / "docs") if page not in linked]
+
+
+def symptoms_are_the_words_of_status(root):
+    source = (root / "server/core/membership/trouble.c").read_text(encoding="utf-8")
+    sentences = re.sub(r'"\s+"', "", source)
+    rows = re.findall(r"^\|.*", prose(root / "docs/troubleshooting.md"), re.M)
+    quoted = re.findall(r"\*\*(.+?)\*\*", "\n".join(rows))
+    if not quoted:
+        return ["no words in bold in the tables"]
+    return [f"trouble.c does not say {words!r}" for words in quoted if words not in sentences]
+
+
+def every_link_resolves(root):
+    return broken_links(root)
+
+
+def main():
+    root = Path(sys.argv[1]).resolve()
+    tests = [planted_links_are_judged, every_link_resolves, readme_is_short,
+             readme_leads_to_every_page, symptoms_are_the_words_of_status]
+    print(f"1..{len(tests)}")
+    failed = False
+    for number, test in enumerate(tests, 1):
+        complaints = test(root)
+        for complaint in complaints:
+            print(complaint, file=sys.stderr)
+        print(f"{'not ok' if complaints else 'ok'} {number} - {test.__name__}")
+        failed |= bool(complaints)
+    return int(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
