@@ -19,58 +19,61 @@ import subprocess
 import sys
 import textwrap
 from pathlib import Path
+from typing import Any
 
+Json = dict[str, Any]
 CHOICES = re.compile(r"^[a-z0-9]+(\|[a-z0-9]+)+$")
 
 
-def load(quoit):
-    tables = json.loads(subprocess.run([quoit, "__tables"], check=True, capture_output=True).stdout)
+def load(quoit: str) -> Json:
+    told = subprocess.run([quoit, "__tables"], check=True, capture_output=True)
+    tables: Json = json.loads(told.stdout)
     tables["by_name"] = {o["name"]: o for o in tables["options"]}
     tables["common"] = [o for o in tables["options"]
                         if "env" in o or o["name"] in ("help", "version")]
     return tables
 
 
-def choices(option, verb=None):
+def choices(option: Json, verb: Json | None = None) -> list[str]:
     """The words that an option takes, if they can be listed."""
     if option["name"] == "output":
-        formats = verb.get("outputs", "") if verb else "raw|json|jsonl|table"
+        formats: str = verb.get("outputs", "") if verb else "raw|json|jsonl|table"
         return formats.split("|") if formats else []
-    arg = option.get("arg", "")
+    arg: str = option.get("arg", "")
     return arg.split("|") if CHOICES.match(arg) else []
 
 
-def words(tables):
+def words(tables: Json) -> list[str]:
     """What may follow `quoit`: verbs of one word, and the first words of those of two."""
     return list(dict.fromkeys(v["name"].split()[0] for v in tables["verbs"]))
 
 
-def groups(tables):
+def groups(tables: Json) -> dict[str, list[Json]]:
     """First words of verbs of two -> these verbs."""
-    out = {}
+    out: dict[str, list[Json]] = {}
     for verb in tables["verbs"]:
         if " " in verb["name"]:
             out.setdefault(verb["name"].split()[0], []).append(verb)
     return out
 
 
-def verb_options(tables, verb):
-    return [tables["by_name"][n] for n in verb["options"]] + tables["common"]
+def verb_options(tables: Json, verb: Json) -> list[Json]:
+    return [*(tables["by_name"][n] for n in verb["options"]), *tables["common"]]
 
 
 # ---- man ----
 
 
-def scd(text):
+def scd(text: str) -> str:
     """Escapes what scdoc would take for markup."""
     return re.sub(r"([\\*_])", r"\\\1", text)
 
 
-def scd_literal(text):
+def scd_literal(text: str) -> str:
     return "```\n" + text.rstrip("\n").replace("\\", "\\\\") + "\n```"
 
 
-def scd_option(option):
+def scd_option(option: Json) -> str:
     names = ([f"*-{option['letter']}*"] if "letter" in option else []) + [f"*--{option['name']}*"]
     arg = f" {scd(option['arg'])}" if "arg" in option else ""
     env = f" Environment: _{scd(option['env'])}_." if "env" in option else ""
@@ -78,7 +81,7 @@ def scd_option(option):
     return f"{', '.join(names)}{arg}\n\t{scd(help_text)}.{env}\n"
 
 
-def scd_verb(tables, verb):
+def scd_verb(tables: Json, verb: Json) -> str:
     exits = " ".join(verb["exits"].split())
     out = [f"## quoit {verb['name']} {scd(verb['usage'])}".rstrip(), "", scd(verb["summary"]) + " "
            + scd(" ".join(verb["about"].split())), "", scd_literal(verb["examples"]), ""]
@@ -88,7 +91,7 @@ def scd_verb(tables, verb):
     return "\n".join(out + [f"Exit: {scd(exits)}.", ""])
 
 
-def command_parts(quoit):
+def command_parts(quoit: str) -> dict[str, str]:
     tables = load(quoit)
     return {
         "VERBS": "\n".join(scd_verb(tables, v) for v in tables["verbs"]),
@@ -101,11 +104,11 @@ OPTION = re.compile(r"^ +(?:-., )?--([a-z-]+)(?:=(\S+))? {2,}(\S.*)$")
 GROUP = re.compile(r"^ (\S.*)$")
 
 
-def daemon_parts(quoitd):
+def daemon_parts(quoitd: str) -> dict[str, str]:
     """The options of `quoitd --help` under their headings, one per line when its margin is wide."""
     env = {**os.environ, "ARGP_HELP_FMT": "rmargin=1000,opt-doc-col=60", "LC_ALL": "C"}
-    help_text = subprocess.run([quoitd, "--help"], check=True, capture_output=True, env=env)
-    text = help_text.stdout.decode()
+    told = subprocess.run([quoitd, "--help"], check=True, capture_output=True, env=env)
+    text = told.stdout.decode()
     out = []
     for line in text.split("Examples:")[0].splitlines():
         option, group = OPTION.match(line), GROUP.match(line)
@@ -120,15 +123,15 @@ def daemon_parts(quoitd):
     return {"OPTIONS": "\n".join(out)}
 
 
-HEADING = re.compile(r"(?:#|/\*) ---- (.*?) -+(?: \*/)?")
+HEADING = re.compile(r"(?:#|/\*) ---- (.*?) -+(?: \*/)?$")
 
 
-def scd_heading(line):
-    title = HEADING.fullmatch(line)[1]
+def scd_heading(line: str) -> str:
+    title = HEADING.sub(r"\1", line)
     return f"## {scd(title[0].upper() + title[1:])}\n"
 
 
-def config_parts(sample):
+def config_parts(sample: str) -> dict[str, str]:
     """After its first heading, each paragraph of the sample is a heading or a comment and a key."""
     text = Path(sample).read_text(encoding="utf-8")
     out = []
@@ -145,7 +148,7 @@ def config_parts(sample):
     return {"KEYS": "\n".join(out)}
 
 
-def scd_comment(comment):
+def scd_comment(comment: str) -> str:
     """A C comment as paragraphs. Lines indented by four are code, lines with "- " begin items."""
     text = re.sub(r"^(/| )\* ?", "", comment.removesuffix("*/").rstrip(), flags=re.M)
     out = []
@@ -161,7 +164,7 @@ def scd_comment(comment):
     return "\n\n".join(out) + "\n"
 
 
-def library_parts(header):
+def library_parts(header: str) -> dict[str, str]:
     """Comments that begin in the first column become text, the declarations between them code."""
     text = Path(header).read_text(encoding="utf-8")
     essay = text[:text.index("*/") + 2]
@@ -179,7 +182,7 @@ def library_parts(header):
     return {"ESSAY": scd_comment(essay).split("\n\n", 1)[1], "DECLARATIONS": "\n".join(out)}
 
 
-def man(source, template, version):
+def man(source: str, template: str, version: str) -> str:
     parts = {"quoit.1": command_parts, "libquoit.3": library_parts, "quoit.yaml.5": config_parts,
              "quoitd.8": daemon_parts}[Path(template).name.removesuffix(".scd.in")](source)
     parts["VERSION"] = version
@@ -189,17 +192,17 @@ def man(source, template, version):
 # ---- completions ----
 
 
-def flags(options):
+def flags(options: list[Json]) -> list[str]:
     return ([f"--{o['name']}" for o in options]
             + [f"-{o['letter']}" for o in options if "letter" in o])
 
 
-def valued_flags(tables):
+def valued_flags(tables: Json) -> str:
     """A pattern of the shell for the options that take a value."""
     return "|".join(flags([o for o in tables["options"] if "arg" in o]))
 
 
-def names_script(tables):
+def names_script(tables: Json) -> str:
     """complete_names.sh without its comments: each completion carries it, and runs it with sh."""
     text = Path(__file__).with_name("complete_names.sh").read_text(encoding="utf-8")
     return re.sub(r"^ *#.*\n", "", text, flags=re.M).replace("@VALUED@", valued_flags(tables))
@@ -239,7 +242,7 @@ _quoit() {
     case $verb:$prev in"""
 
 
-def bash(tables):
+def bash(tables: Json) -> str:
     verbs = " ".join(words(tables) + ["help"])
     parts = {"NAMES": quote(names_script(tables)), "VALUED": valued_flags(tables),
              "GROUPS": "|".join(groups(tables))}
@@ -258,21 +261,21 @@ def bash(tables):
             f"    '') COMPREPLY=($(compgen -W '{verbs} {' '.join(flags(tables['common']))}'"
             " -- \"$cur\")) ;;"]
     for verb in tables["verbs"]:
-        taken = " ".join(flags(verb_options(tables, verb)))
-        out.append(f"    '{verb['name']}') COMPREPLY=($(compgen -W '{taken}' -- \"$cur\")) ;;")
+        offer = " ".join(flags(verb_options(tables, verb)))
+        out.append(f"    '{verb['name']}') COMPREPLY=($(compgen -W '{offer}' -- \"$cur\")) ;;")
     for word, members in groups(tables).items():
-        taken = " ".join(v["name"].split()[1] for v in members)
-        out.append(f"    {word}) COMPREPLY=($(compgen -W '{taken}' -- \"$cur\")) ;;")
+        offer = " ".join(v["name"].split()[1] for v in members)
+        out.append(f"    {word}) COMPREPLY=($(compgen -W '{offer}' -- \"$cur\")) ;;")
     out.append(f"    help)"
                f" COMPREPLY=($(compgen -W '{verbs} exit-codes environment' -- \"$cur\")) ;;")
     return "\n".join(out + ["    esac", "}", "complete -o default -F _quoit quoit", ""])
 
 
-def quote(text):
+def quote(text: str) -> str:
     return "'" + text.replace("'", "'\\''") + "'"
 
 
-def zsh_spec(option, verb):
+def zsh_spec(option: Json, verb: Json | None) -> list[str]:
     help_text = option["help"].replace("[", "(").replace("]", ")").replace(":", " ")
     taken = choices(option, verb)
     value = f":{option['name']}:({' '.join(taken)})" if taken else f":{option['name']}: "
@@ -281,7 +284,7 @@ def zsh_spec(option, verb):
     return [quote(f"{n}[{help_text}]{value}") for n in names]
 
 
-def zsh(tables):
+def zsh(tables: Json) -> str:
     out = ["#compdef quoit", "# zsh completion of quoit, generated from its tables",
            "_quoit_names() {",
            '  local -a names=(${(f)"$(sh -c $script sh "${(@)typed}" 2>/dev/null)"})',
@@ -299,8 +302,8 @@ def zsh(tables):
     out += ["    '1:verb:->verb' '*::argument:->rest'", "  case $state in",
             "  verb) _describe verb verbs ;;", "  rest)", "    case $line[1] in"]
     for word, members in groups(tables).items():
-        specs = dict.fromkeys(s for v in members for o in verb_options(tables, v)
-                              for s in zsh_spec(o, v))
+        specs = list(dict.fromkeys(s for v in members for o in verb_options(tables, v)
+                                   for s in zsh_spec(o, v)))
         taken = " ".join(v["name"].split()[1] for v in members)
         out.append(f"    {word}) _arguments {' '.join(specs)} '1:verb:({taken})'"
                    " '*:argument:_quoit_names' ;;")
@@ -314,7 +317,7 @@ def zsh(tables):
     return "\n".join(out + ["    esac", "  esac", "}", '_quoit "$@"', ""])
 
 
-def fish(tables):
+def fish(tables: Json) -> str:
     verbs = " ".join(words(tables))
     none = f"not __fish_seen_subcommand_from {verbs} help"
     script = re.sub(r"([\\'])", r"\\\1", names_script(tables))
@@ -334,7 +337,7 @@ def fish(tables):
 
     out.append("complete -c quoit -n '__fish_seen_subcommand_from import' -F")
 
-    def option_line(option, condition, verb):
+    def option_line(option: Json, condition: str, verb: Json | None) -> str:
         line = f"complete -c quoit{condition} -l {option['name']} -d {quote(option['help'])}"
         line += f" -s {option['letter']}" if "letter" in option else ""
         taken = choices(option, verb)
@@ -349,7 +352,7 @@ def fish(tables):
     return "\n".join(out + [""])
 
 
-def main():
+def main() -> None:
     source, what = sys.argv[1:3]
     if what == "man":
         sys.stdout.write(man(source, *sys.argv[3:5]))
