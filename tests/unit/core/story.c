@@ -130,6 +130,8 @@ static bool note_effect(struct story *s, const struct effect *e)
         note(s, "leaves");
         break;
     case EFFECT_INFO:
+        note(s, "info");
+        break;
     case EFFECT_PURGE:
     case EFFECT_WIPE:
     case EFFECT_FILLING:

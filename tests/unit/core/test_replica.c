@@ -508,8 +508,7 @@ static void test_a_ring_that_comes_while_tidy_counts_wakes_nobody(void **state)
 
     story_start(&s, &(struct story_options){.n_nodes = 4});
     story_pass(&s, TIDY_GRACE_MS);
-    assert_int_equal(s.effects.n, 1);
-    assert_int_equal(s.effects.list[0].type, EFFECT_INFO);
+    story_expect(&s, "info\n");
     raise_fences(&s);
     assert_true(worker_deadline_ms(s.worker) > s.now_ms);
     story_end(&s);
