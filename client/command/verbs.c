@@ -144,7 +144,7 @@ static const struct verb verbs[] = {
         .usage = "",
         .summary = "Print all records, in the format that import reads.",
         .about = "Reads partition by partition, each at --consistency. Records written during the\n"
-                 "export may or may not be in it. Two exports of the same data have the same\n"
+                 "export may or may not be in it. Two exports of one cluster have the same\n"
                  "order. -o json prints the same as -o jsonl: one object per line.",
         .examples = "  quoit export > backup.tsv\n"
                     "  quoit export --jsonl | jq .key\n",

@@ -65,7 +65,7 @@ void log_rig_wait_durable(struct log_rig *rig, uint64_t lsn);
 void log_rig_wait_fatal(struct log_rig *rig);
 unsigned log_rig_n_room(struct log_rig *rig);
 void log_rig_wait_room(struct log_rig *rig, unsigned n_before);
-/* Waits until a list of so many bytes is admitted (and gives it back). */
+/* Waits until a list of the given size is admitted (and gives it back). */
 void log_rig_wait_admissible(struct log_rig *rig, size_t bytes);
 
 /* Everything up to lsn is applied: what the store remembers, and the release. */

@@ -61,7 +61,7 @@ unsigned log_shim_n_direct(void);
 
 /* The next sync of a whole segment waits until log_shim_let_go. */
 void log_shim_hold_sync(void);
-/* The same of the data file, once so many have passed. */
+/* The same for syncs of the data file, once `after` of them have passed. */
 void log_shim_hold_data_sync(unsigned after);
 void log_shim_wait_held(void); /* until one waits */
 void log_shim_let_go(void);

@@ -50,7 +50,7 @@ struct rig {
 
 /* An empty store in a new directory. */
 void rig_open(struct rig *rig, enum rig_engine engine, uint64_t map_bytes);
-/* The same, with so much memory for tables if it has any. */
+/* The same, with a limit in bytes for its tables in memory, if it has any. */
 void rig_open_with(struct rig *rig, enum rig_engine engine, uint64_t map_bytes,
                    uint64_t tables_bytes);
 void rig_close(struct rig *rig); /* and removes the directory */

@@ -436,7 +436,7 @@ void check_replaced(struct world *w, uint32_t partition, uint32_t slot, uint32_t
 void check_owners(struct world *w);
 /* The node forgets what it has of a partition. */
 void check_forgotten(struct world *w, const struct node *n, uint32_t partition);
-/* A message had waited so long in a mailbox; so many were dropped for it. */
+/* Checks a message that has waited in a mailbox against the number of requests dropped for it. */
 void check_waited(struct world *w, const struct node *n, const struct wire_peer *msg,
                   uint64_t waited_ms, uint64_t n_dropped);
 /* A node is about to answer. */
@@ -487,7 +487,7 @@ uint32_t members_intern(void *ctx, const struct wire_id *id);
 uint32_t members_node(const struct world *w, const struct job_edit *e, uint32_t member);
 /* By that ring, an index in world.rings. */
 bool members_has(const struct world *w, uint32_t ring, const struct node *n);
-/* Of the first ring, at least so many; the others wait to be added. Returns how many. */
+/* Members of the first ring, `least` or more; the others wait to be added. Returns their number. */
 uint32_t members_first(struct world *w, uint32_t least, struct wire_member *out);
 /* A new job: some of those that wait are to join, somebody is to leave. */
 void members_change(struct world *w, struct plan *plan, struct wire_member *members);

@@ -38,7 +38,7 @@ static inline bool test_is_quick(void)
     return s && *s && strcmp(s, "0") != 0;
 }
 
-/* Appends to a text of so many bytes: what was done, to be compared with what was to be done. */
+/* Appends to text[size]: what was done, to be compared with what was to be done. */
 __attribute__((format(printf, 3, 4))) static inline void test_note(char *text, size_t size,
                                                                    const char *fmt, ...)
 {

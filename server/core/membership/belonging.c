@@ -1,8 +1,9 @@
-/* belonging: the rules for who belongs to this cluster. See belonging.h.
+/* belonging: decides from a node's hello whether it is a member of this cluster, may join it, or is
+ * refused. See belonging.h.
  *
- * Three facts identify a process: the node id, the boot number that each start raises on disk, and
- * a random start number. A copied directory has the same node id; of two copies, the one with the
- * higher boot is the node.
+ * Three facts identify a process: its node id, a boot number, and a random start number. The boot
+ * number is stored on disk and grows at each start. A copied directory has the same node id; of two
+ * copies, the one with the higher boot number is accepted.
  *
  * Anybody can make up an id, so an accepted hello proves little. The sender gets a role, and the
  * role limits what it may do.

@@ -1,6 +1,6 @@
-/* coordinator_get: answers a client's get. It asks W slots for the key and replies with the newest
- * version, after writing that version back to them if they disagree. (W is the number of slots that
- * the request's level needs.)
+/* coordinator_get: answers a client's get. It asks replicas of the key and replies with the newest
+ * version, after writing that version back to them if they disagree. A replica is called a slot,
+ * and W is the number of slots that the request's consistency level needs: two of three at quorum.
  *
  *   READ    ask one slot for the value, the others for their version only
  *   FETCH   if the slot with the newest version did not send the value, ask it for the value

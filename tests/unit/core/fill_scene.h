@@ -15,7 +15,7 @@
 
 #define DRAFT_STEPS_MAX 64u
 
-/* A copy of c->ring that may be written to, with so many more columns of slots. */
+/* A copy of c->ring that may be written to, with room for more columns of slots. */
 struct draft {
     struct wire_ring wire;
     struct wire_step steps[DRAFT_STEPS_MAX];

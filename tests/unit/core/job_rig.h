@@ -54,7 +54,7 @@ struct rig {
     uint64_t n_reads, n_changes;
 };
 
-/* Nodes 1 .. n are members, with so many replicas; the others are candidates. All are up. */
+/* Nodes 1 .. n are members, and each key has `replicas`; the others are candidates. All are up. */
 void rig_init(struct rig *rig, uint32_t n, uint32_t replicas);
 void rig_deinit(struct rig *rig);
 void feed(struct rig *rig, uint32_t n, struct rebalancer_event event);

@@ -68,7 +68,7 @@ void deliver(struct rig *rig, const struct mail *m);
 struct mail take_mail(struct rig *rig, uint32_t i);
 /* What the node writes is on its disk, or refused. */
 void synced(struct rig *rig, uint32_t n);
-/* Syncs and messages, until nothing is under way, or so many messages have come. */
+/* Syncs and messages, until nothing is under way, or n_messages have come. */
 void run_some(struct rig *rig, uint32_t n_messages);
 void run(struct rig *rig);
 /* So much time goes by. */

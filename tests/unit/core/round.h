@@ -52,7 +52,7 @@ void round_deinit(struct round *r);
 
 /* The partition's turn comes now, and for an age not again; nor does any other's. */
 void round_begin(struct round *r);
-/* Lets time go by until it has ended: at most so long that every retry and time-out is over. */
+/* Advances time until the round has ended, at most until every retry and time-out is over. */
 void round_end(struct round *r);
 /* Both. */
 void round_make(struct round *r);
@@ -60,7 +60,7 @@ uint32_t round_n_closed(struct round *r);
 uint32_t round_n_abandoned(struct round *r);
 
 uint32_t round_node(const struct round *r, uint32_t slot);
-/* The clock of a version that was written so long ago. */
+/* The clock of a version that was written age_ms ago. */
 uint64_t round_hlc(const struct round *r, uint64_t age_ms);
 /* A question to a slot as of another driver; its error. */
 int round_ask(struct round *r, uint32_t slot, enum wire_purge_step step, uint64_t floor);
