@@ -31,7 +31,7 @@ CASES = [{"op": "get", "clients": 50, "depth": 1}, {"op": "get", "clients": 50, 
 @contextlib.contextmanager
 def both_started(args, case, nodes):
     """{"other": arm, "this": arm}, with their keys loaded."""
-    directory = tempfile.mkdtemp(prefix="quoit-beside-", dir=args.build)
+    directory = tempfile.mkdtemp(prefix="quoit-beside-", dir=args.directory or args.build)
     arms = {}
     try:
         for name, build in (("other", args.other), ("this", args.build)):
@@ -94,12 +94,14 @@ def main():
     parser.add_argument("other", type=os.path.abspath, help="a build directory")
     parser.add_argument("--build", default="build", type=os.path.abspath)
     parser.add_argument("--only", choices=["get", "set", "idle"])
+    parser.add_argument("--depth", type=int, choices=[1, 16])
+    parser.add_argument("--directory", help="where data lives [the build directory]")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3)
     parser.add_argument("--starts", type=int, default=3)
     parser.add_argument("--rounds", type=int, default=3, help="of each start")
     args = parser.parse_args()
     for case in CASES:
-        if args.only in (None, case["op"]):
+        if args.only in (None, case["op"]) and args.depth in (None, case["depth"]):
             run_case(args, case, args.nodes)
     if args.only in (None, "idle"):
         run_idle(args)
