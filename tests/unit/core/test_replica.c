@@ -489,15 +489,17 @@ static void raise_fences(struct story *s)
     struct wire_ring wire = *ring_wire(s->ring);
     uint32_t *fence = malloc(wire.n_partitions * sizeof(*fence));
     struct event e = {.type = EVENT_RING};
+    struct ring *ring;
 
     assert_non_null(fence);
     for (uint32_t p = 0; p < wire.n_partitions; p++)
         fence[p] = wire.fence[p] + 1;
     wire.epoch++;
     wire.fence = fence;
-    assert_int_equal(ring_new(&wire, NULL, NULL, &e.u.ring.ring), 0);
+    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
+    e.u.ring.ring = ring;
     story_step(s, &e);
-    ring_unref(e.u.ring.ring);
+    ring_unref(ring);
     free(fence);
 }
 
