@@ -324,6 +324,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     w->ring = ring_ref(ring);
     note_zones(w);
     antientropy_recv_ring(w);
+    heal_recv_ring(w);
     purge_recv_ring(w);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);

@@ -205,6 +205,9 @@ UNIT_MUTANTS = [
     ("a relayed put is never forgotten", "server/core",
      "if (is_relayed(p->from, p->id))\n            pending_refuse",
      "if (false)\n            pending_refuse"),
+    # found by the simulator
+    ("heals while its ack from before the damage may still be counted", "server/core",
+     "!h->source && w->now_ms < h->ask_from_ms", "false"),
     ("stamps at once after a start", "server/core",
      ".start_ms = bound_ms", ".start_ms = 0"),
     ("a relayed request that is dropped is never forgotten", "server/core",

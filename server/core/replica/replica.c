@@ -584,6 +584,7 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
     }
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);
     fill_get_reply(w, p, &in->u.got.state, &reply);
+    heal_note_reply(w, p->token, p->until_ms);
     if (version_wall_ms(in->u.got.state.version.hlc) + KEPT_MS > w->wall_ms)
         kept_note(w, &p->replica, p->token, in->u.got.state.version);
     err = in->u.got.lsn > w->durable_lsn ? gate_value(w, p, &reply) : 0;
@@ -709,6 +710,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
             pending_free(w, p);
         return;
     }
+    heal_note_reply(w, p->token, p->until_ms);
     replica_reply_init(w, &reply, PEER_PUT_REPLY, p->id, &p->replica, 0);
     reply.u.put_reply.outcome = done->outcome;
     reply.u.put_reply.version = done->version;

@@ -6,6 +6,13 @@
  * Every write acknowledged at quorum is in that merge. With two slots there is no such majority:
  * the record stays an error until somebody writes the key again.
  *
+ * That includes writes still under way. A coordinator may hold this slot's ack from before the
+ * damage, and get its second ack only after that other slot has replied to the heal: the write
+ * would be acknowledged and lie on one slot. So the others are asked only after the deadlines of
+ * all requests that this slot has answered for the token. A coordinator counts nothing after its
+ * deadline, so every ack of such a quorum precedes the heal's requests. Deadlines of an earlier
+ * start are not known, and are taken to be LIMIT_DEADLINE_DEFAULT_MS.
+ *
  * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
  * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.
  *
@@ -108,6 +115,19 @@ static bool is_known(const struct worker *w, uint64_t token, struct slice store_
     return false;
 }
 
+void heal_recv_ring(struct worker *w)
+{
+    if (!w->heals->last_run_ms)
+        w->heals->last_run_ms = w->now_ms + LIMIT_DEADLINE_DEFAULT_MS;
+}
+
+static uint64_t replies_count_until_ms(const struct heals *all, uint64_t token)
+{
+    uint64_t until_ms = all->deadlines_ms[token % HEAL_DEADLINES];
+
+    return until_ms > all->last_run_ms ? until_ms : all->last_run_ms;
+}
+
 static struct heal *heal_new(struct worker *w, uint64_t token, struct slice store_key)
 {
     struct heals *all = w->heals;
@@ -120,8 +140,10 @@ static struct heal *heal_new(struct worker *w, uint64_t token, struct slice stor
 
         if (h->stage != HEAL_FREE)
             continue;
-        *h = (struct heal){
-            .generation = generation, .token = token, .partition = ring_partition(w->ring, token)};
+        *h = (struct heal){.generation = generation,
+                           .token = token,
+                           .partition = ring_partition(w->ring, token),
+                           .ask_from_ms = replies_count_until_ms(all, token)};
         all->n++;
         return h;
     }
@@ -440,6 +462,8 @@ static void heal_go_on(struct worker *w, struct heal *h, struct effects *out)
 {
     if (h->stage == HEAL_WAIT && h->store_key_len == 0)
         find(w, h, out);
+    else if (h->stage == HEAL_WAIT && !h->source && w->now_ms < h->ask_from_ms)
+        h->until_ms = h->ask_from_ms;
     else if (h->stage == HEAL_WAIT)
         ask(w, h, out);
     else if (enough(h))

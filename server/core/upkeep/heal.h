@@ -13,6 +13,9 @@
 /* Pause before a retry after too few replies. It doubles each time, up to the maximum. */
 #define HEAL_AGAIN_MS 2000u
 #define HEAL_AGAIN_MAX_MS 300000u
+/* Deadlines of recent replies, by token: 32 KiB. Tokens that share an entry share the latest
+ * deadline, so on a busy worker each heal waits for about one deadline. */
+#define HEAL_DEADLINES 4096u
 
 enum heal_stage {
     HEAL_FREE,
@@ -33,6 +36,7 @@ struct heal {
     uint8_t store_key[STORE_CURSOR_BYTES_MAX];
     size_t store_key_len; /* 0: not known yet */
     uint64_t until_ms;
+    uint64_t ask_from_ms; /* before this a coordinator may count a reply from before the damage */
     struct ring_entry entry;        /* as asked */
     bool answered[LIMIT_SLOTS_MAX]; /* with a state, or "absent" */
     uint64_t floor;
@@ -44,8 +48,20 @@ struct heals {
     uint32_t n;
     struct heal list[HEAL_MAX];
     uint64_t n_healed, n_refused; /* refused: the table was full */
+    uint64_t deadlines_ms[HEAL_DEADLINES];
+    uint64_t last_run_ms; /* replies from before this start may count until then; 0: no ring yet */
 };
 
+/* A slot here has told a coordinator that it holds a version of the token's record. The coordinator
+ * may count that reply towards a quorum until until_ms. */
+static inline void heal_note_reply(struct worker *w, uint64_t token, uint64_t until_ms)
+{
+    uint64_t *deadline_ms = &w->heals->deadlines_ms[token % HEAL_DEADLINES];
+
+    *deadline_ms = until_ms > *deadline_ms ? until_ms : *deadline_ms;
+}
+
+void heal_recv_ring(struct worker *w);
 /* Heals a damaged record of which only the token is known. */
 void heal_token(struct worker *w, uint64_t token);
 /* Heals the damaged record with this store key. */

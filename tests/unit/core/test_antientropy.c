@@ -819,7 +819,7 @@ static void a_record_that_is_told_to_be_damaged_is_healed(void **state)
     uint64_t n_compared;
 
     cluster_start(c);
-    cluster_pass(c, 1000);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS);
     damage(c, DAMAGED_KEY);
     n_compared = c->n_sent[PEER_COMPARE];
     tell_damaged(c, DAMAGED_KEY);
@@ -827,6 +827,56 @@ static void a_record_that_is_told_to_be_damaged_is_healed(void **state)
     assert_healed(c, true);
     assert_true(cluster_is_equal(c));
     assert_int_equal(c->n_sent[PEER_COMPARE], n_compared);
+    cluster_free(c);
+}
+
+static enum cluster_fate delay_puts(struct cluster *c, uint32_t from, uint32_t to,
+                                    const struct wire_peer *msg)
+{
+    return msg->type != PEER_PUT ? CLUSTER_CARRY : to == 0 ? CLUSTER_HOLD : CLUSTER_LOSE;
+}
+
+/* Healed at once, the slot would get the old value from both others. The put would then be
+ * acknowledged with this slot's ack, and lie on n0 alone. */
+static void a_record_is_not_healed_while_its_ack_may_still_count(void **state)
+{
+    struct cluster *c = cluster_new(NULL);
+    char text[32];
+    struct wire_request put = {.op = OP_PUT,
+                               .deadline_ms = 1000,
+                               .key = cluster_key(DAMAGED_KEY, text),
+                               .value = slice_str("v")};
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        cluster_write_key(c, node, DAMAGED_KEY, 60000, "old");
+    cluster_start(c);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS);
+    c->fate = delay_puts;
+    cluster_request(c, DAMAGED_NODE, &put);
+    damage(c, DAMAGED_KEY);
+    tell_damaged(c, DAMAGED_KEY);
+    c->fate = NULL;
+    cluster_release(c);
+    cluster_settle(c);
+    assert_true(c->answer.done && !c->answer.error);
+    assert_healed(c, false);
+    cluster_pass(c, put.deadline_ms + CLUSTER_TICK_MS);
+    assert_healed(c, true);
+    cluster_free(c);
+}
+
+/* A node does not know what it has acknowledged before its start. */
+static void a_record_is_not_healed_right_after_a_start(void **state)
+{
+    struct cluster *c = cluster_of_one_key();
+
+    cluster_start(c);
+    damage(c, DAMAGED_KEY);
+    tell_damaged(c, DAMAGED_KEY);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS - 100);
+    assert_healed(c, false);
+    cluster_pass(c, 200);
+    assert_healed(c, true);
     cluster_free(c);
 }
 
@@ -860,6 +910,7 @@ static void the_newest_answer_heals(void **state)
     char text[32];
 
     cluster_start(c);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS);
     for (uint32_t k = DAMAGED_KEY; k < DAMAGED_KEY + 2; k++) {
         cluster_write_key(c, DAMAGED_NODE, k, 90000, "older");
         cluster_write_key(c, k % 2 ? 0 : 2, k, 90000, "older");
@@ -1039,6 +1090,8 @@ int main(void)
         cmocka_unit_test(what_was_remade_of_others_is_not_compared),
         cmocka_unit_test(a_damaged_record_alone_in_its_leaf_is_healed),
         cmocka_unit_test(a_record_that_is_told_to_be_damaged_is_healed),
+        cmocka_unit_test(a_record_is_not_healed_while_its_ack_may_still_count),
+        cmocka_unit_test(a_record_is_not_healed_right_after_a_start),
         cmocka_unit_test(a_damaged_key_is_not_healed),
         cmocka_unit_test(the_newest_answer_heals),
         cmocka_unit_test(nothing_is_healed_by_a_minority),
