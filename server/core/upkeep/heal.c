@@ -452,7 +452,8 @@ void heal_recv_stored(struct worker *w, const struct event *in)
         heal_later(w, h);
         return;
     }
-    w->heals->n_healed += !h->source;
+    /* The scrub reports a record again while its healed copy is only in memory. */
+    w->heals->n_healed += !h->source && in->u.stored.outcome == OUTCOME_STORED;
     heal_end(w, h);
 }
 

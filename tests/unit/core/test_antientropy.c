@@ -827,6 +827,8 @@ static void a_record_that_is_told_to_be_damaged_is_healed(void **state)
     assert_healed(c, true);
     assert_true(cluster_is_equal(c));
     assert_int_equal(c->n_sent[PEER_COMPARE], n_compared);
+    tell_damaged(c, DAMAGED_KEY); /* told again, it counts once */
+    assert_healed(c, true);
     cluster_free(c);
 }
 
