@@ -1,16 +1,17 @@
-/* merge: given two versions of a record, keeps the newer one (merge_states).
+/* merge: given two versions of a record, keeps the one with the later time stamp (merge_states).
+ * merge_above does the same, but also refuses what is older than deletions that were purged.
  *
- * The rest of the file computes a record's digest: XXH3 (64 bits) over the encoding below. It is
- * not the encoding on disk, because replicas with different engines or record formats must agree on
- * the digest.
+ * This file also computes a record's digest, by which replicas compare records: XXH3 (64 bits) over
+ * the encoding below. It is not the encoding on disk, because replicas with different engines or
+ * record formats must agree on the digest.
  *
  *   bucket u32 | partition length u16 | sort length u16 | kind u8 | deleted u8 | hlc u64
  *   | actor u64 | value length u32 | partition key | sort key | value     (numbers little-endian)
  *
- * The lengths come first, so no two states share an encoding. A small record is hashed from one
- * buffer on the stack. A larger one is hashed in pieces, which gives the same digest without
- * copying the value. The hash state for that is on the heap, because xxHash does not promise its
- * size.
+ * The lengths precede the keys and the value, so different records never have the same encoding. A
+ * small record is hashed from one buffer on the stack. A larger one is hashed in pieces, which
+ * gives the same digest without copying the value. The hash state for that is on the heap, because
+ * xxHash does not promise its size.
  */
 #include "storage/merge.h"
 #include "storage/bytes.h"

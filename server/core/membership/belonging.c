@@ -1,12 +1,14 @@
 /* belonging: decides from a node's hello whether it is a member of this cluster, may join it, or is
  * refused. See belonging.h.
  *
- * Three facts identify a process: its node id, a boot number, and a random start number. The boot
- * number is stored on disk and grows at each start. A copied directory has the same node id; of two
- * copies, the one with the higher boot number is accepted.
+ * A hello is the first message on a connection between nodes. It is refused if the sender speaks
+ * another protocol, belongs to another cluster, or has this node's own id. Any other sender gets a
+ * role (enum belonging_role), which limits what it may do. A member may ask for data. A node that
+ * wants to join may only gossip, until an operator adds it to the ring.
  *
- * Anybody can make up an id, so an accepted hello proves little. The sender gets a role, and the
- * role limits what it may do.
+ * Two processes have the same node id if a data directory was copied. The hello therefore carries
+ * `boot`, a count of the daemon's starts that is kept on disk: the copy with the higher count wins.
+ * It also carries `start`, a random number that tells two copies with equal counts apart.
  */
 #include "server/core/membership/belonging.h"
 

@@ -15,10 +15,10 @@
  * under its own version, so merging it anywhere is harmless. Slots beyond W get it too, but the
  * client does not wait for them (write_back.c).
  *
- * Each change of stage starts a new round, so replies to the previous stage match nothing. The rare
- * cases are explained where they are handled: slots without space (get_goes_without), a value below
- * a purge floor (get_contradiction), a superseded write-back (get_recv), a slow fetch
- * (get_review_fetch).
+ * Late replies to an earlier stage are ignored. The rare cases are explained where they are
+ * handled: slots without space (get_goes_without), a value older than deletions that a slot has
+ * purged (get_contradiction), a newer write that arrives during the write-back (get_recv), a slow
+ * fetch (get_review_fetch).
  */
 #include "server/core/request/hedge.h"
 #include "server/core/request/write_back.h"
