@@ -319,12 +319,13 @@ static void recv_ring(struct worker *w, const struct event *in)
     if (floors_recv_ring(w, ring, in->u.ring.facts, in->u.ring.n_facts) < 0)
         return; /* no memory: keep the old ring */
     held = w->ring;
-    if (!held)
+    if (!held) {
         w->meet_until_ms = w->now_ms + COORDINATOR_MEET_MS;
+        heal_note_unseen_replies(w);
+    }
     w->ring = ring_ref(ring);
     note_zones(w);
     antientropy_recv_ring(w);
-    heal_recv_ring(w);
     purge_recv_ring(w);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);

@@ -206,6 +206,12 @@ UNIT_MUTANTS = [
     # found by the simulator
     ("heals while its ack from before the damage may still be counted", "server/core",
      "!h->source && w->now_ms < h->ask_from_ms", "false"),
+    ("counts an ack after the deadline", "server/core",
+     "    if (w->now_ms >= op->deadline_ms)\n        return;\n    s =", "    s ="),
+    ("heals at once after a slot has moved", "server/core",
+     "stage == FILL_STAGE_READY && f->moves", "false"),
+    ("a new ring forgets who has had the write", "server/core",
+     "op->slots[s].lost = may_forget >> s & 1;", "op->slots[s].lost = false;"),
     ("stamps at once after a start", "server/core",
      ".start_ms = bound_ms", ".start_ms = 0"),
     ("a relayed request that is dropped is never forgotten", "server/core",
@@ -238,7 +244,8 @@ UNIT_MUTANTS = [
 ]
 
 UNIT_TESTS = ["test_coordinator", "test_replica", "test_core_values", "test_purge", "test_floor",
-              "test_register", "test_register_voters", "test_fill", "test_antientropy"]
+              "test_register", "test_register_voters", "test_fill", "test_antientropy",
+              "test_coordinator_ring"]
 
 # Slots that change hands: caught with --moves.
 MOVE_MUTANTS = [

@@ -285,6 +285,10 @@ void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_p
 
     if (!op || !is_answer_to(op, msg->type))
         return;
+    /* After a pause of this process a reply may be read before the timer fires. It must not count:
+     * a slot that has answered may be healed once the deadline is over (heal.c). */
+    if (w->now_ms >= op->deadline_ms)
+        return;
     s = &op->entry.slots[slot];
     if (s->node != node || msg->replica.partition != op->partition || msg->replica.slot != slot ||
         msg->replica.incarnation != s->incarnation || msg->replica.fence != op->entry.fence)
@@ -312,6 +316,22 @@ static bool counts_anew(const struct op *op, const struct ring_entry *now)
     return false;
 }
 
+/* The slots, as bits, whose "superseded" in the next round does not prove that they never had the
+ * write: they may have stored it, and forgotten that in a restart or a move (kept.h). */
+static uint32_t slots_that_may_forget(const struct op *op, const struct ring_entry *now)
+{
+    uint32_t bits = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots && i < now->n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+        bool moved = now->slots[i].incarnation != op->entry.slots[i].incarnation;
+
+        if (s->lost || (s->maybe && (s->phase == PHASE_DONE || moved)))
+            bits |= 1u << i;
+    }
+    return bits;
+}
+
 /* Adopts the current ring. A newer fence version, or a replacement that has become READY, starts
  * the round again. A slot with a new incarnation is asked again. */
 static void op_follow_ring(struct worker *w, struct op *op)
@@ -321,6 +341,7 @@ static void op_follow_ring(struct worker *w, struct op *op)
     ring_lookup(w->ring, op->partition, &now);
     if (now.fence != op->entry.fence || now.n_slots != op->entry.n_slots || counts_anew(op, &now)) {
         bool maybe = op_tally(op).maybe;
+        uint32_t may_forget = slots_that_may_forget(op, &now);
 
         if (op->kind == OP_SCAN)
             for (uint32_t s = 0; s < op->entry.n_slots; s++)
@@ -330,6 +351,8 @@ static void op_follow_ring(struct worker *w, struct op *op)
         op_enter(w, op);
         op->round++;
         op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
+        for (uint32_t s = 0; s < op->entry.n_slots; s++)
+            op->slots[s].lost = may_forget >> s & 1;
         /* Earlier messages may still be stored, whatever slot 0 replies from now on. */
         op->slots[0].maybe = op->slots[0].lost = maybe;
         return;

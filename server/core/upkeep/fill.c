@@ -63,6 +63,8 @@ void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage)
     f->stage = (uint8_t)stage;
     f->asked = false;
     f->due_ms = w->now_ms;
+    if (stage == FILL_STAGE_READY && f->moves)
+        heal_note_unseen_replies(w);
 }
 
 /* When the job is being cancelled, a fill that cannot finish gives up instead of waiting. */

@@ -10,8 +10,9 @@
  * damage, and get its second ack only after that other slot has replied to the heal: the write
  * would be acknowledged and lie on one slot. So the others are asked only after the deadlines of
  * all requests that this slot has answered for the token. A coordinator counts nothing after its
- * deadline, so every ack of such a quorum precedes the heal's requests. Deadlines of an earlier
- * start are not known, and are taken to be LIMIT_DEADLINE_DEFAULT_MS.
+ * deadline, so every ack of such a quorum precedes the heal's requests. The deadlines of an earlier
+ * start, or of the node that had the slot before, are not known. They are taken to be
+ * LIMIT_DEADLINE_DEFAULT_MS. docs/consistency.md lists the cases that this does not cover.
  *
  * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
  * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.
@@ -115,17 +116,16 @@ static bool is_known(const struct worker *w, uint64_t token, struct slice store_
     return false;
 }
 
-void heal_recv_ring(struct worker *w)
+void heal_note_unseen_replies(struct worker *w)
 {
-    if (!w->heals->last_run_ms)
-        w->heals->last_run_ms = w->now_ms + LIMIT_DEADLINE_DEFAULT_MS;
+    w->heals->unseen_until_ms = w->now_ms + LIMIT_DEADLINE_DEFAULT_MS;
 }
 
 static uint64_t replies_count_until_ms(const struct heals *all, uint64_t token)
 {
     uint64_t until_ms = all->deadlines_ms[token % HEAL_DEADLINES];
 
-    return until_ms > all->last_run_ms ? until_ms : all->last_run_ms;
+    return until_ms > all->unseen_until_ms ? until_ms : all->unseen_until_ms;
 }
 
 static struct heal *heal_new(struct worker *w, uint64_t token, struct slice store_key)

@@ -49,7 +49,7 @@ struct heals {
     struct heal list[HEAL_MAX];
     uint64_t n_healed, n_refused; /* refused: the table was full */
     uint64_t deadlines_ms[HEAL_DEADLINES];
-    uint64_t last_run_ms; /* replies from before this start may count until then; 0: no ring yet */
+    uint64_t unseen_until_ms; /* replies that this process has not sent may count until then */
 };
 
 /* A slot here has told a coordinator that it holds a version of the token's record. The coordinator
@@ -61,7 +61,9 @@ static inline void heal_note_reply(struct worker *w, uint64_t token, uint64_t un
     *deadline_ms = until_ms > *deadline_ms ? until_ms : *deadline_ms;
 }
 
-void heal_recv_ring(struct worker *w);
+/* A slot here may have sent replies that this process knows nothing of: the node has just started,
+ * or the slot has just come from another node. */
+void heal_note_unseen_replies(struct worker *w);
 /* Heals a damaged record of which only the token is known. */
 void heal_token(struct worker *w, uint64_t token);
 /* Heals the damaged record with this store key. */

@@ -105,6 +105,21 @@ static void test_put_lost_on_the_way_is_unknown_at_the_deadline(void **state)
     story_end(s);
 }
 
+/* The process was paused, and reads the reply before it looks at its timers. */
+static void test_put_does_not_count_an_ack_after_its_deadline(void **state)
+{
+    struct story *s = warm();
+
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_stored(s, 2, 0, ACK);
+    s->lines[0] = '\0';
+    s->now_ms += 1000;
+    s->wall_ms += 1000;
+    story_answer_put(s, 1, 0, ACK);
+    story_expect(s, "reply 7 UNKNOWN_OUTCOME\n");
+    story_end(s);
+}
+
 static void test_put_is_sent_again_with_its_version_when_a_node_is_back(void **state)
 {
     struct story *s = warm();
@@ -1532,6 +1547,7 @@ int main(void)
         cmocka_unit_test(test_put_counts_a_slot_once),
         cmocka_unit_test(test_put_without_quorum_is_refused_at_once),
         cmocka_unit_test(test_put_lost_on_the_way_is_unknown_at_the_deadline),
+        cmocka_unit_test(test_put_does_not_count_an_ack_after_its_deadline),
         cmocka_unit_test(test_put_is_sent_again_with_its_version_when_a_node_is_back),
         cmocka_unit_test(test_put_unanswered_is_sent_again),
         cmocka_unit_test(test_put_refused_by_all_was_not_written),

@@ -97,6 +97,27 @@ static void superseded_after_a_new_ring_is_not_an_ack(void **state)
     end(s);
 }
 
+/* n1 had stored the write and has restarted since. If slot 0 has it too, it may have been read. */
+static void a_new_ring_does_not_forget_who_had_the_write(void **state)
+{
+    struct story *s = begin();
+    struct version newer;
+
+    (void)state;
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_answer_put(s, 1, 0, ACK);
+    publish(s);
+    newer = above(s->last_version);
+    s->lines[0] = '\0';
+    story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
+    story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
+    story_expect(s, "");
+    story_stored(s, 3, 0, ACK);
+    story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
+                    "store put 4\n");
+    end(s);
+}
+
 static void a_write_sent_before_a_new_ring_may_be_stored(void **state)
 {
     struct story *s = begin();
@@ -179,8 +200,9 @@ static void what_a_slot_has_stored_before_it_counted_is_no_ack(void **state)
     story_expect(s, "");
     story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
     story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
-    story_expect(s,
-                 "trace RESTAMP\nsend n1 put state \"v\"\nsend n2 put state \"v\"\nstore put 4\n");
+    /* Blind: a node with a newer ring may have read it from n2 and slot 0. */
+    story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
+                    "store put 4\n");
     end(s);
 }
 
@@ -215,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_a_slot_has_stored_before_it_counted_is_no_ack),
         cmocka_unit_test(superseded_after_a_new_ring_is_not_an_ack),
+        cmocka_unit_test(a_new_ring_does_not_forget_who_had_the_write),
         cmocka_unit_test(a_write_sent_before_a_new_ring_may_be_stored),
         cmocka_unit_test(all_stamps_anew_when_one_slot_has_something_newer),
         cmocka_unit_test(a_get_takes_nothing_over_from_an_older_fence),

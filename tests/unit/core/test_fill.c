@@ -199,6 +199,38 @@ static void what_is_damaged_while_it_is_filled_is_fetched_again(void **state)
     cluster_free(c);
 }
 
+/* The new holder does not know what the old one has acknowledged, nor until when that counts.
+ * With two replicas a heal ends when it would ask, so it is listed for as long as it waits. */
+static void a_slot_that_has_just_moved_is_not_healed_at_once(void **state)
+{
+    struct scene s = scene_new();
+    struct cluster *c = s.c;
+    uint8_t store_key[STORE_CURSOR_BYTES_MAX];
+    struct event e = {.type = EVENT_DAMAGED};
+    struct worker_repair_stats stats;
+    char text[32];
+    struct key key = cluster_key_in(c, 0, 0, text);
+
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS); /* its start is long ago */
+    begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);
+    cluster_publish_all(c);
+    permit(c, s.to, 60000);
+    await_phase(c, s.to, FILL_READY);
+    end_step(c, s.slot, s.to, MOVED, 0);
+    cluster_publish_all(c);
+    corrupt(c, s.to, 0);
+    e.u.damaged.store_key =
+        slice_of(store_key, store_cursor_encode(ring_token(c->ring, &key), &key, store_key));
+    cluster_step(c, s.to, &e);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS / 2);
+    worker_repair_stats(c->workers[s.to], &stats);
+    assert_int_equal(stats.n_damaged, 1);
+    cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS / 2 + CLUSTER_TICK_MS);
+    worker_repair_stats(c->workers[s.to], &stats);
+    assert_int_equal(stats.n_damaged, 0);
+    cluster_free(c);
+}
+
 /* Large answers go past the log of the new holder, which cannot tell which of them it has not taken
  * in. */
 static void many_records_are_loaded_in_one_piece(void **state)
@@ -475,6 +507,7 @@ int main(void)
         cmocka_unit_test(what_an_earlier_stay_has_left_is_wiped_first),
         cmocka_unit_test(what_an_earlier_stay_has_left_damaged_is_wiped_as_well),
         cmocka_unit_test(what_is_damaged_while_it_is_filled_is_fetched_again),
+        cmocka_unit_test(a_slot_that_has_just_moved_is_not_healed_at_once),
         cmocka_unit_test(many_records_are_loaded_in_one_piece),
         cmocka_unit_test(an_answer_of_which_nothing_is_taken_is_no_load),
         cmocka_unit_test(a_slot_does_not_move_without_what_is_damaged),
