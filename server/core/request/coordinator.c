@@ -316,22 +316,6 @@ static bool counts_anew(const struct op *op, const struct ring_entry *now)
     return false;
 }
 
-/* The slots, as bits, whose "superseded" in the next round does not prove that they never had the
- * write: they may have stored it, and forgotten that in a restart or a move (kept.h). */
-static uint32_t slots_that_may_forget(const struct op *op, const struct ring_entry *now)
-{
-    uint32_t bits = 0;
-
-    for (uint32_t i = 0; i < op->entry.n_slots && i < now->n_slots; i++) {
-        const struct op_slot *s = &op->slots[i];
-        bool moved = now->slots[i].incarnation != op->entry.slots[i].incarnation;
-
-        if (s->lost || (s->maybe && (s->phase == PHASE_DONE || moved)))
-            bits |= 1u << i;
-    }
-    return bits;
-}
-
 /* Adopts the current ring. A newer fence version, or a replacement that has become READY, starts
  * the round again. A slot with a new incarnation is asked again. */
 static void op_follow_ring(struct worker *w, struct op *op)
@@ -341,7 +325,6 @@ static void op_follow_ring(struct worker *w, struct op *op)
     ring_lookup(w->ring, op->partition, &now);
     if (now.fence != op->entry.fence || now.n_slots != op->entry.n_slots || counts_anew(op, &now)) {
         bool maybe = op_tally(op).maybe;
-        uint32_t may_forget = slots_that_may_forget(op, &now);
 
         if (op->kind == OP_SCAN)
             for (uint32_t s = 0; s < op->entry.n_slots; s++)
@@ -351,8 +334,7 @@ static void op_follow_ring(struct worker *w, struct op *op)
         op_enter(w, op);
         op->round++;
         op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
-        for (uint32_t s = 0; s < op->entry.n_slots; s++)
-            op->slots[s].lost = may_forget >> s & 1;
+        op->doubted = UINT8_MAX; /* the write may have been read from a majority of other slots */
         /* Earlier messages may still be stored, whatever slot 0 replies from now on. */
         op->slots[0].maybe = op->slots[0].lost = maybe;
         return;
@@ -361,6 +343,7 @@ static void op_follow_ring(struct worker *w, struct op *op)
         if (now.slots[s].incarnation != op->entry.slots[s].incarnation) {
             op->slots[s].lost = op->slots[s].lost || op->slots[s].maybe;
             op->slots[s].phase = PHASE_IDLE;
+            op->doubted |= (uint8_t)(1u << s);
         }
     op->entry = now;
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, now.n_counted);

@@ -21,7 +21,9 @@
  * it was not read under its old version and never will be. While neither case is certain, the
  * remaining slots are waited for, as long as their replies usually take. If one stays silent or is
  * unreachable, the write is stamped anew blindly (TRACE_RESTAMP_BLIND), and its value may reappear.
- * The same holds at level one, which waits for no other slot.
+ * The same holds at level one, which waits for no other slot. It also holds if a slot's "never had
+ * it" is doubted: the slot was down or has moved since the stamp, so it may have forgotten the
+ * write (kept.h), or the slots that make a majority have changed.
  *
  * "Superseded" by a purge floor means that nothing was stored. It never counts: stamp again.
  *
@@ -71,6 +73,7 @@ static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out
         if (!op_slot_reachable(w, op, i)) {
             s->lost = s->lost || s->phase == PHASE_ASKED; /* it may have arrived all the same */
             s->phase = PHASE_DOWN;
+            op->doubted |= (uint8_t)(1u << i); /* a get may write it back there before a restart */
             if (op->entry.slots[i].node < WORKER_NODES_MAX)
                 w->nodes[op->entry.slots[i].node].missed = true;
             continue;
@@ -167,6 +170,7 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
     }
     op_move(op, STAGE_WRITE);
     op->first_hand = true;
+    op->doubted = 0;
     put_review(w, op, out);
 }
 
@@ -219,6 +223,7 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
     else
         op->state.version = put_force_version(w, highest);
     op->first_hand = false;
+    op->doubted = 0;
     op->round++;
     op->split_ms = 0;
     w->stats.n_restamped++;
@@ -282,11 +287,13 @@ static uint64_t put_patience_ends_ms(const struct worker *w, const struct op *op
     return op->split_ms + (ms < half_ms ? ms : half_ms);
 }
 
+_Static_assert(LIMIT_SLOTS_MAX <= 8, "op.doubted has a bit for each slot");
+
 /* The slots' replies to the write under its present version. */
 struct put_answers {
     uint32_t stored; /* have it, or had it */
     uint32_t hidden; /* never had it, for they have a newer record */
-    uint32_t never;  /* hidden, or below a purge floor; and no message to them went unanswered */
+    uint32_t never;  /* hidden, or below a purge floor; neither doubted nor with a lost message */
     uint32_t late;   /* have not replied, and are still waited for */
 };
 
@@ -307,7 +314,7 @@ static struct put_answers put_answers(const struct worker *w, const struct op *o
         a.stored += s->outcome == OUTCOME_STORED || s->outcome == OUTCOME_DUPLICATE;
         a.hidden += s->outcome == OUTCOME_SUPERSEDED &&
                     version_compare(s->answer.version, op->state.version) > 0;
-        a.never += s->outcome >= OUTCOME_SUPERSEDED && !s->lost;
+        a.never += s->outcome >= OUTCOME_SUPERSEDED && !s->lost && !(op->doubted >> i & 1);
     }
     return a;
 }

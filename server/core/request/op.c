@@ -62,6 +62,7 @@ struct op *op_new(struct worker *w)
     op->round = 0;
     op->charged = 0;
     op->first_hand = false;
+    op->doubted = 0;
     op->have_state = false;
     op->held = HELD_NOT_ASKED;
     op->bytes = NULL;

@@ -112,6 +112,7 @@ struct op {
     struct blob *bytes; /* key and value, unless they fit in `small` */
     size_t charged;     /* of worker.inflight_bytes */
     bool first_hand;    /* put: stamped for this client and not superseded yet */
+    uint8_t doubted;    /* put: a bit per slot that may have had this version and forgotten it */
     uint64_t split_ms;  /* put: when W slots had replied, some with "superseded"; 0: not yet */
     uint32_t holder;    /* get, BACK: a slot that has the state */
     bool reread;        /* get, scan: a live record lay below a floor; the read was repeated */

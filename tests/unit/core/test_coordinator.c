@@ -299,6 +299,25 @@ static void test_put_superseded_does_not_wait_for_a_slot_that_is_down(void **sta
     story_end(s);
 }
 
+/* A get may have written it back to n2 before that restarted. So slot 0 is waited for. */
+static void test_put_doubts_a_slot_that_was_down(void **state)
+{
+    struct story *s = warm();
+    struct version newer = {.hlc = version_hlc_from_ms(s->wall_ms + 10), .actor = 5};
+
+    story_down(s, 2);
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_up(s, 2);
+    s->lines[0] = '\0';
+    story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
+    story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
+    story_expect(s, "");
+    story_stored(s, 2, 0, ACK);
+    story_expect(s, "trace RESTAMP_BLIND\n"
+                    "send n1 put state \"v\"\nsend n2 put state \"v\"\nstore put 3\n");
+    story_end(s);
+}
+
 static void test_put_superseded_twice_alike_gets_two_versions(void **state)
 {
     struct story *s = warm();
@@ -1559,6 +1578,7 @@ int main(void)
         cmocka_unit_test(test_put_that_a_majority_has_stored_keeps_its_stamp),
         cmocka_unit_test(test_put_superseded_waits_for_a_silent_slot_only_so_long),
         cmocka_unit_test(test_put_superseded_does_not_wait_for_a_slot_that_is_down),
+        cmocka_unit_test(test_put_doubts_a_slot_that_was_down),
         cmocka_unit_test(test_put_superseded_twice_alike_gets_two_versions),
         cmocka_unit_test(test_put_superseded_by_a_floor_never_counts),
         cmocka_unit_test(test_put_is_never_stamped_past_its_time),

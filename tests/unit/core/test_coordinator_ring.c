@@ -88,8 +88,9 @@ static void superseded_after_a_new_ring_is_not_an_ack(void **state)
     s->lines[0] = '\0';
     story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
     story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
-    story_expect(s,
-                 "trace RESTAMP\nsend n1 put state \"v\"\nsend n2 put state \"v\"\nstore put 4\n");
+    story_stored(s, 3, 0, OUTCOME_SUPERSEDED, newer);
+    story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
+                    "store put 4\n");
     assert_true(version_compare(s->last_version, newer) > 0);
     story_answer_put(s, 1, 0, ACK);
     story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, above(s->last_version));
@@ -200,7 +201,6 @@ static void what_a_slot_has_stored_before_it_counted_is_no_ack(void **state)
     story_expect(s, "");
     story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
     story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
-    /* Blind: a node with a newer ring may have read it from n2 and slot 0. */
     story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
                     "store put 4\n");
     end(s);
