@@ -10,7 +10,8 @@
  *   --first                       stop at the first failure
  *
  * Exit status 1 as soon as a seed fails; its number and the reason are printed. With 400 seeds or
- * more, a kind of fault that never happened, or an outcome never seen, fails as well. */
+ * more, a kind of fault that never happened, or an outcome never seen, fails as well; not so with
+ * --minutes. */
 #include "tests/sim/sim.h"
 
 #include <malloc.h>

@@ -186,7 +186,7 @@ enum trace_type {
     TRACE_CLOCK_AHEAD = 1, /* a remote clock was not adopted; a = its ms, b = ours */
     TRACE_CLOCK_WAIT,      /* stamping waits for the lease; a = bound ms, b = wall ms */
     TRACE_RESTAMP,         /* a put was superseded and stamped anew; a = partition, b = hlc */
-    TRACE_RESTAMP_BLIND,   /* the same, although a silent slot may have it as it was */
+    TRACE_RESTAMP_BLIND,   /* the same, although a get may have returned it before */
     TRACE_READ_REPAIR,     /* a get wrote the merged state back; a = partition, b = slots */
     TRACE_CORRUPT,         /* a record failed its checksum; a = partition, b = token */
     TRACE_CONTRADICTION,   /* of replicas about a record; a = partition, b = token */

@@ -612,7 +612,7 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
         log_debug(log, "a put was stamped anew", "partition=%" PRIu64, a);
         break;
     case TRACE_RESTAMP_BLIND:
-        log_debug(log, "a put was stamped anew while a replica was silent", "partition=%" PRIu64,
+        log_debug(log, "a put was stamped anew though it may have been read", "partition=%" PRIu64,
                   a);
         break;
     case TRACE_READ_REPAIR:
