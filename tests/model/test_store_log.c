@@ -423,6 +423,13 @@ static void wait_for_outcome(struct rig *rig)
     pthread_mutex_unlock(&rig->lock);
 }
 
+static void forget_outcomes(struct rig *rig)
+{
+    pthread_mutex_lock(&rig->lock);
+    rig->n_notified[0] = 0;
+    pthread_mutex_unlock(&rig->lock);
+}
+
 int __wrap_lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
 {
     int r = __real_lmdb_snapshot_next(e, queue);
@@ -627,7 +634,7 @@ static void a_load_beside_a_pass_without_room_ends(void **state)
     set_up(&rig);
     rig_put(&rig, "k", 1, "value");
     log_shim_fail(LOG_SHIM_DATA, 1, ENOSPC, true);
-    rig.n_notified[0] = 0; /* of the put */
+    forget_outcomes(&rig); /* of the put */
     atomic_store(&log_of(rig.s)->parts[0].held_up, true);
     freeze_part(&rig, 0);
     wait_for_outcome(&rig); /* there is no room */
@@ -1222,7 +1229,7 @@ static void a_pass_that_was_cut_off_before_its_end_is_ended(void **state)
         assert_int_equal(rig_do(&rig, &op).error, 0); /* the last one freezes */
     }
     log_shim_wait_held();
-    rig.n_notified[0] = 0; /* of puts */
+    forget_outcomes(&rig); /* of puts */
     log_shim_fail(LOG_SHIM_DATA, 1, ENOSPC, true);
     log_shim_let_go();
     wait_for_outcome(&rig); /* the range is on disk */
