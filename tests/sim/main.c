@@ -10,8 +10,7 @@
  *   --first                       stop at the first failure
  *
  * Exit status 1 as soon as a seed fails; its number and the reason are printed. With 400 seeds or
- * more, a kind of fault that never happened, or an outcome never seen, fails as well; not so with
- * --minutes. */
+ * more, a kind of fault that never happened, or an outcome never seen, fails as well. */
 #include "tests/sim/sim.h"
 
 #include <malloc.h>
@@ -247,8 +246,7 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    /* Fresh seeds miss the rarest turn by chance in about one run of ten. */
-    if (r.n_seeds >= COVERS_ALL && zeros > 0 && strcmp(option, "--minutes") != 0) {
+    if (r.n_seeds >= COVERS_ALL && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");
         return 1;
     }
