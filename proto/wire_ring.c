@@ -75,12 +75,12 @@ static int pb_write_steps(const struct wire_ring *ring, struct pb_ring *ret)
 {
     size_t n = ring->n_steps;
     uint64_t *incarnation = n ? malloc(n * (sizeof(uint64_t) + 4 * sizeof(uint32_t))) : NULL;
-    uint32_t *column = (uint32_t *)(incarnation + n);
 
     if (n == 0)
         return 0;
     if (!incarnation)
         return -ERR_NO_MEMORY;
+    uint32_t *column = (uint32_t *)(incarnation + n);
     for (size_t i = 0; i < n; i++) {
         incarnation[i] = ring->steps[i].incarnation;
         column[i] = (uint32_t)ring->steps[i].kind;

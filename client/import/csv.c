@@ -31,6 +31,8 @@ struct slice csv_cell(const struct csv *c, size_t i)
 {
     size_t from = i > 0 ? end_of(c, i - 1) : 0;
 
+    if (!c->text.data) /* only empty cells so far */
+        return slice_str("");
     return slice_of(c->text.data + from, end_of(c, i) - from);
 }
 
