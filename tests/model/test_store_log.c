@@ -481,7 +481,9 @@ static struct store_item *large_items(char (**ret_names)[8], uint8_t **ret_value
 
     *ret_names = calloc(LARGE_ITEMS, sizeof(**ret_names));
     *ret_value = calloc(1, LARGE_VALUE);
-    assert_true(items && *ret_names && *ret_value);
+    assert_non_null(items);
+    assert_non_null(*ret_names);
+    assert_non_null(*ret_value);
     for (unsigned i = 0; i < LARGE_ITEMS; i++) {
         snprintf((*ret_names)[i], sizeof((*ret_names)[i]), "%05u", i);
         items[i] = (struct store_item){.token = i,

@@ -13,10 +13,12 @@
 #include <stdlib.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "storage/disk/room.h"
 #include "storage/disk/suspect.h"
 #include "storage/log/clean_mark.h"
 #include "storage/log/log.h"
@@ -384,6 +386,25 @@ static bool has_segment(const struct world *w, unsigned number)
     return access(path, F_OK) == 0;
 }
 
+static uint64_t free_bytes(const struct world *w)
+{
+    struct statvfs v;
+
+    assert_int_equal(statvfs(w->dir, &v), 0);
+    return (uint64_t)v.f_bavail * v.f_frsize;
+}
+
+/* The first refusal may rest on the estimate for the tables, while the disk still has room. */
+static void put_until_the_disk_is_full(struct world *w)
+{
+    uint64_t full = room_kept_bytes(FS_MIB << 20) + fault_engine.segment_bytes;
+    time_t until = time(NULL) + WAIT_S;
+
+    while (free_bytes(w) > full && time(NULL) < until)
+        put_until_refused(w);
+    assert_true(free_bytes(w) <= full);
+}
+
 /* Tables come to the data file late, so the log grows while there is room. */
 static void a_log_that_has_grown_gives_its_room_to_puts(void **state)
 {
@@ -399,7 +420,7 @@ static void a_log_that_has_grown_gives_its_room_to_puts(void **state)
         assert_int_equal(put(&w, w.n_stored, 1, w.len), 0);
         w.n_stored++;
     }
-    put_until_refused(&w);
+    put_until_the_disk_is_full(&w);
     while (has_segment(&w, 3) && time(NULL) < until)
         delete_one(&w);
     assert_false(has_segment(&w, 3));
