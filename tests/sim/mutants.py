@@ -214,6 +214,8 @@ UNIT_MUTANTS = [
      "op->doubted = UINT8_MAX;", ""),
     ("a slot that was down is believed never to have had the write", "server/core",
      "op->doubted |= (uint8_t)(1u << i);", ""),
+    ("a slot that has moved is believed never to have had the write", "server/core",
+     "op->doubted |= (uint8_t)(1u << s);", ""),
     ("stamps at once after a start", "server/core",
      ".start_ms = bound_ms", ".start_ms = 0"),
     ("a relayed request that is dropped is never forgotten", "server/core",

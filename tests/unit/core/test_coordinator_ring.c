@@ -30,17 +30,28 @@ static void end(struct story *s)
     free(s);
 }
 
+static void publish_next(struct story *s, struct wire_ring *wire)
+{
+    struct event e = {.type = EVENT_RING};
+    struct ring *ring;
+
+    wire->epoch++;
+    assert_int_equal(ring_new(wire, NULL, NULL, &ring), 0);
+    e.u.ring.ring = ring;
+    story_step(s, &e);
+    ring_unref(s->ring);
+    s->ring = ring;
+}
+
 /* The next epoch: every partition's fence version grows by so many, and the key's slot 2 is in that
  * state. */
 static void publish_slot(struct story *s, uint32_t fences, enum wire_slot_state state)
 {
     struct wire_ring wire = *ring_wire(s->ring);
-    struct event e = {.type = EVENT_RING};
     uint32_t *fence = malloc(wire.n_partitions * sizeof(*fence));
     uint32_t *slots = malloc((size_t)wire.n_partitions * wire.n_slots * sizeof(*slots));
     uint32_t *primary = malloc(wire.n_partitions * sizeof(*primary));
     uint32_t own = ring_partition(s->ring, ring_token(s->ring, &story_key));
-    struct ring *ring;
 
     assert_non_null(fence);
     assert_non_null(slots);
@@ -51,15 +62,10 @@ static void publish_slot(struct story *s, uint32_t fences, enum wire_slot_state 
         fence[p] = wire.fence[p] + fences;
     slots[own * wire.n_slots + 2] = state;
     primary[own] = 0;
-    wire.epoch++;
     wire.fence = fence;
     wire.slot_state = slots;
     wire.primary = primary;
-    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
-    e.u.ring.ring = ring;
-    story_step(s, &e);
-    ring_unref(s->ring);
-    s->ring = ring;
+    publish_next(s, &wire);
     free(fence);
     free(slots);
     free(primary);
@@ -68,6 +74,22 @@ static void publish_slot(struct story *s, uint32_t fences, enum wire_slot_state 
 static void publish(struct story *s)
 {
     publish_slot(s, 1, SLOT_READY);
+}
+
+/* The next epoch: the key's slot 2 has another incarnation, as after a move. */
+static void publish_moved(struct story *s)
+{
+    struct wire_ring wire = *ring_wire(s->ring);
+    size_t bytes = (size_t)wire.n_partitions * wire.n_slots * sizeof(uint64_t);
+    uint64_t *incarnations = malloc(bytes);
+    uint32_t own = ring_partition(s->ring, ring_token(s->ring, &story_key));
+
+    assert_non_null(incarnations);
+    memcpy(incarnations, wire.slot_incarnation, bytes);
+    incarnations[own * wire.n_slots + 2] = wire.next_incarnation++;
+    wire.slot_incarnation = incarnations;
+    publish_next(s, &wire);
+    free(incarnations);
 }
 
 static struct version above(struct version v)
@@ -116,6 +138,26 @@ static void a_new_ring_does_not_forget_who_had_the_write(void **state)
     story_stored(s, 3, 0, ACK);
     story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
                     "store put 4\n");
+    end(s);
+}
+
+/* The slot's source may have had the write, and a get may have read it there and from slot 0. */
+static void a_slot_that_has_moved_is_doubted(void **state)
+{
+    struct story *s = begin();
+    struct version newer;
+
+    (void)state;
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    publish_moved(s);
+    newer = above(s->last_version);
+    s->lines[0] = '\0';
+    story_answer_put(s, 1, 0, OUTCOME_SUPERSEDED, newer);
+    story_answer_put(s, 2, 0, OUTCOME_SUPERSEDED, newer);
+    story_expect(s, "");
+    story_stored(s, 2, 0, ACK);
+    story_expect(s, "trace RESTAMP_BLIND\nsend n1 put state \"v\"\nsend n2 put state \"v\"\n"
+                    "store put 3\n");
     end(s);
 }
 
@@ -238,6 +280,7 @@ int main(void)
         cmocka_unit_test(what_a_slot_has_stored_before_it_counted_is_no_ack),
         cmocka_unit_test(superseded_after_a_new_ring_is_not_an_ack),
         cmocka_unit_test(a_new_ring_does_not_forget_who_had_the_write),
+        cmocka_unit_test(a_slot_that_has_moved_is_doubted),
         cmocka_unit_test(a_write_sent_before_a_new_ring_may_be_stored),
         cmocka_unit_test(all_stamps_anew_when_one_slot_has_something_newer),
         cmocka_unit_test(a_get_takes_nothing_over_from_an_older_fence),
