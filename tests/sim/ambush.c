@@ -9,8 +9,13 @@
  *   TARGET    the node crashes
  *   SOURCE    whoever has the slot crashes; or, if it may be sealed, is paused for longer than
  *             that is waited for
+ *   DISK      a fill must note its source's new floors: its disk takes nothing for longer than a
+ *             source may be sealed
  *   MOVE      a purge floor is on its way to a slot, late: the slot is moved at once, and sealed
  *             just when it has heard of it
+ *
+ * Few purges come to their end among other faults, and MOVE then mostly misses. So some runs
+ * *lurk*: they have no other fault, no other move, and more deletes. They reach the stage TAKE.
  */
 #include "tests/sim/sim.h"
 
@@ -23,8 +28,19 @@ enum strike {
     STRIKE_SOURCE,
     N_STRIKES, /* of those at a stage */
     STRIKE_MOVE = N_STRIKES,
+    STRIKE_DISK,
     STRIKE_NONE
 };
+
+#define LURK_SEEDS 8u /* one seed in so many, of those with an ambush */
+
+void ambush_draw(struct world *w)
+{
+    w->enabled[FAULT_AMBUSH] = w->moves && sim_chance(w, 600);
+    w->lurks = w->enabled[FAULT_AMBUSH] && w->options.seed % LURK_SEEDS == LURK_SEEDS - 1;
+    for (uint32_t f = 0; w->lurks && f < N_FAULTS; f++)
+        w->enabled[f] &= f == FAULT_AMBUSH || f == FAULT_MOVE;
+}
 
 static bool is_set(const struct world *w)
 {
@@ -36,8 +52,12 @@ static enum strike choose(struct world *w, const struct fill *f)
 {
     bool sealed = f->stage == FILL_STAGE_SEAL || f->stage == FILL_STAGE_FINAL;
 
+    if (w->lurks && f->floors_changed && f->stage == FILL_STAGE_FINAL && sim_chance(w, 300))
+        return STRIKE_DISK;
     if (f->floors_changed && sim_chance(w, f->stage == FILL_STAGE_TAKE ? 350 : 700))
         return f->stage == FILL_STAGE_TAKE ? STRIKE_GIVE_UP : STRIKE_CANCEL;
+    if (w->lurks)
+        return STRIKE_NONE;
     if (sealed && sim_chance(w, 80))
         return STRIKE_SOURCE;
     return sim_chance(w, 50) ? (enum strike)sim_below(w, N_STRIKES) : STRIKE_NONE;
@@ -144,6 +164,9 @@ void ambush_item(struct world *w, const struct item *item)
         break;
     case STRIKE_MOVE:
         move_away(w, n, partition, item->b >> 8);
+        break;
+    case STRIKE_DISK:
+        n->disk.refuses_us = w->now_us + FILL_FINAL_MS * MS + SECOND;
         break;
     case STRIKE_NONE:
         break;

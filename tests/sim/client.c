@@ -140,8 +140,9 @@ static enum wire_level draw_level(struct world *w)
 static enum wire_op draw_op(struct world *w)
 {
     uint64_t r = sim_below(w, 100);
+    uint64_t puts_end = w->lurks ? 55 : 85;
 
-    return r < 45 ? OP_GET : r < 85 ? OP_PUT : r < 95 ? OP_DELETE : OP_SCAN;
+    return r < 45 ? OP_GET : r < puts_end ? OP_PUT : r < 95 ? OP_DELETE : OP_SCAN;
 }
 
 /* A corrupt record that the call cannot do without: nothing repairs it yet. A scan meets those

@@ -372,7 +372,7 @@ void fault_draw(struct world *w)
         !w->enabled[FAULT_SKEW] && !w->enabled[FAULT_BAD_CLOCK] && w->options.seed % 4 != 0;
     w->moves = w->options.moves || w->enabled[FAULT_MOVE];
     w->enabled[FAULT_LOST] &= w->moves;
-    w->enabled[FAULT_AMBUSH] = w->moves && sim_chance(w, 600);
+    ambush_draw(w);
     /* Who leaves keeps the driver busy, and an ambush waits for slots of its own. */
     w->enabled[FAULT_MEMBERS] = w->moves && !w->enabled[FAULT_AMBUSH] && sim_chance(w, 700);
 }

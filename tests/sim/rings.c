@@ -410,7 +410,7 @@ static void permit(struct world *w)
         struct node *n = &w->nodes[i];
         uint64_t ms = w->healed ? 2000 : sim_delay(w, 4000);
 
-        if (!n->alive || !sim_chance(w, w->healed ? 1000 : 150))
+        if (!n->alive || !sim_chance(w, w->healed ? 1000 : w->lurks ? 0 : 150))
             continue;
         for (uint32_t k = 0; k < n->n_workers; k++)
             node_tell(w, n, k, sim_delay(w, 50 * MS),
@@ -425,7 +425,7 @@ static void begin_more(struct world *w, struct job_edit *e)
     resume(w, e);
     if (w->healed || sim_chance(w, 500))
         drain(w, e);
-    if (!w->healed && w->n_rings < RINGS_OF_FAULTS && e->n_left < most)
+    if (!w->healed && !w->lurks && w->n_rings < RINGS_OF_FAULTS && e->n_left < most)
         for (uint64_t n = sim_below(w, 4); n > 0; n--)
             begin_one(w, e);
 }

@@ -339,6 +339,7 @@ struct world {
     struct history history;
     struct linear linear;
     bool one_clock; /* all nodes have the same time */
+    bool lurks;     /* the ambush is the only fault (ambush.c) */
 
     bool enabled[N_FAULTS], healed, demanding, storm;
     uint32_t loss, duplicate, reorder; /* per mille, now */
@@ -512,6 +513,8 @@ void rings_cancel(struct world *w);
 int rings_move_away(struct world *w, uint32_t partition, uint32_t node);
 
 struct fill;
+/* Decides whether this run has an ambush, and whether that lurks. After the other faults' draw. */
+void ambush_draw(struct world *w);
 /* One has reached a stage. */
 void ambush_look(struct world *w, const struct node *n, const struct fill *f);
 /* How much later than others the message comes to node `to`. */
