@@ -141,7 +141,7 @@ static void a_new_ring_does_not_forget_who_had_the_write(void **state)
     end(s);
 }
 
-/* The slot's source may have had the write, and a get may have read it there and from slot 0. */
+/* n2 has refused the write. A get may have written it back there since, before the slot moved. */
 static void a_slot_that_has_moved_is_doubted(void **state)
 {
     struct story *s = begin();
@@ -149,6 +149,7 @@ static void a_slot_that_has_moved_is_doubted(void **state)
 
     (void)state;
     story_put(s, 7, LEVEL_QUORUM, "v");
+    story_answer_put(s, 2, ERR_NO_SPACE, OUTCOME_NONE, no_version);
     publish_moved(s);
     newer = above(s->last_version);
     s->lines[0] = '\0';
