@@ -37,7 +37,7 @@ enum strike {
 void ambush_draw(struct world *w)
 {
     w->enabled[FAULT_AMBUSH] = w->moves && sim_chance(w, 600);
-    w->lurks = w->enabled[FAULT_AMBUSH] && w->options.seed % LURK_SEEDS == LURK_SEEDS - 1;
+    w->lurks = w->enabled[FAULT_AMBUSH] && w->options.seed % LURK_SEEDS == 0;
     for (uint32_t f = 0; w->lurks && f < N_FAULTS; f++)
         w->enabled[f] &= f == FAULT_AMBUSH || f == FAULT_MOVE;
 }
