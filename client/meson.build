@@ -12,7 +12,7 @@ endforeach
 
 libquoit_sources = files(
   'library/admin.c', 'library/client.c', 'library/client_uv.c',
-  'library/lookup.c', 'library/pool.c', 'library/route.c', 'library/session.c',
+  'library/pool.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/status.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.

@@ -25,8 +25,8 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('proto',
   ['address.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c', 'frame.c',
-   'resolve.c', 'wire.c', 'wire_admin.c', 'wire_compare.c', 'wire_data.c', 'wire_fill.c',
-   'wire_gossip.c', 'wire_peer.c', 'wire_register.c', 'wire_request.c',
+   'lookup.c', 'resolve.c', 'wire.c', 'wire_admin.c', 'wire_compare.c', 'wire_data.c',
+   'wire_fill.c', 'wire_gossip.c', 'wire_peer.c', 'wire_register.c', 'wire_request.c',
    'wire_response.c', 'wire_ring.c', 'wire_status.c'],
   dependencies: [pb_dep, murmur_dep, threads_dep], include_directories: root_inc, pic: true,
   implicit_include_directories: false)

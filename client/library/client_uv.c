@@ -28,8 +28,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "client/library/lookup.h"
 #include "proto/frame.h"
+#include "proto/lookup.h"
 
 #define READ_BYTES_FIRST (16u << 10) /* first size of a connection's read buffer */
 #define READ_BYTES_KEEP (256u << 10) /* a larger read buffer is freed when it is empty */

@@ -6,7 +6,7 @@
 #include "server/edge/process/sockaddr.h"
 #include <uv.h>
 
-/* Concurrent name lookups of one loop; each occupies a thread. */
+/* Requesters of one loop that wait for a name; each distinct name occupies a thread. */
 #define LOOP_RESOLVES_MAX 16u
 
 /* Calls done(ctx, a, b, to); `to` is NULL if there is no such host. If the name has several

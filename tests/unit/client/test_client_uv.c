@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "client/library/client_uv.h"
-#include "client/library/lookup.h"
+#include "proto/lookup.h"
 
 #define TURNS_MAX 1000
 #define HANG_SECONDS 60u /* then SIGALRM ends the program */

@@ -12,7 +12,7 @@
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static bool dead; /* the resolver does not answer while this is set */
-static int n_inside;
+static int n_inside, n_asked;
 
 /* Instead of the system's. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
@@ -23,6 +23,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
     pthread_mutex_lock(&lock);
     n_inside++;
+    n_asked++;
     pthread_cond_broadcast(&changed);
     while (dead)
         pthread_cond_wait(&changed, &lock);
@@ -93,13 +94,16 @@ static void set_dead(bool value)
 static void a_dead_resolver_holds_no_loop(void **state)
 {
     struct heard h = {0};
+    char text[32];
     uv_loop_t uv;
 
     alarm(60); /* a loop that waits for the resolver waits for ever */
     set_dead(true);
     assert_int_equal(uv_loop_init(&uv), 0);
-    for (unsigned i = 0; i < LOOP_RESOLVES_MAX; i++)
-        assert_int_equal(start(&uv, "known:71", &h), 0);
+    for (unsigned i = 0; i < LOOP_RESOLVES_MAX; i++) {
+        snprintf(text, sizeof(text), "known:%u", 71 + i);
+        assert_int_equal(start(&uv, text, &h), 0);
+    }
     assert_true(start(&uv, "known:71", &h) < 0); /* the limit */
     wait_inside((int)LOOP_RESOLVES_MAX);
     loop_resolve_cancel(&uv);
@@ -111,11 +115,55 @@ static void a_dead_resolver_holds_no_loop(void **state)
     alarm(0);
 }
 
+static void requesters_of_one_name_share_a_thread(void **state)
+{
+    struct heard h = {0};
+    int asked_before = n_asked;
+    uv_loop_t uv;
+
+    set_dead(true);
+    assert_int_equal(uv_loop_init(&uv), 0);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(start(&uv, "known:71", &h), 0);
+    set_dead(false);
+    uv_run(&uv, UV_RUN_DEFAULT);
+    assert_int_equal(h.n, 3);
+    assert_int_equal(h.port, 71);
+    assert_int_equal(n_asked - asked_before, 1);
+    assert_int_equal(uv_loop_close(&uv), 0);
+}
+
+static void cancel_all(void *uv, uint32_t a, uint32_t b, const struct sockaddr *to)
+{
+    ++*(int *)((uv_loop_t *)uv)->data;
+    loop_resolve_cancel(uv);
+}
+
+static void an_answer_may_cancel_the_others(void **state)
+{
+    struct address address;
+    int n_answers = 0;
+    uv_loop_t uv;
+
+    assert_int_equal(uv_loop_init(&uv), 0);
+    uv.data = &n_answers;
+    assert_int_equal(address_parse(slice_str("known:71"), 0, &address), 0);
+    set_dead(true);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(loop_resolve_start(&uv, &address, 0, cancel_all, &uv, 0, 0), 0);
+    set_dead(false);
+    uv_run(&uv, UV_RUN_DEFAULT);
+    assert_int_equal(n_answers, 1);
+    assert_int_equal(uv_loop_close(&uv), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_answered_through_the_loop),
         cmocka_unit_test(a_dead_resolver_holds_no_loop),
+        cmocka_unit_test(requesters_of_one_name_share_a_thread),
+        cmocka_unit_test(an_answer_may_cancel_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

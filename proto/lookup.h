@@ -1,6 +1,6 @@
-/* lookup: lets the connections of one handle share their name look-ups. See lookup.c. */
-#ifndef QUOIT_CLIENT_LOOKUP_H
-#define QUOIT_CLIENT_LOOKUP_H
+/* lookup: lets the connections of one loop share their name look-ups. See lookup.c. */
+#ifndef QUOIT_PROTO_LOOKUP_H
+#define QUOIT_PROTO_LOOKUP_H
 
 #include "proto/address.h"
 #include "proto/resolve.h"
@@ -21,7 +21,7 @@ struct lookup *lookup_join(struct lookups *all, const struct address *address, u
 /* As resolve_answer; the list lives until lookup_leave. */
 bool lookup_answer(struct lookup *lookup, int *ret_status, const struct addrinfo **ret_list);
 void lookup_leave(struct lookups *all, struct lookup *lookup);
-/* Frees the answered look-ups that have no users. With `unanswered`, before the handle is freed,
+/* Frees the answered look-ups that have no users. With `unanswered`, before the loop is closed,
  * also those still under way: `wake` is then not called any more. */
 void lookups_tidy(struct lookups *all, bool unanswered);
 

@@ -1,12 +1,12 @@
-/* lookup: lets the connections of one handle share their name look-ups.
+/* lookup: lets the connections of one loop share their name look-ups, in clients and in nodes.
  *
- * A connection gives up after POOL_CONNECT_MS and the next one asks again, but the thread of a
+ * A connection gives up after a time-out and the next one asks again, but the thread of a
  * look-up (proto/resolve.h) lives until the resolver answers. So a connection joins a look-up of
  * the same name that is under way, and a look-up without users is kept until its answer. A resolver
  * that is silent for half a minute then holds six threads per name. Answers are not cached here,
  * because a node may move.
  */
-#include "client/library/lookup.h"
+#include "proto/lookup.h"
 
 #include <assert.h>
 #include <stdlib.h>
