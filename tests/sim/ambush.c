@@ -32,7 +32,7 @@ enum strike {
     STRIKE_NONE
 };
 
-#define LURK_SEEDS 8u /* one seed in so many, of those with an ambush */
+#define LURK_SEEDS 8u /* seeds with an ambush per seed that lurks */
 
 void ambush_draw(struct world *w)
 {

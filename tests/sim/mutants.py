@@ -285,7 +285,7 @@ GOSSIP_MUTANTS = [
     ("answers are not heard", "server/core",
      "p->target = NODE_NONE;\n    health_change(m, -1);", "health_change(m, -1);"),
     ("a death is kept to oneself", "server/core",
-     "set_state(m, n, MEMBER_DOWN);\n        tell_news(m, n, false);",
+     "set_state(m, n, MEMBER_DOWN, CAUSE_TIME);\n        tell_news(m, n, false);",
      "set_state(m, n, MEMBER_ALIVE);"),
 ]
 

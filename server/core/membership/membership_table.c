@@ -9,7 +9,7 @@
  *
  * Of two rumours the newer has the higher boot; with equal boots, the higher refutation number;
  * with equal numbers, the graver state. So only the node itself can undo a suspicion: it raises its
- * refutation number, or restarts. A rumour may skip states, so these moves are not asserted.
+ * refutation number, or restarts. A rumour may skip states; `allowed_moves` lists what each cause may do.
  *
  * The more nodes suspect a node, the less time it has to refute: a single accuser may be the slow
  * one itself (Lifeguard). The time is extended if this process stood still.
@@ -19,6 +19,7 @@
  */
 #include "server/core/membership/membership_impl.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* ---- entries ------------------------------------------------------------------------------- */
@@ -83,8 +84,33 @@ static void set_changed(struct membership *m, struct node *n)
         list_append(&m->changed, &n->changed);
 }
 
-static void set_state(struct membership *m, struct node *n, enum wire_member_state state)
+/* Why a node's state changes. */
+enum cause {
+    CAUSE_PROBE,     /* a probe of ours has failed */
+    CAUSE_TIME,      /* the suspect has not refuted in time */
+    CAUSE_STOP,      /* this node stops */
+    CAUSE_CONFIRMED, /* another node suspects the suspect too */
+    CAUSE_RUMOUR     /* a newer rumour, or a hello with a higher boot */
+};
+
+#define STATE(name) (1u << MEMBER_##name)
+#define STATES_KNOWN (STATE(ALIVE) | STATE(SUSPECT) | STATE(DOWN) | STATE(STOPPED))
+
+static const struct {
+    unsigned from, to;
+} allowed_moves[] = {
+    [CAUSE_PROBE] = {STATE(UNKNOWN) | STATE(ALIVE) | STATE(SUSPECT), STATE(SUSPECT)},
+    [CAUSE_TIME] = {STATE(SUSPECT), STATE(DOWN)},
+    [CAUSE_STOP] = {STATE(ALIVE) | STATE(STOPPED), STATE(STOPPED)},
+    [CAUSE_CONFIRMED] = {STATE(SUSPECT), STATE(SUSPECT)},
+    [CAUSE_RUMOUR] = {STATE(UNKNOWN) | STATES_KNOWN, STATES_KNOWN},
+};
+
+static void set_state(struct membership *m, struct node *n, enum wire_member_state state,
+                      enum cause cause)
 {
+    assert(allowed_moves[cause].from & 1u << n->state);
+    assert(allowed_moves[cause].to & 1u << state);
     if (n->state == state)
         return;
     m->n_there -= node_is_there(n);
@@ -209,11 +235,12 @@ static bool confirm(struct node *n, uint32_t by, const struct wire_id *by_id)
     return true;
 }
 
-static void suspect_by(struct membership *m, struct node *n, const struct wire_id *by)
+static void suspect_by(struct membership *m, struct node *n, const struct wire_id *by,
+                       enum cause cause)
 {
     const struct node *from = wire_id_is_zero(by) ? NULL : table_intern(m, by);
 
-    set_state(m, n, MEMBER_SUSPECT);
+    set_state(m, n, MEMBER_SUSPECT, cause);
     if (from && confirm(n, from->handle, by))
         tell_news(m, n, false);
 }
@@ -221,7 +248,7 @@ static void suspect_by(struct membership *m, struct node *n, const struct wire_i
 void table_suspect(struct membership *m, struct node *n)
 {
     if (node_is_there(n) || n->state == MEMBER_UNKNOWN)
-        suspect_by(m, n, &m->nodes[0]->id);
+        suspect_by(m, n, &m->nodes[0]->id, CAUSE_PROBE);
 }
 
 void table_expire(struct membership *m)
@@ -234,7 +261,7 @@ void table_expire(struct membership *m)
         next = l->next;
         if (suspect_until_ms(m, n) > m->now_ms)
             continue;
-        set_state(m, n, MEMBER_DOWN);
+        set_state(m, n, MEMBER_DOWN, CAUSE_TIME);
         tell_news(m, n, false);
     }
 }
@@ -278,7 +305,7 @@ static void refute(struct membership *m, const struct wire_rumour *r)
 void table_stop(struct membership *m)
 {
     m->stopping = true;
-    set_state(m, m->nodes[0], MEMBER_STOPPED);
+    set_state(m, m->nodes[0], MEMBER_STOPPED, CAUSE_STOP);
     tell_news(m, m->nodes[0], false);
 }
 
@@ -318,13 +345,13 @@ static void learn_state(struct membership *m, const struct wire_rumour *r, struc
     }
     /* A newer suspicion replaces the older one, and restarts its time. */
     if (n->state == MEMBER_SUSPECT && r->state == MEMBER_SUSPECT)
-        set_state(m, n, MEMBER_ALIVE);
+        set_state(m, n, MEMBER_ALIVE, CAUSE_RUMOUR);
     n->boot = r->boot;
     n->refutation = r->refutation;
     if (r->state == MEMBER_SUSPECT)
-        suspect_by(m, n, &r->by);
+        suspect_by(m, n, &r->by, CAUSE_RUMOUR);
     else
-        set_state(m, n, r->state);
+        set_state(m, n, r->state, CAUSE_RUMOUR);
     tell_news(m, n, false);
 }
 
@@ -349,7 +376,7 @@ void table_learn(struct membership *m, const struct wire_rumour *r)
         learn_state(m, r, n);
     else if (r->state == MEMBER_SUSPECT && n->state == MEMBER_SUSPECT && r->boot == n->boot &&
              r->refutation == n->refutation)
-        suspect_by(m, n, &r->by);
+        suspect_by(m, n, &r->by, CAUSE_CONFIRMED);
     if (r->boot != n->boot)
         return;
     table_set_load(n, &r->load);

@@ -31,6 +31,22 @@
 #include <assert.h>
 #include <stdio.h>
 
+#define TO(phase) (1u << ORDER_##phase)
+
+/* NONE to NONE: an order that is refused as it arrives. */
+static const unsigned allowed_moves[] = {
+    [ORDER_NONE] = TO(NONE) | TO(WAITING),
+    [ORDER_WAITING] = TO(NONE) | TO(LOOKING) | TO(ASKED),
+    [ORDER_LOOKING] = TO(NONE) | TO(WAITING),
+    [ORDER_ASKED] = TO(NONE) | TO(WAITING),
+};
+
+static void order_move(struct rebalancer_order_held *o, enum order_phase to)
+{
+    assert(allowed_moves[o->phase] & 1u << to);
+    o->phase = to;
+}
+
 static void tell(struct rebalancer *r, uint64_t id, int error, const char *why, uint32_t job)
 {
     struct rebalancer_effect *e = rebalancer_emit(r, REBALANCER_DONE);
@@ -43,7 +59,7 @@ static void tell(struct rebalancer *r, uint64_t id, int error, const char *why, 
 
 static void finish(struct rebalancer *r, int error, const char *why)
 {
-    r->order.phase = ORDER_NONE;
+    order_move(&r->order, ORDER_NONE);
     tell(r, r->order.id, error, why, r->order.number);
 }
 
@@ -189,7 +205,7 @@ static void put_edited(struct rebalancer *r)
     } else {
         edit_ring(&edit, r);
         if (put_ring(r, PUT_ORDER, job_close(&edit), ask_until_ms(r))) {
-            r->order.phase = ORDER_ASKED;
+            order_move(&r->order, ORDER_ASKED);
             r->order.epoch = edit.next.epoch;
         } else {
             finish(r, -ERR_NO_MEMORY, NULL);
@@ -207,7 +223,7 @@ static void look_again(struct rebalancer *r)
         return;
     }
     put_read(r);
-    r->order.phase = ORDER_LOOKING;
+    order_move(&r->order, ORDER_LOOKING);
 }
 
 static void change_job(struct rebalancer *r)
@@ -283,7 +299,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else
-        o->phase = ORDER_WAITING;
+        order_move(o, ORDER_WAITING);
 }
 
 void orders_ring(struct rebalancer *r)
@@ -312,7 +328,7 @@ void orders_changed(struct rebalancer *r, enum register_outcome outcome, const c
 
     if (o->phase != ORDER_ASKED)
         return; /* a served ring has already ended the order */
-    o->phase = ORDER_WAITING;
+    order_move(o, ORDER_WAITING);
     if (outcome == REGISTER_DECIDED) {
         finish(r, 0, NULL);
     } else if (outcome == REGISTER_REFUSED) {
@@ -330,7 +346,7 @@ void orders_looked(struct rebalancer *r, enum register_outcome outcome)
 {
     if (r->order.phase != ORDER_LOOKING)
         return;
-    r->order.phase = ORDER_WAITING;
+    order_move(&r->order, ORDER_WAITING);
     r->order.has_looked = outcome == REGISTER_DECIDED;
 }
 
@@ -366,7 +382,7 @@ void orders_go_on(struct rebalancer *r)
         change_job(r);
     } else if (o->phase == ORDER_WAITING && put_is_free(r)) {
         put_packed(r, PUT_ORDER, buf_slice(&o->ring), o->epoch, ask_until_ms(r));
-        o->phase = ORDER_ASKED;
+        order_move(o, ORDER_ASKED);
     }
 }
 

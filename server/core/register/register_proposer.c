@@ -22,6 +22,23 @@
 
 #include <assert.h>
 
+#define TO(phase) (1u << PROPOSER_##phase)
+
+/* An operation can end in any phase, when its time is over. */
+static const unsigned allowed_moves[] = {
+    [PROPOSER_IDLE] = TO(PREPARING) | TO(SEEDING) | TO(ACCEPTING),
+    [PROPOSER_PREPARING] = TO(IDLE) | TO(PREPARING) | TO(SEEDING) | TO(ACCEPTING) | TO(RESTING),
+    [PROPOSER_SEEDING] = TO(IDLE) | TO(PREPARING) | TO(ACCEPTING) | TO(RESTING),
+    [PROPOSER_ACCEPTING] = TO(IDLE) | TO(PREPARING) | TO(RESTING),
+    [PROPOSER_RESTING] = TO(IDLE) | TO(PREPARING),
+};
+
+static void proposer_move(struct register_proposer *p, enum proposer_phase to)
+{
+    assert(allowed_moves[p->phase] & 1u << to);
+    p->phase = to;
+}
+
 /* Records `value` as decided: a majority of its voters has confirmed it under our ballot, and
  * accepts no lower ballot. This node then leads, unless its decided ring is a different one. */
 static void learn(struct ring_register *r, struct register_value *value)
@@ -71,7 +88,7 @@ static void finish(struct ring_register *r, enum register_outcome outcome,
     end_attempt(p);
     value_unref(p->wanted);
     p->wanted = NULL;
-    p->phase = PROPOSER_IDLE;
+    proposer_move(p, PROPOSER_IDLE);
 }
 
 /* Ends the operation, given that `value` is the current decided ring. */
@@ -112,7 +129,7 @@ static void begin(struct ring_register *r)
         .counter = ++r->counter, .node = r->self, .attempt = r->boot << REGISTER_LED_BITS};
     p->lead.counter = 0;
     p->is_led = false;
-    p->phase = PROPOSER_PREPARING;
+    proposer_move(p, PROPOSER_PREPARING);
     p->asked = p->next;
     p->base = value_ref(r->decided);
     p->due_ms = r->now_ms + REGISTER_ROUND_MS;
@@ -132,7 +149,7 @@ static void rest(struct ring_register *r)
     p->n_failed++;
     p->n_hops = 0;
     end_attempt(p);
-    p->phase = PROPOSER_RESTING;
+    proposer_move(p, PROPOSER_RESTING);
     p->due_ms = r->now_ms + ms / 2 + prng_below(&r->prng, ms);
 }
 
@@ -203,7 +220,7 @@ static void send_accepts(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
 
-    p->phase = PROPOSER_ACCEPTING;
+    proposer_move(p, PROPOSER_ACCEPTING);
     p->asked = p->offered->before;
     for (uint32_t i = 0; i < p->offered->voters.n; i++)
         set_add(&p->asked, &p->offered->voters.ids[i]);
@@ -239,7 +256,7 @@ static void offer_wanted(struct ring_register *r)
         send_accepts(r);
         return;
     }
-    p->phase = PROPOSER_SEEDING;
+    proposer_move(p, PROPOSER_SEEDING);
     p->asked = (struct voter_set){.n = 1, .ids = {*newcomer}};
     send_accept(r, newcomer);
 }
