@@ -306,6 +306,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
         conn_eof(c, nread);
         return;
     }
+    loop_catch_up(c->loop);
     c->active_ms = loop_now_ms(c->loop);
     if (c->state != CONN_OPEN)
         return; /* finishing: thrown away */

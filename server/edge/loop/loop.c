@@ -42,6 +42,15 @@ uint64_t loop_wall_ms(struct loop *l)
     return l->wall_ms;
 }
 
+void loop_catch_up(struct loop *l)
+{
+    if (uv_hrtime() / 1000000 <= loop_now_ms(l) + LOOP_LAG_MS)
+        return;
+    if (!l->woke_ms)
+        l->woke_ms = loop_now_ms(l);
+    uv_update_time(&l->uv);
+}
+
 /* ---- wake-up and flush --------------------------------------------------------------------- */
 
 void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms)
@@ -103,6 +112,7 @@ static void on_prepare(uv_prepare_t *handle)
 
     l->polled = false;
     loop_flush(l);
+    l->woke_ms = 0;
 }
 
 static void on_check(uv_check_t *handle)
@@ -110,7 +120,7 @@ static void on_check(uv_check_t *handle)
     struct loop *l = handle->data;
 
     l->polled = true;
-    l->polled_ms = loop_now_ms(l);
+    l->polled_ms = l->woke_ms ? l->woke_ms : loop_now_ms(l);
     loop_flush(l);
 }
 

@@ -38,6 +38,9 @@ struct loop;
 
 /* Connections of one loop. Bounded above by the process-wide limit of the configuration. */
 #define LOOP_CONNS_MAX (1u << 20)
+/* Milliseconds by which the loop's clocks may lag: more than a busy wake-up takes, and far less
+ * than LIMIT_CLOCK_AHEAD_MS. */
+#define LOOP_LAG_MS 20u
 
 /* Interval of the time-out checks: a quarter of the shortest time-out, clamped to this range. */
 #define LOOP_SWEEP_MIN_MS 20u
@@ -87,9 +90,10 @@ struct loop {
     uv_timer_t sweep;
 
     struct prng prng;
-    uint64_t wall_ms, wall_at_ms;         /* wall clock, read once per uv_now */
-    uint8_t *receive;                     /* LOOP_RECEIVE_BYTES */
-    struct arena arena;                   /* of the frame being handled */
+    uint64_t wall_ms, wall_at_ms; /* wall clock, read once per uv_now */
+    uint64_t woke_ms;   /* time of this wake-up, if loop_catch_up has moved on from it; else 0 */
+    uint8_t *receive;   /* LOOP_RECEIVE_BYTES */
+    struct arena arena; /* of the frame being handled */
     struct frame_room rooms[FRAME_ROOMS]; /* for incomplete large frames of clients */
     size_t kept_bytes;                    /* memory of buffered input, without large frames */
     size_t unsent_bytes;                  /* of all connections */
@@ -119,6 +123,10 @@ static inline uint64_t loop_now_ms(const struct loop *l)
     return uv_now(&l->uv);
 }
 uint64_t loop_wall_ms(struct loop *l);
+/* Both clocks are read once per wake-up. This reads them again if that was more than LOOP_LAG_MS
+ * ago. Call after receiving: a thread that stood still would else take a fresh stamp for one from
+ * the future, and a late reply for one in time. */
+void loop_catch_up(struct loop *l);
 /* Sets the timer to due_ms, in loop_now_ms time. A past time fires at once, UINT64_MAX never. */
 void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms);
 
@@ -126,6 +134,7 @@ void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms);
 static inline void loop_take_letters(struct loop *l, struct list *out)
 {
     mailbox_take(&l->mailbox, out);
+    loop_catch_up(l);
 }
 /* Posts letters to another loop and wakes it. Refused letters stay in batch. */
 void loop_post(struct loop *to, struct list *batch);

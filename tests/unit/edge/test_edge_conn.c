@@ -31,6 +31,7 @@ struct test {
     int broken, closed_with;
     uint64_t limit, actual;
     uint64_t waited_ms; /* of the last frame */
+    uint64_t wall_ms;   /* of the loop, at the last frame */
     uint64_t frame_ns;  /* what handling one takes */
     bool owe;           /* each frame owes an answer */
     bool echo;
@@ -52,6 +53,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     }
     t->n_frames++;
     t->waited_ms = c->waited_ms;
+    t->wall_ms = loop_wall_ms(c->loop);
     t->n_bytes += body.len;
     t->hash = hash_of(t->hash, body.data, body.len);
     if (t->owe)
@@ -773,6 +775,29 @@ static void requests_that_cost_much_are_taken_in_turns(void **state)
     end(&t);
 }
 
+/* Both frames are read in one wake-up, and the thread stands still over the first. */
+static void the_clocks_catch_up_after_a_standstill(void **state)
+{
+    const uint64_t still_ms = 3 * (uint64_t)LOOP_LAG_MS;
+    struct test t, other;
+    struct buf bytes;
+    struct test_random r = {.s = 13};
+
+    begin(&t, 60000, 60000, 60000);
+    begin_other(&other, &t);
+    t.frame_ns = other.frame_ns = still_ms * 1000000;
+    buf_init(&bytes);
+    make_frames(&bytes, 1, 8, &r);
+    send_all(&t, bytes.data, bytes.len);
+    send_all(&other, bytes.data, bytes.len);
+    turn(&t);
+    assert_int_equal(t.n_frames + other.n_frames, 2);
+    assert_true(llabs((long long)(t.wall_ms - other.wall_ms)) >= LOOP_LAG_MS);
+    buf_deinit(&bytes);
+    close(other.fd);
+    end(&t);
+}
+
 static void large_answers_owed_stop_the_reading(void **state)
 {
     const size_t size = 4u << 20; /* four of them are what may be owed */
@@ -1034,6 +1059,7 @@ int main(void)
         cmocka_unit_test(who_reads_slowly_takes_something),
         cmocka_unit_test(too_many_unanswered_requests_stop_the_reading),
         cmocka_unit_test(requests_that_cost_much_are_taken_in_turns),
+        cmocka_unit_test(the_clocks_catch_up_after_a_standstill),
         cmocka_unit_test(large_answers_owed_stop_the_reading),
         cmocka_unit_test(answers_with_a_payload_are_refused_above_the_bounds),
         cmocka_unit_test(while_too_much_is_unsent_who_takes_it_slowly_is_closed),
