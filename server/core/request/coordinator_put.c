@@ -110,10 +110,17 @@ static void put_renew_clock(struct worker *w, struct effects *out)
     e->u.store.owner = NULL;
 }
 
+/* Wall time at which this write stops waiting for the renewal of the lease; 0: none is under way. A
+ * client that has allowed much time prefers a slow disk to a refusal. */
+static uint64_t put_stalls_ms(const struct worker *w, const struct op *op)
+{
+    return clock_stalls_ms(&w->clock, op->deadline_ms - op->begun_ms);
+}
+
 static void put_wait_for_clock(struct worker *w, struct op *op, int verdict, struct effects *out)
 {
     uint64_t again_ms = w->clock.refused_ms ? w->now_ms + CLOCK_AGAIN_MS : op->deadline_ms;
-    uint64_t stalls_ms = verdict == CLOCK_WAIT_LEASE ? clock_stalls_ms(&w->clock) : 0;
+    uint64_t stalls_ms = verdict == CLOCK_WAIT_LEASE ? put_stalls_ms(w, op) : 0;
 
     if (stalls_ms && stalls_ms <= w->wall_ms) { /* other nodes can stamp it */
         op_reply_error(w, op, ERR_CLOCK, out);
@@ -416,7 +423,12 @@ static void put_go_on(struct worker *w, struct op *op, struct effects *out)
 void put_review(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->stage == STAGE_STAMP) {
-        op_arm(w, op, op->deadline_ms); /* drain_stamping looks at it in turn */
+        const struct op *first = list_entry(w->stamping.next, struct op, stamping);
+
+        if (put_stalls_ms(w, op) < put_stalls_ms(w, first)) /* its turn would come too late */
+            put_wait_for_clock(w, op, CLOCK_WAIT_LEASE, out);
+        else
+            op_arm(w, op, op->deadline_ms); /* drain_stamping looks at it in turn */
         return;
     }
     put_go_on(w, op, out);

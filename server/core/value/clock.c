@@ -178,9 +178,13 @@ void clock_renewed(struct clock *c, uint64_t wall_ms, int error)
         c->lease_ms /= 2;
 }
 
-uint64_t clock_stalls_ms(const struct clock *c)
+uint64_t clock_stalls_ms(const struct clock *c, uint64_t patience_ms)
 {
-    return c->asked_ms ? c->asked_at_ms + CLOCK_STALL_MS : 0;
+    uint64_t wait_ms = patience_ms / CLOCK_STALL_PARTS;
+
+    if (!c->asked_ms)
+        return 0;
+    return c->asked_at_ms + (wait_ms > CLOCK_STALL_MS ? wait_ms : CLOCK_STALL_MS);
 }
 
 bool clock_adopt(struct clock *c, uint64_t wall_ms, uint64_t hlc)

@@ -49,6 +49,9 @@
 #define CLOCK_ERAS (1u << CLOCK_ERA_BITS)
 /* Time after which a renewal counts as stalled: the disk or a thread hangs, perhaps for long. */
 #define CLOCK_STALL_MS 1000u
+/* Parts of a write's time-out, of which it waits one for a renewal if that is longer than
+ * CLOCK_STALL_MS. With the default time-out both are equal; the other parts are for other nodes. */
+#define CLOCK_STALL_PARTS 5u
 
 struct clock {
     uint64_t actor;
@@ -114,8 +117,9 @@ bool clock_is_off(const struct clock *c, uint64_t wall_ms);
 uint64_t clock_renewal(struct clock *c, uint64_t wall_ms);
 /* Reports the result of the renewal under way: error is 0 if the bound is on disk. */
 void clock_renewed(struct clock *c, uint64_t wall_ms, int error);
-/* Wall time at which writes stop waiting for the renewal under way; 0: no renewal is under way. */
-uint64_t clock_stalls_ms(const struct clock *c);
+/* Wall time at which a write with a time-out of patience_ms stops waiting for the renewal under
+ * way; 0: no renewal is under way. */
+uint64_t clock_stalls_ms(const struct clock *c, uint64_t patience_ms);
 /* Adopts a remote time if our clock is trusted. Returns false, and adopts nothing, if the remote
  * time is too far ahead. */
 bool clock_adopt(struct clock *c, uint64_t wall_ms, uint64_t hlc);

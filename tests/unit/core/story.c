@@ -294,7 +294,7 @@ static void request(struct story *s, struct wire_request *r, enum wire_op op, ui
     r->op = op;
     r->id = id;
     r->level = level;
-    r->deadline_ms = 1000;
+    r->deadline_ms = s->deadline_ms ? s->deadline_ms : 1000;
     r->hlc = s->seen;
     r->until = s->until;
     r->key = story_key;

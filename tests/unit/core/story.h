@@ -31,9 +31,10 @@ struct story {
     struct arena arena;
     struct effects effects;
     uint64_t now_ms, wall_ms;
-    uint64_t waited_ms; /* of client requests, on this node */
-    uint64_t until;     /* of puts and deletes */
-    uint64_t seen;      /* of client requests: their hlc */
+    uint64_t waited_ms;   /* of client requests, on this node */
+    uint64_t until;       /* of puts and deletes */
+    uint64_t seen;        /* of client requests: their hlc */
+    uint32_t deadline_ms; /* of client requests; 0: a second */
     char lines[1 << 14];
     struct story_sent sent[STORY_SENT_MAX];
     uint32_t n_sent;

@@ -503,6 +503,28 @@ static void test_who_waits_long_for_the_lease_is_refused(void **state)
     story_end(s);
 }
 
+/* The write behind the patient one is refused at its own time. */
+static void test_a_long_time_out_waits_longer_for_the_lease(void **state)
+{
+    struct story *s = three();
+
+    s->quiet_clock = false;
+    s->deadline_ms = 4 * CLOCK_STALL_PARTS * CLOCK_STALL_MS;
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    s->deadline_ms = LIMIT_DEADLINE_DEFAULT_MS;
+    story_put(s, 8, LEVEL_QUORUM, "w");
+    story_expect(s, "store clock 1\ntrace CLOCK_WAIT\ntrace CLOCK_WAIT\n");
+    story_pass(s, CLOCK_STALL_MS - 1);
+    story_expect(s, "");
+    story_pass(s, 1);
+    story_expect(s, "reply 8 CLOCK\n");
+    story_pass(s, 3 * CLOCK_STALL_MS - 1);
+    story_expect(s, "");
+    story_pass(s, 1);
+    story_expect(s, "reply 7 CLOCK\n");
+    story_end(s);
+}
+
 static void test_lease_is_renewed_before_it_ends(void **state)
 {
     struct story *s = warm();
@@ -1593,6 +1615,7 @@ int main(void)
         cmocka_unit_test(test_first_put_waits_for_the_lease),
         cmocka_unit_test(test_a_refused_lease_is_asked_for_again_in_a_while),
         cmocka_unit_test(test_who_waits_long_for_the_lease_is_refused),
+        cmocka_unit_test(test_a_long_time_out_waits_longer_for_the_lease),
         cmocka_unit_test(test_lease_is_renewed_before_it_ends),
         cmocka_unit_test(test_nothing_is_stamped_before_the_bound_of_the_last_start),
         cmocka_unit_test(test_put_gets_above_what_its_client_has_seen_though_the_clock_stepped),
