@@ -19,7 +19,7 @@ import time
 
 from cluster import QuoitError, wait_until
 from kills import gap_text, gaps_text
-from load import QUORUM, Load
+from load import QUORUM, Failed, Load
 from trial import HEALED_S, Trial, Violated
 
 JOB_S = 180.0  # a job that takes longer, with all nodes up in the end, hangs
@@ -102,9 +102,10 @@ class Moving(Trial):
                 raise Violated(f"{changes} is refused: {[r.decode() for r in plan.refusals]}")
             self.run_for(0.2)
 
-    def change(self, adds=(), drains=(), others=(), meanwhile=None):
+    def change(self, adds=(), drains=(), others=(), meanwhile=None, afterwards=lambda: None):
         """Commits it, and returns (slots, seconds) when the job is done. meanwhile() is called
-        again and again until then; it says whether it is done with it."""
+        again and again until then; it says whether it is done with it. afterwards() is called
+        before the drained nodes have to end."""
         changes = [("add", n.name) for n in adds] + [("drain", n.name) for n in drains]
         plan = self.commit([*changes, *others])
         job = plan.job
@@ -122,6 +123,7 @@ class Moving(Trial):
                                f"{[s.why.decode() for s in self.ask('job').steps[:5]]}")
         if done.state != JOB_DONE:
             raise Violated(f"job {job} was cancelled by nobody")
+        afterwards()
         for node in drains:
             if node.ended(HEALED_S) != 0:
                 raise Violated(f"{node.name} was drained and does not end with 0:\n{node.tail()}")
@@ -163,7 +165,7 @@ class Killer:
         if self.dead:
             if now >= self.next_s:
                 self.t.restart(self.dead)
-                self.dead.wait_stores()
+                self._wait_back(self.dead)
                 self.dead, self.next_s = None, now + self.rng.uniform(0.0, 1.0)
             return True
         if self.left == 0:
@@ -177,6 +179,14 @@ class Killer:
         self.dead, self.left = node, self.left - 1
         self.next_s = now + self.rng.choice([0.0, self.rng.uniform(0.0, 2.0)])
         return True
+
+    def _wait_back(self, node):
+        """A node that leaves may hear that it is drained, and end, before it stores anything."""
+        try:
+            node.wait_stores()
+        except Failed:
+            if node not in self.leaving or node.ended(0) != 0:
+                raise
 
     def _note(self):
         """What clients of those that stay have noticed of the last kill until now."""
@@ -215,10 +225,7 @@ class Moves:
 
     def _hurt(self, t, rng, **change):
         killer = Killer(t, rng, rng.randrange(1, 5))
-        try:
-            slots, seconds = t.change(meanwhile=killer, **change)
-        finally:
-            killer.finish()
+        slots, seconds = t.change(meanwhile=killer, afterwards=killer.finish, **change)
         self.gaps += killer.gaps
         self.jobs.append((slots, seconds))
         return slots, seconds, killer.gaps
