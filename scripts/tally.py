@@ -2,11 +2,11 @@
 
 PREFIX.junit.xml and PREFIX.json are meson's logs of one run. The first knows each case but not the
 executable that crashed, hung or stopped short after its last one; the second knows that and no
-cases; so both are read. Prints a line per run, names what is wrong, and ends with "N passed, N
-failed, N skipped"; exit code 1 if anything failed. A run without a single test counts as a failure
-(a suite that silently ran nothing must not look green), and so does a skipped test that FILE does
-not name. FILE holds one regular expression per line, matched against "test/case", and after a blank
-the reason why it may be skipped.
+cases; so both are read. Prints a line per run, names what is wrong with the end of its error output,
+and ends with "N passed, N failed, N skipped"; exit code 1 if anything failed. A run without a
+single test counts as a failure (a suite that silently ran nothing must not look green), and so does
+a skipped test that FILE does not name. FILE holds one regular expression per line, matched against
+"test/case", and after a blank the reason why it may be skipped.
 
 PART=STATUS is work without tests of its own, say a linter, and its exit code: it counts as a test.
 """
@@ -19,6 +19,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 OUTCOMES = ("passed", "failed", "skipped")
+LAST_WORDS_LINES = 24  # of each test that failed: a traceback, or the top of a sanitizer's report
 
 
 class Case:
@@ -52,6 +53,16 @@ def read_broken(path: str, cases: list[Case]) -> Iterator[Case]:
                 yield Case(test["name"], how, "failed")
 
 
+def read_last_words(path: str) -> Iterator[str]:
+    """The end of what each failed test printed; in CI, the log itself is out of reach."""
+    with open(path, encoding="utf-8") as log:
+        for test in map(json.loads, log):
+            text = test.get("stderr") or test.get("stdout")
+            if test["result"] not in ("OK", "SKIP") and text:
+                lines = text.strip().splitlines()[-LAST_WORDS_LINES:]
+                yield "\n    | ".join([f"{test['name']} ended with:", *lines])
+
+
 def read_skips(path: str) -> list[re.Pattern[str]]:
     lines = (line.split(None, 1) for line in open(path, encoding="utf-8"))
     return [re.compile(words[0]) for words in lines if words and not words[0].startswith("#")]
@@ -79,7 +90,7 @@ def judge(run: str, prefix: str, skips: list[re.Pattern[str]]) -> tuple[Counter[
         elif case.how == "failed":
             wrong.append(f"{run}: {case.text} failed")
         counts[case.how] += 1
-    return counts, wrong
+    return counts, wrong + list(read_last_words(f"{prefix}.json"))
 
 
 def main(arguments: list[str]) -> int:

@@ -11,10 +11,11 @@ from pathlib import Path
 PASSED = '<testcase name="1 - a"/>'
 FAILED = '<testcase name="2 - b"><failure/></testcase>'
 SKIPPED = '<testcase name="3 - c"><skipped/></testcase>'
+WHY = "its last words"
 
 
 def log(result, code=0):
-    return json.dumps({"name": "t", "result": result, "returncode": code}) + "\n"
+    return json.dumps({"name": "t", "result": result, "returncode": code, "stderr": WHY}) + "\n"
 
 
 # Name: cases of the test t (a number: the exit code of work without tests), meson's word for
@@ -56,6 +57,7 @@ def main(tally):
             got = run(tally, Path(folder), cases, meson_log, skips)
         last = got.stdout.splitlines()[-1]
         good = last == expected and got.returncode == int(" 0 failed" not in expected)
+        good &= (WHY in got.stdout) == (WHY in meson_log and '"OK"' not in meson_log)
         print(f"{'ok' if good else 'not ok'} {number} - {name}")
         if not good:
             print(f"# {last!r}, exit code {got.returncode}; expected {expected!r}")
