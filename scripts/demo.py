@@ -374,8 +374,9 @@ class Demo:
             if job["state"] == "cancelled":
                 raise Failed(f"job {plan['job']} was cancelled")
             done = job["slots"] - job["slots_left"]
+            slots_have = "slot has" if job["slots"] == 1 else "slots have"
             self.screen.progress(f"quoit admin {' '.join(change)}: {number(done)} of "
-                                 f"{number(job['slots'])} slots have changed hands")
+                                 f"{number(job['slots'])} {slots_have} changed hands")
             time.sleep(0.05)
 
     def join(self, nodes):

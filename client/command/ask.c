@@ -15,7 +15,8 @@ int ask_possible(const struct cli *cli, const char *yes, const char *dry_run)
 
     if (cli->opt.of[OPT_YES] || cli->opt.of[OPT_DRY_RUN] || (sees && isatty(STDIN_FILENO)))
         return CLI_OK;
-    return report_usage(cli, "nobody can be asked here: --yes %s, --dry-run %s", yes, dry_run);
+    return report_usage(cli, "there is no terminal to ask for confirmation: --yes %s, --dry-run %s",
+                        yes, dry_run);
 }
 
 /* Anything but a yes is a no. */

@@ -72,8 +72,9 @@ static int read_weight(const struct cli *cli, const char *text, uint32_t *ret)
     uint64_t value;
 
     if (text_size(text, &value) < 0 || value < 1 || value > WEIGHT_MAX)
-        return report_usage(cli, "weight %s: a number from 1 to %u; to take all from a node: drain",
-                            text, WEIGHT_MAX);
+        return report_usage(
+            cli, "weight %s: a number from 1 to %u; to move all data off a node, use drain", text,
+            WEIGHT_MAX);
     *ret = (uint32_t)value;
     return CLI_OK;
 }
@@ -152,7 +153,7 @@ static int report_stale(struct change *c, uint64_t epoch)
 {
     struct quoit_result r;
     struct job_view v;
-    char since[400] = "another one was committed since";
+    char since[400] = "another plan was committed since";
 
     if (quoit_job(c->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
         snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
@@ -179,7 +180,7 @@ static void report_committed(const struct change *c, const struct quoit_plan *pl
     if (plan->n_steps == n_seen)
         return;
     text_show_bytes(plan->n_bytes, data, sizeof(data));
-    printf("Job %u had gone on meanwhile, so it is %zu slot%s now, %s.\n",
+    printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
            plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
            text_plural(plan->n_steps), data);
 }
@@ -220,9 +221,9 @@ static int refuse_unnamed(const struct change *c, const struct quoit_plan *plan)
 
         if (!s->leaving || s->slots_after > 0)
             continue;
-        report("this plan would also take %s away, which was to leave before and is not named: "
-               "add `drain %s` to the command, or keep the node with `weight %s 1`. Nothing was "
-               "changed.",
+        report("this plan would also take %s away, because an earlier plan was draining it, but "
+               "this command does not name it: add `drain %s` to the command, or keep the node "
+               "with `weight %s 1`. Nothing was changed.",
                s->name, s->name, s->name);
         code = CLI_SAFETY;
     }

@@ -313,7 +313,7 @@ static const struct order orders[] = {
     {"cancel", QUOIT_JOB_CANCEL,
      "ends early: slots under way are finished, the others stay where they are", NULL},
     {"limit", QUOIT_JOB_LIMIT, "has its new limit", "MB/s into each node; 0: no limit"},
-    {"least", QUOIT_JOB_LEAST, "has its new least rate", "MB/s into each node; 0: the default"},
+    {"least", QUOIT_JOB_LEAST, "has its new minimum rate", "MB/s into each node; 0: the default"},
     {"slots", QUOIT_JOB_SLOTS, "has its new number of slots at once",
      "how many each node fills at a time; 0: the default"},
 };
@@ -343,7 +343,7 @@ static int read_asked(const struct cli *cli, struct asked *ret)
     *ret = (struct asked){0};
     if (n > 0 && *args[0] >= '0' && *args[0] <= '9') {
         code = read_number(cli, *args++, UINT32_MAX,
-                           "the number of a job, as of `quoit admin jobs`", &ret->number);
+                           "the number of a job, as listed by `quoit admin jobs`", &ret->number);
         n--;
     }
     for (size_t i = 0; n > 0 && i < sizeof(orders) / sizeof(orders[0]); i++)

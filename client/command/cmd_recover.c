@@ -66,7 +66,7 @@ static void explain_service(const struct quoit_status *s)
         printf("Puts are refused for the keys of %u of %u partitions.\n\n", s->n_no_write,
                s->n_partitions);
     else
-        printf("Data is served as ever.\n\n");
+        printf("Data is served as usual.\n\n");
 }
 
 static void explain(const struct quoit_status *s, const struct voters *v)
@@ -83,7 +83,7 @@ static void explain(const struct quoit_status *s, const struct voters *v)
            "on %s, with its quoitd stopped, and with its --log-dir if it has one:\n\n"
            "    quoitd recover --data DIR          what it would do, and what may be lost\n"
            "    quoitd recover --data DIR --yes    %s decides alone from then on\n\n"
-           "Start it, and give up those that are lost:\n\n"
+           "Start that node, and remove the lost nodes:\n\n"
            "    quoit admin remove%s\n\n"
            "or put new ones in their place, with `quoit admin replace DEAD NEW`.\n",
            v->node, v->node, v->away);

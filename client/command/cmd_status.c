@@ -44,8 +44,8 @@ static const char *consequence(const struct quoit_status *s)
         return "Requests for the keys there are refused (exit 8), except at `one` while one "
                "replica is up.";
     if (s->n_no_write > 0)
-        return "Gets and deletes go on; puts there are refused for want of space (exit 1), or "
-               "left open where a replica still has room (exit 6).";
+        return "Gets and deletes go on; puts there are refused for lack of space (exit 1), or have "
+               "an unknown outcome where a replica still has room (exit 6).";
     if (!misses_replica(s))
         return NULL;
     return "Requests at `one` and `quorum` go on; `all` fails there (exit 8).";

@@ -100,8 +100,8 @@ static void advise(const struct quoit_upgrade *u, char *ret, size_t size)
         snprintf(ret, size, "upgrade quoitd on %s first: level %u is not known there", names, next);
     else if (next > u->level && name_nodes(u, 0, names, sizeof(names)) > 0)
         snprintf(ret, size,
-                 "find out why the levels of %s are not known: `quoit admin status` tells who is "
-                 "not up",
+                 "find out why the levels of %s are not known: `quoit admin status` shows which "
+                 "nodes are not up",
                  names);
     else if (u->possible > u->level)
         snprintf(ret, size,
@@ -227,9 +227,10 @@ static int report_raise(const struct upgrade *u, const struct quoit_result *r)
     text_show(slice_str(r->text), text, sizeof(text));
     switch (-r->code) {
     case QUOIT_ERR_UNKNOWN_OUTCOME:
-        report("admin upgrade %u: %s. OUTCOME UNKNOWN: the level may have been raised, or may "
-               "still be. `quoit admin upgrade` tells which it is; to raise it again does no harm.",
-               u->wanted, text);
+        report(
+            "admin upgrade %u: %s. OUTCOME UNKNOWN: the level may have been raised, or may still "
+            "be. `quoit admin upgrade` shows the current level; raising it again does no harm.",
+            u->wanted, text);
         break;
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_NO_QUORUM:

@@ -107,8 +107,7 @@ static int follow_look(struct follow *f)
     if (code < 0) {
         progress_clear(&f->bar);
         code = report_result(f->cli, "admin job", slice_of(NULL, 0), &r);
-        report("job %u is not stopped by that. Come back: quoit admin job %u watch", f->number,
-               f->number);
+        report("job %u keeps running. Come back: quoit admin job %u watch", f->number, f->number);
         return code;
     }
     f->heard_ms = now_ms;

@@ -154,8 +154,8 @@ static void show_leaver(const struct quoit_share *s, char *ret, size_t size)
         snprintf(ret, size, "%s was to leave, and still does: this plan empties it", s->name);
     else if (!s->up)
         snprintf(ret, size,
-                 "%s is lost, and %u %s still without the replica that it had: `quoit admin "
-                 "remove %s` has %s made anew",
+                 "%s is lost, and its %u %s still without a replica: `quoit admin remove %s` "
+                 "rebuilds %s",
                  s->name, s->slots_after, s->slots_after == 1 ? "slot is" : "slots are", s->name,
                  s->slots_after == 1 ? "it" : "them");
     else
@@ -266,7 +266,7 @@ static void print_zones(const struct quoit_plan *p)
         at =
             (size_t)snprintf(text, sizeof(text), "the replicas of a key are spread over %s", named);
     if (p->zone_share && p->zone_permille > 1000)
-        snprintf(text + at, sizeof(text) - at, "; for that %s holds %.1f times its share",
+        snprintf(text + at, sizeof(text) - at, "; as a result, %s holds %.1f times its share",
                  p->zone_share->name, p->zone_permille / 1e3);
     else
         snprintf(text + at, sizeof(text) - at, "; costs nothing extra");

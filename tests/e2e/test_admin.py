@@ -230,8 +230,8 @@ def wrong_lines_change_nothing():
         (["weight", "n4", "0", "--yes"], "a number from 1 to 65535"),
         (["weight", "n4", "much", "--yes"], "a number from 1 to 65535"),
         (["balance", "n4"], "too many arguments"),
-        (["add", "n4"], "nobody can be asked here: --yes"),
-        (["add", "n4", "-o", "json"], "nobody can be asked here: --yes"),
+        (["add", "n4"], "there is no terminal to ask for confirmation: --yes"),
+        (["add", "n4", "-o", "json"], "there is no terminal to ask for confirmation: --yes"),
         (["add", "n4", "-o", "raw"], "no format raw"),
         (["job", "stop"], "it is watch, pause, resume, cancel, limit, least or slots"),
         (["job", "12", "limit"], "limit needs MB/s"),
@@ -243,7 +243,7 @@ def wrong_lines_change_nothing():
         (["job", "12", "pause", "now"], "too many arguments"),
         (["jobs", "12"], "too many arguments"),
         (["status", "--yes"], "does not take --yes"),
-        (["upgrade", "2"], "nobody can be asked here: --yes raises the level"),
+        (["upgrade", "2"], "there is no terminal to ask for confirmation: --yes raises the level"),
         (["upgrade", "--yes"], "--yes needs the LEVEL"),
         (["upgrade", "0", "--yes"], "a level is a number, from 1"),
         (["upgrade", "all", "--yes"], "a level is a number, from 1"),
@@ -425,7 +425,7 @@ def a_job_is_shown_and_ordered():
         has(quoit(node, "job", "limit", "50").stdout, "Job 12 has its new limit")
         screen = quoit(node, "job").stdout
         check("Least" not in screen and "At once" not in screen, f"only what is set:\n{screen}")
-        has(quoit(node, "job", "least", "5").stdout, "Job 12 has its new least rate")
+        has(quoit(node, "job", "least", "5").stdout, "Job 12 has its new minimum rate")
         has(quoit(node, "job", "slots", "4").stdout, "Job 12 has its new number of slots at once")
         has(quoit(node, "job", "slots", "33", ok=SAFETY).stderr, "at most 32 slots at a time")
         has(quoit(node, "job", "12", "pause").stdout, "Job 12 pauses")
@@ -591,7 +591,7 @@ def the_levels_are_told_with_what_to_do_next():
          "upgrade quoitd on m1, m2, m3, m4, m5, m6, m7, m8 and 4 others first: level 2 is not "
          "known there"),
         ({"n1": new, "n2": silent}, "find out why the levels of n2 are not known: `quoit admin "
-                                    "status` tells who is not up"),
+                                    "status` shows which nodes are not up"),
         ({"n1": new, "n2": (1, 4, "")}, "every node knows level 2: `quoit admin upgrade 2` raises "
                                         "the cluster"),
     ]
@@ -694,7 +694,7 @@ def a_raise_is_never_sent_twice():
         run = quoit(node, "upgrade", "2", "--yes", ok=UNKNOWN)
     equal(raises, [2])
     has(run.stderr, "OUTCOME UNKNOWN: the level may have been raised, or may still be. `quoit "
-                    "admin upgrade` tells which it is")
+                    "admin upgrade` shows the current level")
 
 
 def a_node_of_the_first_version_has_no_levels():

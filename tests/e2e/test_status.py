@@ -580,8 +580,8 @@ def what_is_full_is_told_with_what_goes_on(_):
         for node, exit_of_a_put in zip(nodes, [1, 6]):
             run = quoit("admin", "status", "--check", e=node, ok=ASSERTION)
             has(run.stdout, "UNAVAILABLE 1024 of 1024 partitions cannot be written at quorum")
-            has(run.stdout, "Gets and deletes go on; puts there are refused for want of space "
-                "(exit 1), or left open where a replica still has room (exit 6).")
+            has(run.stdout, "Gets and deletes go on; puts there are refused for lack of space "
+                "(exit 1), or have an unknown outcome where a replica still has room (exit 6).")
             equal(status(node)["partitions_no_quorum"], 0)
             # and so it is
             run = quoit("--timeout", "1s", "put", "k", f"@{value_path}", e=node, ok=exit_of_a_put)
