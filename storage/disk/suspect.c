@@ -45,8 +45,9 @@ bool suspect_mark_told(const char *dir, const char *sentence, char *told, size_t
     else
         snprintf(told, told_len,
                  "%s. The directory could NOT be marked " SUSPECT_NAME
-                 " (%.60s): the next start would not know of this, so let the node be replaced, or "
-                 "make a file " SUSPECT_NAME " in the directory before it is started again",
+                 " (%.60s): the next start would not know of the failure, so let the node be "
+                 "replaced, or make a file " SUSPECT_NAME
+                 " in the directory before it is started again",
                  sentence, strerror(errno));
     return ok;
 }

@@ -168,9 +168,10 @@ void store_log_fail_disk(struct store_log *s, const char *why)
 {
     char sentence[COMMIT_WHY_BYTES + 512];
 
-    snprintf(sentence, sizeof(sentence),
-             "store %.256s: %s. The disk's content is now unknown, so nothing more is acknowledged",
-             s->dir, why);
+    snprintf(
+        sentence, sizeof(sentence),
+        "store %.256s: %s. The disk's content is now unknown, so no more writes are acknowledged",
+        s->dir, why);
     store_log_fail(s, sentence);
 }
 

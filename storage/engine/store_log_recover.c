@@ -231,8 +231,8 @@ static void warn_of_new_log(struct store_log *s, const char *dir)
 
     snprintf(sentence, sizeof(sentence),
              "the log directory %.150s was empty: a new log was begun there. If its device is not "
-             "mounted, or this is the wrong directory, stop this node, and empty the right one "
-             "before the next start: the data file has all that its log held",
+             "mounted, or this is the wrong directory, stop this node, and empty the right "
+             "directory before the next start: the data file has all that its log held",
              dir);
     if (s->config.warn)
         s->config.warn(s->config.ctx, sentence);

@@ -318,9 +318,10 @@ void log_fail(struct log *l, const char *why)
 
     if (atomic_exchange(&l->failed, true))
         return;
-    snprintf(sentence, sizeof(sentence),
-             "log %.256s: %s. The disk's content is now unknown, so nothing more is acknowledged",
-             l->dir, why);
+    snprintf(
+        sentence, sizeof(sentence),
+        "log %.256s: %s. The disk's content is now unknown, so no more writes are acknowledged",
+        l->dir, why);
     l->options.on_fatal(l->options.ctx, sentence);
 }
 

@@ -157,13 +157,13 @@ static int look_at_first_block(struct search *s, struct log_segment *segment, st
     if (s->log_id == 0 && log_group_has_magic(bytes))
         return explain(s, ERR_CORRUPT, segment, 0,
                        "the store is new, but its log directory holds the log of another store; "
-                       "give it an empty one, or the store that belongs to it");
+                       "use an empty log directory, or the store that belongs to that log");
     if (s->log_id && log_group_decode(bytes, 0, &g) && g.log_id != s->log_id)
         return explain(s, ERR_CORRUPT, segment, 0,
-                       "this is the log of another store. If this one was started without its "
-                       "log, say before a device was mounted, it has begun a new one, below the "
-                       "mount point or in the data directory: put that here, or, if it was "
-                       "stopped properly since, give it an empty directory");
+                       "this is the log of another store. If this store was started without its "
+                       "log, say before a device was mounted, it has begun a new log, below the "
+                       "mount point or in the data directory: move that log here, or, if the node "
+                       "was stopped properly since, give it an empty log directory");
     return 0;
 }
 
@@ -260,8 +260,8 @@ static int begin_anew(struct search *s)
 {
     if (s->l->options.needs_old)
         return say(s, ERR_CORRUPT,
-                   "its log is not there: say where it is, with --log-dir. If there is none any "
-                   "more, start the node once, which begins a new one, and stop it");
+                   "its log is not there: say where it is, with --log-dir. If the log no longer "
+                   "exists, start the node once to begin a new log, then stop the node");
     s->anew = (struct log_replay){.record = s->replay->record, .ctx = s->replay->ctx};
     s->replay = &s->anew;
     s->log_id = 0;
@@ -393,10 +393,11 @@ static int judge(struct search *s)
     if (s->log_id == 0)
         return 0;
     if (s->l->n_segments == 0)
-        return say(s, ERR_CORRUPT,
-                   "the log is gone: the directory holds none. If its device is not mounted, mount "
-                   "it and start again; if it is elsewhere, name that with --log-dir. Only if it "
-                   "is lost for good, remove the node's data and let it be replaced");
+        return say(
+            s, ERR_CORRUPT,
+            "the log is gone: the directory holds none. If its device is not mounted, mount it and "
+            "start again; if the log is elsewhere, name its directory with --log-dir. Only if it "
+            "is lost for good, remove the node's data and let it be replaced");
     if (s->n)
         qsort(s->found, s->n, sizeof(*s->found), by_seq);
     drop_doubles(s);
@@ -449,7 +450,7 @@ static int hand_out_group(struct search *s, const struct found *f)
     }
     if (r < 0 || pos.index != f->group.count)
         return explain(s, ERR_CORRUPT, f->segment, f->offset,
-                       "group %llu passes its checksum, but its records make no sense",
+                       "group %llu passes its checksum, but its records are invalid",
                        (unsigned long long)pos.seq);
     f->segment->last_seq = pos.seq;
     f->segment->lsn_max = s->lsn;

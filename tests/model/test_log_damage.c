@@ -227,7 +227,7 @@ static void records_that_make_no_sense_are_damage(void **state)
     make_groups(&rig, 2);
     g.log_id = rig.log_id;
     poke_group(&rig, g, 1, GROUP_AT(2), records);
-    assert_refused(&rig, ERR_CORRUPT, "byte 16384", "no sense");
+    assert_refused(&rig, ERR_CORRUPT, "byte 16384", "records are invalid");
     log_rig_deinit(&rig);
 }
 

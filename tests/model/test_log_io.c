@@ -70,7 +70,7 @@ static void assert_dead(struct log_rig *rig, uint64_t n_acked)
     pthread_mutex_unlock(&rig->lock);
     assert_int_equal(rig->n_fatal, 1);
     assert_non_null(strstr(rig->fatal, rig->dir));
-    assert_non_null(strstr(rig->fatal, "nothing more is acknowledged"));
+    assert_non_null(strstr(rig->fatal, "no more writes are acknowledged"));
     log_append(rig->l, list, 1, 1);
     log_stop(rig->l);
     assert_int_equal(log_durable(rig->l), n_acked);
