@@ -25,17 +25,17 @@
     X(VALUE_TOO_LARGE, 6, false, "the value is larger than the limit")                             \
     X(FRAME_TOO_LARGE, 7, false, "the message is larger than the limit")                           \
     X(UNKNOWN_BUCKET, 8, false, "there is no such bucket")                                         \
-    X(OVERLOADED, 9, true, "the node has as many requests in flight as it takes")                  \
-    X(TOO_MANY_CONNECTIONS, 10, true, "the node has as many connections as it takes")              \
+    X(OVERLOADED, 9, true, "the node has reached its limit of requests in flight")                 \
+    X(TOO_MANY_CONNECTIONS, 10, true, "the node has reached its limit of connections")             \
     X(DEADLINE, 11, true, "the deadline passed; nothing was written")                              \
-    X(UNKNOWN_OUTCOME, 12, false, "too few answers came: it may have been stored")                 \
+    X(UNKNOWN_OUTCOME, 12, false, "too few answers came: the write may have been stored")          \
     X(NO_QUORUM, 13, true, "too few replicas are up; nothing was written")                         \
     X(NO_SPACE, 14, true, "out of space: writes are refused, reads and deletes work")              \
     X(CLOCK, 15, true, "the node's clock is not sure enough to order a write")                     \
     X(NOT_OWNER, 16, true, "the node does not own this slot")                                      \
     X(NOT_YET, 17, true, "the node does not know this version of the ring yet")                    \
     X(CORRUPT, 18, false, "the stored record fails its checksum")                                  \
-    X(NOT_READY, 19, true, "no ring names the node yet: it starts, or waits to be added")          \
+    X(NOT_READY, 19, true, "the node is in no ring yet: it is starting, or waits to be added")     \
     X(SHUTTING_DOWN, 20, true, "the node is shutting down")                                        \
     X(WRONG_CLUSTER, 21, false, "the node belongs to another cluster")                             \
     X(STALE_BOOT, 22, false, "an older copy of this node's data directory has been started")       \

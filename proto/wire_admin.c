@@ -60,7 +60,8 @@ static int read_change(const Quoit__Change *pb, struct wire_change *ret, const c
         return wrong(ret_why,
                      WIRE_MALFORMED "the node of a change is not printable ASCII of 1 to 64 bytes");
     if ((pb->by.len > 0) != (ret->kind == CHANGE_REPLACE))
-        return wrong(ret_why, WIRE_MALFORMED "by is for a change of kind REPLACE, which needs it");
+        return wrong(ret_why, WIRE_MALFORMED
+                     "by must be set for a change of kind REPLACE, and for no other kind");
     return 0;
 }
 

@@ -231,7 +231,7 @@ static void slot_expire(struct session *s, struct session_slot *r)
     } else if (sent || r->attempts > 0) {
         slot_fail(s, r, ERR_DEADLINE, "no answer in time");
     } else if (r->state == SLOT_QUEUED) {
-        slot_fail(s, r, ERR_DEADLINE, "its time was over before it could be sent");
+        slot_fail(s, r, ERR_DEADLINE, "the deadline passed before the request could be sent");
     } else {
         slot_fail(s, r, ERR_UNREACHABLE, s->pool.targets[0]->reason);
     }

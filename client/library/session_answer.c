@@ -289,7 +289,7 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     int e = r->op == OP_RING ? ring_set(s, res->u.ring) : 0;
 
     if (e < 0) {
-        slot_fail(s, r, -e, e == -ERR_NO_MEMORY ? "" : "the node's ring makes no sense");
+        slot_fail(s, r, -e, e == -ERR_NO_MEMORY ? "" : "the node sent an invalid ring");
         return 0;
     }
     if (r->op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */

@@ -114,13 +114,16 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         ".\n"
         "This would make %s the only one that decides, from epoch %" PRIu64 " (it is %" PRIu64
         " now).\n\n"
-        "  Only if the majority of them is lost for good: one that comes back later is told of\n"
-        "  the new ring and follows it, but while both sides run apart, both decide.\n"
-        "  On one node only, of those that are left the one with the highest epoch: run this\n"
-        "  without --yes on each of them first. Nodes that know of later moves of data do not\n"
-        "  follow an older ring, and log so: then do it on one of those, again if need be.\n"
-        "  What may be lost: changes of the cluster that the others have decided since. Data is\n"
-        "  lost only with the disks that held it.\n\n",
+        "  Do this only if most voters are lost for good. A voter that comes back later follows\n"
+        "  the new ring, but while the two sides cannot reach each other, both sides decide.\n"
+        "  Do this on one node only: the remaining node with the highest epoch. To see the "
+        "epochs,\n"
+        "  run this command without --yes on each remaining node first. A node that knows of "
+        "later\n"
+        "  moves of data refuses an older ring, and logs the refusal: then run this command on\n"
+        "  that node, and repeat if necessary.\n"
+        "  What may be lost: cluster changes that the other voters decided without this node.\n"
+        "  Data is lost only with the disks that held it.\n\n",
         d->name, r->epoch, r->before.epoch);
 }
 
@@ -128,7 +131,7 @@ static void print_done(const struct disk *d, const struct register_recovery *r)
 {
     printf("Done. Start quoitd on %s again as before; the others follow within seconds. Then:\n"
            "  quoit admin status                what is missing\n"
-           "  quoit admin remove NODE...        give up the nodes that are lost, or\n"
+           "  quoit admin remove NODE...        remove the nodes that are lost, or\n"
            "  quoit admin replace DEAD NEW      put new ones in their place\n",
            d->name);
     if (r->before.n_steps > 0)
@@ -202,11 +205,10 @@ static bool is_anothers(const char *data, char why[DISK_WHY_BYTES])
         return false;
     entry = getpwuid(st.st_uid);
     snprintf(user, sizeof(user), "%u", st.st_uid);
-    snprintf(
-        why, DISK_WHY_BYTES,
-        "%.200s is the node of user %.40s, who could not start it again after root has written "
-        "there: run this as that user",
-        data, entry ? entry->pw_name : user);
+    snprintf(why, DISK_WHY_BYTES,
+             "%.200s belongs to user %.40s, who could not start the node again if root wrote "
+             "there: run this command as that user",
+             data, entry ? entry->pw_name : user);
     return true;
 }
 

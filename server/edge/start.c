@@ -76,8 +76,8 @@ static int cannot_watch(int rc)
 {
     if (rc == -ERR_NO_MEMORY)
         return fail("out of memory");
-    return fail("the system refuses to watch sockets for this process. Look at how many open files "
-                "it may have.");
+    return fail(
+        "the system refuses to watch sockets for this process. Check its limit of open files.");
 }
 
 /* The address told to others: as configured, else the one listened on, with its real port. */
@@ -283,8 +283,8 @@ static int start_ring(struct control *c)
         rc = form_driver_look(&c->form, c);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
         return fail("quoit.json in %s names cluster %s, but its store has no ring: the store was "
-                    "lost or replaced. Take the directory from a backup, or remove it whole to "
-                    "start as a new node.",
+                    "lost or replaced. Take the directory from a backup, or remove the whole "
+                    "directory to start as a new node.",
                     n->disk.dir, LOG_ID(&n->disk.cluster_id));
     else if (n->config.join.n > 0)
         rc = form_driver_join(&c->form, c);

@@ -71,7 +71,7 @@ def empty_in_its_place(t, node, other):
     shutil.rmtree(path)
     node.start_command(node.command(data=path))  # and without it
     demand(node.ended() == 1, f"an empty {node.name} is a cluster of its own")
-    demand("misses a member at this address" in node.tail(),
+    demand("expects a member at this address" in node.tail(),
            f"an empty {node.name} ends without a reason:\n{node.tail()}")
     shutil.rmtree(path)
     node.start()

@@ -221,7 +221,7 @@ def one_quoitd_per_directory():
         status, _, err = run("--data", node.data, "--listen", "127.0.0.1:0")
         equal(status, 1)
         equal(err, f"quoitd: {node.data} is in use by process {node.process.pid}: "
-                   "one quoitd each.\n")
+                   "each quoitd needs its own directory.\n")
         with node.client() as c:
             c.put(b"still", b"here")
         node.stop()
@@ -590,7 +590,7 @@ def joining_oneself_is_refused():
     status, _, err = run("--data", fresh_dir(), "--join", f"127.0.0.1:{port}", "--listen",
                          "127.0.0.1:0", "--peer-listen", f"127.0.0.1:{port}")
     equal(status, 1)
-    has(err, "--join lists this node alone")
+    has(err, "--join lists only this node")
 
 
 def a_list_without_the_node_itself_forms_nothing():
@@ -673,7 +673,7 @@ def an_empty_member_that_forms_a_cluster_alone_ends():
         with Node("--peer-listen", f"127.0.0.1:{cluster.ports[1]}", wait=None) as stray:
             status, said = stray.ends()
             equal(status, 1)
-            has(said, "misses a member at this address")
+            has(said, "expects a member at this address")
             has(said, "start with --join")
         with Node(data=stray.data, wait=None) as again:
             equal(again.ends()[0], 1, "status of the next start")
@@ -696,7 +696,7 @@ def it_ends_whenever_the_others_come_while_it_stores_nothing():
              Node("--peer-listen", f"127.0.0.1:{cluster.ports[0]}", data=cluster.nodes[0].data):
             status, said = again.ends()
             equal(status, 1)
-            has(said, "misses a member at this address")
+            has(said, "expects a member at this address")
             with Node(*at, data=used.data) as stays:
                 stays.wait_line("refused a node")
                 time.sleep(2)  # it is called each second

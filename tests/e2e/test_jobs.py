@@ -140,7 +140,7 @@ def what_makes_no_sense_is_refused():
             check(False, "it is refused")
         has(refused(("add", "nobody")), "nobody is not there: start it with --join")
         has(refused(("add", "n0")), "n0 is a member already")
-        has(refused(("drain", "n7")), "n7 is no member of the cluster")
+        has(refused(("drain", "n7")), "n7 is not a member of the cluster")
         has(refused(("drain", "n0")), "only 0 nodes would be left")
         has(refused(("weight", "n0")), "n0 would have the weight 0")
         try:
@@ -435,7 +435,7 @@ def a_damaged_record_that_nobody_else_has_is_in_the_way_and_named():
                     ["steps"]]
         for i in (0, 1):
             wait_until(f"n{i} says what is left, and why", lambda: told(i) == [
-                "a record is damaged on n0, and no other replica can mend it: put or delete the "
+                "a record is damaged on n0, and no other replica can repair it: put or delete the "
                 "key that the log of that node names"], WAIT_S)
         has(c.log(0), "a stored record fails its checksum")
         has(c.log(0), "key=spoilt ")
@@ -478,7 +478,7 @@ def a_node_that_dies_during_a_drain_is_replaced_at_once():
         equal([(j.number, j.text) for j in plan.replaces], [(drain, b"drain n0")])
         equal([s.member.name for s in plan.shares if s.leaving], [b"n0"])
         refused = c.ask(3, "plan", ("remove", "n2")).refusals
-        has(refused[0], "or keep one that is to leave: `weight n0 1`")
+        has(refused[0], "or keep a node that is leaving: `weight n0 1`")
         equal(list(c.ask(3, "plan", ("remove", "n2"), {"kind": WEIGHT, "node": b"n0",
                                                        "weight": 1}).refusals), [])
         job = c.commit(3, replace)

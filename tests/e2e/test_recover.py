@@ -44,7 +44,7 @@ def one_of_three_decides_and_the_others_follow():
         has(told, "Requests at quorum are refused")
         refused = c.quoit(0, "admin", "balance", "--yes")
         equal(refused.returncode, 9, refused.stderr)
-        has(refused.stdout + refused.stderr, "only 1 of 3 voters is up, too few to decide it")
+        has(refused.stdout + refused.stderr, "only 1 of 3 voters is up, too few to commit the plan")
         busy = recover(c.data(0))
         equal(busy.returncode, 1, "while it runs")
         has(busy.stderr, "in use")
@@ -107,7 +107,7 @@ def a_recovery_that_was_cancelled_is_told_and_finished():
         wait_until("only the voters are too few", lambda: [
             p["kind"] for p in c.status(0).get("problems", [])] == ["voters"], WAIT_S)
         equal(c.status(0)["verdict"], "DEGRADED")
-        has(c.quoit(0, "admin", "status").stdout, "quoit admin balance chooses the others")
+        has(c.quoit(0, "admin", "status").stdout, "quoit admin balance chooses more voters")
         equal(c.quoit(0, "admin", "balance", "--yes").returncode, 0, "balance")
         wait_until("three decide", lambda: len(voters(c, 0)) == 3, WAIT_S)
         equal(c.status(0)["problems"], [], "problems")
@@ -184,7 +184,7 @@ def what_cannot_be_recovered_is_left_alone():
         os.chown(others / "quoit.json", 4321, 4321)
         p = recover(others)
         equal(p.returncode, 1, "root")
-        has(p.stderr, "run this as that user")
+        has(p.stderr, "run this command as that user")
         equal([f.name for f in others.iterdir()], ["quoit.json"])
     has(recover(nowhere, "--help").stdout, "--yes")
 

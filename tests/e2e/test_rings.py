@@ -128,7 +128,7 @@ def a_ring_that_goes_backward_is_taken_by_nobody():
         c.start()
         for i in (0, 2):
             wait_until(f"n{i} refuses it", lambda: "is not taken" in c.log(i))
-            has(c.log(i), "its number of the next incarnation goes backward")
+            has(c.log(i), "its next incarnation number goes backward")
             equal(c.epoch(i), 2, f"epoch of n{i}")
         c.stop([1])
         c.tamper(1, 5, 10)

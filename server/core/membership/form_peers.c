@@ -73,9 +73,9 @@ static bool distinct(struct form *f, size_t a, size_t b)
 bool form_fits(struct form *f, size_t from, const struct wire_form *m)
 {
     if (m->list_hash != f->list_hash) {
-        form_explain(f,
-                     "%.*s was started with another --cluster list: give each first node the same",
-                     TEXT(f->list[from]));
+        form_explain(
+            f, "%.*s was started with another --cluster list: give all first nodes the same list",
+            TEXT(f->list[from]));
         return false;
     }
     if (m->replicas != f->replicas) {
@@ -121,11 +121,10 @@ bool form_adopt(struct form *f, const struct wire_ring *wire, const char *whence
     for (size_t i = 0; ours && i < f->n; i++)
         ours = form_member_at(w, f->list[i]) >= 0;
     if (!ours) {
-        form_explain(
-            f,
-            "the first ring %s is of other nodes than the --cluster list names: start with "
-            "the list of the first attempt, or on an empty directory",
-            whence);
+        form_explain(f,
+                     "the first ring %s has different nodes than the --cluster list: start with "
+                     "the list of the first attempt, or on an empty directory",
+                     whence);
         ring_unref(ring);
         return false;
     }

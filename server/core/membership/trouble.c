@@ -74,8 +74,8 @@ static void tell_down(const struct subject *s, char *text, char *advice)
         return;
     }
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "start quoitd on %.*s, or mend the network between it and the others; if the machine "
-             "is gone: quoit admin replace %.*s %.*s --dry-run",
+             "start quoitd on %.*s, or repair the network between it and the others; if the "
+             "machine is gone: quoit admin replace %.*s %.*s --dry-run",
              s->name_len, s->name, s->name_len, s->name, (int)s->spare.len,
              (const char *)s->spare.data);
     tell_moved(s, advice);
@@ -88,12 +88,13 @@ static bool never_came(const struct wire_member_status *m)
 
 static void tell_never_came(const struct subject *s, char *text, char *advice)
 {
-    snprintf(text, TROUBLE_TEXT_BYTES,
-             "%.*s is not heard of yet: this node has started %s ago, and %.*s has not answered",
-             s->name_len, s->name, s->since, s->peer_len, s->peer);
+    snprintf(
+        text, TROUBLE_TEXT_BYTES,
+        "%.*s has not been heard from yet: this node started %s ago, and %.*s has not answered",
+        s->name_len, s->name, s->since, s->peer_len, s->peer);
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "wait some seconds; then start quoitd on %.*s, or mend the way to %.*s", s->name_len,
-             s->name, s->peer_len, s->peer);
+             "wait a few seconds; then start quoitd on %.*s, or repair the network path to %.*s",
+             s->name_len, s->name, s->peer_len, s->peer);
     tell_moved(s, advice);
 }
 
@@ -121,8 +122,8 @@ static void tell_unreached(const struct subject *s, char *text, char *advice)
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s does not reach %.*s at %.*s, which others say is up",
              here_len, here, s->name_len, s->name, s->peer_len, s->peer);
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "mend the network between %.*s and %.*s; until then let clients ask nodes that reach "
-             "all others",
+             "repair the network between %.*s and %.*s; until then let clients ask nodes that "
+             "reach all others",
              here_len, here, s->name_len, s->name);
 }
 
@@ -135,9 +136,10 @@ static void tell_hangs(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s hangs: a thread of it, or its disk, does not answer",
              s->name_len, s->name);
-    snprintf(advice, TROUBLE_TEXT_BYTES,
-             "look at the disk of %.*s and at its log; if it stays so, start quoitd there again",
-             s->name_len, s->name);
+    snprintf(
+        advice, TROUBLE_TEXT_BYTES,
+        "look at the disk of %.*s and at its log; if the node still hangs, restart quoitd there",
+        s->name_len, s->name);
 }
 
 static bool is_uprooted(const struct wire_member_status *m)
@@ -152,11 +154,11 @@ static void tell_uprooted(const struct subject *s, char *text, char *advice)
         "the data directory of %.*s was deleted, moved or replaced: it refuses writes, and what "
         "it holds is lost when it ends",
         s->name_len, s->name);
-    snprintf(
-        advice, TROUBLE_TEXT_BYTES,
-        "do not stop %.*s yet: put the directory back if it still exists; if not, and no other "
-        "node has its records, save them with quoit export. Then start it with an empty one",
-        s->name_len, s->name);
+    snprintf(advice, TROUBLE_TEXT_BYTES,
+             "do not stop %.*s yet: put the directory back if it still exists; if not, and no "
+             "other node has its records, save them with quoit export. Then start the node with an "
+             "empty directory",
+             s->name_len, s->name);
 }
 
 static bool is_full(const struct wire_member_status *m)
@@ -199,8 +201,8 @@ static void tell_filling_up(const struct subject *s, char *text, char *advice)
     trouble_duration(load->disk_left_ms, left);
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s has %s left for writes (%u %% used)%s%s%s",
              s->name_len, s->name, amount_of_bytes(room).s, load->disk_percent,
-             load->disk_left_ms ? ", and none in " : "", load->disk_left_ms ? left : "",
-             load->disk_left_ms ? " if it goes on like this" : "");
+             load->disk_left_ms ? ", and will be full in " : "", load->disk_left_ms ? left : "",
+             load->disk_left_ms ? " at the current rate" : "");
     advise_room(s, advice);
 }
 
@@ -212,7 +214,8 @@ static bool has_bad_clock(const struct wire_member_status *m)
 static void tell_clock(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES,
-             "the clock of %.*s is off: it takes no writes of clients, who go to other nodes",
+             "the clock of %.*s is off: the node refuses writes from clients, so clients use other "
+             "nodes",
              s->name_len, s->name);
     snprintf(advice, TROUBLE_TEXT_BYTES, "set the clock of %.*s right (NTP), nothing else",
              s->name_len, s->name);
@@ -230,7 +233,7 @@ static void tell_behind(const struct subject *s, char *text, char *advice)
 
     if (s->m->load.n_behind > 0) /* versions before this do not say */
         snprintf(text + n, TROUBLE_TEXT_BYTES - (size_t)n,
-                 ": it has still to compare its data with %u %s of other nodes",
+                 ": it still has to compare its data with %u %s of other nodes",
                  s->m->load.n_behind, s->m->load.n_behind == 1 ? "replica" : "replicas");
     snprintf(advice, TROUBLE_TEXT_BYTES, "nothing, but wait for %.*s before you stop another node",
              s->name_len, s->name);
@@ -260,7 +263,7 @@ static bool has_unfinished(const struct wire_member_status *m)
 static void tell_unfinished(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES,
-             "%.*s was to make %u lost %s anew, and no job is under way that does", s->name_len,
+             "%.*s still has to rebuild %u lost %s, but no job is doing that work", s->name_len,
              s->name, s->m->n_joining, s->m->n_joining == 1 ? "replica" : "replicas");
     snprintf(advice, TROUBLE_TEXT_BYTES, "quoit admin balance");
 }
@@ -334,7 +337,7 @@ static void tell_heir(const struct subject *s, const struct wire_id *id, char *a
 {
     snprintf(advice, TROUBLE_TEXT_BYTES,
              "the node of that name that is there now, %02x%02x%02x, has an empty disk, so it is "
-             "another node. To put it in the place of the lost one: quoit admin replace %.*s %.*s",
+             "another node. To replace the lost node with it: quoit admin replace %.*s %.*s",
              id->b[0], id->b[1], id->b[2], s->name_len, s->name, s->name_len, s->name);
 }
 
@@ -342,8 +345,9 @@ static void tell_heir(const struct subject *s, const struct wire_id *id, char *a
  * list. */
 static void tell_usurped(const struct subject *s, char *text, char *advice)
 {
-    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s is missed for %s: another cluster answers at %.*s",
-             s->name_len, s->name, s->since, s->peer_len, s->peer);
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s has been missing for %s: another cluster answers at %.*s", s->name_len, s->name,
+             s->since, s->peer_len, s->peer);
     snprintf(advice, TROUBLE_TEXT_BYTES,
              "stop quoitd there; if its data directory is not that of %.*s, and nobody needs it: "
              "remove it, start again with --join and the peer address of a member, and then: quoit "
@@ -504,11 +508,11 @@ static int tell_few_voters(uint32_t n, uint32_t n_wanted, struct arena *arena,
     char text[TROUBLE_TEXT_BYTES];
 
     snprintf(text, sizeof(text),
-             "only %u %s, and %u should: if most of those who vote are lost, nodes cannot be "
+             "only %u %s, and %u should: if most voters are lost, nodes cannot be "
              "added, drained or replaced",
              n, n == 1 ? "member votes" : "members vote", n_wanted);
     *ret = (struct wire_problem){.kind = PROBLEM_VOTERS,
-                                 .advice = slice_str("quoit admin balance chooses the others")};
+                                 .advice = slice_str("quoit admin balance chooses more voters")};
     return keep(arena, text, &ret->text);
 }
 
@@ -519,7 +523,7 @@ static int tell_few_replicas(uint64_t n, uint64_t n_wanted, struct arena *arena,
 
     snprintf(text, sizeof(text),
              "there are %" PRIu64 " of %" PRIu64
-             " replicas, and no job is under way that makes the others",
+             " replicas, and no job is creating the missing replicas",
              n, n_wanted);
     *ret = (struct wire_problem){.kind = PROBLEM_UNFINISHED,
                                  .advice = slice_str("quoit admin balance")};

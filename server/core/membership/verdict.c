@@ -118,7 +118,7 @@ static void add_replicas(struct text *t, const struct verdict *v)
     uint32_t live = 0;
 
     if (v->n_full == v->n_partitions && v->n_behind > 0) {
-        add(t, "; %u %s not everything yet", v->n_behind, plural(v->n_behind, "has", "have"));
+        add(t, "; %u %s not caught up yet", v->n_behind, plural(v->n_behind, "has", "have"));
         return;
     }
     if (v->n_full == v->n_partitions) {

@@ -39,14 +39,14 @@ static struct sentence about_node(enum plan_reason reason)
     switch ((int)reason) {
     case PLAN_UNKNOWN_MEMBER:
         return (struct sentence){
-            .front = " is no member of the cluster: `quoit admin status` lists them"};
+            .front = " is not a member of the cluster: `quoit admin status` lists the members"};
     case PLAN_ALREADY_MEMBER:
         return (struct sentence){.front = " is a member already: there is nothing to add"};
     case PLAN_NAME_TAKEN:
         return (struct sentence){
             .front = " is the name of a member: start the new node with another --name"};
     case PLAN_CHANGED_TWICE:
-        return (struct sentence){.front = " is named twice: ask for one change of it"};
+        return (struct sentence){.front = " is named twice: ask for only one change per node"};
     case PLAN_BAD_WEIGHT:
         return (struct sentence){.front =
                                      " would have the weight 0: to take its data away, drain it"};
@@ -56,8 +56,8 @@ static struct sentence about_node(enum plan_reason reason)
                      "shorter one"};
     case PLAN_STILL_UP:
         return (struct sentence){
-            .front = " is up, and only a node that is down is replaced: `quoit admin add` the "
-                     "other and `drain` this one, in one command"};
+            .front = " is up, and only a node that is down is replaced: `quoit admin add` the new "
+                     "node and `drain` the old node, in one command"};
     case PLAN_NOT_LOST:
         return (struct sentence){
             .front = " is up, and only a node that is down for good is removed: `quoit admin "
@@ -114,8 +114,9 @@ static int tell_few_nodes(const struct plan *plan, const struct plan_refusal *r,
                      r->limit == 1 ? "replica" : "replicas");
 
     if (leaver)
-        n += snprintf(ret + n, size - (size_t)n, ", or keep one that is to leave: `weight %.*s 1`",
-                      (int)leaver->name.len, (const char *)leaver->name.data);
+        n +=
+            snprintf(ret + n, size - (size_t)n, ", or keep a node that is leaving: `weight %.*s 1`",
+                     (int)leaver->name.len, (const char *)leaver->name.data);
     return n;
 }
 
@@ -128,18 +129,22 @@ static int tell_rest(struct slice name, const struct plan_refusal *r, char *ret,
                         " is the limit: remove some first",
                         r->figure, r->limit);
     case PLAN_BUSY:
-        return snprintf(ret, size, "%" PRIu64 " %s being changed: wait until that job has ended",
-                        r->figure, r->figure == 1 ? "partition is" : "partitions are");
+        return snprintf(ret, size,
+                        "%" PRIu64
+                        " %s an unfinished new replica that no job is filling, so no plan can be "
+                        "made: waiting does not help; please report this with the node's log",
+                        r->figure, r->figure == 1 ? "partition has" : "partitions have");
     case PLAN_ZONE_RULE:
         return snprintf(ret, size,
-                        "%" PRIu64 " %s would have more replicas in one zone than need be, "
+                        "%" PRIu64 " %s would have more replicas in one zone than necessary, "
                         "and %" PRIu64 " %s now: add a node in another zone as well",
                         r->figure, r->figure == 1 ? "partition" : "partitions", r->limit,
                         r->limit == 1 ? "has" : "have");
     case PLAN_FEW_VOTERS:
         return snprintf(ret, size,
-                        "only %" PRIu64 " of %" PRIu64 " %s %s up, too few to decide it: start "
-                        "the others; if they are lost for good, `quoit admin recover`",
+                        "only %" PRIu64 " of %" PRIu64
+                        " %s %s up, too few to commit the plan: start the others; if they are lost "
+                        "for good, `quoit admin recover`",
                         r->figure, r->limit, r->limit == 1 ? "voter" : "voters",
                         r->figure == 1 ? "is" : "are");
     case PLAN_DISK:

@@ -138,7 +138,7 @@ int level_judge(struct rebalancer *r)
     if (ring_member_of(r->ring, &r->self) >= 0)
         return -ERR_NOT_YET;
     snprintf(r->order.why, sizeof(r->order.why),
-             "this node is no member of the cluster any more: ask another one");
+             "this node is no longer a member of the cluster: ask another node");
     return -ERR_REFUSED;
 }
 

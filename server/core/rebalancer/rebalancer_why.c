@@ -31,7 +31,7 @@ static const char *not_reached(const struct rebalancer *r, uint32_t member, cons
     int self = ring_member_of(r->ring, &r->self);
     struct slice here = self < 0 ? slice_str("this node") : name_of(r, (uint32_t)self);
 
-    snprintf(a.text, a.bytes, "%.*s does not reach %.*s%s: mend the network between the two",
+    snprintf(a.text, a.bytes, "%.*s does not reach %.*s%s: repair the network between the two",
              (int)here.len, (const char *)here.data, NAME(r, member), more);
     return a.text;
 }
@@ -66,8 +66,8 @@ static const char *why_undecided(const struct rebalancer *r, struct answer a)
                  n_up, w->n_voters, n_up == 1 ? "is" : "are", is_cut ? "reached" : "up");
     else if (drives && r->put.n_vain >= VAIN_LEAST)
         snprintf(a.text, a.bytes,
-                 "the voters come to no decision: `quoit admin status` on each of them says who "
-                 "does not reach whom");
+                 "the voters cannot reach a decision: `quoit admin status` on each voter shows "
+                 "which nodes it cannot reach");
     else
         return NULL;
     return a.text;
@@ -83,7 +83,7 @@ static const char *why_unended(const struct rebalancer *r, struct answer a)
     if (w->n_steps > 0 || change.move == VOTERS_STAY)
         return NULL;
     if (!a.up[change.member] && change.move == VOTERS_ADD)
-        return is_down(r, change.member, ", and is to vote", a);
+        return is_down(r, change.member, ", and must become a voter", a);
     for (size_t i = 0; i < w->n_voters; i++)
         if (!a.up[w->voters[i]] && w->voters[i] != change.member)
             return is_down(r, w->voters[i], ", and the voters cannot change without it", a);
@@ -149,11 +149,12 @@ static const char *why_damaged(const struct rebalancer *r, const struct wire_ste
         is_first = false;
     }
     if (len < a.bytes)
-        snprintf(a.text + len, a.bytes - len, "%s",
-                 can_be_healed(w, step->partition)
-                     ? ", and is mended first, from the other replicas: all of them have to be up"
-                     : ", and no other replica can mend it: put or delete the key that the log of "
-                       "that node names");
+        snprintf(
+            a.text + len, a.bytes - len, "%s",
+            can_be_healed(w, step->partition)
+                ? ", and must first be repaired from the other replicas, which all have to be up"
+                : ", and no other replica can repair it: put or delete the key that the log of "
+                  "that node names");
     return a.text;
 }
 
@@ -226,7 +227,7 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
         break;
     }
     if (r->n_in[step->member] >= drive_begun_max(ring_job(r->ring))) {
-        snprintf(a.text, a.bytes, "%.*s is filling as many slots as it may at a time",
+        snprintf(a.text, a.bytes, "%.*s has reached its limit of slots being filled at once",
                  NAME(r, step->member));
         return a.text;
     }

@@ -72,7 +72,7 @@ static const char *scan_wrong(const struct worker *w, const struct wire_request 
     if (req->u.scan.partition >= n_partitions)
         return WIRE_MALFORMED "partition is not below n_partitions";
     if (req->u.scan.cursor.len > 0 && !cursor_belongs(w, req->u.scan.cursor, req->u.scan.partition))
-        return WIRE_MALFORMED "cursor is none that a page of this partition ended with";
+        return WIRE_MALFORMED "cursor does not come from a page of this partition";
     return NULL;
 }
 

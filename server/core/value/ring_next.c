@@ -103,7 +103,7 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
     if (b->n_partitions < a->n_partitions)
         return "it has fewer partitions";
     if (b->next_incarnation < a->next_incarnation)
-        return "its number of the next incarnation goes backward";
+        return "its next incarnation number goes backward";
     if (last_job(b) < last_job(a))
         return "its jobs' numbers go backward";
     if (b->level < a->level)

@@ -51,7 +51,7 @@ static bool has_room_for_candidate(const struct control *c)
 
     if (room == BELONGING_NO_HANDLE)
         log_warn(&c->node->log,
-                 "too many nodes have come and gone: start this one again before others can join",
+                 "too many nodes have come and gone: restart this node so that more nodes can join",
                  "nodes=%u", n_handles);
     return room == BELONGING_HAS_ROOM;
 }

@@ -163,7 +163,7 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     if (self)
         control_die(f->control,
                     "%s is this node itself, or a copy of its data directory: list every node "
-                    "once, and give each an own directory.",
+                    "once, and give each node its own directory.",
                     p->text);
     if (f->joining) {
         join_recv_hello(f, p, msg);
@@ -474,7 +474,7 @@ int form_driver_join(struct form_driver *f, struct control *c)
                     "--cluster as before; or remove the directory, to join with an empty one.",
                     c->node->disk.dir);
     if (f->n == 1 && f->self_index == 0)
-        control_die(c, "--join lists this node alone: it takes the peer addresses of members.");
+        control_die(c, "--join lists only this node: give the peer addresses of cluster members.");
     f->joining = true;
     f->look_until_ms = UINT64_MAX;
     log_info(&c->node->log, "looking for a cluster to join", "peers=%zu", f->n);

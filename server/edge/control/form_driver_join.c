@@ -94,8 +94,8 @@ void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct w
     error = belonging_check_join_ring(&self, &p->cluster_id, msg, &is_copy);
     if (is_copy)
         control_die(c,
-                    "%s is a copy of the directory of a member of this cluster, made before that "
-                    "joined it. Remove it, and start this node with an empty one.",
+                    "%s is a copy of a member's directory, made before that member joined this "
+                    "cluster. Remove the copy, and start this node with an empty directory.",
                     c->node->disk.dir);
     if (!error)
         error = -ring_keeper_take(&c->keeper, c, wire);

@@ -136,7 +136,7 @@ void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
         return; /* records would be lost */
     (void)disk_set_stray(d, why);
     control_die(f->control,
-                "%.*s of cluster %s misses a member at this address, but %s was empty and has "
+                "%.*s of cluster %s expects a member at this address, but %s was empty and has "
                 "become a NEW cluster. Remove it, and start with --join and the peer address of a "
                 "member. If it is to be a cluster of its own, start it with --cluster %s.%s%s",
                 (int)hello->name.len, (const char *)hello->name.data, LOG_ID(&hello->cluster_id),

@@ -170,7 +170,7 @@ static int take_newcomer(struct work *w, struct slice text, uint32_t weight,
     else if (lost)
         rc = refuse_name(w, text,
                          "is a member already: `quoit admin remove` the lost node, and all members "
-                         "share what it had");
+                         "share its data");
     else
         rc = refuse_name(w, text, "is a member already: there is nothing to add");
     return rc < 0 ? rc : 1;
@@ -205,8 +205,9 @@ static int take_change(struct work *w, const struct wire_change *change)
     if (change->kind != CHANGE_ADD) {
         member = find_member(w, change->node);
         if (!member) {
-            rc = refuse_name(w, change->node,
-                             "is no member of the cluster: `quoit admin status` lists them");
+            rc = refuse_name(
+                w, change->node,
+                "is not a member of the cluster: `quoit admin status` lists the members");
             return rc < 0 ? rc : 1;
         }
         to->id = member->id;

@@ -94,7 +94,7 @@ static int read_value(struct reader *r, enum config_key key, yaml_mark_t at, str
     if (rc == 0 && is_null(r))
         return 0;
     if (rc == 0 && scalar_of(r) && strlen(scalar_of(r)) != r->event.data.scalar.length)
-        return complain(r, at, "%s: a zero byte is no text", config_key_name(key));
+        return complain(r, at, "%s: a zero byte is not allowed", config_key_name(key));
     if (rc == 0 && scalar_of(r))
         return buf_append(ret, scalar_of(r), strlen(scalar_of(r)) + 1);
     if (rc == 0 && may_be_list && r->event.type == YAML_SEQUENCE_START_EVENT) {
@@ -172,8 +172,9 @@ static int read_options(struct reader *r, struct config *c)
         rc = next(r);
         if (rc == 0 && !is_null(r)) {
             if (found)
-                return complain(r, r->event.start_mark,
-                                "a second document begins here: all options belong into the first");
+                return complain(
+                    r, r->event.start_mark,
+                    "a second document begins here: all options belong in the first document");
             found = true;
             rc = read_mapping(r, c);
         }

@@ -109,7 +109,8 @@ static int lock_dir(struct disk *d, char why[DISK_WHY_BYTES])
         }
         ssize_t n = pread(d->lock_fd, text, sizeof(text) - 1, 0);
         text[n > 0 ? strspn(text, "0123456789") : 0] = 0;
-        say(why, "%s is in use by process %s: one quoitd each.", d->dir, text[0] ? text : "?");
+        say(why, "%s is in use by process %s: each quoitd needs its own directory.", d->dir,
+            text[0] ? text : "?");
         return -ERR_IN_USE;
     }
     int len = snprintf(text, sizeof(text), "%d\n", (int)getpid());
@@ -236,8 +237,8 @@ static int parse(struct disk *d, json_t *json, char why[DISK_WHY_BYTES])
     }
     if (json_is_true(json_object_get(json, "stray"))) {
         say(why,
-            "%s was empty, and became a cluster of its own where another cluster misses a node. "
-            "Remove it, and start with --join and the peer address of a member.",
+            "%s was empty, and became a cluster of its own at the address of another cluster's "
+            "missing node. Remove it, and start with --join and the peer address of a member.",
             d->dir);
         return -ERR_WRONG_CLUSTER;
     }

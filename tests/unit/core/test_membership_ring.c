@@ -632,7 +632,7 @@ static void numbers_that_only_grow_are_looked_at(void **state)
     serve(&rig, EPOCH + 1);
     next = ring_of(&rig, EPOCH + 2);
     next.next_incarnation--;
-    assert_string_equal(fault(&rig, &next), "its number of the next incarnation goes backward");
+    assert_string_equal(fault(&rig, &next), "its next incarnation number goes backward");
     next.next_incarnation++;
     rig.fence[3]--;
     assert_string_equal(fault(&rig, &next), "a fence version goes backward");

@@ -447,7 +447,7 @@ static void that_nothing_is_decided_is_told_by_who_drives(void **state)
         answer(&rig, 1, REGISTER_UNKNOWN, false);
         pass(&rig, 1000);
     }
-    assert_begins(why(1, first_begun()), "the voters come to no decision: ");
+    assert_begins(why(1, first_begun()), "the voters cannot reach a decision: ");
     answer(&rig, 1, REGISTER_DECIDED, true);
     settle(&rig);
     assert_string_equal(why(1, first_begun()), "");
@@ -475,7 +475,8 @@ static void a_step_that_has_begun_says_why_it_does_not_go_on(void **state)
     assert_begins(why_of(3, step, &load), "n4 has no space left: ");
     load.damaged[load.n_damaged++] = step->incarnation;
     assert_begins(why_of(3, step, &load), "a record is damaged on n");
-    assert_non_null(strstr(why_of(3, step, &load), "mended first, from the other replicas"));
+    assert_non_null(
+        strstr(why_of(3, step, &load), "must first be repaired from the other replicas"));
     set_up(&rig, 4, false);
     assert_begins(why(3, first_begun()), "n4 is down: ");
     set_up(&rig, 1, false);
@@ -498,7 +499,7 @@ static void a_damaged_record_that_nobody_can_mend_is_told_with_what_to_do(void *
     commit_change(1, add(&rig, 2));
     load.damaged[0] = first_begun()->incarnation;
     assert_string_equal(why_of(2, first_begun(), &load),
-                        "a record is damaged on n1, and no other replica can mend it: put or "
+                        "a record is damaged on n1, and no other replica can repair it: put or "
                         "delete the key that the log of that node names");
     finish_job(&rig);
     rig_deinit(&rig);
@@ -541,7 +542,8 @@ static void a_job_without_steps_says_why_it_does_not_end(void **state)
     feed(&rig, 2, (struct rebalancer_event){.type = REBALANCER_RING, .u.ring = ring});
     assert_string_equal(why(2, NULL), "");
     set_up(&rig, 4, false);
-    assert_begins(why(2, NULL), "n4 is down, and is to vote: start it; "); /* n5 waits with it */
+    assert_begins(why(2, NULL),
+                  "n4 is down, and must become a voter: start it; "); /* n5 waits with it */
     ring_unref(ring);
     rig_deinit(&rig);
 }

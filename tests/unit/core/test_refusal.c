@@ -63,8 +63,8 @@ static void what_makes_no_sense_names_whom_the_change_is_about(void **state)
     says(&rig, (struct plan_refusal){.reason = PLAN_BAD_WEIGHT, .member = PLAN_NONE, .figure = 1},
          "n2 would have the weight 0: to take its data away, drain it");
     says(&rig, (struct plan_refusal){.reason = PLAN_STILL_UP, .member = PLAN_NONE, .figure = 1},
-         "n2 is up, and only a node that is down is replaced: `quoit admin add` the other and "
-         "`drain` this one, in one command");
+         "n2 is up, and only a node that is down is replaced: `quoit admin add` the new node and "
+         "`drain` the old node, in one command");
     says(
         &rig, (struct plan_refusal){.reason = PLAN_NOT_LOST, .member = PLAN_NONE, .figure = 1},
         "n2 is up, and only a node that is down for good is removed: `quoit admin drain` moves its "
@@ -96,7 +96,7 @@ static void what_is_not_safe_has_a_figure(void **state)
          (struct plan_refusal){
              .reason = PLAN_FEW_NODES, .member = PLAN_NONE, .figure = 1, .limit = 2},
          "only 1 node would be left to hold data, and each key has 2 replicas: add a node as "
-         "well, or keep one that is to leave: `weight n2 1`");
+         "well, or keep a node that is leaving: `weight n2 1`");
     tear_down(&rig);
 }
 

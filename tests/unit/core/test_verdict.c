@@ -241,7 +241,7 @@ static void who_is_back_is_no_whole_replica_until_it_has_all(void **state)
     f.seen[3].flags = LOAD_BEHIND;
     assert_int_equal(judge(&f), VERDICT_DEGRADED);
     assert_int_equal(f.verdict.n_no_write, 0);
-    assert_string_equal(f.text, "5 of 5 nodes up; 1 has not everything yet");
+    assert_string_equal(f.text, "5 of 5 nodes up; 1 has not caught up yet");
     f.seen[3].state = MEMBER_DOWN; /* what it said last */
     judge(&f);
     assert_int_equal(f.verdict.n_behind, 0);
@@ -339,9 +339,8 @@ static void a_member_that_fills_up_is_told_with_what_is_left(void **state)
     assert_text(got[0].advice,
                 "make room in the file system of n1, or of its log if it has one of its own "
                 "(--log-dir), add a node, or delete what is not needed");
-    assert_text(got[1].text,
-                "n2 has 9.0 GiB left for writes (91 % used), and none in 40 min 0 s if "
-                "it goes on like this");
+    assert_text(got[1].text, "n2 has 9.0 GiB left for writes (91 % used), and will be full in 40 "
+                             "min 0 s at the current rate");
     assert_text(got[1].advice,
                 "start n2 with a larger --map-size, add a node, or delete what is not needed");
     arena_deinit(&arena);
@@ -369,11 +368,11 @@ static void the_gravest_is_told_first(void **state)
     assert_text(got[0].text, "n4 is down for 4 min 10 s: 10.0.0.14:7401 does not answer");
     assert_text(
         got[0].advice,
-        "start quoitd on n4, or mend the network between it and the others; if the machine is "
+        "start quoitd on n4, or repair the network between it and the others; if the machine is "
         "gone: quoit admin replace n4 NEW --dry-run");
     assert_int_equal(got[1].kind, PROBLEM_NEVER_CAME);
-    assert_text(got[1].text, "n5 is not heard of yet: this node has started 4 min 10 s ago, and "
-                             "10.0.0.14:7401 has not answered");
+    assert_text(got[1].text, "n5 has not been heard from yet: this node started 4 min 10 s ago, "
+                             "and 10.0.0.14:7401 has not answered");
     assert_int_equal(got[2].kind, PROBLEM_STOPPED);
     assert_text(got[2].text, "n2 was stopped 4 min 10 s ago");
     assert_int_equal(got[3].kind, PROBLEM_NO_SPACE);
@@ -386,7 +385,7 @@ static void the_gravest_is_told_first(void **state)
                 "(--log-dir), add a node, or delete what is not needed");
     assert_int_equal(got[4].kind, PROBLEM_CLOCK);
     assert_int_equal(got[5].kind, PROBLEM_BEHIND);
-    assert_text(got[5].text, "n3 fetches what it has missed: it has still to compare its data with "
+    assert_text(got[5].text, "n3 fetches what it has missed: it still has to compare its data with "
                              "212 replicas of other nodes");
     assert_text(got[5].advice, "nothing, but wait for n3 before you stop another node");
     arena_deinit(&arena);
@@ -408,17 +407,17 @@ static void nodes_that_have_all_moved_are_told_how_they_meet(void **state)
     arena_init(&arena, 64u << 10);
     assert_int_equal(trouble_list(&status, true, &arena, got), 2);
     assert_text(got[0].advice,
-                "start quoitd on n2, or mend the network between it and the others; if the machine "
-                "is gone: quoit admin replace n2 NEW --dry-run. If quoitd runs there, at a new "
-                "address: start it again with --join 10.0.9.1:7401");
-    assert_text(got[1].advice,
-                "wait some seconds; then start quoitd on n3, or mend the way to 10.0.0.14:7401. If "
-                "quoitd runs there, at a new address: start it again with --join 10.0.9.1:7401");
+                "start quoitd on n2, or repair the network between it and the others; if the "
+                "machine is gone: quoit admin replace n2 NEW --dry-run. If quoitd runs there, at a "
+                "new address: start it again with --join 10.0.9.1:7401");
+    assert_text(got[1].advice, "wait a few seconds; then start quoitd on n3, or repair the network "
+                               "path to 10.0.0.14:7401. If quoitd runs there, at a new address: "
+                               "start it again with --join 10.0.9.1:7401");
     members[1].heard_ms = 1;
     assert_int_equal(trouble_list(&status, true, &arena, got), 2);
     assert_text(got[0].advice,
-                "start quoitd on n2, or mend the network between it and the others; if the machine "
-                "is gone: quoit admin replace n2 NEW --dry-run");
+                "start quoitd on n2, or repair the network between it and the others; if the "
+                "machine is gone: quoit admin replace n2 NEW --dry-run");
     arena_deinit(&arena);
 }
 
@@ -452,7 +451,7 @@ static void who_is_not_reached_is_told_by_whom(void **state)
     assert_int_equal(got[1].kind, PROBLEM_UNREACHED);
     assert_int_equal(got[1].member, 2);
     assert_text(got[1].text, "n1 does not reach n2 at 10.0.0.14:7401, which others say is up");
-    assert_text(got[1].advice, "mend the network between n1 and n2; until then let clients ask "
+    assert_text(got[1].advice, "repair the network between n1 and n2; until then let clients ask "
                                "nodes that reach all others");
     arena_deinit(&arena);
 }
@@ -491,7 +490,7 @@ static void what_a_cancelled_job_has_left_unfinished_is_told(void **state)
     assert_int_equal(trouble_list(&status, true, &arena, got), 2);
     assert_int_equal(got[1].kind, PROBLEM_UNFINISHED);
     assert_text(got[1].text,
-                "n1 was to make 6 lost replicas anew, and no job is under way that does");
+                "n1 still has to rebuild 6 lost replicas, but no job is doing that work");
     assert_text(got[1].advice, "quoit admin balance");
     arena_deinit(&arena);
 }
@@ -512,12 +511,12 @@ static void a_lost_disk_is_told_from_a_node_that_is_away(void **state)
     assert_int_equal(trouble_list(&status, true, &arena, got), 2);
     assert_text(
         got[0].advice,
-        "start quoitd on n1, or mend the network between it and the others; if the machine is "
+        "start quoitd on n1, or repair the network between it and the others; if the machine is "
         "gone: quoit admin replace n1 n4 --dry-run");
     assert_int_equal(got[1].member, 2);
     assert_text(got[1].advice,
                 "the node of that name that is there now, abcdef, has an empty disk, so it is "
-                "another node. To put it in the place of the lost one: quoit admin replace n2 n2");
+                "another node. To replace the lost node with it: quoit admin replace n2 n2");
     arena_deinit(&arena);
 }
 
@@ -532,7 +531,7 @@ static void another_cluster_in_a_members_place_is_told(void **state)
     assert_int_equal(list_of(members, 2, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_DOWN);
     assert_text(got[0].text,
-                "n2 is missed for 4 min 10 s: another cluster answers at 10.0.0.14:7401");
+                "n2 has been missing for 4 min 10 s: another cluster answers at 10.0.0.14:7401");
     arena_deinit(&arena);
 }
 
@@ -593,9 +592,9 @@ static void fewer_voters_than_there_should_be_are_told(void **state)
     assert_int_equal(trouble_list(&status, false, &arena, got), 0); /* a job sees to it */
     assert_int_equal(trouble_list(&status, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_VOTERS);
-    assert_text(got[0].text, "only 1 member votes, and 3 should: if most of those who vote are "
-                             "lost, nodes cannot be added, drained or replaced");
-    assert_text(got[0].advice, "quoit admin balance chooses the others");
+    assert_text(got[0].text, "only 1 member votes, and 3 should: if most voters are lost, nodes "
+                             "cannot be added, drained or replaced");
+    assert_text(got[0].advice, "quoit admin balance chooses more voters");
     members[0].voter = members[2].voter = true;
     assert_int_equal(trouble_list(&status, true, &arena, got), 0);
     arena_deinit(&arena);
@@ -617,7 +616,7 @@ static void fewer_replicas_than_there_could_be_are_told(void **state)
     assert_int_equal(got[0].kind, PROBLEM_UNFINISHED);
     assert_int_equal(got[0].member, 0);
     assert_text(got[0].text,
-                "there are 74 of 128 replicas, and no job is under way that makes the others");
+                "there are 74 of 128 replicas, and no job is creating the missing replicas");
     assert_text(got[0].advice, "quoit admin balance");
     members[1].state = MEMBER_DOWN; /* none is made before it is back */
     assert_int_equal(trouble_list(&status, true, &arena, got), 1);

@@ -205,7 +205,7 @@ static void null_leaves_the_default_and_quoted_text_is_text(void **state)
     assert_string_equal(c.name, "null");
     assert_string_equal(c.zone, "~");
     assert_string_equal(c.log_dir, "~");
-    refused_file("data: \"a\\0b\"\n", "1:1: data: a zero byte is no text");
+    refused_file("data: \"a\\0b\"\n", "1:1: data: a zero byte is not allowed");
 }
 
 static void truths_are_spelled_as_in_yaml(void **state)
@@ -231,7 +231,7 @@ static void truths_are_spelled_as_in_yaml(void **state)
 static void a_second_document_is_refused(void **state)
 {
     refused_file("weight: 7\n---\nweight: 8\n",
-                 "3:1: a second document begins here: all options belong into the first");
+                 "3:1: a second document begins here: all options belong in the first document");
     taken_file("---\n# nothing\n---\nweight: 7\n---\n");
     assert_int_equal(c.weight, 7);
 }

@@ -130,7 +130,8 @@ static void a_directory_in_use_is_refused_with_the_pid(void **state)
 
     assert_int_equal(disk_open(&a, dir, "", why), 0);
     assert_int_equal(disk_open(&b, dir, "", why), -ERR_IN_USE);
-    snprintf(expect, sizeof(expect), "%s is in use by process %d: one quoitd each.", dir,
+    snprintf(expect, sizeof(expect),
+             "%s is in use by process %d: each quoitd needs its own directory.", dir,
              (int)getpid());
     assert_string_equal(why, expect);
     disk_close(&a);
