@@ -76,10 +76,18 @@ static struct tree_view *view_slot(struct tree_views *views, uint32_t partition)
     return &views->list[views->next];
 }
 
+/* Empty partitions have equal leaves, and share one copy. */
+static struct blob *leaves_copy(const struct tree_views *views, struct slice leaves)
+{
+    struct blob *last = views->list[views->next].leaves;
+
+    return last && slice_equal(blob_slice(last), leaves) ? blob_ref(last) : blob_copy(leaves);
+}
+
 const struct tree_view *tree_views_put(struct worker *w, uint32_t partition, const uint64_t *leaves,
                                        size_t n, uint64_t lsn)
 {
-    struct blob *copy = blob_copy(slice_of(leaves, n * sizeof *leaves));
+    struct blob *copy = leaves_copy(&w->antientropy->views, slice_of(leaves, n * sizeof *leaves));
     struct tree_view *v = view_slot(&w->antientropy->views, partition);
 
     if (!copy)
