@@ -32,6 +32,9 @@ QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of eac
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-chaos-")
 TOOLS = Tools(Path(sys.argv[1]), None, load_schemas(sys.argv[2], SCRATCH.name))
 SEED = 1
+# Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes
+# do fail requests, as they should, though the test has broken nothing.
+MOVE_RATE = 200 if QUICK else 600
 GONE_S = 3.0  # long enough for the others to notice, also on a machine that is busy
 
 
@@ -121,7 +124,7 @@ def disks_that_are_not_the_nodes_own_are_refused():
 def nodes_come_and_go_under_load():
     part, rng = moves.Moves(), random.Random(SEED)
     with moves.Moving(TOOLS, Path(SCRATCH.name) / "move", 4 if QUICK else 6, f"{SEED}/move",
-                      rate=600, keys=300, tell=say, deadline_ms=20000) as t:
+                      rate=MOVE_RATE, keys=300, tell=say, deadline_ms=20000) as t:
         t.begin()
         part.grow(t)
         part.shrink(t)
