@@ -286,7 +286,7 @@ GOSSIP_MUTANTS = [
      "p->target = NODE_NONE;\n    health_change(m, -1);", "health_change(m, -1);"),
     ("a death is kept to oneself", "server/core",
      "set_state(m, n, MEMBER_DOWN, CAUSE_TIME);\n        tell_news(m, n, false);",
-     "set_state(m, n, MEMBER_ALIVE);"),
+     "set_state(m, n, MEMBER_ALIVE, CAUSE_RUMOUR);"),
 ]
 
 # Caught by the simulator of the register. What its rules are for, one by one (register.h), and the
