@@ -15,6 +15,7 @@ LOGS=$ROOT/build/logs
 SHARE= # of the seeds; empty: all of them
 TESTS_AT_ONCE=$((JOBS * 3)) # many wait for processes and disks most of the time
 FAILED_PARTS=()
+ASIDE= # the process that `aside` has started
 RUNS=() # for tally: NAME=LOGS of each run of suites, NAME=EXIT CODE of each other part
 
 # -O1: the sanitizers' own advice, and it halves the time of the build.
@@ -99,6 +100,34 @@ part() {
         "$status" "${log#"$ROOT/"}"
     tail -n 40 "$log" | sed 's/^/    | /'
     FAILED_PARTS+=("$name")
+}
+
+# aside NAME COMMAND...: starts it on the processor time that other parts leave unused, since tests
+# of real nodes often wait. One at a time; `aside_end` waits for it, and counts it as a part.
+aside() {
+    ASIDE_NAME=$1
+    shift
+    mkdir -p "$LOGS"
+    set -m # a process group of its own, so that all of it ends with the script
+    (
+        chrt --idle --pid 0 "$BASHPID" || renice 19 "$BASHPID"
+        "$@"
+    ) >"$LOGS/aside.log" 2>&1 </dev/null &
+    ASIDE=$!
+    set +m
+    trap 'kill -- "-$ASIDE" 2>/dev/null' EXIT
+}
+
+aside_end() {
+    [[ -z $ASIDE ]] || part "$ASIDE_NAME" aside_wait
+}
+
+aside_wait() {
+    local status=0
+    wait "$ASIDE" || status=$?
+    trap - EXIT
+    cat "$LOGS/aside.log"
+    return "$status"
 }
 
 # watch NAME LOG: tells how far a part is, until it is killed or the script is gone: on a terminal

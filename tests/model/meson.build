@@ -1,6 +1,12 @@
 # The same suite against the store and its model, and one against the other.
-store_rig_dep = declare_dependency(sources: files('store_rig.c'), dependencies: storage_dep)
-log_rig_dep = declare_dependency(sources: files('log_rig.c'), dependencies: store_rig_dep)
+# What several tests share is compiled once.
+foreach name, sources : {'store': 'store_rig.c', 'log': 'log_rig.c', 'fault': 'fault_store.c',
+    'disk': ['log_shim.c', 'log_disk.c'], 'tamper': ['fault_tamper.c', 'scrub_rig.c']}
+  rigs += {name: declare_dependency(link_whole: static_library('rig_' + name, sources,
+    dependencies: [storage_dep, cmocka_dep], include_directories: root_inc))}
+endforeach
+store_rig_dep = [rigs['store'], storage_dep]
+log_rig_dep = [rigs['log'], store_rig_dep]
 claim_exact_dep = declare_dependency(sources: files('claim_exact.c'),
   dependencies: [core_dep, cc.find_library('m', required: false)])
 model_tests = {
@@ -28,16 +34,14 @@ test('model_claim_loose', test_claim_loose, protocol: 'tap', suite: 'model', env
   timeout: 400)
 
 # Disks that fail. log_shim stands between these programs and the kernel, so they export symbols.
-log_fault_dep = declare_dependency(sources: files('log_shim.c', 'log_disk.c'),
-  dependencies: log_rig_dep)
-fault_dep = declare_dependency(
-  sources: files('log_shim.c', 'log_disk.c', 'fault_store.c'), dependencies: store_rig_dep)
-# name -> source, dependencies
-tamper = files('fault_tamper.c', 'scrub_rig.c')
+log_fault_dep = [rigs['disk'], log_rig_dep]
+fault_dep = [rigs['disk'], rigs['fault'], store_rig_dep]
+tamper_dep = [rigs['tamper'], fault_dep]
 # A program that knows one level more than the product.
 level_two = static_library('level_two', '../../proto/level.c', c_args: '-DLEVEL_MAX=2',
   include_directories: root_inc)
 level_two_dep = declare_dependency(link_whole: level_two)
+# name -> source, dependencies
 fault_tests = {
   'log_crash': ['test_log_crash.c', log_fault_dep],
   'log_io': ['test_log_io.c', log_fault_dep],
@@ -48,12 +52,12 @@ fault_tests = {
   'store_log_damage': ['test_store_log_damage.c', fault_dep],
   'store_log_full': ['test_store_log_full.c', fault_dep],
   'store_log_io': ['test_store_log_io.c', fault_dep],
-  'store_heal': [['test_store_heal.c', tamper], fault_dep],
-  'store_purge': [['test_store_purge.c', tamper], [fault_dep, declare_dependency(
+  'store_heal': ['test_store_heal.c', tamper_dep],
+  'store_purge': ['test_store_purge.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
-  'store_order': [['test_store_order.c', tamper], fault_dep],
+  'store_order': ['test_store_order.c', tamper_dep],
   'store_mark': ['test_store_mark.c', [level_two_dep, fault_dep]],
-  'store_scrub': [['test_store_scrub.c', tamper], fault_dep],
+  'store_scrub': ['test_store_scrub.c', tamper_dep],
   'store_log_power': ['test_store_log_power.c', fault_dep],
   'store_lmdb': ['test_store_lmdb.c', [fault_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_begin')]],

@@ -1,29 +1,35 @@
 # One executable per file, cmocka in TAP mode, so that each case counts.
 # Room -> name -> the dependency it tests. Add a line for a new file.
-proto_sample_dep = declare_dependency(sources: files('proto/wire_sample.c'),
-  dependencies: proto_dep)
 # Fails chosen allocations; see the test.
 wrap_malloc_dep = declare_dependency(
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
-story_dep = declare_dependency(sources: files('core/story.c'), dependencies: core_dep)
-cluster_dep = declare_dependency(sources: files('core/cluster.c'),
-  dependencies: [core_dep, storage_dep])
-register_dep = declare_dependency(sources: files('core/register_rig.c'), dependencies: core_dep)
-job_dep = declare_dependency(sources: files('core/job_rig.c'), dependencies: core_dep)
-fill_dep = declare_dependency(sources: files('core/fill_scene.c'), dependencies: cluster_dep)
-round_dep = declare_dependency(sources: files('core/round.c'), dependencies: cluster_dep)
+# What several tests share is compiled once. Name: source, the rig that it builds on, dependencies.
+rigs = {}
+foreach name, r : {
+  'wire_sample': ['proto/wire_sample.c', '', proto_dep],
+  'story': ['core/story.c', '', core_dep],
+  'cluster': ['core/cluster.c', '', [core_dep, storage_dep]],
+  'register': ['core/register_rig.c', '', core_dep],
+  'job': ['core/job_rig.c', '', core_dep],
+  'fill': ['core/fill_scene.c', 'cluster', core_dep],
+  'round': ['core/round.c', 'cluster', core_dep],
+}
+  rigs += {name: declare_dependency(dependencies: [rigs.get(r[1], []), r[2]],
+    link_whole: static_library('rig_' + name, r[0], dependencies: [r[2], cmocka_dep],
+      include_directories: root_inc))}
+endforeach
 unit_tests = {
   'proto': {
     'address': proto_dep,
     'descriptor': pb_dep,
     'err': proto_dep,
     'frame': proto_dep,
-    'proto_memory': [proto_sample_dep, wrap_malloc_dep],
+    'proto_memory': [rigs['wire_sample'], wrap_malloc_dep],
     'slice': [proto_dep, threads_dep],
     'tables': [proto_dep, pb_dep],
     'token': [proto_dep, murmur_dep],
-    'wire': proto_sample_dep,
-    'wire_bad': proto_sample_dep,
+    'wire': rigs['wire_sample'],
+    'wire_bad': rigs['wire_sample'],
   },
   'storage': {
     'map_line': storage_pure_dep,
@@ -40,37 +46,37 @@ unit_tests = {
     'memtable': [storage_pure_dep, threads_dep, wrap_malloc_dep],
   },
   'core': {
-    'antientropy': [cluster_dep, wrap_malloc_dep],
-    'purge': round_dep,
-    'floor': round_dep,
-    'floor_facts': cluster_dep,
+    'antientropy': [rigs['cluster'], wrap_malloc_dep],
+    'purge': rigs['round'],
+    'floor': rigs['round'],
+    'floor_facts': rigs['cluster'],
     'admission': core_dep,
     'belonging': core_dep,
     'claim': core_dep,
-    'coordinator': story_dep,
-    'coordinator_ring': story_dep,
+    'coordinator': rigs['story'],
+    'coordinator_ring': rigs['story'],
     'core_values': core_dep,
     'disk_watch': core_dep,
-    'replica': story_dep,
+    'replica': rigs['story'],
     'form': core_dep,
     'latency': core_dep,
     'membership': core_dep,
     'membership_clock': core_dep,
     'membership_ring': core_dep,
     'plan': core_dep,
-    'job': job_dep,
-    'rebalancer': job_dep,
-    'rebalancer_level': job_dep,
+    'job': rigs['job'],
+    'rebalancer': rigs['job'],
+    'rebalancer_level': rigs['job'],
     'refusal': core_dep,
-    'register': register_dep,
-    'register_voters': register_dep,
+    'register': rigs['register'],
+    'register_voters': rigs['register'],
     'ring': core_dep,
     'ring_form': core_dep,
     'verdict': core_dep,
     'voters': core_dep,
-    'fill': fill_dep,
-    'fill_faults': fill_dep,
-    'fill_pace': fill_dep,
+    'fill': rigs['fill'],
+    'fill_faults': rigs['fill'],
+    'fill_pace': rigs['fill'],
   },
   'edge': {
     'edge_config': edge_dep,
@@ -87,20 +93,20 @@ unit_tests = {
     'edge_meter': edge_dep,
     'edge_anchor': edge_dep,
     'edge_pauses': edge_dep,
-    'edge_ring_shelf': [edge_dep, proto_sample_dep],
+    'edge_ring_shelf': [edge_dep, rigs['wire_sample']],
     'edge_scrub': edge_dep,
   },
   'client': {
-    'client_admin': [client_dep, proto_sample_dep],
+    'client_admin': [client_dep, rigs['wire_sample']],
     'client_bench': cli_dep,
     'client_codes': client_dep,
     'client_finish': [cli_dep, client_dep],
     'client_job': cli_dep,
-    'client_memory': [client_dep, proto_sample_dep, wrap_malloc_dep],
+    'client_memory': [client_dep, rigs['wire_sample'], wrap_malloc_dep],
     'client_pace': cli_dep,
     'client_route': client_dep,
     'client_session': client_dep,
-    'client_status': [client_dep, proto_sample_dep],
+    'client_status': [client_dep, rigs['wire_sample']],
     'client_text': import_dep,
     'client_uv': client_dep,
     'import_reader': import_dep,
