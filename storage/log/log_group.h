@@ -41,6 +41,20 @@ struct log_group {
 /* Size on disk of a group with `length` bytes of records: header and padding included. */
 uint64_t log_group_disk_bytes(uint64_t length);
 
+/* Longest pause between two groups. The pause saves processor time where a sync is quick, and is
+ * lost in the time of a slow sync. */
+#define LOG_LINGER_NS_MAX 250000u
+/* Bytes of records from which a group costs more by its size than by its sync. */
+#define LOG_LINGER_GROUP_BYTES (64u << 10)
+
+/* Pause after the group, if other writers are waiting: no longer than its sync took. */
+static inline uint64_t log_group_linger_ns(const struct log_group *g, uint64_t sync_ns)
+{
+    if (g->count == 0 || g->length >= LOG_LINGER_GROUP_BYTES)
+        return 0;
+    return sync_ns < LOG_LINGER_NS_MAX ? sync_ns : LOG_LINGER_NS_MAX;
+}
+
 /* Writes the header, checksum included, that precedes these records. */
 void log_group_encode(const struct log_group *g, const struct iovec *records, size_t n_records,
                       uint8_t out[LOG_GROUP_HEADER_BYTES]);

@@ -5,12 +5,14 @@
  *   finish_group   durable, on_durable
  *
  * Groups gather by themselves: while one is being synced the lists of the next one wait in
- * `pending`; there is no timer. Lists go whole into a group; one that is larger was cut into pieces
- * when it was filled, and its LSNs are durable with its last piece.
+ * `pending`. If any did, the thread pauses briefly, so that more writers share the next sync; a
+ * lone writer never waits. Lists go whole into a group; one that is larger was cut into pieces when
+ * it was filled, and its LSNs are durable with its last piece.
  */
 #include "storage/log/log_impl.h"
 
 #include <assert.h>
+#include <time.h>
 
 static const uint8_t zero_block[LOG_BLOCK_BYTES];
 
@@ -176,12 +178,42 @@ static bool gather(struct log *l)
     return some;
 }
 
+static uint64_t monotonic_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+/* True if lists came while the group was being synced: several writers are at work. */
+static bool is_crowded(struct log *l)
+{
+    bool waiting;
+
+    pthread_mutex_lock(&l->lock);
+    waiting = l->pending != NULL;
+    pthread_mutex_unlock(&l->lock);
+    return waiting;
+}
+
+static void linger(const struct log *l, uint64_t sync_ns)
+{
+    struct timespec pause = {.tv_nsec = (long)log_group_linger_ns(&l->round.group, sync_ns)};
+
+    if (pause.tv_nsec > 0)
+        nanosleep(&pause, NULL);
+}
+
 void *log_writer_main(void *arg)
 {
     struct log *l = arg;
     char why[LOG_WHY_BYTES];
 
     while (gather(l)) {
+        uint64_t begun_ns = monotonic_ns();
+        bool crowded;
+
         if (l->round.group.count && write_group(l, why) < 0) {
             log_fail(l, why);
             break;
@@ -189,7 +221,10 @@ void *log_writer_main(void *arg)
         /* The keeper may have failed meanwhile: then nothing is acknowledged any more. */
         if (atomic_load(&l->failed))
             break;
+        crowded = is_crowded(l); /* before the answers let the same writer come again */
         finish_group(l);
+        if (crowded)
+            linger(l, monotonic_ns() - begun_ns);
     }
     return NULL;
 }

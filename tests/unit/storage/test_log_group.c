@@ -190,9 +190,21 @@ static void groups_take_whole_blocks(void **state)
     assert_int_equal(log_group_disk_bytes(4096 - 63), 8192);
 }
 
+static void the_pause_follows_small_groups_and_is_no_longer_than_their_sync(void **state)
+{
+    const struct log_group none = {0}, small = {.count = 3, .length = 400};
+    const struct log_group large = {.count = 3, .length = LOG_LINGER_GROUP_BYTES};
+
+    assert_int_equal(log_group_linger_ns(&small, 30000), 30000);
+    assert_int_equal(log_group_linger_ns(&small, 8000000), LOG_LINGER_NS_MAX);
+    assert_int_equal(log_group_linger_ns(&large, 30000), 0);
+    assert_int_equal(log_group_linger_ns(&none, 30000), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_pause_follows_small_groups_and_is_no_longer_than_their_sync),
         cmocka_unit_test(a_group_is_read_as_written),
         cmocka_unit_test(the_bytes_are_these),
         cmocka_unit_test(every_flipped_bit_is_noticed),
