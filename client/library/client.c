@@ -384,11 +384,9 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
             return 0;
         arena_reset(&q->upgrade, ADMIN_ARENA_BYTES);
         return admin_fill_upgrade(res->u.upgrade, &q->upgrade, done->told);
-    case RESULT_NONE:
-    case RESULT_HELLO:
-        break;
+    default: /* no function of the library asks for it */
+        return -ERR_INTERNAL;
     }
-    return -ERR_INTERNAL;
 }
 
 static void on_done(void *ctx, const struct session_done *done)
