@@ -2,11 +2,11 @@
 
 PREFIX.junit.xml and PREFIX.json are meson's logs of one run. The first knows each case but not the
 executable that crashed, hung or stopped short after its last one; the second knows that and no
-cases; so both are read. Prints a line per run, names what is wrong with the end of its error output,
-and ends with "N passed, N failed, N skipped"; exit code 1 if anything failed. A run without a
-single test counts as a failure (a suite that silently ran nothing must not look green), and so does
-a skipped test that FILE does not name. FILE holds one regular expression per line, matched against
-"test/case", and after a blank the reason why it may be skipped.
+cases; so both are read. Prints a line per run, names what is wrong with the end of its error
+output, and ends with "N passed, N failed, N skipped"; exit code 1 if anything failed. A run without
+a single test counts as a failure (a suite that silently ran nothing must not look green), and so
+does a skipped test that FILE does not name. FILE holds one regular expression per line, matched
+against "test/case", and after a blank the reason why it may be skipped.
 
 PART=STATUS is work without tests of its own, say a linter, and its exit code: it counts as a test.
 """

@@ -9,7 +9,7 @@
  *
  * Of two rumours the newer has the higher boot; with equal boots, the higher refutation number;
  * with equal numbers, the graver state. So only the node itself can undo a suspicion: it raises its
- * refutation number, or restarts. A rumour may skip states; `allowed_moves` lists what each cause may do.
+ * refutation number, or restarts. A rumour may skip states: see `allowed_moves`.
  *
  * The more nodes suspect a node, the less time it has to refute: a single accuser may be the slow
  * one itself (Lifeguard). The time is extended if this process stood still.
