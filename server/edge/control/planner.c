@@ -205,9 +205,8 @@ static int take_change(struct work *w, const struct wire_change *change)
     if (change->kind != CHANGE_ADD) {
         member = find_member(w, change->node);
         if (!member) {
-            rc = refuse_name(
-                w, change->node,
-                "is not a member of the cluster: `quoit admin status` lists the members");
+            rc = refuse_name(w, change->node,
+                             "is no member of the cluster: `quoit admin status` lists the members");
             return rc < 0 ? rc : 1;
         }
         to->id = member->id;
