@@ -129,6 +129,10 @@ static void put_wait_for_clock(struct worker *w, struct op *op, int verdict, str
     if (stalls_ms)
         again_ms = w->now_ms + (stalls_ms - w->wall_ms);
     if (op->stage != STAGE_STAMP) {
+        uint64_t patience_ms = op->deadline_ms - op->begun_ms;
+
+        if (list_empty(&w->stamping) || patience_ms > w->stamping_patience_ms)
+            w->stamping_patience_ms = patience_ms;
         op_move(op, STAGE_STAMP);
         list_append(&w->stamping, &op->stamping);
         worker_trace(out, TRACE_CLOCK_WAIT, w->clock.bound_ms, w->wall_ms);
@@ -423,9 +427,9 @@ static void put_go_on(struct worker *w, struct op *op, struct effects *out)
 void put_review(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->stage == STAGE_STAMP) {
-        const struct op *first = list_entry(w->stamping.next, struct op, stamping);
-
-        if (put_stalls_ms(w, op) < put_stalls_ms(w, first)) /* its turn would come too late */
+        /* Behind a write that waits longer, its turn would come too late. */
+        if (w->stamping.next != &op->stamping &&
+            put_stalls_ms(w, op) < clock_stalls_ms(&w->clock, w->stamping_patience_ms))
             put_wait_for_clock(w, op, CLOCK_WAIT_LEASE, out);
         else
             op_arm(w, op, op->deadline_ms); /* drain_stamping looks at it in turn */

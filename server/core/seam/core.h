@@ -116,6 +116,7 @@ struct worker {
     struct wheel wheel;
     struct list expired;
     struct list stamping;
+    uint64_t stamping_patience_ms; /* longest time-out in `stamping` since it was last empty */
     struct sweep sweep;
     uint32_t hedge_credit; /* hundredths of a hedge that may be made now */
 

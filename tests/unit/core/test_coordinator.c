@@ -503,21 +503,23 @@ static void test_who_waits_long_for_the_lease_is_refused(void **state)
     story_end(s);
 }
 
-/* The write behind the patient one is refused at its own time. */
+/* The writes before and behind the patient one are refused at their own time. */
 static void test_a_long_time_out_waits_longer_for_the_lease(void **state)
 {
     struct story *s = three();
 
     s->quiet_clock = false;
+    s->deadline_ms = LIMIT_DEADLINE_DEFAULT_MS;
+    story_put(s, 6, LEVEL_QUORUM, "u");
     s->deadline_ms = 4 * CLOCK_STALL_PARTS * CLOCK_STALL_MS;
     story_put(s, 7, LEVEL_QUORUM, "v");
     s->deadline_ms = LIMIT_DEADLINE_DEFAULT_MS;
     story_put(s, 8, LEVEL_QUORUM, "w");
-    story_expect(s, "store clock 1\ntrace CLOCK_WAIT\ntrace CLOCK_WAIT\n");
+    story_expect(s, "store clock 1\ntrace CLOCK_WAIT\ntrace CLOCK_WAIT\ntrace CLOCK_WAIT\n");
     story_pass(s, CLOCK_STALL_MS - 1);
     story_expect(s, "");
     story_pass(s, 1);
-    story_expect(s, "reply 8 CLOCK\n");
+    story_expect(s, "reply 8 CLOCK\nreply 6 CLOCK\n");
     story_pass(s, 3 * CLOCK_STALL_MS - 1);
     story_expect(s, "");
     story_pass(s, 1);
