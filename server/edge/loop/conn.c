@@ -137,7 +137,8 @@ bool conn_takes_answer(const struct conn *c, size_t size)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* A connection gets one turn per wake-up, however often it is read. */
+/* A connection gets one turn per wake-up, however often it is read; one more if the loop's clock
+ * has had to catch up. */
 static void turn_begin(struct conn *c)
 {
     uint64_t now_ms = loop_now_ms(c->loop);

@@ -413,11 +413,12 @@ static bool all_written(const struct loop *l)
  * was held up would otherwise find the time over while requests wait unread. */
 static bool stop_step_done(struct worker_loop *wl)
 {
-    uint64_t now_ms = loop_now_ms(&wl->loop), passed_ms = now_ms - wl->quiet_ms;
+    uint64_t polled_ms = wl->loop.polled_ms;
 
     if (wl->finishing)
-        return wl->loop.n_conns == 0 || passed_ms >= CONN_LINGER_MS;
-    return (passed_ms >= STOP_QUIET_MS || now_ms - wl->stopping_ms >= STOP_REFUSE_MS) &&
+        return wl->loop.n_conns == 0 || loop_now_ms(&wl->loop) - wl->quiet_ms >= CONN_LINGER_MS;
+    return (polled_ms >= wl->quiet_ms + STOP_QUIET_MS ||
+            polled_ms >= wl->stopping_ms + STOP_REFUSE_MS) &&
            wl->loop.polled && worker_idle(wl->core) && wl->batch.n == 0 && all_written(&wl->loop);
 }
 
