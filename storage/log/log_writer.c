@@ -5,8 +5,8 @@
  *   finish_group   durable, on_durable
  *
  * Groups gather by themselves: while one is being synced the lists of the next one wait in
- * `pending`. If any did, the thread pauses briefly, so that more writers share the next sync; a
- * lone writer never waits. Lists go whole into a group; one that is larger was cut into pieces when
+ * `pending`. If any did, the thread pauses briefly, so that more writes share the next sync; if
+ * none did, it does not. Lists go whole into a group; one that is larger was cut into pieces when
  * it was filled, and its LSNs are durable with its last piece.
  */
 #include "storage/log/log_impl.h"
@@ -186,7 +186,7 @@ static uint64_t monotonic_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
-/* True if lists came while the group was being synced: several writers are at work. */
+/* True if lists came while the group was being synced: several writes are under way. */
 static bool is_crowded(struct log *l)
 {
     bool waiting;
