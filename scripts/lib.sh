@@ -111,7 +111,7 @@ aside() {
     set -m # a process group of its own, so that all of it ends with the script
     (
         chrt --idle --pid 0 "$BASHPID" || renice 19 "$BASHPID"
-        "$@"
+        "$@" || exit # without -e, as in `part`
     ) >"$LOGS/aside.log" 2>&1 </dev/null &
     ASIDE=$!
     set +m

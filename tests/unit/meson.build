@@ -122,10 +122,14 @@ unit_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP'})
 unit_env.set('QUOIT_SOURCE', meson.project_source_root())
 # It looks which pages its memory has: nothing else may touch them.
 memtable_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'MALLOC_PERTURB_': '0'})
+# The cases themselves compute little, and compile in half the time unoptimised. What they test is
+# optimised as it is shipped.
+unit_options = get_option('b_sanitize') == 'none' ? ['optimization=0'] : []
 foreach room, tests : unit_tests
   foreach name, deps : tests
     exe = executable('test_' + name, room / 'test_' + name + '.c',
-      dependencies: [deps, cmocka_dep], include_directories: root_inc)
+      dependencies: [deps, cmocka_dep], include_directories: root_inc,
+      override_options: unit_options)
     test(name, exe, protocol: 'tap', timeout: 400,
       suite: name in unit_threads ? ['unit', 'threads'] : ['unit'],
       env: name == 'memtable' ? memtable_env : unit_env)

@@ -2065,7 +2065,7 @@ static void test_an_older_ring_never_replaces_a_newer_one(void **state)
  * no write is packed twice without REPEAT, and nothing is held at the end. */
 static void test_random_events_keep_the_promises(void **state)
 {
-    static char names[64][8];
+    static char names[64][16];
     struct story t;
     int round, i, sends[64], refusals[64], repeat[64];
 
