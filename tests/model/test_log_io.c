@@ -245,7 +245,7 @@ static void a_release_makes_room_on_a_full_disk(void **state)
     log_rig_init(&rig);
     log_rig_start(&rig);
     for (; next < 9; next++)
-        log_rig_wait_durable(&rig, lsn = log_rig_must_put(&rig, 1, next, 7000));
+        log_rig_wait_durable(&rig, log_rig_must_put(&rig, 1, next, 7000));
     log_shim_fail(LOG_SHIM_RESERVE, 1, ENOSPC, true);
     lsn = fill_disk(&rig, &next);
     n_room = log_rig_n_room(&rig);
