@@ -82,7 +82,8 @@ static size_t record_len(struct run *run)
     }
 }
 
-/* A list of a few records; false: no room before something is applied. */
+/* A list of a few records; false: no room before something is applied. *ret_lsn holds the LSN of
+ * the last record, before and after. */
 static bool put_list(struct run *run, uint64_t *ret_lsn)
 {
     struct log_list *list = log_list_new(run->rig.l);
@@ -99,7 +100,9 @@ static bool put_list(struct run *run, uint64_t *ret_lsn)
         if (r == 0)
             break;
         assert_true(r == -ERR_FULL || r == -ERR_NO_SPACE); /* the disk is full: see apply */
-        if (log_used_bytes(run->rig.l) > LOG_RIG_SEGMENT) {
+        /* Lists count as used once they are written. On a full disk no segment will be made. */
+        log_rig_wait_durable(&run->rig, *ret_lsn);
+        if (r == -ERR_NO_SPACE || log_used_bytes(run->rig.l) > LOG_RIG_SEGMENT) {
             log_list_free(run->rig.l, list);
             return false;
         }
