@@ -477,11 +477,13 @@ def places_of(source, folder, old):
     return found
 
 
-def wraps_of(build, program):
-    """Functions that the program puts its own in the place of."""
+def own_links_of(build, program):
+    """The rigs that a unit test is linked with, and the functions that it replaces."""
     command = subprocess.run(["ninja", "-C", build, "-t", "commands", "-s", f"tests/{program}"],
                              check=True, stdout=subprocess.PIPE, text=True).stdout
-    return re.findall(r"-Wl,--wrap=\w+", command)
+    rigs = sorted(set(re.findall(r"\S*/librig_\w+\.a", command)))
+    return ["-Wl,--whole-archive", *rigs, "-Wl,--no-whole-archive",
+            *re.findall(r"-Wl,--wrap=\w+", command)]
 
 
 def build_mutant(source, build, work, program, folder, old, new):
@@ -506,8 +508,8 @@ def build_mutant(source, build, work, program, folder, old, new):
     exe = os.path.join(work, os.path.basename(program))
     sanitize = [word for word in compiler if word.startswith("-fsanitize")]
     done = subprocess.run([compiler[0]] + sanitize + ["-o", exe] + objects + [mutant + ".o"] +
-                          ["-Wl,--start-group"] + archives + ["-Wl,--end-group"] + flags +
-                          wraps_of(build, program),
+                          own_links_of(build, program) +
+                          ["-Wl,--start-group"] + archives + ["-Wl,--end-group"] + flags,
                           cwd=build, stderr=subprocess.PIPE, text=True, check=False)
     if done.returncode:
         return ["it does not link: " + done.stderr.strip().splitlines()[-1]]
