@@ -115,7 +115,8 @@ aside() {
     ) >"$LOGS/aside.log" 2>&1 </dev/null &
     ASIDE=$!
     set +m
-    trap 'kill -- "-$ASIDE" 2>/dev/null' EXIT
+    # A watcher that is killed right after its start runs this trap too.
+    trap '((BASHPID != $$)) || kill -- "-$ASIDE" 2>/dev/null' EXIT
 }
 
 aside_end() {
