@@ -19,7 +19,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 OUTCOMES = ("passed", "failed", "skipped")
-LAST_WORDS_LINES = 24  # of each test that failed: a traceback, or the top of a sanitizer's report
+LAST_WORDS_LINES = 24  # of each test that failed: a traceback, or the end of a sanitizer's report
 
 
 class Case:
