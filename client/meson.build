@@ -11,7 +11,7 @@ foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
 endforeach
 
 libquoit_sources = files(
-  'library/admin.c', 'library/client.c', 'library/client_uv.c',
+  'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
   'library/pool.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/status.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.

@@ -1,9 +1,8 @@
-/* client: the functions of quoit.h. Each submits a request to the session, or runs turns of the
- * edge (client_uv.c).
+/* client: the handle and the asynchronous functions of quoit.h. Each submits a request to the
+ * session, or runs turns of the edge (client_uv.c).
  *
  * Results are converted from the wire's structs to the public ones without copying: a callback
- * borrows the bytes of the frame. A blocking call is a request whose callback copies the result
- * into the handle, so that it outlives the turn.
+ * borrows the bytes of the frame.
  */
 #include <assert.h>
 #include <signal.h>
@@ -12,19 +11,14 @@
 #include <unistd.h>
 
 #include "client/library/admin.h"
-#include "client/library/client_uv.h"
-#include "client/library/session.h"
+#include "client/library/handle.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
-#include "client/quoit.h"
 #include "proto/address.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u
 #define CLIENT_BYTES_DEFAULT ((size_t)32 << 20)
-#define CLIENT_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
-/* A larger buffer of a blocking result is not reused. */
-#define CLIENT_KEEP_BYTES ((size_t)256 << 10)
 
 #define CHECK_CODE(name, number, retry, text)                                                      \
     static_assert((int)QUOIT_ERR_##name == (int)ERR_##name, "quoit.h and the table differ");
@@ -41,29 +35,6 @@ static_assert((int)QUOIT_ONE == LEVEL_ONE && (int)QUOIT_QUORUM == LEVEL_QUORUM &
 static_assert(QUOIT_OWNERS_MAX >= LIMIT_SLOTS_MAX, "owners");
 static_assert((int)QUOIT_UNAVAILABLE == VERDICT_UNAVAILABLE && (int)QUOIT_STOPPED == MEMBER_STOPPED,
               "verdicts and states");
-
-struct quoit {
-    struct session session;
-    struct client_uv *edge;
-    struct quoit_config config;
-    char *client;
-    pid_t pid; /* a forked child shares the sockets and would steal replies */
-    bool session_ready, in_turn;
-    const char *wrong;            /* why the library itself refused the last request; static */
-    struct quoit_record *records; /* of the page handed to a callback */
-    size_t records_cap;
-    char text[SESSION_TEXT_BYTES];
-    char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
-    struct buf kept; /* bytes of the last blocking result */
-    struct quoit_record *kept_records;
-    size_t kept_records_cap;
-    char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
-    char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
-    struct arena place; /* strings of quoit_locate */
-    /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
-    struct arena status, plan, jobs, upgrade;
-    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade;
-};
 
 /* Calls return errors negated, so 1 is the outcome of a get and not an internal error. */
 const char *quoit_error_name(int code)
@@ -261,10 +232,10 @@ int quoit_wait_ms(struct quoit *q)
         return -1;
     if (deadline <= now)
         return 0;
-    return deadline - now > CLIENT_POLL_MS_MAX ? (int)CLIENT_POLL_MS_MAX : (int)(deadline - now);
+    return deadline - now > HANDLE_POLL_MS_MAX ? (int)HANDLE_POLL_MS_MAX : (int)(deadline - now);
 }
 
-static int turn(struct quoit *q, uint64_t timeout_ms)
+int handle_turn(struct quoit *q, uint64_t timeout_ms)
 {
     int n;
 
@@ -282,14 +253,14 @@ int quoit_poll(struct quoit *q, int timeout_ms)
     if (q->in_turn || is_forked(q))
         return -ERR_BAD_REQUEST;
     if (timeout_ms == 0)
-        return turn(q, 0);
+        return handle_turn(q, 0);
     client_uv_refresh(q->edge);
     now = client_uv_now(q->edge);
     end = timeout_ms < 0 ? UINT64_MAX : now + (uint64_t)timeout_ms;
     do {
         if (timeout_ms < 0 && q->session.n_pending == 0)
             return 0;
-        n = turn(q, end - now < CLIENT_POLL_MS_MAX ? end - now : CLIENT_POLL_MS_MAX);
+        n = handle_turn(q, end - now < HANDLE_POLL_MS_MAX ? end - now : HANDLE_POLL_MS_MAX);
         now = client_uv_now(q->edge);
     } while (n == 0 && now < end);
     return n;
@@ -297,7 +268,7 @@ int quoit_poll(struct quoit *q, int timeout_ms)
 
 /* ---- results ----------------------------------------------------------------------------- */
 
-static const char *copy_text(char *to, size_t size, struct slice from)
+const char *handle_copy_text(char *to, size_t size, struct slice from)
 {
     size_t n = from.len < size - 1 ? from.len : size - 1;
 
@@ -360,8 +331,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return 0;
     case RESULT_PING:
         memcpy(out->node_id, res->u.ping.node_id.b, WIRE_ID_BYTES);
-        out->name = copy_text(q->name, sizeof(q->name), res->u.ping.name);
-        out->software = copy_text(q->software, sizeof(q->software), res->u.ping.software);
+        out->name = handle_copy_text(q->name, sizeof(q->name), res->u.ping.name);
+        out->software = handle_copy_text(q->software, sizeof(q->software), res->u.ping.software);
         out->serving = res->u.ping.serving;
         return 0;
     case RESULT_SCAN:
@@ -408,8 +379,8 @@ static void on_done(void *ctx, const struct session_done *done)
     if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
         out.code = -ERR_UNKNOWN_OUTCOME;
     if (out.code < 0)
-        out.text =
-            done->text.len ? copy_text(q->text, sizeof(q->text), done->text) : err_text(out.code);
+        out.text = done->text.len ? handle_copy_text(q->text, sizeof(q->text), done->text)
+                                  : err_text(out.code);
     done->callback(q, &out, done->ctx);
 }
 
@@ -583,234 +554,13 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
     return submit_admin(q, &req, told, options, callback, ctx);
 }
 
-/* ---- blocking ---------------------------------------------------------------------------- */
-
-struct waiting {
-    bool done;
-    struct quoit_result result;
-};
-
-/* Appends and returns where the bytes will be; kept is reserved beforehand, so it does not move. */
-static const void *keep(struct quoit *q, const void *data, size_t len)
-{
-    size_t at = q->kept.len;
-
-    buf_append(&q->kept, data, len);
-    return len ? q->kept.data + at : NULL;
-}
-
-/* Allocates nothing for a result without bytes: a write that was stored must not fail here. */
-static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoit_result *out)
-{
-    size_t total = r->value_len + r->cursor_len, i;
-    struct quoit_record *grown, *to;
-
-    for (i = 0; i < r->n_records; i++)
-        total += r->records[i].key_len + r->records[i].sort_key_len + r->records[i].value_len;
-    if (q->kept.cap > CLIENT_KEEP_BYTES)
-        buf_deinit(&q->kept);
-    q->kept.len = 0;
-    if (buf_reserve(&q->kept, total) < 0)
-        return -ERR_NO_MEMORY;
-    if (r->n_records > q->kept_records_cap) {
-        grown = realloc(q->kept_records, r->n_records * sizeof(*grown));
-        if (!grown)
-            return -ERR_NO_MEMORY;
-        q->kept_records = grown;
-        q->kept_records_cap = r->n_records;
-    }
-    out->value = keep(q, r->value, r->value_len);
-    out->cursor = keep(q, r->cursor, r->cursor_len);
-    for (i = 0; i < r->n_records; i++) {
-        to = &q->kept_records[i];
-        *to = r->records[i];
-        to->key = keep(q, to->key, to->key_len);
-        to->sort_key = keep(q, to->sort_key, to->sort_key_len);
-        to->value = keep(q, to->value, to->value_len);
-    }
-    out->records = r->n_records ? q->kept_records : NULL;
-    return 0;
-}
-
-/* Swaps the result's arena aside: another reply may arrive before the blocking call returns. */
-static void keep_arena(struct arena *filled, struct arena *kept)
-{
-    struct arena swap = *kept;
-
-    *kept = *filled;
-    *filled = swap;
-}
-
-static void on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    struct waiting *w = ctx;
-    struct quoit_result *out = &w->result;
-
-    *out = *r;
-    if (r->status)
-        keep_arena(&q->status, &q->kept_status);
-    if (r->plan)
-        keep_arena(&q->plan, &q->kept_plan);
-    if (r->jobs)
-        keep_arena(&q->jobs, &q->kept_jobs);
-    if (keep_bytes(q, r, out) < 0) {
-        *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
-        out->text = err_text(out->code);
-    }
-    out->text = copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
-    out->node = copy_text(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
-    out->name = copy_text(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
-    out->software = copy_text(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
-    w->done = true;
-}
-
-static void on_upgraded(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    if (r->code == 0)
-        keep_arena(&q->upgrade, &q->kept_upgrade);
-    on_waited(q, r, ctx);
-}
-
-static int fail(const struct quoit *q, int code, size_t key_len, size_t value_len,
-                struct quoit_result *ret)
-{
-    struct quoit_result out = {
-        .code = code, .text = err_text(code), .node = "", .name = "", .software = ""};
-
-    if (code == -ERR_BAD_REQUEST) {
-        out.text =
-            q->in_turn ? "a blocking call inside a callback: use the asynchronous one" : q->wrong;
-    } else if (code == -ERR_KEY_TOO_LARGE) {
-        out.limit = LIMIT_KEY_BYTES;
-        out.actual = key_len;
-    } else if (code == -ERR_VALUE_TOO_LARGE) {
-        out.limit = LIMIT_VALUE_BYTES;
-        out.actual = value_len;
-    }
-    if (ret)
-        *ret = out;
-    return code;
-}
-
-static int wait_for(struct quoit *q, struct waiting *w, struct quoit_result *ret)
-{
-    while (!w->done)
-        turn(q, CLIENT_POLL_MS_MAX);
-    if (ret)
-        *ret = w->result;
-    return w->result.code;
-}
-
-static size_t whole_key(size_t key_len, const struct quoit_options *o)
-{
-    return key_len + (o ? o->sort_key_len : 0);
-}
-
-int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
-              struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_get_async(q, key, key_len, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
-              const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_put_async(q, key, key_len, value, value_len, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, whole_key(key_len, options), value_len, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
-              struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_del_async(q, key, key_len, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ping_async(q, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
-               uint32_t page_bytes, const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
-                                          on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ring_async(q, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
-                 struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_status_async(q, partitions, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
-               uint64_t commit_epoch, const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn
-                ? -ERR_BAD_REQUEST
-                : quoit_plan_async(q, changes, n_changes, commit_epoch, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
-              const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_job_async(q, order, number, value, options, on_waited, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
-int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
-                  const struct quoit_options *options, struct quoit_result *ret)
-{
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_upgrade_async(q, level, told, options, on_upgraded, &w);
-
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
-}
-
 /* ---- where ------------------------------------------------------------------------------- */
 
 static const char *place_text(struct quoit *q, struct slice s)
 {
     char *copy = arena_alloc(&q->place, s.len + 1);
 
-    return copy ? copy_text(copy, s.len + 1, s) : "";
+    return copy ? handle_copy_text(copy, s.len + 1, s) : "";
 }
 
 static void place_owner(struct quoit *q, const struct route_owner *from, struct quoit_owner *to)

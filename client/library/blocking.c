@@ -1,0 +1,231 @@
+/* blocking: the blocking functions of quoit.h.
+ *
+ * A blocking call is an asynchronous request, and turns of the edge until the request has ended. Its
+ * callback copies the result into the handle, so that the result outlives the turn.
+ */
+#include <stdlib.h>
+
+#include "client/library/handle.h"
+
+/* A larger buffer of a blocking result is not reused. */
+#define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
+
+struct waiting {
+    bool done;
+    struct quoit_result result;
+};
+
+/* Appends and returns where the bytes will be; kept is reserved beforehand, so it does not move. */
+static const void *keep(struct quoit *q, const void *data, size_t len)
+{
+    size_t at = q->kept.len;
+
+    buf_append(&q->kept, data, len);
+    return len ? q->kept.data + at : NULL;
+}
+
+/* Allocates nothing for a result without bytes: a write that was stored must not fail here. */
+static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoit_result *out)
+{
+    size_t total = r->value_len + r->cursor_len, i;
+    struct quoit_record *grown, *to;
+
+    for (i = 0; i < r->n_records; i++)
+        total += r->records[i].key_len + r->records[i].sort_key_len + r->records[i].value_len;
+    if (q->kept.cap > BLOCKING_KEEP_BYTES)
+        buf_deinit(&q->kept);
+    q->kept.len = 0;
+    if (buf_reserve(&q->kept, total) < 0)
+        return -ERR_NO_MEMORY;
+    if (r->n_records > q->kept_records_cap) {
+        grown = realloc(q->kept_records, r->n_records * sizeof(*grown));
+        if (!grown)
+            return -ERR_NO_MEMORY;
+        q->kept_records = grown;
+        q->kept_records_cap = r->n_records;
+    }
+    out->value = keep(q, r->value, r->value_len);
+    out->cursor = keep(q, r->cursor, r->cursor_len);
+    for (i = 0; i < r->n_records; i++) {
+        to = &q->kept_records[i];
+        *to = r->records[i];
+        to->key = keep(q, to->key, to->key_len);
+        to->sort_key = keep(q, to->sort_key, to->sort_key_len);
+        to->value = keep(q, to->value, to->value_len);
+    }
+    out->records = r->n_records ? q->kept_records : NULL;
+    return 0;
+}
+
+/* Swaps the result's arena aside: another reply may arrive before the blocking call returns. */
+static void keep_arena(struct arena *filled, struct arena *kept)
+{
+    struct arena swap = *kept;
+
+    *kept = *filled;
+    *filled = swap;
+}
+
+static void on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    struct waiting *w = ctx;
+    struct quoit_result *out = &w->result;
+
+    *out = *r;
+    if (r->status)
+        keep_arena(&q->status, &q->kept_status);
+    if (r->plan)
+        keep_arena(&q->plan, &q->kept_plan);
+    if (r->jobs)
+        keep_arena(&q->jobs, &q->kept_jobs);
+    if (keep_bytes(q, r, out) < 0) {
+        *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
+        out->text = err_text(out->code);
+    }
+    out->text = handle_copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
+    out->node = handle_copy_text(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
+    out->name = handle_copy_text(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
+    out->software =
+        handle_copy_text(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
+    w->done = true;
+}
+
+static void on_upgraded(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    if (r->code == 0)
+        keep_arena(&q->upgrade, &q->kept_upgrade);
+    on_waited(q, r, ctx);
+}
+
+static int fail(const struct quoit *q, int code, size_t key_len, size_t value_len,
+                struct quoit_result *ret)
+{
+    struct quoit_result out = {
+        .code = code, .text = err_text(code), .node = "", .name = "", .software = ""};
+
+    if (code == -ERR_BAD_REQUEST) {
+        out.text =
+            q->in_turn ? "a blocking call inside a callback: use the asynchronous one" : q->wrong;
+    } else if (code == -ERR_KEY_TOO_LARGE) {
+        out.limit = LIMIT_KEY_BYTES;
+        out.actual = key_len;
+    } else if (code == -ERR_VALUE_TOO_LARGE) {
+        out.limit = LIMIT_VALUE_BYTES;
+        out.actual = value_len;
+    }
+    if (ret)
+        *ret = out;
+    return code;
+}
+
+static int wait_for(struct quoit *q, struct waiting *w, struct quoit_result *ret)
+{
+    while (!w->done)
+        handle_turn(q, HANDLE_POLL_MS_MAX);
+    if (ret)
+        *ret = w->result;
+    return w->result.code;
+}
+
+static size_t whole_key(size_t key_len, const struct quoit_options *o)
+{
+    return key_len + (o ? o->sort_key_len : 0);
+}
+
+int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
+              struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r =
+        q->in_turn ? -ERR_BAD_REQUEST : quoit_get_async(q, key, key_len, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
+              const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_put_async(q, key, key_len, value, value_len, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, whole_key(key_len, options), value_len, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
+              struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r =
+        q->in_turn ? -ERR_BAD_REQUEST : quoit_del_async(q, key, key_len, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ping_async(q, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
+               uint32_t page_bytes, const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
+                                          on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ring_async(q, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
+                 struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r =
+        q->in_turn ? -ERR_BAD_REQUEST : quoit_status_async(q, partitions, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
+               uint64_t commit_epoch, const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn
+                ? -ERR_BAD_REQUEST
+                : quoit_plan_async(q, changes, n_changes, commit_epoch, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
+              const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_job_async(q, order, number, value, options, on_waited, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
+                  const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_upgrade_async(q, level, told, options, on_upgraded, &w);
+
+    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}

@@ -1,0 +1,41 @@
+/* handle: what a `struct quoit` holds. Shared by the files that implement quoit.h. */
+#ifndef QUOIT_CLIENT_HANDLE_H
+#define QUOIT_CLIENT_HANDLE_H
+
+#include <sys/types.h>
+
+#include "client/library/client_uv.h"
+#include "client/library/session.h"
+#include "client/quoit.h"
+
+#define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
+
+struct quoit {
+    struct session session;
+    struct client_uv *edge;
+    struct quoit_config config;
+    char *client;
+    pid_t pid; /* a forked child shares the sockets and would steal replies */
+    bool session_ready, in_turn;
+    const char *wrong;            /* why the library itself refused the last request; static */
+    struct quoit_record *records; /* of the page handed to a callback */
+    size_t records_cap;
+    char text[SESSION_TEXT_BYTES];
+    char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
+    struct buf kept; /* bytes of the last blocking result */
+    struct quoit_record *kept_records;
+    size_t kept_records_cap;
+    char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
+    char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
+    struct arena place; /* strings of quoit_locate */
+    /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
+    struct arena status, plan, jobs, upgrade;
+    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade;
+};
+
+/* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
+int handle_turn(struct quoit *q, uint64_t timeout_ms);
+/* Copies the bytes as a C string, cut to size - 1. Returns `to`. */
+const char *handle_copy_text(char *to, size_t size, struct slice from);
+
+#endif
