@@ -12,7 +12,7 @@ endforeach
 
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
-  'library/pool.c', 'library/route.c', 'library/session.c',
+  'library/many.c', 'library/pool.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/status.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
@@ -39,8 +39,8 @@ jansson_dep = dependency('jansson')
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/histogram.c',
-    'command/job_view.c', 'command/lines.c', 'command/opt.c', 'command/pace.c',
-    'command/progress.c', 'command/report.c', 'command/text.c'],
+    'command/job_view.c', 'command/kv_view.c', 'command/lines.c', 'command/opt.c',
+    'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
   include_directories: root_inc)
@@ -55,13 +55,19 @@ import_lib = static_library('quoitimport', [
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
 
+# What get, put and del of many keys are made of, for their tests.
+many_lib = static_library('quoitmany', ['many/batch.c', 'many/listing.c', 'many/outcomes.c'],
+  dependencies: cli_dep, include_directories: root_inc)
+many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
+
 quoit_exe = executable('quoit', [
     'command/ask.c', 'command/bench_run.c', 'command/cmd_bench.c', 'command/cmd_change.c',
     'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
-    'command/verbs.c', 'import/cmd_import.c'],
-  dependencies: [import_dep, client_dep, threads_dep], include_directories: root_inc, install: true)
+    'command/verbs.c', 'import/cmd_import.c', 'many/cmd_many.c'],
+  dependencies: [many_dep, import_dep, client_dep, threads_dep], include_directories: root_inc,
+  install: true)
 
 # Man pages and completions, generated from the programs, the header and the sample configuration.
 scdoc = find_program('scdoc', required: false)

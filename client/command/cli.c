@@ -143,6 +143,15 @@ int cli_key(const struct cli *cli, const char *arg, struct buf *out)
     return CLI_OK;
 }
 
+struct quoit_options cli_key_options(const struct cli *cli)
+{
+    struct quoit_options o = {.flags = QUOIT_FAIL_FAST};
+
+    if (cli->opt.of[OPT_REPEAT])
+        o.flags |= QUOIT_REPEAT;
+    return o;
+}
+
 int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, struct slice key))
 {
     struct quoit *q;

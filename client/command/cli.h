@@ -36,6 +36,8 @@ enum cli_output {
     OUTPUT_TABLE
 };
 
+#define CLI_CHANGE_ARGS_MAX 259 /* as many nodes as a plan may name, and words between them */
+
 struct verb;
 
 struct cli {
@@ -54,6 +56,7 @@ static inline bool cli_is_json(const struct cli *cli)
 
 struct verb {
     const char *name;    /* one word, or two: "admin status" */
+    const char *alias;   /* a second name, or NULL */
     const char *usage;   /* the arguments after the name */
     const char *summary; /* one line */
     const char *about;   /* paragraphs, wrapped by the author at 80 columns */
@@ -68,7 +71,9 @@ struct verb {
 };
 
 /* verbs.c */
-const struct verb *verb_find(const char *name);
+const struct verb *verb_find(const char *name); /* by its name or alias */
+/* What to do instead of a word that is a verb in other stores, or NULL. */
+const char *verb_hint(const char *word);
 const char *verb_suggest(const char *word);
 bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
 void verb_help(const struct verb *verb);
@@ -80,6 +85,8 @@ int help_dump(void);
 int cmd_get(struct cli *cli);
 int cmd_put(struct cli *cli);
 int cmd_del(struct cli *cli);
+/* Get, put or del of the keys that are arguments, or of the lines of standard input. */
+int cmd_many(struct cli *cli, bool from_input);
 int cmd_ping(struct cli *cli);
 int cmd_where(struct cli *cli);
 int cmd_import(struct cli *cli);
@@ -105,6 +112,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
 /* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
 int exit_of_code(int code);
+/* The exit code that report_result returns for this verb and code. */
+int exit_of_result(const char *what, int code);
 
 /* ---- cli.c ---- */
 
@@ -118,6 +127,8 @@ int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max
 int cli_duration_us(const struct cli *cli, enum opt_id id, uint64_t *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
+/* The options of a get, put or del. */
+struct quoit_options cli_key_options(const struct cli *cli);
 /* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit
  * code. */
 int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, struct slice key));

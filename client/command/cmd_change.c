@@ -23,9 +23,9 @@
 #include "client/command/plan_view.h"
 #include "client/command/text.h"
 
-#define CHANGES_MAX OPT_ARGS_MAX /* each has one argument at least */
-#define WEIGHT_MAX 65535u        /* as of --weight of quoitd */
-#define ASKED_BYTES 1024         /* the request in words; a longer one is cut */
+#define CHANGES_MAX CLI_CHANGE_ARGS_MAX /* each has one argument at least */
+#define WEIGHT_MAX 65535u               /* as of --weight of quoitd */
+#define ASKED_BYTES 1024                /* the request in words; a longer one is cut */
 
 struct change {
     struct cli *cli;

@@ -1,51 +1,25 @@
-/* cmd_kv: get, put, del: one key each. */
-#include <inttypes.h>
+/* cmd_kv: get, put, del: one key each. Many keys are handed to ../many/. */
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#include "client/command/cli.h"
+#include "client/command/kv_view.h"
 #include "client/command/text.h"
 
-static struct quoit_options one_shot(const struct cli *cli)
+/* True if the only argument is a `-` that does not stand behind `--`. */
+static bool is_dash_alone(const struct cli *cli)
 {
-    struct quoit_options o = {.flags = QUOIT_FAIL_FAST};
-
-    if (cli->opt.of[OPT_REPEAT])
-        o.flags |= QUOIT_REPEAT;
-    return o;
-}
-
-static void print_table(struct slice key, const struct quoit_result *r)
-{
-    char shown[512], size[32];
-
-    text_show(key, shown, sizeof(shown));
-    printf("KEY        %s\n", shown);
-    text_show(slice_of(r->value, r->value_len), shown, sizeof(shown));
-    text_show_bytes(r->value_len, size, sizeof(size));
-    printf("VALUE      %s\n", shown);
-    printf("SIZE       %s\n", size);
-    printf("VERSION    %016" PRIx64 "-%016" PRIx64 "\n", r->version.hlc, r->version.actor);
-    printf("REPLICAS   %u answered\n", r->replicas);
+    return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
 }
 
 static int print_get(struct cli *cli, struct slice key, const struct quoit_result *r)
 {
-    json_t *object;
-
-    if (cli_is_json(cli)) {
-        object = json_object();
-        cli_json_bytes(object, "key", key);
-        json_object_set_new(object, "found", json_boolean(r->code == 0));
-        if (r->code == 0)
-            cli_json_bytes(object, "value", slice_of(r->value, r->value_len));
-        cli_json_version(object, &r->version);
-        json_object_set_new(object, "replicas", json_integer(r->replicas));
-        return cli_json_print(cli, object);
-    }
+    if (cli_is_json(cli))
+        return cli_json_print(cli, kv_view_get_json(key, r));
     if (r->code != 0)
         return CLI_OK;
     if (cli->output == OUTPUT_TABLE) {
-        print_table(key, r);
+        kv_view_table(key, r);
         return CLI_OK;
     }
     if (cli_write(cli, slice_of(r->value, r->value_len)) == -QUOIT_ERR_NO_MEMORY) {
@@ -59,7 +33,7 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
 
 static int get(struct cli *cli, struct quoit *q, struct slice key)
 {
-    struct quoit_options options = one_shot(cli);
+    struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
     char shown[200];
     int code;
@@ -79,7 +53,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
 
 int cmd_get(struct cli *cli)
 {
-    return cli_with_key(cli, get);
+    return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, get);
 }
 
 /* Prints the result of a put or del: JSON if asked for, else a line on a terminal or with
@@ -88,15 +62,9 @@ static int print_written(struct cli *cli, const char *what, struct slice key,
                          const struct quoit_result *r)
 {
     char shown[200];
-    json_t *object;
 
-    if (cli_is_json(cli)) {
-        object = json_object();
-        cli_json_bytes(object, "key", key);
-        cli_json_version(object, &r->version);
-        json_object_set_new(object, "replicas", json_integer(r->replicas));
-        return cli_json_print(cli, object);
-    }
+    if (cli_is_json(cli))
+        return cli_json_print(cli, kv_view_write_json(key, r));
     if (cli->verbose || (cli->err_tty && !cli->quiet)) {
         text_show(key, shown, sizeof(shown));
         report("%s %s: synced on %u %s (%s)", what, shown, r->replicas,
@@ -107,7 +75,7 @@ static int print_written(struct cli *cli, const char *what, struct slice key,
 
 static int put(struct cli *cli, struct quoit *q, struct slice key, const struct buf *value)
 {
-    struct quoit_options options = one_shot(cli);
+    struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
 
     if (quoit_put(q, key.data, key.len, value->data, value->len, &options, &r) < 0)
@@ -117,7 +85,7 @@ static int put(struct cli *cli, struct quoit *q, struct slice key, const struct 
 
 static int del(struct cli *cli, struct quoit *q, struct slice key)
 {
-    struct quoit_options options = one_shot(cli);
+    struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
 
     if (quoit_del(q, key.data, key.len, &options, &r) < 0)
@@ -147,6 +115,8 @@ int cmd_put(struct cli *cli)
     struct quoit *q;
     int code;
 
+    if (is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
+        return cmd_many(cli, true);
     buf_init(&key);
     buf_init(&value);
     code = cli_key(cli, cli->opt.args[1], &key);
@@ -163,7 +133,18 @@ int cmd_put(struct cli *cli)
     return code;
 }
 
+/* True if standard input is a pipe, a file or a socket: not a terminal, and not /dev/null. */
+static bool input_may_be_list(void)
+{
+    struct stat st;
+
+    return fstat(STDIN_FILENO, &st) == 0 && !S_ISCHR(st.st_mode);
+}
+
 int cmd_del(struct cli *cli)
 {
-    return cli_with_key(cli, del);
+    /* In 0.1.0, `del -` deleted the key "-". It still does where no list can be meant. */
+    if (is_dash_alone(cli) && input_may_be_list())
+        return cmd_many(cli, true);
+    return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, del);
 }

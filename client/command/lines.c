@@ -59,7 +59,7 @@ int line_read_raw(struct slice line, struct buf *scratch, struct line_record *re
     if (r == 0)
         r = unescape_part(value, scratch, &value_at);
     if (r == -ERR_BAD_REQUEST)
-        *ret_why = "a backslash that is not \\t, \\n, \\r or \\\\";
+        *ret_why = LINE_BAD_ESCAPE;
     if (r < 0)
         return r;
     ret->key = slice_of(scratch->data, value_at);

@@ -12,6 +12,8 @@
 
 #include "proto/slice.h"
 
+#define LINE_BAD_ESCAPE "a backslash that is not \\t, \\n, \\r or \\\\"
+
 struct line_record {
     struct slice key, sort_key, value;
 };

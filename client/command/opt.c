@@ -223,15 +223,12 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
     const char *text;
     int r = 0;
 
-    *ret = (struct opt_values){0};
+    *ret = (struct opt_values){.args = (const char **)(void *)(argv + 1)};
     for (; c.at < argc && r == 0; c.at++) {
         text = argv[c.at];
         if (only_args || text[0] != '-' || !text[1]) {
-            if (ret->n_args == OPT_ARGS_MAX) {
-                snprintf(message, size, "too many arguments");
-                return -1;
-            }
             ret->args[ret->n_args++] = text;
+            ret->n_plain += !only_args;
         } else if (!strcmp(text, "--")) {
             only_args = true;
         } else if (text[1] == '-') {

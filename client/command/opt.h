@@ -69,19 +69,18 @@ struct opt {
     const char *help;
 };
 
-#define OPT_ARGS_MAX 260 /* a verb, and as many nodes as a plan may name */
-
 struct opt_values {
     const char *of[OPT_COUNT]; /* value, "1" for a switch, NULL when not given */
     bool from_env[OPT_COUNT];  /* the value came from the environment */
-    const char *args[OPT_ARGS_MAX];
-    int n_args;
+    const char **args;         /* the words that are no options, in the array of argv */
+    int n_args, n_plain;       /* all of them; those before `--` */
 };
 
 const struct opt *opt_find(enum opt_id id); /* NULL if out of range */
 
-/* Fills *ret from argv[1..] and the environment; args[0] is the verb. 0, or -1 with a sentence in
- * `message`. Whether the options fit the verb is left to opt_check. */
+/* Fills *ret from argv[1..] and the environment; args[0] is the verb. The arguments are moved to
+ * the front of argv[1..], so there may be any number. 0, or -1 with a sentence in `message`.
+ * Whether the options fit the verb is left to opt_check. */
 int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size_t size);
 /* Checks that every option given is common or in `allowed`. 0, or -1 with a sentence in
  * `message`. */

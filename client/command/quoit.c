@@ -6,10 +6,12 @@
 
 static int unknown_verb(const char *word)
 {
-    const char *meant = verb_suggest(word);
+    const char *hint = verb_hint(word), *meant = verb_suggest(word);
 
     if (verb_is_group(word))
         report("%s needs a verb; `quoit help %s` lists them", word, word);
+    else if (hint)
+        report("unknown verb %s: %s", word, hint);
     else if (meant)
         report("unknown verb %s (did you mean %s?)", word, meant);
     else
@@ -37,14 +39,20 @@ static int run_verb(struct cli *cli)
     return code == CLI_OK ? cli->verb->run(cli) : code;
 }
 
+static void drop_first(struct opt_values *v)
+{
+    v->args++;
+    v->n_args--;
+    v->n_plain -= v->n_plain > 0;
+}
+
 /* Joins a two-word verb into args[0], as "admin status". `word` is the buffer for it. */
 static void join_verb(struct opt_values *v, char *word, size_t size)
 {
     if (v->n_args < 2 || !verb_is_group(v->args[0]))
         return;
     snprintf(word, size, "%s %s", v->args[0], v->args[1]);
-    v->n_args--;
-    memmove(v->args, v->args + 1, (size_t)v->n_args * sizeof(v->args[0]));
+    drop_first(v);
     v->args[0] = word;
 }
 
@@ -54,8 +62,7 @@ static int help(struct cli *cli)
     struct opt_values topic = cli->opt;
     char word[64];
 
-    topic.n_args--;
-    memmove(topic.args, topic.args + 1, (size_t)topic.n_args * sizeof(topic.args[0]));
+    drop_first(&topic);
     join_verb(&topic, word, sizeof(word));
     return help_main(topic.n_args > 0 ? topic.args[0] : NULL);
 }

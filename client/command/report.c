@@ -117,6 +117,12 @@ int exit_of_code(int code)
     }
 }
 
+int exit_of_result(const char *what, int code)
+{
+    /* exit 6 would say that the write may have been stored */
+    return code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(code);
+}
+
 static void report_limit(const char *head, const struct quoit_result *r)
 {
     bool key = r->code == -QUOIT_ERR_KEY_TOO_LARGE;
@@ -194,8 +200,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     if (cli->verbose)
         report("error %s, sent %u time%s, last to %s", quoit_error_name(r->code), r->attempts,
                text_plural(r->attempts), *r->node ? r->node : "nobody");
-    /* exit 6 would say that the write may have been stored */
-    return r->code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(r->code);
+    return exit_of_result(what, r->code);
 }
 
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *r)

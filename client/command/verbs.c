@@ -1,6 +1,7 @@
 /* verbs: the table of verbs, and what is printed from it: the help, and the dump from which man
  * page and completions are generated. The texts are wrapped by hand at 80 columns.
  */
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,12 +41,16 @@
 static const struct verb verbs[] = {
     {
         .name = "get",
-        .usage = "KEY",
-        .summary = "Print the value of KEY.",
+        .usage = "KEY...",
+        .summary = "Print the value of each KEY.",
         .about = "The bytes go to stdout exactly as stored. On a terminal, unprintable bytes are\n"
-                 "shown in hexadecimal and a newline is added.",
+                 "shown in hexadecimal and a newline is added.\n"
+                 "With several keys, each that is found gives one line, in the order of the keys:\n"
+                 "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
+                 "just one key uses -o jsonl, which prints one line for each key in any case.",
         .examples = "  quoit get user:42\n"
                     "  quoit get photo:7 > photo.jpg\n"
+                    "  quoit get user:42 user:43 user:44\n"
                     "  quoit get --hex 00ff10              a key that is not text\n"
                     "  quoit get -o json user:42           value, version, replicas that answered\n"
                     "  quoit get -- --odd                  a key that starts with a dash\n",
@@ -53,30 +58,36 @@ static const struct verb verbs[] = {
         .options = OPTIONS(OPT_HEX, OPT_END),
         .common =
             OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
-        .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum",
+        .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
+                 "      10 some keys were answered and some failed",
         .see_also = "quoit put, quoit where, `quoit help exit-codes`",
         .min_args = 1,
-        .max_args = 1,
+        .max_args = INT_MAX,
         .run = cmd_get,
     },
     {
         .name = "put",
+        .alias = "set",
         .usage = "KEY VALUE|-|@FILE",
         .summary = "Store VALUE under KEY, replacing what was there.",
         .about = "Success means that the replicas required by --consistency have synced the value\n"
-                 "to disk. A key has at most 400 bytes, a value at most 8 MiB.",
+                 "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
+                 "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
+                 "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
+                 "same key, the last wins. `quoit set` is another name for put.",
         .examples = "  quoit put user:42 Ada\n"
                     "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
                     "  date | quoit put now -              standard input, newline included\n"
                     "  quoit put at --value @home          literally: no @ and no -\n"
                     "  quoit put --hex-value flags 00ff    bytes that are not text\n"
+                    "  quoit put - < pairs.tsv             many keys, one per line\n"
                     "  quoit put -c all user:42 Ada        only if every replica has it\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
         .common =
             OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
         .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
-                 "      8 no quorum (not stored), 1 other refusals (not stored)",
+                 "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored",
         .see_also = "quoit get, quoit import, `quoit help exit-codes`",
         .min_args = 1,
         .max_args = 2,
@@ -84,20 +95,26 @@ static const struct verb verbs[] = {
     },
     {
         .name = "del",
-        .usage = "KEY",
-        .summary = "Delete KEY.",
-        .about = "Deleting a key that does not exist succeeds too.",
+        .alias = "delete",
+        .usage = "KEY...|-",
+        .summary = "Delete each KEY.",
+        .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
+                 "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
+                 "as `quoit export` writes them. `quoit delete` is another name for del.",
         .examples = "  quoit del user:42\n"
+                    "  quoit del user:43 user:44\n"
+                    "  quoit export | cut -f1 | grep -a ^tmp: | quoit del -\n"
+                    "  quoit del -- -                      the key that is a dash\n"
                     "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_HEX, OPT_REPEAT, OPT_END),
         .common =
             OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
         .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
-                 "      8 no quorum (not deleted)",
+                 "      8 no quorum (not deleted), 10 some deleted",
         .see_also = "quoit put, `quoit help exit-codes`",
         .min_args = 1,
-        .max_args = 1,
+        .max_args = INT_MAX,
         .run = cmd_del,
     },
     {
@@ -250,7 +267,7 @@ static const struct verb verbs[] = {
         CHANGE_TAKES,
         .see_also = "quoit admin job, quoit admin status",
         .min_args = 1,
-        .max_args = OPT_ARGS_MAX,
+        .max_args = CLI_CHANGE_ARGS_MAX,
     },
     {
         .name = "admin drain",
@@ -262,7 +279,7 @@ static const struct verb verbs[] = {
         CHANGE_TAKES,
         .see_also = "quoit admin remove, quoit admin job",
         .min_args = 1,
-        .max_args = OPT_ARGS_MAX,
+        .max_args = CLI_CHANGE_ARGS_MAX,
     },
     {
         .name = "admin remove",
@@ -276,7 +293,7 @@ static const struct verb verbs[] = {
         CHANGE_TAKES,
         .see_also = "quoit admin replace, quoit admin drain",
         .min_args = 1,
-        .max_args = OPT_ARGS_MAX,
+        .max_args = CLI_CHANGE_ARGS_MAX,
     },
     {
         .name = "admin replace",
@@ -288,7 +305,7 @@ static const struct verb verbs[] = {
         CHANGE_TAKES,
         .see_also = "quoit admin remove, quoit admin status",
         .min_args = 2,
-        .max_args = OPT_ARGS_MAX,
+        .max_args = CLI_CHANGE_ARGS_MAX,
     },
     {
         .name = "admin weight",
@@ -301,7 +318,7 @@ static const struct verb verbs[] = {
         CHANGE_TAKES,
         .see_also = "quoit admin add, quoit admin balance",
         .min_args = 2,
-        .max_args = OPT_ARGS_MAX,
+        .max_args = CLI_CHANGE_ARGS_MAX,
     },
     {
         .name = "admin balance",
@@ -426,8 +443,32 @@ const struct verb *verb_find(const char *name)
     size_t i;
 
     for (i = 0; i < N_VERBS; i++) {
-        if (!strcmp(verbs[i].name, name))
+        if (!strcmp(verbs[i].name, name) || (verbs[i].alias && !strcmp(verbs[i].alias, name)))
             return &verbs[i];
+    }
+    return NULL;
+}
+
+const char *verb_hint(const char *word)
+{
+    static const char listing[] = "`quoit export | cut -f1` lists the keys. It reads every record "
+                                  "of the cluster, and does not sort them.";
+    static const struct {
+        const char *word, *hint;
+    } hints[] = {
+        {"ls", listing},
+        {"list", listing},
+        {"keys", listing},
+        {"scan", listing},
+        {"status", "`quoit admin status` tells how the cluster is."},
+        {"rm", "`quoit del KEY...` deletes keys."},
+        {"mget", "`quoit get` takes several keys."},
+        {"mset", "`quoit put -` reads many keys and values from standard input."},
+    };
+
+    for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {
+        if (!strcmp(hints[i].word, word))
+            return hints[i].hint;
     }
     return NULL;
 }

@@ -1,7 +1,7 @@
 /* blocking: the blocking functions of quoit.h.
  *
- * A blocking call is an asynchronous request, and turns of the edge until the request has ended. Its
- * callback copies the result into the handle, so that the result outlives the turn.
+ * A blocking call is an asynchronous request, and turns of the edge until the request has ended.
+ * Its callback copies the result into the handle, so that the result outlives the turn.
  */
 #include <stdlib.h>
 
@@ -97,27 +97,6 @@ static void on_upgraded(struct quoit *q, const struct quoit_result *r, void *ctx
     on_waited(q, r, ctx);
 }
 
-static int fail(const struct quoit *q, int code, size_t key_len, size_t value_len,
-                struct quoit_result *ret)
-{
-    struct quoit_result out = {
-        .code = code, .text = err_text(code), .node = "", .name = "", .software = ""};
-
-    if (code == -ERR_BAD_REQUEST) {
-        out.text =
-            q->in_turn ? "a blocking call inside a callback: use the asynchronous one" : q->wrong;
-    } else if (code == -ERR_KEY_TOO_LARGE) {
-        out.limit = LIMIT_KEY_BYTES;
-        out.actual = key_len;
-    } else if (code == -ERR_VALUE_TOO_LARGE) {
-        out.limit = LIMIT_VALUE_BYTES;
-        out.actual = value_len;
-    }
-    if (ret)
-        *ret = out;
-    return code;
-}
-
 static int wait_for(struct quoit *q, struct waiting *w, struct quoit_result *ret)
 {
     while (!w->done)
@@ -139,7 +118,7 @@ int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quo
     int r =
         q->in_turn ? -ERR_BAD_REQUEST : quoit_get_async(q, key, key_len, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
@@ -149,7 +128,8 @@ int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *valu
     int r = q->in_turn ? -ERR_BAD_REQUEST
                        : quoit_put_async(q, key, key_len, value, value_len, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, whole_key(key_len, options), value_len, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), value_len, ret)
+                 : wait_for(q, &w, ret);
 }
 
 int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
@@ -159,7 +139,7 @@ int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quo
     int r =
         q->in_turn ? -ERR_BAD_REQUEST : quoit_del_async(q, key, key_len, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
@@ -167,7 +147,7 @@ int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoi
     struct waiting w = {0};
     int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ping_async(q, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
@@ -178,7 +158,7 @@ int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t c
                        : quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
                                           on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
@@ -186,7 +166,7 @@ int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoi
     struct waiting w = {0};
     int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ring_async(q, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
@@ -196,7 +176,7 @@ int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *o
     int r =
         q->in_turn ? -ERR_BAD_REQUEST : quoit_status_async(q, partitions, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
@@ -207,7 +187,7 @@ int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_cha
                 ? -ERR_BAD_REQUEST
                 : quoit_plan_async(q, changes, n_changes, commit_epoch, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
@@ -217,7 +197,7 @@ int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint
     int r = q->in_turn ? -ERR_BAD_REQUEST
                        : quoit_job_async(q, order, number, value, options, on_waited, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }
 
 int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
@@ -227,5 +207,5 @@ int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
     int r = q->in_turn ? -ERR_BAD_REQUEST
                        : quoit_upgrade_async(q, level, told, options, on_upgraded, &w);
 
-    return r < 0 ? fail(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }

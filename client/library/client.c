@@ -164,6 +164,7 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
     arena_init(&q->kept_plan, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_jobs, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_upgrade, ADMIN_ARENA_BYTES);
+    arena_init(&q->kept_many, 0);
     ignore_sigpipe();
     r = handle_open(q, config);
     if (r < 0) {
@@ -206,6 +207,7 @@ void quoit_free(struct quoit *q)
     arena_deinit(&q->kept_plan);
     arena_deinit(&q->kept_jobs);
     arena_deinit(&q->kept_upgrade);
+    arena_deinit(&q->kept_many);
     free(q->kept_records);
     free(q->records);
     free(q->client);
@@ -393,25 +395,52 @@ static int wrong(struct quoit *q, const char *why)
     return -ERR_BAD_REQUEST;
 }
 
+int handle_refuse(const struct quoit *q, int code, size_t key_len, size_t value_len,
+                  struct quoit_result *ret)
+{
+    struct quoit_result out = {
+        .code = code, .text = err_text(code), .node = "", .name = "", .software = ""};
+
+    if (code == -ERR_BAD_REQUEST) {
+        out.text = q->in_turn ? HANDLE_IN_CALLBACK : q->wrong;
+    } else if (code == -ERR_KEY_TOO_LARGE) {
+        out.limit = LIMIT_KEY_BYTES;
+        out.actual = key_len;
+    } else if (code == -ERR_VALUE_TOO_LARGE) {
+        out.limit = LIMIT_VALUE_BYTES;
+        out.actual = value_len;
+    }
+    if (ret)
+        *ret = out;
+    return code;
+}
+
+const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o)
+{
+    if (is_forked(q))
+        return "a forked process needs a handle of its own";
+    if ((int)o->level < 0 || o->level > QUOIT_ALL)
+        return WIRE_MALFORMED "options: no such level";
+    if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
+        return WIRE_MALFORMED "options: timeout_ms is above 60000";
+    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST))
+        return WIRE_MALFORMED "options: unknown flags";
+    return NULL;
+}
+
 static int submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
                   quoit_callback callback, void *ctx)
 {
     static const struct quoit_options none;
-    enum quoit_level level;
+    const char *why;
 
     if (!o)
         o = &none;
-    level = o->level ? o->level : q->config.level;
-    req->level = (enum wire_level)level;
+    why = handle_why_wrong(q, o);
+    if (why)
+        return wrong(q, why);
+    req->level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
-    if (is_forked(q))
-        return wrong(q, "a forked process needs a handle of its own");
-    if ((int)level < 0 || level > QUOIT_ALL)
-        return wrong(q, WIRE_MALFORMED "options: no such level");
-    if (req->timeout_ms > LIMIT_DEADLINE_MAX_MS)
-        return wrong(q, WIRE_MALFORMED "options: timeout_ms is above 60000");
-    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST))
-        return wrong(q, WIRE_MALFORMED "options: unknown flags");
     req->flags = o->flags;
     req->lane = o->lane;
     req->key.bucket = o->bucket;

@@ -9,6 +9,7 @@
 #include "client/quoit.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
+#define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
 struct quoit {
     struct session session;
@@ -31,10 +32,16 @@ struct quoit {
     /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
     struct arena status, plan, jobs, upgrade;
     struct arena kept_status, kept_plan, kept_jobs, kept_upgrade;
+    struct arena kept_many; /* results of the last call with many keys */
 };
 
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
 int handle_turn(struct quoit *q, uint64_t timeout_ms);
+/* Returns why no request can be made with this handle and these options, or NULL. Static. */
+const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o);
+/* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */
+int handle_refuse(const struct quoit *q, int code, size_t key_len, size_t value_len,
+                  struct quoit_result *ret);
 /* Copies the bytes as a C string, cut to size - 1. Returns `to`. */
 const char *handle_copy_text(char *to, size_t size, struct slice from);
 

@@ -4,6 +4,7 @@ executable('memtable_bench', 'memtable_bench.c', dependencies: storage_pure_dep,
   include_directories: root_inc)
 executable('log_bench', 'log_bench.c', dependencies: storage_dep, include_directories: root_inc)
 executable('claim_bench', 'claim_bench.c', dependencies: core_dep, include_directories: root_inc)
+executable('many_bench', 'many_bench.c', dependencies: client_dep)
 # Beside etcd; scripts/setup bench installs it.
 nghttp2_dep = dependency('libnghttp2', required: false)
 if nghttp2_dep.found()

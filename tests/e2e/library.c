@@ -444,6 +444,114 @@ static int put_again(const char *endpoint)
     return r.code != 0;
 }
 
+/* ---- many keys in one call --------------------------------------------------------------- */
+
+static struct quoit_record *numbered_records(void)
+{
+    static struct quoit_record records[MANY];
+    static char keys[MANY][16];
+
+    for (int i = 0; i < MANY; i++) {
+        size_t len = (size_t)snprintf(keys[i], sizeof(keys[i]), "call:%d", i);
+
+        records[i] = (struct quoit_record){
+            .key = keys[i], .key_len = len, .value = keys[i], .value_len = len};
+    }
+    return records;
+}
+
+static bool has_value(const struct quoit_result *r, const void *value, size_t len)
+{
+    return r->code == 0 && r->value_len == len && !memcmp(r->value, value, len);
+}
+
+/* The handle has room for fewer requests than the call has keys. */
+static void many_keys_have_one_result_each(const char *endpoint)
+{
+    struct quoit *q = open_handle(endpoint, false, 100);
+    struct quoit_record *records = numbered_records();
+    struct quoit_many many = {.size = sizeof(many)};
+
+    records[7].key_len = 0;
+    CHECK(quoit_put_many(q, records, MANY, NULL, &many) == 1);
+    CHECK(many.n_results == MANY && !*many.text && many.results[7].code == -QUOIT_ERR_KEY_EMPTY);
+    CHECK(many.results[8].replicas == 1 && !strcmp(many.results[8].node, endpoint));
+    CHECK(quoit_del_many(q, records, 7, NULL, NULL) == 0);
+    CHECK(quoit_get_many(q, records, MANY, NULL, &many) == 1);
+    CHECK(quoit_get(q, "lib", 3, NULL, NULL) >= 0); /* leaves the results alone */
+    for (int i = 0; i < 7; i++)
+        CHECK(many.results[i].code == QUOIT_NOT_FOUND);
+    for (int i = 8; i < MANY; i++)
+        CHECK(has_value(&many.results[i], records[i].key, records[i].key_len));
+    CHECK(quoit_get_many(q, NULL, 0, NULL, &many) == 0 && many.n_results == 0);
+    quoit_free(q);
+}
+
+static void many_puts_keep_the_last_of_each_key(const char *endpoint)
+{
+    struct quoit_record records[] = {{"same", 4, "a", 1, "1", 1, {0, 0}},
+                                     {"same", 4, "b", 1, "2", 1, {0, 0}},
+                                     {"same", 4, "a", 1, "3", 1, {0, 0}}};
+    struct quoit *q = open_handle(endpoint, false, 100);
+    struct quoit_many many = {.size = sizeof(many)};
+
+    CHECK(quoit_put_many(q, records, 3, NULL, &many) == 0);
+    CHECK(many.results[0].version.hlc == many.results[2].version.hlc);
+    CHECK(quoit_get_many(q, records, 2, NULL, &many) == 0);
+    CHECK(has_value(&many.results[0], "3", 1) && has_value(&many.results[1], "2", 1));
+    records[0].value = many.results[1].value; /* swaps them, out of the last results */
+    records[1].value = many.results[0].value;
+    CHECK(quoit_put_many(q, records, 2, NULL, NULL) == 0);
+    CHECK(quoit_get_many(q, records, 2, NULL, &many) == 0);
+    CHECK(has_value(&many.results[0], "2", 1) && has_value(&many.results[1], "3", 1));
+    quoit_free(q);
+}
+
+static void many_values_are_bounded_but_the_first_comes(const char *endpoint)
+{
+    struct quoit_record *records = numbered_records() + 1000;
+    struct quoit_many many = {.size = sizeof(many)};
+    struct quoit_config config;
+    struct quoit *q;
+
+    quoit_config_init(&config);
+    config.endpoints = endpoint;
+    config.max_bytes = 4;
+    CHECK(quoit_new(&config, &q) == 0);
+    CHECK(quoit_put_many(q, records, 3, NULL, NULL) == 0);
+    CHECK(quoit_get_many(q, records, 3, NULL, &many) == 2);
+    CHECK(has_value(&many.results[0], "call:1000", 9));
+    CHECK(many.results[1].code == -QUOIT_ERR_FULL && many.results[2].code == -QUOIT_ERR_FULL);
+    quoit_free(q);
+}
+
+static void call_many_inside(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    (void)r;
+    *(int *)ctx = quoit_del_many(q, numbered_records(), 1, NULL, NULL);
+}
+
+static void many_keys_are_refused_as_a_whole(const char *dead)
+{
+    struct quoit_options sorted = {.sort_key = "s", .sort_key_len = 1}, slow = {.timeout_ms = ~0u};
+    struct quoit_options fast = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_many many = {.size = sizeof(many)}, unset = {0};
+    struct quoit_record *records = numbered_records();
+    struct quoit *q = open_handle(dead, false, 100);
+    int inside = 0;
+
+    CHECK(quoit_get_many(q, records, 1, NULL, &unset) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_get_many(q, records, 1, &sorted, &many) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_get_many(q, records, 1, &slow, &many) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_get_many(q, records, QUOIT_MANY_MAX + 1, NULL, &many) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(many.n_results == 0 && strstr(many.text, "QUOIT_MANY_MAX"));
+    CHECK(quoit_ping_async(q, &fast, call_many_inside, &inside) == 0);
+    CHECK(quoit_del_many(q, records, MANY, &fast, &many) == MANY);
+    CHECK(many.results[MANY - 1].code == -QUOIT_ERR_UNREACHABLE);
+    CHECK(quoit_poll(q, -1) >= 0 && inside == -QUOIT_ERR_BAD_REQUEST);
+    quoit_free(q);
+}
+
 /* Also after dlclose: a thread of it may wait for the resolver. */
 static void stays_loaded(void)
 {
@@ -477,6 +585,10 @@ int main(int argc, char **argv)
     asked_by_a_slow_callback(argv[1]);
     nobody_there(argv[2]);
     freed_under_way(argv[1]);
+    many_keys_have_one_result_each(argv[1]);
+    many_puts_keep_the_last_of_each_key(argv[1]);
+    many_values_are_bounded_but_the_first_comes(argv[1]);
+    many_keys_are_refused_as_a_whole(argv[2]);
     forked(argv[1]);
     forked_in_a_call(argv[1]);
     return 0;

@@ -227,7 +227,7 @@ def usage_errors_teach(n):
         (["gte", "k"], "did you mean get?"),
         (["get", "--consistancy", "one", "k"], "did you mean --consistency?"),
         (["get"], "get needs KEY"),
-        (["get", "a", "b"], "too many arguments"),
+        (["where", "a", "b"], "too many arguments"),
         (["put", "k"], "needs a value"),
         (["put", "k", "v", "--value", "w"], "not both"),
         (["get", "k", "--jsonl"], "does not take --jsonl"),

@@ -113,6 +113,7 @@ unit_tests = {
     'import_sender': import_dep,
     'import_source': import_dep,
     'import_summary': [import_dep, client_dep],
+    'many_listing': many_dep,
   },
 }
 # Those with more than one thread: TSan has nothing to say of the others.

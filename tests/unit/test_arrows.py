@@ -73,6 +73,7 @@ ROOMS = {
     "client/command": ("client",),
     # The verb import: verbs.c knows it by name only.
     "client/import": ("client", "client/command"),
+    "client/many": ("client", "client/command", "client/import"),
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit",),
@@ -85,7 +86,7 @@ ROOMS = {
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("server/core/*", "server/base", "storage", "storage/model"),
     "tests/fuzz": ("tests/unit/proto", "storage/*", "client/import"),
-    "tests/bench": ("server/core/*", "storage/*"),
+    "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/e2e": ("client",),
 }
 

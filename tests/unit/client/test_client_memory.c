@@ -81,6 +81,8 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
     static const uint8_t large[LARGE];
     struct wire_response res = {.id = req->id, .type = RESULT_WRITE};
 
+    if (req->op == OP_DELETE) /* is never answered */
+        return;
     if (req->op == OP_HELLO) {
         res.type = RESULT_HELLO;
         res.u.hello.protocol = WIRE_PROTOCOL;
@@ -188,6 +190,17 @@ static unsigned changes_so_far(const struct node *node)
     return *node->n_changes;
 }
 
+static void put_twice_in_one_call(struct quoit *q, const struct quoit_options *options,
+                                  struct quoit_result *ret)
+{
+    static const struct quoit_record twice[] = {{.key = "k", .key_len = 1},
+                                                {.key = "k", .key_len = 1}};
+    struct quoit_many many = {.size = sizeof(many)};
+    int r = quoit_put_many(q, twice, 2, options, &many);
+
+    *ret = r < 0 ? (struct quoit_result){.code = r, .text = many.text} : many.results[0];
+}
+
 /* NO_MEMORY says that nothing was written. */
 static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
 {
@@ -200,7 +213,7 @@ static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
 
     for (unsigned n = 0; failed; n++) {
         failed = false;
-        for (int what = 0; what < 3; what++) {
+        for (int what = 0; what < 4; what++) {
             unsigned before = changes_so_far(node);
             struct quoit *q = connect_to(node);
 
@@ -209,6 +222,8 @@ static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
                 quoit_plan(q, &add, 1, 1, &fast, &r);
             else if (what == 2)
                 quoit_upgrade(q, 2, &told, &fast, &r);
+            else if (what == 3)
+                put_twice_in_one_call(q, &fast, &r);
             else
                 quoit_put(q, "k", 1, "v", 1, &fast, &r);
             failed |= left > n;
@@ -247,6 +262,25 @@ static size_t allocated(void)
     return m.uordblks + m.hblkhd;
 }
 
+static void many_keys_do_not_take_a_time_out_each(void **state)
+{
+    static struct quoit_record records[QUOIT_MANY_MAX];
+    struct quoit_options brief = {.timeout_ms = 100};
+    struct quoit_many many = {.size = sizeof(many)};
+    struct quoit *q = connect_to(*state);
+    const struct quoit_result *last;
+
+    assert_int_equal(quoit_put(q, "k", 1, "v", 1, NULL, NULL), 0);
+    for (size_t i = 0; i < QUOIT_MANY_MAX; i++)
+        records[i] = (struct quoit_record){.key = "k", .key_len = 1};
+    assert_int_equal(quoit_del_many(q, records, QUOIT_MANY_MAX, &brief, &many), QUOIT_MANY_MAX);
+    last = &many.results[QUOIT_MANY_MAX - 1];
+    assert_int_equal(last->attempts, 0);
+    /* UNREACHABLE if the library has given up the silent connection, and has no new one yet */
+    assert_true(strstr(last->text, "not sent, because") || last->code == -QUOIT_ERR_UNREACHABLE);
+    quoit_free(q);
+}
+
 static void a_large_value_is_not_kept_for_good(void **state)
 {
     struct quoit *q = connect_to(*state);
@@ -267,6 +301,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_was_done_is_not_denied_for_lack_of_memory, start_node,
                                         stop_node),
         cmocka_unit_test_setup_teardown(a_ring_that_memory_lacks_for_makes_sense, start_node,
+                                        stop_node),
+        cmocka_unit_test_setup_teardown(many_keys_do_not_take_a_time_out_each, start_node,
                                         stop_node),
         cmocka_unit_test_setup_teardown(a_large_value_is_not_kept_for_good, start_node, stop_node),
     };

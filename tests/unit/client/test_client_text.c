@@ -15,7 +15,8 @@
 static int parse(struct opt_values *v, char message[256], const char *line)
 {
     static char text[512];
-    char *argv[32] = {(char *)(uintptr_t) "quoit"}, *save = NULL;
+    static char *argv[32] = {(char *)(uintptr_t) "quoit"}; /* the values point into it */
+    char *save = NULL;
     int argc = 1;
 
     snprintf(text, sizeof(text), "%s", line);
@@ -53,6 +54,7 @@ static void test_two_dashes_end_the_options_and_one_is_an_argument(void **state)
     assert_int_equal(parse(&v, message, "put -v -- --key -"), 0);
     assert_non_null(v.of[OPT_VERBOSE]);
     assert_int_equal(v.n_args, 3);
+    assert_int_equal(v.n_plain, 1);
     assert_string_equal(v.args[1], "--key");
     assert_string_equal(v.args[2], "-");
 }

@@ -1,0 +1,14 @@
+/* kv_view: the result of a get, put or del of one key, as JSON and as a table. */
+#ifndef QUOIT_CLIENT_KV_VIEW_H
+#define QUOIT_CLIENT_KV_VIEW_H
+
+#include "client/command/cli.h"
+
+/* Of a get that was answered, found or not. */
+json_t *kv_view_get_json(struct slice key, const struct quoit_result *r);
+/* Of a put or del that succeeded. */
+json_t *kv_view_write_json(struct slice key, const struct quoit_result *r);
+/* Prints a value that was found, on stdout. */
+void kv_view_table(struct slice key, const struct quoit_result *r);
+
+#endif
