@@ -36,7 +36,7 @@ enum cli_output {
     OUTPUT_TABLE
 };
 
-#define CLI_CHANGE_ARGS_MAX 259 /* as many nodes as a plan may name, and words between them */
+#define CLI_CHANGE_ARGS_MAX 259 /* arguments of an admin verb; a plan names 256 nodes at most */
 
 struct verb;
 
