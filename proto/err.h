@@ -52,7 +52,8 @@
     X(STALE_PLAN, 33, false, "another plan was committed since this one was made")                 \
     X(REFUSED, 34, false, "refused by a safety check; nothing was changed")                        \
     X(NO_JOB, 35, false, "there is no such job under way")                                         \
-    X(LEVEL, 36, false, "this version of quoit does not know the cluster's level")
+    X(LEVEL, 36, false, "this version of quoit does not know the cluster's level")                 \
+    X(LEVEL_LOW, 37, false, "the cluster's level is too low for this request")
 
 enum err {
     ERR_OK = 0,

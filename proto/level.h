@@ -9,6 +9,8 @@
 #include <stdint.h>
 
 #define LEVEL_FIRST 1u
+/* Adds buckets and expiry: records and summaries of format 2, and the moment of a purge floor. */
+#define LEVEL_BUCKETS 2u
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

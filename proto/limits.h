@@ -59,7 +59,10 @@
 /* Nodes described in one gossip message: all members and live candidates. They fit one frame at
  * more than a KiB each. */
 #define LIMIT_RUMOURS_MAX (LIMIT_MEMBERS_MAX + LIMIT_CANDIDATES_MAX)
+/* Buckets at one time: their definitions travel with every ring, and each has counts on disk. */
 #define LIMIT_BUCKETS_MAX 256u
+/* Ranges of dropped ids in a ring. Only a bucket that exists, or a recovery, lies between two. */
+#define LIMIT_DROPPED_MAX (2u * LIMIT_BUCKETS_MAX)
 /* Steps of one job: one for every slot. */
 #define LIMIT_STEPS_MAX (LIMIT_PARTITIONS_MAX * LIMIT_SLOTS_MAX)
 /* Jobs that the ring remembers. */
@@ -103,6 +106,11 @@
 /* Deadline of a request that names none, and the longest that one may name. */
 #define LIMIT_DEADLINE_DEFAULT_MS 5000u
 #define LIMIT_DEADLINE_MAX_MS 60000u
+
+/* A moment of expiry, in milliseconds since 1970: the last one that a version's clock can name. */
+#define LIMIT_EXPIRES_MS ((1ull << 48) - 1)
+/* A time to live: 100 years. A longer one is a mistake of units. */
+#define LIMIT_TTL_MS (36525ull * 24 * 3600 * 1000)
 
 /* A remote clock that is further ahead than this is not adopted, and a first-hand put stamped that
  * far ahead is refused. NTP keeps machines within tens of milliseconds. */

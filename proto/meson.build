@@ -24,8 +24,9 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
   compile_args: ['-isystem', meson.current_build_dir()])
 
 proto_lib = static_library('proto',
-  ['address.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c', 'frame.c',
-   'lookup.c', 'resolve.c', 'wire.c', 'wire_admin.c', 'wire_compare.c', 'wire_data.c',
+  ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
+   'frame.c', 'lookup.c', 'resolve.c',
+   'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_peer.c', 'wire_register.c', 'wire_request.c',
    'wire_response.c', 'wire_ring.c', 'wire_status.c'],
   dependencies: [pb_dep, murmur_dep, threads_dep], include_directories: root_inc, pic: true,

@@ -3,7 +3,8 @@
  * A line says what an operation is called in metrics, which result answers it, which part of a node
  * handles it, and what it does to records. A new operation needs its line here, its message
  * (quoit.proto, wire_request.c, wire_response.c), its handler, its tests and its page. The numbers
- * of the enums are not sent: the schema has its own.
+ * of the enums are not sent: the schema has its own. There a put with a time, and a scan of another
+ * bucket than the default, are operations of their own, so that an older node refuses them.
  */
 #ifndef QUOIT_PROTO_OP_TABLE_H
 #define QUOIT_PROTO_OP_TABLE_H
@@ -21,7 +22,8 @@ enum wire_result {
     RESULT_STATUS,
     RESULT_PLAN,
     RESULT_JOB,
-    RESULT_UPGRADE
+    RESULT_UPGRADE,
+    RESULT_BUCKET
 };
 
 enum op_handler {
@@ -50,7 +52,8 @@ enum op_access {
     X(STATUS, "status", STATUS, CONTROL, NO_RECORD)                                                \
     X(PLAN, "plan", PLAN, ADMIN, NO_RECORD)                                                        \
     X(JOB, "job", JOB, ADMIN, NO_RECORD)                                                           \
-    X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD)
+    X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD)                                               \
+    X(BUCKET, "bucket", BUCKET, ADMIN, NO_RECORD)
 
 enum wire_op {
 #define OP_ENUM(name, label, result, handler, access) OP_##name,

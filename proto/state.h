@@ -7,6 +7,7 @@
 #ifndef QUOIT_PROTO_STATE_H
 #define QUOIT_PROTO_STATE_H
 
+#include "proto/limits.h"
 #include "proto/slice.h"
 #include "proto/version.h"
 
@@ -24,12 +25,64 @@ enum state_kind {
     /* 2 (siblings) and 3 (strong) are reserved for other bucket kinds */
 };
 
+/* Length of the hash that stands for the value in a hollow record. */
+#define STATE_HASH_BYTES 8u
+
 struct state {
     uint8_t kind; /* enum state_kind; STATE_NONE: the other fields mean nothing */
-    bool deleted; /* a tombstone: the value is empty */
+    bool deleted; /* a tombstone: the value is empty, and there is no moment */
+    /* The record has expired and its value was dropped. `value` is that value's hash
+     * (storage/merge.h). It is still the same write, with the same digest. */
+    bool hollow;
     struct version version;
-    struct slice value; /* borrowed */
+    uint64_t expires_ms; /* its moment: from then on it is absent. Since 1970; 0: never */
+    struct slice value;  /* borrowed */
 };
+
+/* True for a tombstone and a hollow record: no reader ever gets a value from it, whatever its clock
+ * says, and a full disk takes it. */
+static inline bool state_is_gone(const struct state *state)
+{
+    return state->deleted || state->hollow;
+}
+
+/* A purge floor: two points in time that say which records may be forgotten. Both only grow.
+ * server/core/upkeep/floor.h says how. */
+struct purge_floor {
+    uint64_t hlc;       /* a version's clock */
+    uint64_t expiry_ms; /* a moment that has passed for certain; never above hlc. 0: none */
+};
+
+/* The one test of whether a record may be forgotten: it was written at or below the floor, and is a
+ * deletion or has expired by the floor's moment. No clock takes part. */
+static inline bool purge_floor_forgets(struct purge_floor floor, const struct state *state)
+{
+    return state->version.hlc <= floor.hlc &&
+           (state->deleted || (state->expires_ms && state->expires_ms <= floor.expiry_ms));
+}
+
+static inline struct purge_floor purge_floor_max(struct purge_floor a, struct purge_floor b)
+{
+    return (struct purge_floor){a.hlc > b.hlc ? a.hlc : b.hlc,
+                                a.expiry_ms > b.expiry_ms ? a.expiry_ms : b.expiry_ms};
+}
+
+/* True if `floor` is nowhere below `other`. */
+static inline bool purge_floor_covers(struct purge_floor floor, struct purge_floor other)
+{
+    return floor.hlc >= other.hlc && floor.expiry_ms >= other.expiry_ms;
+}
+
+/* True if flags, moment and length of the value fit together, and the moment is within its limit.
+ * Does not look at the kind or at the limit of values. */
+static inline bool state_is_sound(const struct state *state)
+{
+    if (state->deleted)
+        return !state->hollow && !state->expires_ms && state->value.len == 0;
+    if (state->hollow && (!state->expires_ms || state->value.len != STATE_HASH_BYTES))
+        return false;
+    return state->expires_ms <= LIMIT_EXPIRES_MS;
+}
 
 /* 0, or -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE. */
 int key_check(const struct key *key);

@@ -10,6 +10,7 @@
 #ifndef QUOIT_PROTO_WIRE_H
 #define QUOIT_PROTO_WIRE_H
 
+#include "proto/bucket.h"
 #include "proto/err.h"
 #include "proto/limits.h"
 #include "proto/op_table.h"
@@ -126,7 +127,7 @@ struct wire_ring {
     size_t n_members, n_voters, n_buckets;
     const struct wire_member *members;
     const uint32_t *voters;           /* [n_voters] */
-    const uint32_t *buckets;          /* [n_buckets] */
+    const uint32_t *buckets;          /* [n_buckets]: ids, ascending */
     const uint32_t *fence, *primary;  /* [n_partitions] */
     const uint32_t *slot_member;      /* [n_partitions * n_slots] */
     const uint64_t *slot_incarnation; /* same; 0 = no such slot */
@@ -136,8 +137,17 @@ struct wire_ring {
     const struct wire_job *jobs; /* oldest first; at most LIMIT_JOBS_MAX */
     size_t n_jobs;
     uint32_t level; /* formats and messages that all members know; never 0 once unpacked */
+    /* [n_buckets]; NULL until a bucket is first changed: use wire_ring_bucket. */
+    const struct bucket *definitions;
+    uint32_t next_bucket; /* the next id to give out; 0 while there are no definitions */
+    struct bucket_ids dropped;
     struct slice extra;
 };
+
+/* The definition of ring->buckets[index]. */
+struct bucket wire_ring_bucket(const struct wire_ring *ring, size_t index);
+/* The index of the bucket with this name, or -1. */
+int wire_ring_find_bucket(const struct wire_ring *ring, struct slice name);
 
 /* ---- client protocol --------------------------------------------------------------------- */
 
@@ -192,6 +202,31 @@ struct wire_scan_request {
     uint32_t page_bytes;
 };
 
+/* When a put's value expires. At most one field is set; none: as its bucket says. */
+struct wire_life {
+    uint64_t ttl_ms;     /* from now; at most LIMIT_TTL_MS */
+    uint64_t expires_ms; /* since 1970; at most LIMIT_EXPIRES_MS */
+    bool forever;
+};
+
+static inline bool wire_life_is_set(const struct wire_life *life)
+{
+    return life->ttl_ms || life->expires_ms || life->forever;
+}
+
+enum wire_bucket_order {
+    BUCKET_LIST = 0,
+    BUCKET_FIND = 1,
+    BUCKET_CREATE = 2,
+    BUCKET_SET = 3,
+    BUCKET_DROP = 4
+};
+
+struct wire_bucket_request {
+    enum wire_bucket_order order;
+    struct bucket bucket; /* not for LIST. SET, DROP: id 0 means the bucket that has the name */
+};
+
 /* Prefix of a BAD_REQUEST's text; the rest names the wrong field. */
 #define WIRE_MALFORMED "the request is malformed: "
 
@@ -203,7 +238,7 @@ struct wire_request {
     uint64_t until; /* put, delete: no version above it; 0 = any */
     enum wire_op op;
     enum wire_level level; /* get, put, delete, scan */
-    struct key key;        /* get, put, delete; bucket 0 reads as BUCKET_DEFAULT */
+    struct key key;        /* get, put, delete; scan: its bucket alone. Bucket 0 is the default */
     struct slice value;    /* put */
     union {
         struct wire_hello_request hello;
@@ -218,6 +253,8 @@ struct wire_request {
             uint32_t value;  /* LIMIT, LEAST, SLOTS */
         } job;
         uint32_t upgrade_level; /* 0: only report */
+        struct wire_life life;  /* put */
+        struct wire_bucket_request bucket;
     } u;
     const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
 };
@@ -252,11 +289,13 @@ struct wire_get_result {
     struct slice value;
     struct version version;
     uint32_t replicas;
+    uint64_t expires_ms, ttl_ms; /* the value's moment, and the time left; 0: it never expires */
 };
 
 struct wire_write_result {
     struct version version;
     uint32_t replicas;
+    uint64_t expires_ms; /* the value's moment; 0: it never expires */
 };
 
 struct wire_scan_result {
@@ -350,6 +389,11 @@ struct wire_member_status {
     bool is_foreign; /* it runs an incompatible version, named in `software` */
 };
 
+struct wire_bucket_status {
+    struct bucket bucket;
+    uint64_t n_records, n_bytes; /* in the answering node's replicas; quoit.proto says which */
+};
+
 /* The cluster as one node sees it. */
 struct wire_status_result {
     enum wire_verdict verdict;
@@ -370,7 +414,10 @@ struct wire_status_result {
      * 1 + its records, 1 + its tombstones, and the root of its hash tree. A count of 0: no replica,
      * or not counted; the root is then meaningless. */
     const uint64_t *vnode_records, *vnode_tombstones, *vnode_digests;
-    uint32_t level, level_possible; /* of the cluster; as in wire_upgrade_result */
+    uint32_t level, level_possible;           /* of the cluster; as in wire_upgrade_result */
+    const struct wire_bucket_status *buckets; /* at most LIMIT_BUCKETS_MAX; none from 0.1.0 */
+    size_t n_buckets;
+    uint32_t n_counted; /* partitions that the counts of `buckets` cover */
 };
 
 /* One node in a plan. */
@@ -439,6 +486,12 @@ struct wire_upgrade_result {
     size_t n_nodes;
 };
 
+struct wire_bucket_result {
+    uint64_t epoch;
+    const struct bucket *buckets; /* at most LIMIT_BUCKETS_MAX */
+    size_t n_buckets;
+};
+
 struct wire_response {
     uint64_t id;
     uint64_t ring_epoch;
@@ -457,6 +510,7 @@ struct wire_response {
         const struct wire_plan_result *plan;
         const struct wire_job_result *job;
         const struct wire_upgrade_result *upgrade;
+        struct wire_bucket_result bucket;
     } u;
 };
 
@@ -655,7 +709,7 @@ struct wire_peer {
         struct {
             enum wire_found found;
             struct state state; /* FOUND_BRIEF: value empty */
-            uint64_t floor;
+            struct purge_floor floor;
         } get_reply;
         struct {
             struct key key;
@@ -672,12 +726,13 @@ struct wire_peer {
         struct {
             struct slice cursor; /* a store key, or empty */
             uint32_t page_bytes;
+            uint32_t bucket; /* the one that the sender wants; the page holds all */
         } scan;
         struct {
             const struct wire_record *records;
             size_t n_records;
             struct slice cursor; /* last store key looked at; empty: done */
-            uint64_t floor;
+            struct purge_floor floor;
         } scan_reply;
         const struct wire_form *form;
         const struct wire_gossip *gossip;
@@ -688,7 +743,7 @@ struct wire_peer {
             const uint32_t *arcs; /* ascending; at most LIMIT_COMPARE_ARCS */
             size_t n_arcs;
             uint64_t salt;
-            uint64_t closed;  /* purge floor */
+            struct purge_floor closed;
             uint64_t filling; /* the asker's incarnation, if it is being filled */
         } compare;
         struct {
@@ -696,7 +751,7 @@ struct wire_peer {
             bool later;            /* no parts: ask again */
             const uint32_t *parts; /* pairs of them; at most LIMIT_COMPARE_PARTS */
             size_t n_parts;
-            uint64_t closed;
+            struct purge_floor closed;
         } compare_reply;
         struct {
             uint32_t slot;
@@ -708,7 +763,7 @@ struct wire_peer {
             size_t n_known;
             uint64_t filling;   /* as in compare */
             uint32_t bytes_max; /* of records, but at least one is sent; 0: a full reply */
-            bool deletions;     /* send only tombstones */
+            bool deletions;     /* send only tombstones and hollow records */
         } pull;
         struct {
             const struct wire_record *records;
@@ -719,7 +774,7 @@ struct wire_peer {
         } pull_reply;
         struct {
             enum wire_purge_step step;
-            uint64_t floor;
+            struct purge_floor floor;
             const uint32_t *leaves; /* ascending; at most LIMIT_PULL_LEAVES */
             size_t n_leaves;
         } purge;
@@ -737,7 +792,7 @@ struct wire_peer {
             uint64_t incarnation; /* the asker's */
         } fill;
         struct {
-            uint64_t opened, closed;
+            struct purge_floor opened, closed;
             bool sealed;
         } fill_reply;
         struct {

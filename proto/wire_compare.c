@@ -23,7 +23,8 @@ void pb_write_compare(const struct wire_peer *msg, Quoit__Peer__Compare *ret)
     ret->n_arcs = msg->u.compare.n_arcs;
     ret->arcs = lend(msg->u.compare.arcs);
     ret->salt = msg->u.compare.salt;
-    ret->closed = msg->u.compare.closed;
+    ret->closed = msg->u.compare.closed.hlc;
+    ret->closed_expiry_ms = msg->u.compare.closed.expiry_ms;
     ret->filling = msg->u.compare.filling;
 }
 
@@ -34,7 +35,8 @@ void pb_write_compare_reply(const struct wire_peer *msg, Quoit__Peer__CompareRep
     ret->later = msg->u.compare_reply.later;
     ret->n_parts = msg->u.compare_reply.n_parts;
     ret->parts = lend(msg->u.compare_reply.parts);
-    ret->closed = msg->u.compare_reply.closed;
+    ret->closed = msg->u.compare_reply.closed.hlc;
+    ret->closed_expiry_ms = msg->u.compare_reply.closed.expiry_ms;
 }
 
 void pb_write_pull(const struct wire_peer *msg, Quoit__Peer__Pull *ret)
@@ -68,7 +70,8 @@ void pb_write_purge(const struct wire_peer *msg, Quoit__Peer__Purge *ret)
 {
     quoit__peer__purge__init(ret);
     ret->step = (Quoit__Peer__PurgeStep)msg->u.purge.step;
-    ret->floor = msg->u.purge.floor;
+    ret->floor = msg->u.purge.floor.hlc;
+    ret->floor_expiry_ms = msg->u.purge.floor.expiry_ms;
     ret->n_leaves = msg->u.purge.n_leaves;
     ret->leaves = lend(msg->u.purge.leaves);
 }
@@ -104,7 +107,7 @@ int pb_read_compare(const Quoit__Peer__Compare *pb, struct wire_peer *ret)
     ret->u.compare.bits = pb->bits;
     ret->u.compare.n_arcs = pb->n_arcs;
     ret->u.compare.salt = pb->salt;
-    ret->u.compare.closed = pb->closed;
+    ret->u.compare.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
     ret->u.compare.filling = pb->filling;
     return read_growing(pb->arcs, pb->n_arcs, LIMIT_COMPARE_ARCS, &ret->u.compare.arcs);
 }
@@ -117,7 +120,7 @@ int pb_read_compare_reply(const Quoit__Peer__CompareReply *pb, struct wire_peer 
     ret->u.compare_reply.later = pb->later;
     ret->u.compare_reply.parts = pb->parts;
     ret->u.compare_reply.n_parts = pb->n_parts;
-    ret->u.compare_reply.closed = pb->closed;
+    ret->u.compare_reply.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
     return 0;
 }
 
@@ -153,10 +156,10 @@ int pb_read_pull_reply(const Quoit__Peer__PullReply *pb, struct arena *arena, st
 int pb_read_purge(const Quoit__Peer__Purge *pb, struct wire_peer *ret)
 {
     if (pb->step == QUOIT__PEER__PURGE_STEP__PURGE_NONE || (unsigned int)pb->step > PURGE_CLOSE ||
-        pb->floor == 0)
+        pb->floor == 0 || pb->floor_expiry_ms > version_wall_ms(pb->floor))
         return -ERR_BAD_REQUEST;
     ret->u.purge.step = (enum wire_purge_step)pb->step;
-    ret->u.purge.floor = pb->floor;
+    ret->u.purge.floor = (struct purge_floor){pb->floor, pb->floor_expiry_ms};
     ret->u.purge.n_leaves = pb->n_leaves;
     return read_growing(pb->leaves, pb->n_leaves, LIMIT_PULL_LEAVES, &ret->u.purge.leaves);
 }

@@ -6,7 +6,7 @@
  *
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
- *     2  u8   GET: brief; else: deleted, first_hand, needed; from bit 4 on the kind of state
+ *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; from bit 4 on the kind of state
  *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
@@ -15,7 +15,11 @@
  *             GET_REPLY  u64 hlc, actor, floor; value
  *             PUT        u64 hlc, actor; key; value
  *             PUT_REPLY  u64 hlc, actor, missing_bytes
+ *             TIMED_GET_REPLY, TIMED_PUT   u64 moment; then as GET_REPLY, PUT
  *    key      u32 bucket; u16 length of the partition key, of the sort key; both
+ *
+ * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for an
+ * absent key that of the floor.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as
@@ -33,11 +37,14 @@ enum form {
     FORM_GET = 1,
     FORM_GET_REPLY = 2,
     FORM_PUT = 3,
-    FORM_PUT_REPLY = 4
+    FORM_PUT_REPLY = 4,
+    FORM_TIMED_GET_REPLY = 5,
+    FORM_TIMED_PUT = 6
 };
 
 #define HEAD_BYTES 56u
 #define KEY_HEAD_BYTES 8u
+#define MOMENT_BYTES 8u
 #define GET_REPLY_BYTES 24u
 #define PUT_BYTES 16u
 #define PUT_REPLY_BYTES 24u
@@ -50,6 +57,7 @@ _Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX && LIMIT_SLOTS_MAX <= UINT8_MAX,
 #define STATE_DELETED 1u
 #define PUT_FIRST_HAND 2u
 #define PUT_NEEDED 4u
+#define STATE_HOLLOW 8u
 
 /* ---- numbers ------------------------------------------------------------------------------- */
 
@@ -131,6 +139,18 @@ static uint8_t *put_version(uint8_t *to, struct version version)
     return put_u64(put_u64(to, version.hlc), version.actor);
 }
 
+/* The moment that the message carries; 0: none. */
+static uint64_t moment_of(const struct wire_peer *msg)
+{
+    if (msg->type == PEER_PUT)
+        return msg->u.put.state.expires_ms;
+    if (msg->type != PEER_GET_REPLY)
+        return 0;
+    return msg->u.get_reply.found == FOUND_ABSENT ? msg->u.get_reply.floor.expiry_ms
+                                                  : msg->u.get_reply.state.expires_ms;
+}
+
+/* Without the moment. */
 static size_t body_bytes(const struct wire_peer *msg)
 {
     switch (msg->type) {
@@ -163,7 +183,8 @@ static uint8_t *put_head(uint8_t *to, const struct wire_peer *msg, enum form for
 
 static unsigned state_flags(const struct state *state)
 {
-    return (state->deleted ? STATE_DELETED : 0) | (unsigned)state->kind << KIND_BITS;
+    return (state->deleted ? STATE_DELETED : 0) | (state->hollow ? STATE_HOLLOW : 0) |
+           (unsigned)state->kind << KIND_BITS;
 }
 
 static void put_get(uint8_t *to, const struct wire_peer *msg)
@@ -172,27 +193,29 @@ static void put_get(uint8_t *to, const struct wire_peer *msg)
     put_key(to, &msg->u.get.key);
 }
 
-static void put_get_reply(uint8_t *to, const struct wire_peer *msg)
+static void put_get_reply(uint8_t *to, const struct wire_peer *msg, uint64_t moment)
 {
     static const struct state nothing;
     enum wire_found found = msg->u.get_reply.found;
     const struct state *state = found == FOUND_ABSENT ? &nothing : &msg->u.get_reply.state;
 
-    to = put_head(to, msg, FORM_GET_REPLY, state_flags(state), found);
-    to = put_version(to, state->version);
-    to = put_u64(to, msg->u.get_reply.floor);
+    to = put_head(to, msg, moment ? FORM_TIMED_GET_REPLY : FORM_GET_REPLY, state_flags(state),
+                  found);
+    to = put_version(moment ? put_u64(to, moment) : to, state->version);
+    to = put_u64(to, msg->u.get_reply.floor.hlc);
     if (found == FOUND_STATE)
         put_bytes(to, state->value);
 }
 
-static void put_put(uint8_t *to, const struct wire_peer *msg)
+static void put_put(uint8_t *to, const struct wire_peer *msg, uint64_t moment)
 {
     const struct state *state = &msg->u.put.state;
     unsigned flags = state_flags(state) | (msg->u.put.first_hand ? PUT_FIRST_HAND : 0) |
                      (msg->u.put.needed ? PUT_NEEDED : 0);
 
-    to = put_head(to, msg, FORM_PUT, flags, msg->u.put.source);
-    to = put_key(put_version(to, state->version), &msg->u.put.key);
+    to = put_head(to, msg, moment ? FORM_TIMED_PUT : FORM_PUT, flags, msg->u.put.source);
+    to = put_version(moment ? put_u64(to, moment) : to, state->version);
+    to = put_key(to, &msg->u.put.key);
     put_bytes(to, state->value);
 }
 
@@ -204,7 +227,8 @@ static void put_put_reply(uint8_t *to, const struct wire_peer *msg)
 
 int wire_data_pack(const struct wire_peer *msg, struct buf *out)
 {
-    size_t len = HEAD_BYTES + body_bytes(msg);
+    uint64_t moment = moment_of(msg);
+    size_t len = HEAD_BYTES + (moment ? MOMENT_BYTES : 0) + body_bytes(msg);
     uint8_t *to;
 
     if (len > LIMIT_FRAME_BYTES)
@@ -217,9 +241,9 @@ int wire_data_pack(const struct wire_peer *msg, struct buf *out)
     if (msg->type == PEER_GET)
         put_get(to, msg);
     else if (msg->type == PEER_GET_REPLY)
-        put_get_reply(to, msg);
+        put_get_reply(to, msg, moment);
     else if (msg->type == PEER_PUT)
-        put_put(to, msg);
+        put_put(to, msg, moment);
     else
         put_put_reply(to, msg);
     out->len += LIMIT_FRAME_HEADER_BYTES + len;
@@ -253,16 +277,26 @@ static int take_key(const uint8_t **from, const uint8_t *end, struct key *ret)
     return ret->bucket == 0 || key_check(ret) < 0 ? -ERR_BAD_REQUEST : 0;
 }
 
-static int take_state(struct version version, unsigned flags, struct slice value, struct state *ret)
+/* All but the value. */
+static int take_header(struct version version, unsigned flags, uint64_t moment, struct state *ret)
 {
-    bool deleted = flags & STATE_DELETED;
-
-    if (flags >> KIND_BITS != STATE_LWW || value.len > LIMIT_VALUE_BYTES ||
-        (deleted && value.len > 0))
+    *ret = (struct state){.kind = STATE_LWW,
+                          .deleted = flags & STATE_DELETED,
+                          .hollow = flags & STATE_HOLLOW,
+                          .version = version,
+                          .expires_ms = moment};
+    if (flags >> KIND_BITS != STATE_LWW || moment > LIMIT_EXPIRES_MS)
         return -ERR_BAD_REQUEST;
-    *ret =
-        (struct state){.kind = STATE_LWW, .deleted = deleted, .version = version, .value = value};
-    return 0;
+    return (moment ? ret->deleted : ret->hollow) ? -ERR_BAD_REQUEST : 0;
+}
+
+/* The value takes the rest of the frame. */
+static int take_value(const uint8_t *from, const uint8_t *end, struct state *ret)
+{
+    size_t len = (size_t)(end - from);
+
+    ret->value = slice_of(len ? from : NULL, len);
+    return len <= LIMIT_VALUE_BYTES && state_is_sound(ret) ? 0 : -ERR_BAD_REQUEST;
 }
 
 static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, struct wire_peer *ret)
@@ -275,42 +309,43 @@ static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, str
 }
 
 static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned found,
-                          struct wire_peer *ret)
+                          uint64_t moment, struct wire_peer *ret)
 {
     struct version version;
-    size_t len;
 
     if ((size_t)(end - from) < GET_REPLY_BYTES || found > FOUND_BRIEF)
         return -ERR_BAD_REQUEST;
     version = take_version(&from);
     ret->type = PEER_GET_REPLY;
     ret->u.get_reply.found = (enum wire_found)found;
-    ret->u.get_reply.floor = take_u64(&from);
-    len = (size_t)(end - from);
-    if (found != FOUND_STATE && len > 0)
+    ret->u.get_reply.floor.hlc = take_u64(&from);
+    if (found != FOUND_STATE && from != end)
         return -ERR_BAD_REQUEST;
-    if (found == FOUND_ABSENT)
+    if (found == FOUND_ABSENT) {
+        ret->u.get_reply.floor.expiry_ms = moment;
         return 0;
-    return take_state(version, flags, slice_of(len ? from : NULL, len), &ret->u.get_reply.state);
+    }
+    if (take_header(version, flags, moment, &ret->u.get_reply.state) < 0)
+        return -ERR_BAD_REQUEST;
+    return found == FOUND_STATE ? take_value(from, end, &ret->u.get_reply.state) : 0;
 }
 
 static int take_put(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned source,
-                    struct wire_peer *ret)
+                    uint64_t moment, struct wire_peer *ret)
 {
     struct version version;
-    size_t len;
 
     if ((size_t)(end - from) < PUT_BYTES || source > LIMIT_SLOTS_MAX)
         return -ERR_BAD_REQUEST;
     version = take_version(&from);
-    if (take_key(&from, end, &ret->u.put.key) < 0)
+    if (take_key(&from, end, &ret->u.put.key) < 0 ||
+        take_header(version, flags, moment, &ret->u.put.state) < 0)
         return -ERR_BAD_REQUEST;
     ret->type = PEER_PUT;
     ret->u.put.first_hand = flags & PUT_FIRST_HAND;
     ret->u.put.needed = flags & PUT_NEEDED;
     ret->u.put.source = source;
-    len = (size_t)(end - from);
-    return take_state(version, flags, slice_of(len ? from : NULL, len), &ret->u.put.state);
+    return take_value(from, end, &ret->u.put.state);
 }
 
 /* A reply without an error must have an outcome: a missing one must not read as "stored". */
@@ -348,6 +383,7 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
 {
     const uint8_t *from, *end;
     unsigned flags, small;
+    uint64_t moment = 0;
 
     if (body.len < HEAD_BYTES)
         return -ERR_BAD_REQUEST;
@@ -357,13 +393,20 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
         return -ERR_BAD_REQUEST;
     flags = body.data[2];
     small = body.data[3];
+    if (body.data[1] == FORM_TIMED_GET_REPLY || body.data[1] == FORM_TIMED_PUT) {
+        moment = body.len >= HEAD_BYTES + MOMENT_BYTES ? take_u64(&from) : 0;
+        if (moment == 0)
+            return -ERR_BAD_REQUEST;
+    }
     switch (body.data[1]) {
     case FORM_GET:
         return take_get(from, end, flags, ret);
     case FORM_GET_REPLY:
-        return take_get_reply(from, end, flags, small, ret);
+    case FORM_TIMED_GET_REPLY:
+        return take_get_reply(from, end, flags, small, moment, ret);
     case FORM_PUT:
-        return take_put(from, end, flags, small, ret);
+    case FORM_TIMED_PUT:
+        return take_put(from, end, flags, small, moment, ret);
     case FORM_PUT_REPLY:
         return take_put_reply(from, end, small, ret);
     default:

@@ -20,6 +20,23 @@ int pb_read_fill(const Quoit__Peer__Fill *pb, struct wire_peer *ret)
     return 0;
 }
 
+void pb_write_fill_reply(const struct wire_peer *msg, Quoit__Peer__FillReply *ret)
+{
+    quoit__peer__fill_reply__init(ret);
+    ret->opened = msg->u.fill_reply.opened.hlc;
+    ret->opened_expiry_ms = msg->u.fill_reply.opened.expiry_ms;
+    ret->closed = msg->u.fill_reply.closed.hlc;
+    ret->closed_expiry_ms = msg->u.fill_reply.closed.expiry_ms;
+    ret->sealed = msg->u.fill_reply.sealed;
+}
+
+void pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret)
+{
+    ret->u.fill_reply.opened = (struct purge_floor){pb->opened, pb->opened_expiry_ms};
+    ret->u.fill_reply.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
+    ret->u.fill_reply.sealed = pb->sealed;
+}
+
 int pb_write_report(const struct wire_peer *msg, Quoit__Peer__Report *ret, void **ret_block)
 {
     size_t n = msg->u.report.n_fillings;

@@ -67,7 +67,7 @@ void pb_write_key(const struct key *key, Quoit__Key *ret);
 struct pb_ring {
     Quoit__Ring ring;
     ProtobufCMessageUnknownField extra;
-    void *members, *steps, *jobs;
+    void *members, *steps, *jobs, *buckets;
 };
 
 /* 0 or -ERR_NO_MEMORY; pb_free_ring afterwards, whatever is returned. */
@@ -110,6 +110,7 @@ struct pb_admin {
         Quoit__PlanResult plan;
         Quoit__JobResult job;
         Quoit__UpgradeResult upgrade;
+        Quoit__BucketResult bucket;
     } body;
     void *block, *jobs;
 };
@@ -126,6 +127,18 @@ int pb_read_job_result(const Quoit__JobResult *pb, struct arena *arena,
                        const struct wire_job_result **ret);
 int pb_read_upgrade_result(const Quoit__UpgradeResult *pb, struct arena *arena,
                            const struct wire_upgrade_result **ret);
+
+/* wire_bucket.c. Packing: free() *ret_block afterwards. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST. With
+ * extra or arena NULL, a bucket's unknown fields are left out. */
+void pb_write_bucket(const struct bucket *bucket, Quoit__Bucket *ret,
+                     ProtobufCMessageUnknownField *extra);
+int pb_read_bucket(const Quoit__Bucket *pb, struct arena *arena, struct bucket *ret);
+int pb_write_buckets(const struct bucket *buckets, size_t n, Quoit__Bucket ***ret,
+                     void **ret_block);
+int pb_read_buckets(Quoit__Bucket *const *pb, size_t n, struct arena *arena,
+                    const struct bucket **ret);
+/* As wire_request_unpack. */
+int pb_read_bucket_request(const Quoit__BucketRequest *pb, struct wire_request *ret);
 
 /* wire_gossip.c. Packing: free() *ret_block afterwards. 0 or -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
 int pb_write_gossip(const struct wire_gossip *gossip, Quoit__Peer__Gossip *ret, void **ret_block);
@@ -164,6 +177,8 @@ void pb_write_purge(const struct wire_peer *msg, Quoit__Peer__Purge *ret);
 void pb_write_purge_reply(const struct wire_peer *msg, Quoit__Peer__PurgeReply *ret);
 void pb_write_fill(const struct wire_peer *msg, Quoit__Peer__Fill *ret);
 int pb_read_fill(const Quoit__Peer__Fill *pb, struct wire_peer *ret);
+void pb_write_fill_reply(const struct wire_peer *msg, Quoit__Peer__FillReply *ret);
+void pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret);
 /* Packing: free() *ret_block afterwards. */
 int pb_write_report(const struct wire_peer *msg, Quoit__Peer__Report *ret, void **ret_block);
 int pb_read_report(const Quoit__Peer__Report *pb, struct arena *arena, struct wire_peer *ret);

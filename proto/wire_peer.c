@@ -57,6 +57,8 @@ static void peer_write_state(const struct state *state, Quoit__Peer__State *ret)
     ret->hlc = state->version.hlc;
     ret->actor = state->version.actor;
     ret->value = pb_bytes(state->value);
+    ret->expires_ms = state->expires_ms;
+    ret->hollow = state->hollow;
 }
 
 static void peer_write_replica(const struct wire_replica *from, struct peer_parts *parts,
@@ -128,7 +130,8 @@ static int peer_write_scan_reply(const struct wire_peer *msg, struct peer_parts 
     quoit__peer__scan_reply__init(ret);
     ret->n_records = msg->u.scan_reply.n_records;
     ret->cursor = pb_bytes(msg->u.scan_reply.cursor);
-    ret->floor = msg->u.scan_reply.floor;
+    ret->floor = msg->u.scan_reply.floor.hlc;
+    ret->floor_expiry_ms = msg->u.scan_reply.floor.expiry_ms;
     return pb_write_records(msg->u.scan_reply.records, ret->n_records, &ret->records,
                             &parts->block);
 }
@@ -193,6 +196,7 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
         quoit__peer__scan__init(&parts->body.scan);
         parts->body.scan.cursor = pb_bytes(msg->u.scan.cursor);
         parts->body.scan.page_bytes = msg->u.scan.page_bytes;
+        parts->body.scan.bucket = msg->u.scan.bucket;
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_SCAN;
         pb->scan = &parts->body.scan;
         return 0;
@@ -271,10 +275,7 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
         pb->fill = &parts->body.fill;
         return 0;
     case PEER_FILL_REPLY:
-        quoit__peer__fill_reply__init(&parts->body.fill_reply);
-        parts->body.fill_reply.opened = msg->u.fill_reply.opened;
-        parts->body.fill_reply.closed = msg->u.fill_reply.closed;
-        parts->body.fill_reply.sealed = msg->u.fill_reply.sealed;
+        pb_write_fill_reply(msg, &parts->body.fill_reply);
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_FILL_REPLY;
         pb->fill_reply = &parts->body.fill_reply;
         return 0;
@@ -311,7 +312,8 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out)
 
     if (wire_data_is(msg->type))
         return wire_data_pack(msg, out);
-    parts.block = parts.ring.members = parts.ring.steps = parts.ring.jobs = NULL;
+    parts.block = parts.ring.members = parts.ring.steps = parts.ring.jobs = parts.ring.buckets =
+        NULL;
     pb.id = msg->id;
     pb.deadline_ms = msg->deadline_ms;
     pb.hlc = msg->hlc;
@@ -330,14 +332,15 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out)
 
 static int peer_read_state(const Quoit__Peer__State *pb, struct state *ret)
 {
-    if (!pb || pb->kind != STATE_LWW || pb->value.len > LIMIT_VALUE_BYTES ||
-        (pb->deleted && pb->value.len != 0))
+    if (!pb || pb->kind != STATE_LWW || pb->value.len > LIMIT_VALUE_BYTES)
         return -ERR_BAD_REQUEST;
     *ret = (struct state){.kind = STATE_LWW,
                           .deleted = pb->deleted,
+                          .hollow = pb->hollow,
                           .version = {.hlc = pb->hlc, .actor = pb->actor},
+                          .expires_ms = pb->expires_ms,
                           .value = pb_slice(pb->value)};
-    return 0;
+    return state_is_sound(ret) ? 0 : -ERR_BAD_REQUEST;
 }
 
 static int peer_read_key(const Quoit__Key *pb, struct key *ret)
@@ -392,7 +395,7 @@ static int peer_read_scan_reply(const Quoit__Peer__ScanReply *pb, struct arena *
     if (pb_read_cursor(pb->cursor, &ret->u.scan_reply.cursor) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.scan_reply.n_records = pb->n_records;
-    ret->u.scan_reply.floor = pb->floor;
+    ret->u.scan_reply.floor = (struct purge_floor){pb->floor, pb->floor_expiry_ms};
     return pb_read_records(pb->records, pb->n_records, arena, &ret->u.scan_reply.records);
 }
 
@@ -466,6 +469,7 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
     case QUOIT__PEER__MESSAGE__BODY_SCAN:
         ret->type = PEER_SCAN;
         ret->u.scan.page_bytes = pb->scan->page_bytes;
+        ret->u.scan.bucket = pb->scan->bucket;
         return pb_read_cursor(pb->scan->cursor, &ret->u.scan.cursor);
     case QUOIT__PEER__MESSAGE__BODY_SCAN_REPLY:
         ret->type = PEER_SCAN_REPLY;
@@ -520,9 +524,7 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
         return pb_read_fill(pb->fill, ret);
     case QUOIT__PEER__MESSAGE__BODY_FILL_REPLY:
         ret->type = PEER_FILL_REPLY;
-        ret->u.fill_reply.opened = pb->fill_reply->opened;
-        ret->u.fill_reply.closed = pb->fill_reply->closed;
-        ret->u.fill_reply.sealed = pb->fill_reply->sealed;
+        pb_read_fill_reply(pb->fill_reply, ret);
         return 0;
     case QUOIT__PEER__MESSAGE__BODY_REPORT:
         ret->type = PEER_REPORT;

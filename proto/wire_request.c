@@ -16,6 +16,58 @@
  */
 #include "proto/wire_pb.h"
 
+static void request_write_timed_put(const struct wire_request *req, Quoit__Key *key,
+                                    Quoit__TimedPutRequest *ret)
+{
+    quoit__timed_put_request__init(ret);
+    ret->key = key;
+    ret->level = (Quoit__Level)req->level;
+    ret->value = pb_bytes(req->value);
+    ret->ttl_ms = req->u.life.ttl_ms;
+    ret->expires_ms = req->u.life.expires_ms;
+    ret->forever = req->u.life.forever;
+}
+
+struct scan_parts {
+    Quoit__ScanRequest scan;
+    Quoit__BucketScanRequest of_bucket;
+};
+
+static void request_write_scan(const struct wire_request *req, struct scan_parts *parts,
+                               Quoit__Request *pb)
+{
+    quoit__scan_request__init(&parts->scan);
+    parts->scan.partition = req->u.scan.partition;
+    parts->scan.n_partitions = req->u.scan.n_partitions;
+    parts->scan.level = (Quoit__Level)req->level;
+    parts->scan.cursor = pb_bytes(req->u.scan.cursor);
+    parts->scan.page_bytes = req->u.scan.page_bytes;
+    pb->op_case = QUOIT__REQUEST__OP_SCAN;
+    pb->scan = &parts->scan;
+    if (req->key.bucket <= BUCKET_DEFAULT)
+        return;
+    quoit__bucket_scan_request__init(&parts->of_bucket);
+    parts->of_bucket.bucket = req->key.bucket;
+    parts->of_bucket.scan = &parts->scan;
+    pb->op_case = QUOIT__REQUEST__OP_BUCKET_SCAN;
+    pb->bucket_scan = &parts->of_bucket;
+}
+
+struct bucket_parts {
+    Quoit__BucketRequest request;
+    Quoit__Bucket bucket;
+};
+
+static void request_write_bucket(const struct wire_bucket_request *from, struct bucket_parts *parts)
+{
+    quoit__bucket_request__init(&parts->request);
+    parts->request.order = (Quoit__BucketOrder)from->order;
+    if (from->order == BUCKET_LIST)
+        return;
+    pb_write_bucket(&from->bucket, &parts->bucket, NULL);
+    parts->request.bucket = &parts->bucket;
+}
+
 int wire_request_pack(const struct wire_request *req, struct buf *out)
 {
     Quoit__Request pb = QUOIT__REQUEST__INIT;
@@ -27,7 +79,9 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         Quoit__GetRequest get;
         Quoit__PutRequest put;
         Quoit__DeleteRequest del;
-        Quoit__ScanRequest scan;
+        Quoit__TimedPutRequest timed_put;
+        struct scan_parts scan;
+        struct bucket_parts bucket;
         Quoit__RingRequest ring;
         Quoit__StatusRequest status;
         Quoit__JobRequest job;
@@ -68,6 +122,12 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.get = &op.get;
         break;
     case OP_PUT:
+        if (wire_life_is_set(&req->u.life)) {
+            request_write_timed_put(req, &key, &op.timed_put);
+            pb.op_case = QUOIT__REQUEST__OP_TIMED_PUT;
+            pb.timed_put = &op.timed_put;
+            break;
+        }
         quoit__put_request__init(&op.put);
         op.put.key = &key;
         op.put.level = level;
@@ -83,14 +143,7 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.del = &op.del;
         break;
     case OP_SCAN:
-        quoit__scan_request__init(&op.scan);
-        op.scan.partition = req->u.scan.partition;
-        op.scan.n_partitions = req->u.scan.n_partitions;
-        op.scan.level = level;
-        op.scan.cursor = pb_bytes(req->u.scan.cursor);
-        op.scan.page_bytes = req->u.scan.page_bytes;
-        pb.op_case = QUOIT__REQUEST__OP_SCAN;
-        pb.scan = &op.scan;
+        request_write_scan(req, &op.scan, &pb);
         break;
     case OP_RING:
         quoit__ring_request__init(&op.ring);
@@ -121,6 +174,11 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         op.upgrade.level = req->u.upgrade_level;
         pb.op_case = QUOIT__REQUEST__OP_UPGRADE;
         pb.upgrade = &op.upgrade;
+        break;
+    case OP_BUCKET:
+        request_write_bucket(&req->u.bucket, &op.bucket);
+        pb.op_case = QUOIT__REQUEST__OP_BUCKET;
+        pb.bucket = &op.bucket.request;
         break;
     }
     if (r == 0)
@@ -153,13 +211,29 @@ static int request_read_keyed(enum wire_op op, const Quoit__Key *key, Quoit__Lev
     return r < 0 ? r : key_check(&ret->key);
 }
 
-static int request_read_put(const Quoit__PutRequest *pb, struct wire_request *ret)
+static int request_read_put(const Quoit__Key *key, Quoit__Level level, ProtobufCBinaryData value,
+                            struct wire_request *ret)
 {
-    ret->value = pb_slice(pb->value);
-    int r = request_read_keyed(OP_PUT, pb->key, pb->level, ret);
+    ret->value = pb_slice(value);
+    int r = request_read_keyed(OP_PUT, key, level, ret);
     if (r < 0)
         return r;
-    return pb->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
+    return value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
+}
+
+static int request_read_timed_put(const Quoit__TimedPutRequest *pb, struct wire_request *ret)
+{
+    int r = request_read_put(pb->key, pb->level, pb->value, ret);
+    if (r < 0)
+        return r;
+    if ((pb->ttl_ms != 0) + (pb->expires_ms != 0) + (pb->forever != 0) != 1)
+        return request_wrong(ret, WIRE_MALFORMED "set one of ttl_ms, expires_ms and forever");
+    if (pb->ttl_ms > LIMIT_TTL_MS)
+        return request_wrong(ret, WIRE_MALFORMED "ttl_ms is more than 100 years");
+    if (pb->expires_ms > LIMIT_EXPIRES_MS)
+        return request_wrong(ret, WIRE_MALFORMED "expires_ms is not below 2^48");
+    ret->u.life = (struct wire_life){pb->ttl_ms, pb->expires_ms, pb->forever != 0};
+    return 0;
 }
 
 static int request_read_hello(const Quoit__HelloRequest *pb, struct wire_request *ret)
@@ -172,9 +246,13 @@ static int request_read_hello(const Quoit__HelloRequest *pb, struct wire_request
     return 0;
 }
 
-static int request_read_scan(const Quoit__ScanRequest *pb, struct wire_request *ret)
+static int request_read_scan(const Quoit__ScanRequest *pb, uint32_t bucket,
+                             struct wire_request *ret)
 {
     ret->op = OP_SCAN;
+    if (!pb)
+        return request_wrong(ret, WIRE_MALFORMED "scan is missing");
+    ret->key.bucket = bucket ? bucket : BUCKET_DEFAULT;
     ret->u.scan.partition = pb->partition;
     ret->u.scan.n_partitions = pb->n_partitions;
     ret->u.scan.page_bytes = pb->page_bytes;
@@ -209,11 +287,17 @@ static int request_read_op(const Quoit__Request *pb, struct arena *arena, struct
     case QUOIT__REQUEST__OP_GET:
         return request_read_keyed(OP_GET, pb->get->key, pb->get->level, ret);
     case QUOIT__REQUEST__OP_PUT:
-        return request_read_put(pb->put, ret);
+        return request_read_put(pb->put->key, pb->put->level, pb->put->value, ret);
+    case QUOIT__REQUEST__OP_TIMED_PUT:
+        return request_read_timed_put(pb->timed_put, ret);
     case QUOIT__REQUEST__OP_DEL:
         return request_read_keyed(OP_DELETE, pb->del->key, pb->del->level, ret);
     case QUOIT__REQUEST__OP_SCAN:
-        return request_read_scan(pb->scan, ret);
+        return request_read_scan(pb->scan, BUCKET_DEFAULT, ret);
+    case QUOIT__REQUEST__OP_BUCKET_SCAN:
+        return request_read_scan(pb->bucket_scan->scan, pb->bucket_scan->bucket, ret);
+    case QUOIT__REQUEST__OP_BUCKET:
+        return pb_read_bucket_request(pb->bucket, ret);
     case QUOIT__REQUEST__OP_RING:
         ret->op = OP_RING;
         return 0;

@@ -5,7 +5,7 @@
  * retryable flag and text say what to do), and an unknown result reads as RESULT_NONE. An error
  * text that is too long or not printable is replaced by the sentence from err.h.
  *
- * A page omits deleted records, so each record is a last-writer-wins state with a value.
+ * A page omits deleted and expired records, so each record is a last-writer-wins state with a value.
  */
 #include "proto/wire_pb.h"
 
@@ -78,6 +78,8 @@ static void response_write_get(const struct wire_get_result *from, struct respon
     ret->found = from->found;
     ret->value = pb_bytes(from->value);
     ret->replicas = from->replicas;
+    ret->expires_ms = from->expires_ms;
+    ret->ttl_ms = from->ttl_ms;
     if (!version_is_none(from->version)) {
         response_write_version(from->version, &parts->version);
         ret->version = &parts->version;
@@ -106,6 +108,7 @@ static int response_write_scan(const struct wire_scan_result *from, struct respo
         e->record.key = &e->key;
         e->record.version = &e->version;
         e->record.value = pb_bytes(from->records[i].state.value);
+        e->record.expires_ms = from->records[i].state.expires_ms;
         pointers[i] = &e->record;
     }
     quoit__scan_result__init(&parts->result.scan);
@@ -125,6 +128,16 @@ static int response_write_ring(const struct wire_ring *from, struct response_par
     quoit__ring_result__init(&parts->result.ring);
     parts->result.ring.ring = &parts->ring.ring;
     return 0;
+}
+
+static int response_write_buckets(const struct wire_bucket_result *from, struct pb_admin *parts)
+{
+    Quoit__BucketResult *ret = &parts->body.bucket;
+
+    quoit__bucket_result__init(ret);
+    ret->epoch = from->epoch;
+    ret->n_buckets = from->n_buckets;
+    return pb_write_buckets(from->buckets, from->n_buckets, &ret->buckets, &parts->block);
 }
 
 static int response_write_result(const struct wire_response *res, struct response_parts *parts,
@@ -155,6 +168,7 @@ static int response_write_result(const struct wire_response *res, struct respons
         quoit__write_result__init(&parts->result.write);
         parts->result.write.version = &parts->version;
         parts->result.write.replicas = res->u.write.replicas;
+        parts->result.write.expires_ms = res->u.write.expires_ms;
         pb->result_case = QUOIT__RESPONSE__RESULT_WRITE;
         pb->write = &parts->result.write;
         break;
@@ -188,6 +202,11 @@ static int response_write_result(const struct wire_response *res, struct respons
         pb->result_case = QUOIT__RESPONSE__RESULT_UPGRADE;
         pb->upgrade = &parts->admin.body.upgrade;
         break;
+    case RESULT_BUCKET:
+        r = response_write_buckets(&res->u.bucket, &parts->admin);
+        pb->result_case = QUOIT__RESPONSE__RESULT_BUCKET;
+        pb->bucket = &parts->admin.body.bucket;
+        break;
     }
     return r;
 }
@@ -199,7 +218,7 @@ int wire_response_pack(const struct wire_response *res, struct buf *out)
     int r = 0;
 
     parts.block = parts.admin.block = parts.admin.jobs = NULL;
-    parts.ring.members = parts.ring.steps = parts.ring.jobs = NULL;
+    parts.ring.members = parts.ring.steps = parts.ring.jobs = parts.ring.buckets = NULL;
     pb.id = res->id;
     pb.ring_epoch = res->ring_epoch;
     pb.hlc = res->hlc;
@@ -267,6 +286,8 @@ static int response_read_get(const Quoit__GetResult *pb, struct wire_get_result 
     ret->value = pb_slice(pb->value);
     ret->version = response_read_version(pb->version);
     ret->replicas = pb->replicas;
+    ret->expires_ms = pb->expires_ms;
+    ret->ttl_ms = pb->ttl_ms;
     return 0;
 }
 
@@ -283,6 +304,7 @@ static int response_read_scan(const Quoit__ScanResult *pb, struct arena *arena,
         records[i].key = pb_read_key(from->key);
         records[i].state = (struct state){.kind = STATE_LWW,
                                           .version = response_read_version(from->version),
+                                          .expires_ms = from->expires_ms,
                                           .value = pb_slice(from->value)};
         if (key_check(&records[i].key) < 0 || from->value.len > LIMIT_VALUE_BYTES)
             return -ERR_BAD_REQUEST;
@@ -324,6 +346,7 @@ static int response_read_result(const Quoit__Response *pb, struct arena *arena,
         ret->type = RESULT_WRITE;
         ret->u.write.version = response_read_version(pb->write->version);
         ret->u.write.replicas = pb->write->replicas;
+        ret->u.write.expires_ms = pb->write->expires_ms;
         return 0;
     case QUOIT__RESPONSE__RESULT_SCAN:
         ret->type = RESULT_SCAN;
@@ -343,6 +366,12 @@ static int response_read_result(const Quoit__Response *pb, struct arena *arena,
     case QUOIT__RESPONSE__RESULT_UPGRADE:
         ret->type = RESULT_UPGRADE;
         return pb_read_upgrade_result(pb->upgrade, arena, &ret->u.upgrade);
+    case QUOIT__RESPONSE__RESULT_BUCKET:
+        ret->type = RESULT_BUCKET;
+        ret->u.bucket.epoch = pb->bucket->epoch;
+        ret->u.bucket.n_buckets = pb->bucket->n_buckets;
+        return pb_read_buckets(pb->bucket->buckets, pb->bucket->n_buckets, arena,
+                               &ret->u.bucket.buckets);
     default:
         return 0;
     }

@@ -104,6 +104,7 @@ void pb_free_ring(struct pb_ring *ring)
     free(ring->members);
     free(ring->steps);
     free(ring->jobs);
+    free(ring->buckets);
 }
 
 /* The table, unless the ring comes without. The generated struct knows no const. */
@@ -124,6 +125,18 @@ static void pb_write_table(const struct wire_ring *ring, Quoit__Ring *ret)
     ret->slot_state = (uint32_t *)ring->slot_state;
 }
 
+static int pb_write_definitions(const struct wire_ring *ring, struct pb_ring *ret)
+{
+    ret->ring.next_bucket = ring->next_bucket;
+    ret->ring.n_dropped = 2 * ring->dropped.n;
+    ret->ring.dropped = (uint32_t *)ring->dropped.ranges;
+    if (!ring->definitions)
+        return 0;
+    ret->ring.n_definitions = ring->n_buckets;
+    return pb_write_buckets(ring->definitions, ring->n_buckets, &ret->ring.definitions,
+                            &ret->buckets);
+}
+
 int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret)
 {
     size_t n = ring->n_members;
@@ -133,7 +146,7 @@ int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret)
     } *members = calloc(n + 1, sizeof(*members) + sizeof(Quoit__Member *));
 
     ret->members = members;
-    ret->steps = ret->jobs = NULL;
+    ret->steps = ret->jobs = ret->buckets = NULL;
     if (!members)
         return -ERR_NO_MEMORY;
     /* One block: the members, then the pointers to them that protobuf-c wants. */
@@ -163,6 +176,8 @@ int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret)
     ret->ring.level = ring->level > LEVEL_FIRST ? ring->level : 0;
     pb_write_extra(ring->extra, &ret->extra, &ret->ring.base);
     int r = pb_write_steps(ring, ret);
+    if (r == 0)
+        r = pb_write_definitions(ring, ret);
     return r < 0 ? r : pb_write_jobs(ring->jobs, ring->n_jobs, &ret->ring.jobs, &ret->jobs);
 }
 
@@ -290,6 +305,16 @@ int pb_read_jobs(Quoit__Job *const *pb, size_t n, struct arena *arena, const str
     return 0;
 }
 
+static int pb_read_definitions(const Quoit__Ring *pb, struct arena *arena, struct wire_ring *ret)
+{
+    if ((pb->n_definitions && pb->n_definitions != pb->n_buckets) || pb->n_dropped % 2 ||
+        pb->n_dropped / 2 > LIMIT_DROPPED_MAX)
+        return -ERR_BAD_REQUEST;
+    ret->next_bucket = pb->next_bucket;
+    ret->dropped = (struct bucket_ids){pb->dropped, pb->n_dropped / 2};
+    return pb_read_buckets(pb->definitions, pb->n_definitions, arena, &ret->definitions);
+}
+
 static int read_ring(const Quoit__Ring *pb, struct arena *arena, bool table_optional,
                      struct wire_ring *ret)
 {
@@ -306,6 +331,8 @@ static int read_ring(const Quoit__Ring *pb, struct arena *arena, bool table_opti
     int r = pb_read_members(pb, arena, ret);
     if (r == 0)
         r = pb_read_steps(pb, arena, ret);
+    if (r == 0)
+        r = pb_read_definitions(pb, arena, ret);
     if (r == 0)
         r = pb_read_jobs(pb->jobs, pb->n_jobs, arena, &ret->jobs);
     if (r == 0)

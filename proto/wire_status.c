@@ -100,14 +100,37 @@ static void write_counts(const struct wire_status_result *from, Quoit__StatusRes
     ret->vnode_digests = (uint64_t *)from->vnode_digests;
 }
 
+struct bucket_parts {
+    Quoit__BucketStatus status;
+    Quoit__Bucket bucket;
+};
+
+/* parts: room for the buckets, then for the pointers to them. */
+static void write_buckets(const struct wire_status_result *from, struct bucket_parts *parts,
+                          Quoit__StatusResult *ret)
+{
+    ret->n_counted = from->n_counted;
+    ret->n_buckets = from->n_buckets;
+    ret->buckets = (Quoit__BucketStatus **)(parts + from->n_buckets);
+    for (size_t i = 0; i < from->n_buckets; i++) {
+        quoit__bucket_status__init(&parts[i].status);
+        pb_write_bucket(&from->buckets[i].bucket, &parts[i].bucket, NULL);
+        parts[i].status.bucket = &parts[i].bucket;
+        parts[i].status.n_records = from->buckets[i].n_records;
+        parts[i].status.n_bytes = from->buckets[i].n_bytes;
+        ret->buckets[i] = &parts[i].status;
+    }
+}
+
 int pb_write_status(const struct wire_status_result *status, Quoit__StatusResult *ret,
                     struct pb_ring *ring, void **ret_block)
 {
     size_t n_ring = status->n_members, n = n_ring + status->n_candidates, m = status->n_problems;
-    /* One block: members and candidates, problems, then the pointers that protobuf-c wants. */
+    /* One block: members and candidates, problems, the pointers to both, then the buckets. */
     struct member_parts *members =
         calloc(1, n * (sizeof(*members) + sizeof(void *)) +
-                      (m + 1) * (sizeof(Quoit__Problem) + sizeof(void *)));
+                      (m + 1) * (sizeof(Quoit__Problem) + sizeof(void *)) +
+                      status->n_buckets * (sizeof(struct bucket_parts) + sizeof(void *)));
     Quoit__Problem *problems;
     Quoit__MemberStatus **to_members;
     Quoit__Problem **to_problems;
@@ -135,6 +158,7 @@ int pb_write_status(const struct wire_status_result *status, Quoit__StatusResult
     ret->candidates = to_members + n_ring;
     ret->n_problems = m;
     ret->problems = to_problems;
+    write_buckets(status, (struct bucket_parts *)(to_problems + m), ret);
     if (!status->ring)
         return 0;
     write_counts(status, ret);
@@ -259,6 +283,31 @@ static int read_counts(const Quoit__StatusResult *pb, struct wire_status_result 
     return 0;
 }
 
+static int read_buckets(const Quoit__StatusResult *pb, struct arena *arena,
+                        struct wire_status_result *ret)
+{
+    size_t n = pb->n_buckets;
+    struct wire_bucket_status *buckets;
+
+    if (n == 0)
+        return 0;
+    if (n > LIMIT_BUCKETS_MAX || pb->n_counted > pb->n_partitions)
+        return -ERR_BAD_REQUEST;
+    buckets = arena_alloc(arena, n * sizeof(*buckets));
+    if (!buckets)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < n; i++) {
+        if (pb_read_bucket(pb->buckets[i]->bucket, NULL, &buckets[i].bucket) < 0)
+            return -ERR_BAD_REQUEST;
+        buckets[i].n_records = pb->buckets[i]->n_records;
+        buckets[i].n_bytes = pb->buckets[i]->n_bytes;
+    }
+    ret->buckets = buckets;
+    ret->n_buckets = n;
+    ret->n_counted = pb->n_counted;
+    return 0;
+}
+
 int pb_read_status(const Quoit__StatusResult *pb, struct arena *arena,
                    const struct wire_status_result **ret)
 {
@@ -287,6 +336,8 @@ int pb_read_status(const Quoit__StatusResult *pb, struct arena *arena,
         r = read_ring(pb->ring, arena, status);
     if (r == 0)
         r = read_counts(pb, status);
+    if (r == 0)
+        r = read_buckets(pb, arena, status);
     if (r == 0)
         *ret = status;
     return r;

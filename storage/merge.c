@@ -8,6 +8,9 @@
  *   bucket u32 | partition length u16 | sort length u16 | kind u8 | deleted u8 | hlc u64
  *   | actor u64 | value length u32 | partition key | sort key | value     (numbers little-endian)
  *
+ * In a record with a moment, 2 stands for `deleted`, and 16 bytes for the value: the moment, then
+ * XXH3 of the value. So the digest stays the same when the value is dropped.
+ *
  * The lengths precede the keys and the value, so different records never have the same encoding. A
  * small record is hashed from one buffer on the stack. A larger one is hashed in pieces, which
  * gives the same digest without copying the value. The hash state for that is on the heap, because
@@ -21,6 +24,7 @@
 
 #define ENCODED_HEADER_BYTES 30u
 #define ENCODED_AT_ONCE_BYTES 2048u
+#define ENCODED_WITH_MOMENT 2u
 /* Replaces a hash that happens to be 0, because a digest of 0 means absent. */
 #define DIGEST_FOR_ZERO 0x9e3779b97f4a7c15ull
 
@@ -57,7 +61,7 @@ static void encode_header(const struct key *key, const struct state *state,
     bytes_put_le(out + 4, key->partition.len, 2);
     bytes_put_le(out + 6, key->sort.len, 2);
     bytes_put_le(out + 8, state->kind, 1);
-    bytes_put_le(out + 9, state->deleted, 1);
+    bytes_put_le(out + 9, state->expires_ms ? ENCODED_WITH_MOMENT : state->deleted, 1);
     bytes_put_le(out + 10, state->version.hlc, 8);
     bytes_put_le(out + 18, state->version.actor, 8);
     bytes_put_le(out + 26, state->value.len, 4);
@@ -95,14 +99,13 @@ static uint64_t digest_in_pieces(const uint8_t *header, const struct key *key, s
     return digest;
 }
 
-uint64_t merge_digest(const struct key *key, const struct state *state)
+/* The digest over state->value as it is. */
+static uint64_t digest_of(const struct key *key, const struct state *state)
 {
     uint8_t bytes[ENCODED_AT_ONCE_BYTES], *end = bytes + ENCODED_HEADER_BYTES;
     size_t len = ENCODED_HEADER_BYTES + key->partition.len + key->sort.len + state->value.len;
     uint64_t digest;
 
-    if (state->kind == STATE_NONE)
-        return 0;
     encode_header(key, state, bytes);
     if (len > sizeof(bytes)) {
         digest = digest_in_pieces(bytes, key, state->value);
@@ -111,6 +114,37 @@ uint64_t merge_digest(const struct key *key, const struct state *state)
         digest = XXH3_64bits(bytes, (size_t)(end - bytes));
     }
     return digest ? digest : DIGEST_FOR_ZERO;
+}
+
+struct state merge_hollow(const struct state *state, uint8_t hash[STATE_HASH_BYTES])
+{
+    struct state hollow = *state;
+
+    bytes_put_le(hash, XXH3_64bits(state->value.data, state->value.len), STATE_HASH_BYTES);
+    hollow.hollow = true;
+    hollow.value = slice_of(hash, STATE_HASH_BYTES);
+    return hollow;
+}
+
+static uint64_t digest_with_moment(const struct key *key, const struct state *state)
+{
+    uint8_t bytes[8 + STATE_HASH_BYTES];
+    struct state encoded = *state;
+
+    bytes_put_le(bytes, state->expires_ms, 8);
+    if (state->hollow)
+        memcpy(bytes + 8, state->value.data, STATE_HASH_BYTES);
+    else
+        merge_hollow(state, bytes + 8);
+    encoded.value = slice_of(bytes, sizeof(bytes));
+    return digest_of(key, &encoded);
+}
+
+uint64_t merge_digest(const struct key *key, const struct state *state)
+{
+    if (state->kind == STATE_NONE)
+        return 0;
+    return state->expires_ms ? digest_with_moment(key, state) : digest_of(key, state);
 }
 
 uint64_t merge_key_hash(const struct key *key)

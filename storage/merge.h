@@ -26,10 +26,15 @@ enum wire_outcome merge_states(const struct state *old, const struct state *new)
 enum wire_outcome merge_above(const struct state *old, const struct state *new,
                               const uint64_t *floor, struct version *ret);
 
-/* Hash of a record's key, kind, deleted flag, version and value. 0 for STATE_NONE, never 0
- * otherwise. Equal digests are taken to mean equal states. The hash is not keyed: it is no defence
+/* Hash of a record's key, kind, deleted flag, version, moment and value. 0 for STATE_NONE, never
+ * 0 otherwise. A hollow record has the digest that it had with its value.
+ * Equal digests are taken to mean equal states. The hash is not keyed: it is no defence
  * against a dishonest replica. */
 uint64_t merge_digest(const struct key *key, const struct state *state);
+
+/* The state of an expired record without its value, which is replaced by the value's hash. The
+ * result borrows `hash`. The record has a moment and is not hollow yet. */
+struct state merge_hollow(const struct state *state, uint8_t hash[STATE_HASH_BYTES]);
 
 /* Hash of a key alone, which stands for the key in the lists that replicas exchange. Equal hashes
  * within one leaf of the hash tree are taken to mean the same key. */

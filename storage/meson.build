@@ -1,6 +1,6 @@
 # storage_pure: what the core may use (merge.h), and the formats. storage: the engines.
 storage_pure_lib = static_library('storage_pure', [
-  'merge.c', 'record.c', 'scrub_fold.c', 'zone.c',
+  'fate.c', 'merge.c', 'record.c', 'scrub_fold.c', 'tally.c', 'zone.c',
   'disk/map_line.c', 'disk/room.c',
   'engine/cold.c', 'engine/memtable.c', 'engine/pace.c', 'engine/pass_place.c',
   'log/log_group.c', 'log/log_record.c', 'log/log_room.c'],

@@ -7,6 +7,7 @@
 #include "storage/range_fold.h"
 
 #include "storage/merge.h"
+#include "storage/tally.h"
 
 void range_fold_init(struct range_fold *f, struct store_range range, uint64_t *leaves)
 {
@@ -19,11 +20,8 @@ void range_fold_add(struct range_fold *f, uint64_t token, const struct key *key,
                     const struct state *state, uint64_t lsn)
 {
     range_fold_reveal(f, lsn);
-    f->info.n_records++;
-    f->info.n_tombstones += state->deleted;
-    f->info.n_bytes += key->partition.len + key->sort.len + state->value.len;
-    if (version_compare(state->version, f->info.max_version) > 0)
-        f->info.max_version = state->version;
+    tally_add(&f->info, f->buckets, key, state);
+    f->info.due_ms = f->info.first_end_ms;
     if (f->leaves)
         f->leaves[range_leaf(token) - f->first_leaf] ^= merge_digest(key, state);
 }

@@ -8,6 +8,7 @@ struct range_fold {
     struct store_info info;
     uint64_t first_leaf;
     uint64_t *leaves; /* the caller's array, one per leaf of the range; NULL: not wanted */
+    struct store_buckets *buckets; /* the caller's, set after range_fold_init; NULL: not wanted */
 };
 
 static inline uint64_t range_leaf(uint64_t token)

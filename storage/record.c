@@ -17,6 +17,12 @@
 #include "proto/err.h"
 
 #define RECORD_FLAG_DELETED 0x01u
+#define RECORD_FLAG_MOMENT 0x02u
+#define RECORD_FLAG_HOLLOW 0x04u
+#define RECORD_FLAG_VALUE_VERSION 0x08u
+#define RECORD_FLAG_REQUEST_ID 0x10u
+/* The longest header that the format allows: all optional fields. */
+#define RECORD_ANY_HEADER_BYTES (RECORD_HEADER_BYTES_MAX + 16u + 16u)
 #define CRC_OFFSET 4u
 
 /* Lengths are bounded by the callers far below INT_MAX; the library does not write to its input. */
@@ -75,53 +81,79 @@ int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret)
     return 0;
 }
 
-void record_header_encode(struct slice store_key, const struct state *state,
-                          uint8_t out[RECORD_HEADER_BYTES])
+void record_header_encode(struct slice store_key, const struct state *state, uint8_t *out)
 {
-    out[0] = RECORD_FORMAT;
+    out[0] = RECORD_FORMAT_PLAIN;
     out[1] = state->kind;
     out[2] = state->deleted ? RECORD_FLAG_DELETED : 0;
     out[3] = 0;
     bytes_put_le(out + 8, state->version.hlc, 8);
     bytes_put_le(out + 16, state->version.actor, 8);
-    bytes_put_le(out + CRC_OFFSET, checksum(store_key, out, RECORD_HEADER_BYTES, state->value), 4);
+    if (state->expires_ms) {
+        out[0] = RECORD_FORMAT_FIELDS;
+        out[2] |= RECORD_FLAG_MOMENT | (state->hollow ? RECORD_FLAG_HOLLOW : 0);
+        bytes_put_le(out + RECORD_HEADER_BYTES, state->expires_ms, 8);
+    }
+    bytes_put_le(out + CRC_OFFSET,
+                 checksum(store_key, out, record_header_bytes(state), state->value), 4);
+}
+
+bool record_peek(struct slice record, struct state *ret)
+{
+    const uint8_t *h = record.data;
+
+    if (record.len < RECORD_HEADER_BYTES ||
+        ((h[2] & RECORD_FLAG_MOMENT) && record.len < RECORD_HEADER_BYTES_MAX))
+        return false;
+    *ret = (struct state){
+        .kind = h[1],
+        .deleted = h[2] & RECORD_FLAG_DELETED,
+        .hollow = h[2] & RECORD_FLAG_HOLLOW,
+        .version = {.hlc = bytes_get_le(h + 8, 8), .actor = bytes_get_le(h + 16, 8)},
+        .expires_ms = h[2] & RECORD_FLAG_MOMENT ? bytes_get_le(h + RECORD_HEADER_BYTES, 8) : 0,
+    };
+    return true;
+}
+
+static bool is_newer(const uint8_t *h)
+{
+    return h[0] > RECORD_FORMAT_FIELDS || h[1] > STATE_LWW ||
+           (h[0] == RECORD_FORMAT_FIELDS &&
+            (h[2] & (RECORD_FLAG_VALUE_VERSION | RECORD_FLAG_REQUEST_ID)));
 }
 
 int record_decode(struct slice store_key, struct slice record, struct state *ret)
 {
+    const unsigned known = RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT | RECORD_FLAG_HOLLOW;
     const uint8_t *h = record.data;
-    struct slice value;
+    struct state state;
+    size_t len;
 
-    if (record.len < RECORD_HEADER_BYTES || record.len > RECORD_HEADER_BYTES + LIMIT_VALUE_BYTES)
+    if (record.len < RECORD_HEADER_BYTES ||
+        record.len > RECORD_ANY_HEADER_BYTES + LIMIT_VALUE_BYTES)
         return -ERR_CORRUPT;
-    value = slice_of(h + RECORD_HEADER_BYTES, record.len - RECORD_HEADER_BYTES);
-    if (bytes_get_le(h + CRC_OFFSET, 4) != checksum(store_key, h, RECORD_HEADER_BYTES, value))
+    if (bytes_get_le(h + CRC_OFFSET, 4) !=
+        checksum(store_key, h, RECORD_HEADER_BYTES,
+                 slice_of(h + RECORD_HEADER_BYTES, record.len - RECORD_HEADER_BYTES)))
         return -ERR_CORRUPT;
-    if (h[0] > RECORD_FORMAT || h[1] > STATE_LWW)
+    if (is_newer(h))
         return -ERR_FORMAT;
-    if (h[0] == 0 || h[1] == STATE_NONE || (h[2] & ~RECORD_FLAG_DELETED) || h[3])
+    if (h[1] == STATE_NONE || (h[2] & ~known) || h[3] || !record_peek(record, &state))
         return -ERR_CORRUPT;
-    if ((h[2] & RECORD_FLAG_DELETED) && value.len)
+    len = record_header_bytes(&state);
+    state.value = slice_of(h + len, record.len - len);
+    if (h[0] != (state.expires_ms ? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN) ||
+        !(h[2] & RECORD_FLAG_MOMENT) != !state.expires_ms || state.value.len > LIMIT_VALUE_BYTES ||
+        !state_is_sound(&state))
         return -ERR_CORRUPT;
-    *ret = (struct state){
-        .kind = h[1],
-        .deleted = h[2] & RECORD_FLAG_DELETED,
-        .version = {.hlc = bytes_get_le(h + 8, 8), .actor = bytes_get_le(h + 16, 8)},
-        .value = value,
-    };
+    *ret = state;
     return 0;
-}
-
-bool record_claims_tombstone(struct slice record, uint64_t hlc_max)
-{
-    return record.len >= RECORD_HEADER_BYTES && (record.data[2] & RECORD_FLAG_DELETED) &&
-           bytes_get_le(record.data + 8, 8) <= hlc_max;
 }
 
 void fact_header_encode(struct slice name, struct slice value, uint8_t out[FACT_HEADER_BYTES])
 {
     memset(out, 0, FACT_HEADER_BYTES);
-    out[0] = RECORD_FORMAT;
+    out[0] = RECORD_FORMAT_PLAIN;
     bytes_put_le(out + CRC_OFFSET, checksum(name, out, FACT_HEADER_BYTES, value), 4);
 }
 
@@ -135,7 +167,7 @@ int fact_decode(struct slice name, struct slice fact, struct slice *ret_value)
     if (bytes_get_le(fact.data + CRC_OFFSET, 4) !=
         checksum(name, fact.data, FACT_HEADER_BYTES, value))
         return -ERR_CORRUPT;
-    if (fact.data[0] > RECORD_FORMAT)
+    if (fact.data[0] > RECORD_FORMAT_PLAIN)
         return -ERR_FORMAT;
     if (fact.data[0] == 0 || fact.data[1] || fact.data[2] || fact.data[3])
         return -ERR_CORRUPT;

@@ -1,14 +1,21 @@
 /* record: the on-disk encoding of records, store keys and facts.
  *
- *   record   offset 0  u8   format, 1
+ *   record   offset 0  u8   format: 2 if the record has an optional field, else 1
  *                   1  u8   kind (enum state_kind)
- *                   2  u8   flags: bit 0 deleted
+ *                   2  u8   flags: 1 deleted. In format 2 also: 2 moment, 4 hollow, 8 version of
+ *                           the value, 16 request id
  *                   3  u8   0
- *                   4  u32  CRC-32C over the store key, then this header with these 4 bytes
- *                           zero, then the value
+ *                   4  u32  CRC-32C over the store key, then the record with these 4 bytes zero
  *                   8  u64  version.hlc
  *                  16  u64  version.actor
- *                  24  ...  value                              all little-endian
+ *                  24  ...  optional fields, each present if its flag is set, in this order:
+ *                           u64       moment of expiry
+ *                           u64, u64  version of the write that made the value
+ *                           16 bytes  id of the request that wrote the record
+ *                      ...  value                              all little-endian
+ *
+ * The version of the value and the request id are for kinds of buckets that this version does not
+ * have: a record with one of them reads as newer.
  *
  *   key      offset 0  u64  token, big-endian: the order of keys is the order of the ring, so a
  *                           vnode, each half of it after a split and each leaf of its tree is one
@@ -32,8 +39,11 @@
 #include "proto/limits.h"
 #include "proto/state.h"
 
-#define RECORD_FORMAT 1u
+#define RECORD_FORMAT_PLAIN 1u /* of facts too */
+#define RECORD_FORMAT_FIELDS 2u
+/* The header without optional fields, and the longest one that this version writes. */
 #define RECORD_HEADER_BYTES 24u
+#define RECORD_HEADER_BYTES_MAX (RECORD_HEADER_BYTES + 8u)
 #define STORE_KEY_HEADER_BYTES 14u
 #define STORE_KEY_BYTES_MAX (STORE_KEY_HEADER_BYTES + LIMIT_KEY_BYTES)
 
@@ -43,16 +53,20 @@ size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out);
 /* 0 or -ERR_CORRUPT; ret's slices borrow from bytes. */
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret);
 
-/* Writes the 24 bytes in front of the value, checksum included. */
-void record_header_encode(struct slice store_key, const struct state *state,
-                          uint8_t out[RECORD_HEADER_BYTES]);
+static inline size_t record_header_bytes(const struct state *state)
+{
+    return state->expires_ms ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
+}
+
+/* Writes the record_header_bytes() in front of the value, checksum included. */
+void record_header_encode(struct slice store_key, const struct state *state, uint8_t *out);
 /* 0, -ERR_CORRUPT (checksum, length, unknown flags), -ERR_FORMAT (a newer format). ret->value
  * borrows from record. */
 int record_decode(struct slice store_key, struct slice record, struct state *ret);
 
-/* True if the record's header says that it is a tombstone with a clock of at most hlc_max. Reads
- * neither checksum nor value: a cheap filter for a walk over many records. */
-bool record_claims_tombstone(struct slice record, uint64_t hlc_max);
+/* Reads what the record's header claims, without checksum and value: a cheap filter for a walk over
+ * many records. False: the record is too short. */
+bool record_peek(struct slice record, struct state *ret);
 
 #define FACT_HEADER_BYTES 8u
 

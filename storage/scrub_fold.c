@@ -5,6 +5,7 @@
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
+#include "storage/tally.h"
 
 void scrub_fold_begin(struct scrub_fold *f, const struct zone *told,
                       const struct store_scrub_place *from, size_t bytes_max,
@@ -88,12 +89,8 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
     }
     close_leaves(f, leaf);
     f->at.leaf_counted ^= merge_digest(key, state);
-    f->counted.n_records++;
-    f->counted.n_tombstones += state->deleted;
-    f->counted.n_bytes += key->partition.len + key->sort.len + state->value.len;
-    if (version_compare(state->version, f->counted.max_version) > 0)
-        f->counted.max_version = state->version;
-    f->bytes += store_key.len + RECORD_HEADER_BYTES + state->value.len;
+    tally_add(&f->counted, NULL, key, state);
+    f->bytes += store_key.len + record_header_bytes(state) + state->value.len;
     f->skip = f->at.n_behind = 0;
     f->at.after_len = store_key.len;
     memcpy(f->at.after, store_key.data, store_key.len);
@@ -104,7 +101,7 @@ static bool counts_differ(const struct scrub_fold *f)
     const struct store_info *told = &f->told->info, *counted = &f->counted;
 
     return told->n_records != counted->n_records || told->n_tombstones != counted->n_tombstones ||
-           told->n_bytes != counted->n_bytes ||
+           told->n_bytes != counted->n_bytes || told->n_expiring != counted->n_expiring ||
            version_compare(counted->max_version, told->max_version) > 0;
 }
 

@@ -24,8 +24,8 @@
  * normally ends the process) and acknowledges nothing more.
  *
  * SPACE: puts are refused when more than STORE_SPACE_PERCENT of the map is used, or less than
- * min(15 %, 4 GiB) of the file system is free. Deletes and facts may use the rest. Puts marked
- * `needed` may use half of the rest, though an engine may refuse them too. store_log's data file
+ * min(15 %, 4 GiB) of the file system is free. Deletes, hollow records and facts may use the
+ * rest. Puts marked `needed` may use half of the rest, though an engine may refuse them too. store_log's data file
  * does not shrink, so its free pages count as free space. A put that stores nothing (DUPLICATE,
  * SUPERSEDED) takes no space and is answered as usual.
  *
@@ -160,12 +160,39 @@ struct store_page {
     size_t cursor_len; /* out: length of the last item's store key, in cursor; 0: none */
 };
 
+/* Share of a zone's records, one in this many, that is worth reading the whole zone to remove. */
+#define STORE_PURGE_SHARE 16u
+
 struct store_info {
-    uint64_t n_records; /* tombstones included */
-    uint64_t n_tombstones;
+    uint64_t n_records;    /* tombstones included */
+    uint64_t n_tombstones; /* hollow records included */
+    uint64_t n_expiring;   /* records with a moment that still have their value */
+    /* Valid if n_expiring > 0. None of those records expires before first_end_ms. By due_ms, one
+     * record in STORE_PURGE_SHARE may have expired: an estimate; UINT64_MAX: never. */
+    uint64_t first_end_ms, due_ms;
     uint64_t n_bytes;           /* keys and values */
     struct version max_version; /* upper bound; may be that of a record that is gone */
     uint64_t lsn; /* must be durable before these figures are passed on; 0: they are durable */
+};
+
+/* Buckets that can be counted at once: all that exist, and some that wait to be purged. */
+#define STORE_BUCKETS_MAX (LIMIT_BUCKETS_MAX + 64u)
+
+/* Counts by bucket. The default bucket is not listed: it has the rest of the totals. */
+struct store_buckets {
+    uint32_t n;
+    bool is_partial; /* the list has overflowed: some records are missing from it */
+    struct store_bucket {
+        uint32_t id;
+        uint64_t n_records, n_tombstones, n_bytes; /* as in store_info */
+    } list[STORE_BUCKETS_MAX];                     /* ascending by id */
+};
+
+/* What a purge does to the records of its range (fate.h). */
+struct store_purge {
+    struct purge_floor closed; /* records that it forgets are removed */
+    struct purge_floor opened; /* other records that it forgets become hollow */
+    struct bucket_ids dropped; /* records of these buckets are removed; copied during the call */
 };
 
 struct store_stats {
@@ -182,9 +209,9 @@ struct store_stats {
     uint64_t n_records;       /* records on their way to disk may count twice */
     uint64_t n_in_memory;     /* of n_records: this queue's that are not in the data file yet */
     uint64_t in_memory_bytes; /* space that such records of all queues may take in the data file */
-    uint64_t n_tombstones;    /* deleted records in the data file; of store_log only */
+    uint64_t n_tombstones;    /* deleted and hollow records in the data file; of store_log only */
     uint64_t n_syncs, n_ops;  /* since start */
-    uint64_t n_purged;        /* since start: tombstones removed by purge */
+    uint64_t n_purged;        /* since start: records removed by purge */
     uint64_t n_fetched;       /* since start: reads that were announced and deferred */
     uint64_t durable;
     bool space_low; /* puts are refused, or some were a moment ago */
@@ -315,16 +342,16 @@ struct store_ops {
                 size_t n);
     int (*wipe)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range);
 
-    /* Removes from disk the tombstones of the range (whole leaves) whose clock is at or below the
-     * floor. Tombstones that other queues still hold in memory may stay until a later purge. Works
-     * in slices, so that other operations do not wait. The outcome can be reaped when the purge is
-     * on disk. One purge at a time per queue: -ERR_FULL while another is under way.
+    /* Removes or hollows records of the range (whole leaves) on disk, as `what` says. Records that
+     * other queues still hold in memory may stay until a later purge. Works in slices, so that other
+     * operations do not wait. The outcome can be reaped when the purge is on disk. One purge at a
+     * time per queue: -ERR_FULL while another is under way.
      *
-     * Call this only when the floor is durable. A purge is not logged, so after a restart before
-     * the outcome the caller asks again. A crash may bring tombstones back, but never the values
-     * that they hid. */
+     * Call this only when the closed floor and the dropped ids are durable. A purge is not logged,
+     * so after a restart before the outcome the caller asks again. A crash may bring removed records
+     * back, but never the values that they hid. */
     int (*purge)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
-                 uint64_t floor);
+                 const struct store_purge *what);
 
     /* vnode_info returns the counts of a range. leaves returns its hash tree leaves (XOR of
      * merge_digest): one u64 for each leaf from that of range.first to that of range.last, and in
@@ -335,6 +362,10 @@ struct store_ops {
                       struct store_info *ret);
     int (*leaves)(struct store *s, uint32_t queue, struct store_range range, uint64_t *ret,
                   uint64_t *ret_lsn);
+
+    /* vnode_info, which also adds the range's counts by bucket to *buckets. */
+    int (*bucket_info)(struct store *s, uint32_t queue, struct store_range range,
+                       struct store_info *ret, struct store_buckets *buckets);
 
     /* Starts one slice of a scrub at `from`. It reads about bytes_max bytes of one zone's records
      * (at most STORE_SCRUB_BYTES_MAX, at least one record) and checks them against their checksums

@@ -7,7 +7,7 @@ int store_check_record(const struct key *key, const struct state *state)
 
     if (r < 0)
         return r;
-    if (state->kind != STATE_LWW || (state->deleted && state->value.len))
+    if (state->kind != STATE_LWW || !state_is_sound(state))
         return -ERR_BAD_REQUEST;
     return state->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
 }

@@ -1,12 +1,18 @@
 /* zone: updates a zone's summary when a record changes, and encodes it.
  *
- *   offset 0  u8   format, 1
+ *   offset 0  u8   format, 1 or 2
  *          1  u8   0, 0, 0
  *          4  u32  CRC-32C over the zone's number (u32), then all of this with these 4 bytes zero
  *          8  u64  records           16  u64  tombstones        24  u64  bytes
  *         32  u64  max_version.hlc   40  u64  max_version.actor
  *         48  u64  wiped             56  ...  8 bytes of 0
  *         64  u64  leaves, one for each 2^20th part of the ring in the zone     all little-endian
+ *
+ * Format 2 is used only for a zone with expiring records or other buckets. After the leaves:
+ *
+ *          0  u64  expiring records   8  u64  first_end_ms      16  u64  due_ms
+ *         24  u64  n_unseen          32  u32  buckets           36  u32  1 if their list is partial
+ *         40  ...  for each bucket: u32 id, u64 records, u64 tombstones, u64 bytes
  *
  * The checksum covers the zone's number, so a summary found under another number is corrupt. As
  * with records, the first eight bytes keep their meaning in every later format, and a summary
@@ -20,12 +26,15 @@
 
 #include <assert.h>
 #include <isa-l/crc.h>
+#include <stddef.h>
 
 #include "storage/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
+#include "storage/tally.h"
 
-#define ZONE_FORMAT 1u
+#define ZONE_FORMAT_PLAIN 1u
+#define ZONE_FORMAT_TAIL 2u
 #define COMMON_BYTES 8u /* what all formats share: format and checksum */
 #define CRC_OFFSET 4u
 #define RESERVED_OFFSET 56u
@@ -42,26 +51,32 @@ struct store_range zone_range(uint32_t zone)
     return (struct store_range){.first = first, .last = first | (((uint64_t)1 << shift) - 1)};
 }
 
-static uint64_t n_bytes(const struct key *key, const struct state *state)
+void zone_clear(struct zone *z)
 {
-    return key->partition.len + key->sort.len + state->value.len;
+    memset(z, 0, offsetof(struct zone, buckets.list));
+}
+
+/* The estimate knows nothing of records that were added since. Once these are a share of the zone,
+ * the earliest moment takes its place: their writes then pay for reading the zone. */
+static void note_expiring(struct zone *z)
+{
+    if (z->info.n_expiring == 1) {
+        z->n_unseen = 0;
+        z->info.due_ms = UINT64_MAX;
+    }
+    if (++z->n_unseen * STORE_PURGE_SHARE >= z->info.n_records)
+        z->info.due_ms = z->info.first_end_ms;
 }
 
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new)
 {
-    if (old->kind != STATE_NONE) {
-        z->info.n_records--;
-        z->info.n_tombstones -= old->deleted;
-        z->info.n_bytes -= n_bytes(key, old);
-    }
-    if (new->kind != STATE_NONE) {
-        z->info.n_records++;
-        z->info.n_tombstones += new->deleted;
-        z->info.n_bytes += n_bytes(key, new);
-        if (version_compare(new->version, z->info.max_version) > 0)
-            z->info.max_version = new->version;
-    }
+    if (old->kind != STATE_NONE)
+        tally_remove(&z->info, &z->buckets, key, old);
+    if (new->kind != STATE_NONE)
+        tally_add(&z->info, &z->buckets, key, new);
+    if (new->kind != STATE_NONE &&new->expires_ms && !new->hollow)
+        note_expiring(z);
     z->leaves[range_leaf(token) % ZONE_LEAVES] ^= merge_digest(key, old) ^ merge_digest(key, new);
 }
 
@@ -86,10 +101,33 @@ static uint32_t checksum(uint32_t number, struct slice bytes)
     return ~crc_more(crc, bytes.data + COMMON_BYTES, bytes.len - COMMON_BYTES);
 }
 
-void zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES])
+/* Returns its length. */
+static size_t encode_tail(const struct zone *z, uint8_t *out)
 {
+    bytes_put_le(out, z->info.n_expiring, 8);
+    bytes_put_le(out + 8, z->info.first_end_ms, 8);
+    bytes_put_le(out + 16, z->info.due_ms, 8);
+    bytes_put_le(out + 24, z->n_unseen, 8);
+    bytes_put_le(out + 32, z->buckets.n, 4);
+    bytes_put_le(out + 36, z->buckets.is_partial, 4);
+    for (size_t i = 0; i < z->buckets.n; i++) {
+        uint8_t *at = out + ZONE_TAIL_BYTES + ZONE_BUCKET_BYTES * i;
+
+        bytes_put_le(at, z->buckets.list[i].id, 4);
+        bytes_put_le(at + 4, z->buckets.list[i].n_records, 8);
+        bytes_put_le(at + 12, z->buckets.list[i].n_tombstones, 8);
+        bytes_put_le(at + 20, z->buckets.list[i].n_bytes, 8);
+    }
+    return ZONE_TAIL_BYTES + (size_t)ZONE_BUCKET_BYTES * z->buckets.n;
+}
+
+size_t zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES_MAX])
+{
+    bool has_tail = z->info.n_expiring > 0 || z->buckets.n > 0 || z->buckets.is_partial;
+    size_t len = ZONE_BYTES + (has_tail ? encode_tail(z, out + ZONE_BYTES) : 0);
+
     memset(out, 0, ZONE_HEADER_BYTES);
-    out[0] = ZONE_FORMAT;
+    out[0] = has_tail ? ZONE_FORMAT_TAIL : ZONE_FORMAT_PLAIN;
     bytes_put_le(out + 8, z->info.n_records, 8);
     bytes_put_le(out + 16, z->info.n_tombstones, 8);
     bytes_put_le(out + 24, z->info.n_bytes, 8);
@@ -98,7 +136,8 @@ void zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES])
     bytes_put_le(out + 48, z->wiped, 8);
     for (size_t i = 0; i < ZONE_LEAVES; i++)
         bytes_put_le(out + ZONE_HEADER_BYTES + 8 * i, z->leaves[i], 8);
-    bytes_put_le(out + CRC_OFFSET, checksum(number, slice_of(out, ZONE_BYTES)), 4);
+    bytes_put_le(out + CRC_OFFSET, checksum(number, slice_of(out, len)), 4);
+    return len;
 }
 
 static bool all_zero(const uint8_t *bytes, size_t n)
@@ -106,6 +145,19 @@ static bool all_zero(const uint8_t *bytes, size_t n)
     while (n > 0 && bytes[n - 1] == 0)
         n--;
     return n == 0;
+}
+
+static bool has_its_length(struct slice bytes)
+{
+    uint64_t n_buckets;
+
+    if (bytes.data[0] == ZONE_FORMAT_PLAIN)
+        return bytes.len == ZONE_BYTES;
+    if (bytes.len < ZONE_BYTES + ZONE_TAIL_BYTES)
+        return false;
+    n_buckets = bytes_get_le(bytes.data + ZONE_BYTES + 32, 4);
+    return n_buckets <= STORE_BUCKETS_MAX &&
+           bytes.len == ZONE_BYTES + ZONE_TAIL_BYTES + ZONE_BUCKET_BYTES * n_buckets;
 }
 
 int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret,
@@ -117,9 +169,9 @@ int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret
         return -ERR_CORRUPT;
     if ((uint32_t)bytes_get_le(b + CRC_OFFSET, 4) != checksum(number, bytes))
         return -ERR_CORRUPT;
-    if (b[0] > ZONE_FORMAT)
+    if (b[0] > ZONE_FORMAT_TAIL)
         return -ERR_FORMAT;
-    if (b[0] == 0 || bytes.len != ZONE_BYTES || !all_zero(b + 1, CRC_OFFSET - 1) ||
+    if (b[0] == 0 || !has_its_length(bytes) || !all_zero(b + 1, CRC_OFFSET - 1) ||
         !all_zero(b + RESERVED_OFFSET, ZONE_HEADER_BYTES - RESERVED_OFFSET))
         return -ERR_CORRUPT;
     *ret = (struct store_info){
@@ -128,15 +180,38 @@ int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret
         .n_bytes = bytes_get_le(b + 24, 8),
         .max_version = {.hlc = bytes_get_le(b + 32, 8), .actor = bytes_get_le(b + 40, 8)},
     };
+    if (b[0] == ZONE_FORMAT_TAIL) {
+        ret->n_expiring = bytes_get_le(b + ZONE_BYTES, 8);
+        ret->first_end_ms = bytes_get_le(b + ZONE_BYTES + 8, 8);
+        ret->due_ms = bytes_get_le(b + ZONE_BYTES + 16, 8);
+    }
     *ret_wiped = bytes_get_le(b + 48, 8);
     return 0;
 }
 
+static void decode_tail(const uint8_t *tail, struct zone *ret)
+{
+    ret->n_unseen = bytes_get_le(tail + 24, 8);
+    ret->buckets.n = (uint32_t)bytes_get_le(tail + 32, 4);
+    ret->buckets.is_partial = bytes_get_le(tail + 36, 4) != 0;
+    for (size_t i = 0; i < ret->buckets.n; i++) {
+        const uint8_t *at = tail + ZONE_TAIL_BYTES + ZONE_BUCKET_BYTES * i;
+
+        ret->buckets.list[i] = (struct store_bucket){.id = (uint32_t)bytes_get_le(at, 4),
+                                                     .n_records = bytes_get_le(at + 4, 8),
+                                                     .n_tombstones = bytes_get_le(at + 12, 8),
+                                                     .n_bytes = bytes_get_le(at + 20, 8)};
+    }
+}
+
 int zone_decode(struct slice bytes, uint32_t number, struct zone *ret)
 {
+    static const uint8_t no_tail[ZONE_TAIL_BYTES];
     int r = zone_decode_info(bytes, number, &ret->info, &ret->wiped);
 
     for (size_t i = 0; r == 0 && i < ZONE_LEAVES; i++)
         ret->leaves[i] = bytes_get_le(bytes.data + ZONE_HEADER_BYTES + 8 * i, 8);
+    if (r == 0)
+        decode_tail(bytes.len > ZONE_BYTES ? bytes.data + ZONE_BYTES : no_tail, ret);
     return r;
 }

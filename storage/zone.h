@@ -15,13 +15,22 @@
 _Static_assert(ZONES == STORE_ZONES, "a scrub goes through zones");
 #define ZONE_LEAVES (1u << (STORE_LEAF_BITS - ZONE_BITS))
 #define ZONE_HEADER_BYTES 64u
+/* A summary of format 1, what format 2 adds to it, and what it adds for each bucket. */
 #define ZONE_BYTES (ZONE_HEADER_BYTES + 8u * ZONE_LEAVES)
+#define ZONE_TAIL_BYTES 40u
+#define ZONE_BUCKET_BYTES 28u
+#define ZONE_BYTES_MAX (ZONE_BYTES + ZONE_TAIL_BYTES + ZONE_BUCKET_BYTES * STORE_BUCKETS_MAX)
 
 struct zone {
     struct store_info info;
-    uint64_t wiped; /* number of the last wipe completed here; replay does not repeat it */
+    uint64_t wiped;    /* number of the last wipe completed here; replay does not repeat it */
+    uint64_t n_unseen; /* expiring records that were added after info.due_ms was estimated */
     uint64_t leaves[ZONE_LEAVES];
+    struct store_buckets buckets; /* last: zone_clear leaves its list alone */
 };
+
+/* Makes the summary that of an empty zone. */
+void zone_clear(struct zone *z);
 
 static inline uint32_t zone_of(uint64_t token)
 {
@@ -36,11 +45,12 @@ struct store_range zone_range(uint32_t zone);
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new);
 
-/* On disk: format, CRC-32C over the zone's number and the rest, counts, version, wiped, leaves. */
-void zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES]);
+/* The form on disk, drawn in zone.c. Returns its length: ZONE_BYTES if the zone has no expiring
+ * record and none of another bucket than the default. */
+size_t zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES_MAX]);
 /* 0, -ERR_CORRUPT, -ERR_FORMAT. */
 int zone_decode(struct slice bytes, uint32_t number, struct zone *ret);
-/* Like zone_decode, checksum included, but does not return the leaves. */
+/* Like zone_decode, checksum included, but returns neither leaves nor buckets. */
 int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret,
                      uint64_t *ret_wiped);
 

@@ -38,6 +38,7 @@
 #define NO_INSERTION (2 * NODE_WIDTH)
 #define CHUNK_BYTES ((1u << 20) - 64u) /* in all, with room for malloc's own header */
 #define WORD_BYTES 8u
+#define MOMENT_BYTES sizeof(uint64_t)
 #define ALIGN_BYTES 8u
 #define CACHE_LINE_BYTES 64u
 
@@ -147,8 +148,8 @@ static size_t put_overhead(const struct memtable *m)
 {
     size_t levels = m->n_levels ? m->n_levels : 1;
 
-    return sizeof(struct memtable_entry) + ALIGN_BYTES + sizeof(struct ref) + sizeof(struct leaf) +
-           levels * sizeof(struct inner);
+    return sizeof(struct memtable_entry) + MOMENT_BYTES + ALIGN_BYTES + sizeof(struct ref) +
+           sizeof(struct leaf) + levels * sizeof(struct inner);
 }
 
 static void drop_untouched_spare(struct memtable *m)
@@ -441,8 +442,9 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
                                         const struct state *state, uint64_t lsn, struct blob *owner)
 {
     bool by_reference = owner && state->value.len >= MEMTABLE_REF_BYTES_MIN;
+    size_t value_at = key.len + (state->expires_ms ? MOMENT_BYTES : 0);
     struct memtable_entry *e =
-        take(m, sizeof(*e) + key.len + (by_reference ? 0 : state->value.len));
+        take(m, sizeof(*e) + value_at + (by_reference ? 0 : state->value.len));
 
     e->version = state->version;
     e->lsn = lsn;
@@ -450,13 +452,17 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
     e->key_len = (uint16_t)key.len;
     e->kind = state->kind;
     e->deleted = state->deleted;
+    e->hollow = state->hollow;
+    e->has_moment = state->expires_ms != 0;
     memcpy(e->key, key.data, key.len);
+    if (e->has_moment)
+        memcpy(e->key + key.len, &state->expires_ms, MOMENT_BYTES);
     if (by_reference) {
         e->value = take_reference(m, owner, state->value);
     } else {
-        e->value = e->key + key.len;
+        e->value = e->key + value_at;
         if (state->value.len)
-            memcpy(e->key + key.len, state->value.data, state->value.len);
+            memcpy(e->key + value_at, state->value.data, state->value.len);
     }
     return e;
 }

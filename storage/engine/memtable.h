@@ -26,8 +26,8 @@ struct memtable_entry {
     uint32_t value_len;
     uint16_t key_len;
     uint8_t kind; /* enum state_kind */
-    bool deleted;
-    uint8_t key[]; /* the store key; a copied value lies behind it */
+    bool deleted : 1, hollow : 1, has_moment : 1;
+    uint8_t key[]; /* the store key; behind it the moment, if there is one, and a copied value */
 };
 
 /* Position of a walk; entry NULL: past the end. A write to the table invalidates it. */
@@ -72,10 +72,15 @@ static inline struct slice memtable_key(const struct memtable_entry *e)
 
 static inline struct state memtable_state(const struct memtable_entry *e)
 {
-    return (struct state){.kind = e->kind,
+    struct state state = {.kind = e->kind,
                           .deleted = e->deleted,
+                          .hollow = e->hollow,
                           .version = e->version,
                           .value = slice_of(e->value, e->value_len)};
+
+    if (e->has_moment)
+        memcpy(&state.expires_ms, e->key + e->key_len, sizeof(state.expires_ms));
+    return state;
 }
 
 #endif

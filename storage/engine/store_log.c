@@ -205,6 +205,7 @@ static const struct store_ops log_ops = {
     .purge = store_log_purge,
     .vnode_info = store_log_vnode_info,
     .leaves = store_log_leaves,
+    .bucket_info = store_log_bucket_info,
     .scrub = store_log_scrub,
     .scrubbed = store_log_scrubbed,
     .know_tokens = log_store_know_tokens,

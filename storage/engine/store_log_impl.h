@@ -8,7 +8,7 @@
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
  *   store_log_slice.c    one transaction of the apply thread
- *   store_log_purge.c    removes tombstones at or below a floor
+ *   store_log_purge.c    removes what a floor forgets, and dropped buckets
  *   store_log_scrub.c    the scrub thread: records on disk against their summaries
  *   store_log_mark.c     the format for which the directory is marked (any thread)
  *   store_log_recover.c  replays the log of the previous process
@@ -86,6 +86,7 @@ struct table {
     uint64_t lsn_last;
     uint64_t disk_bytes;       /* estimate of the entries' size on disk */
     uint64_t oldest_tombstone; /* clock of the oldest tombstone put in; UINT64_MAX: none */
+    uint64_t first_end_ms; /* the least floor's moment that forgets an entry; UINT64_MAX: none */
 };
 
 /* A walk over a table in key order; entry NULL: past the end. */
@@ -126,6 +127,9 @@ enum purge_state {
 /* Position of a purge. */
 struct purge_place {
     uint32_t zone;
+    bool begun;             /* the zone's summary has shown work, and the walk is set up */
+    bool reads_all;         /* the walk goes on after the last tombstone */
+    bool dates;             /* the walk covers the whole zone, and renews the summary's moments */
     struct lmdb_purge walk; /* of the zone */
 };
 
@@ -134,7 +138,8 @@ struct purge {
     _Atomic uint32_t state; /* enum purge_state; decides which thread owns the other fields */
     uint64_t cookie;
     struct store_range range;
-    uint64_t floor;
+    struct store_purge what;
+    uint32_t dropped[2 * LIMIT_DROPPED_MAX]; /* the ranges of what.dropped */
     uint64_t after_lsn; /* the requester's entries up to this LSN must be on disk first */
     int error;
     struct purge_place at;
@@ -146,6 +151,8 @@ struct part {
     struct table *retired; /* list of tables that are on disk, but whose bytes may be lent out */
     uint64_t loaded_lsn;   /* entries up to this LSN may be older than loaded records */
     uint32_t n_loading;
+    /* The number of dropped buckets that purges have named, and the last LSN before it rose. */
+    uint64_t n_dropped, dropped_lsn;
     bool read; /* a read is open: slices may be lent out */
     /* In this wake-up: reads of the data file, and how many of them were trial reads while cold. */
     uint32_t n_disk_reads, n_tried;
@@ -454,6 +461,8 @@ int store_log_scan(struct store *store, uint32_t queue, struct store_range range
 void store_log_read_end(struct store *store, uint32_t queue);
 int store_log_vnode_info(struct store *store, uint32_t queue, struct store_range range,
                          struct store_info *ret);
+int store_log_bucket_info(struct store *store, uint32_t queue, struct store_range range,
+                          struct store_info *ret, struct store_buckets *buckets);
 int store_log_meta_get(struct store *store, uint32_t queue, struct slice name, struct buf *out);
 int store_log_leaves(struct store *store, uint32_t queue, struct store_range range, uint64_t *ret,
                      uint64_t *ret_lsn);
@@ -547,7 +556,7 @@ int slice_remake(struct store_log *s, uint32_t number, int *ret_error, char why[
 
 /* ---- store_log_purge.c */
 int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range,
-                    uint64_t floor);
+                    const struct store_purge *what);
 /* Owner: takes the outcome of a finished purge, if max allows. Returns 0 or 1. */
 size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *out, size_t max);
 /* Owner: true if a purge has finished and its outcome is not reaped yet. */
@@ -555,6 +564,9 @@ bool part_has_purged(const struct part *p);
 /* True if the zone's tombstones may be purged. The zone's records are then on disk up to the log
  * group *ret_seq, and the purge's transaction must record that; 0: nothing to record. */
 bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq);
+/* Apply thread: a record with this moment was written to the zone, perhaps behind the walk of a
+ * purge. */
+void purge_note_moment(struct store_log *s, uint32_t zone, uint64_t expires_ms);
 /* Apply thread, at each tick: asks owners to freeze the tables that a purge waits for. */
 void purge_ask_owners(struct store_log *s);
 /* Apply thread: true if a purge slice is due now. Otherwise lowers *ret_wait_ms if one is due

@@ -1,4 +1,5 @@
-/* store_log_purge: removes tombstones at or below a floor from the data file.
+/* store_log_purge: removes tombstones at or below a floor from the data file. Expired records
+ * and those of dropped buckets go the same way (storage/fate.h), and "tombstone" below includes them.
  *
  *   asker --purge--> [asked] --> apply: a slice at a time, between passes and loads
  *   asker <--reap--- [done]  <-----'  its zones are gone through
@@ -87,19 +88,42 @@ static bool wants_freeze(struct store_log *s, uint32_t zone)
 
 /* ---- the asker's thread -------------------------------------------------------------------- */
 
-/* The last LSN of the newest table with a tombstone at or below the floor; 0: none. Asks for a
- * freeze if that is the active table. */
-static uint64_t last_to_wait_for(struct part *p, uint64_t floor)
+static bool holds_due(const struct table *t, const struct store_purge *what)
 {
-    if (p->active->oldest_tombstone <= floor) {
+    return t->oldest_tombstone <= what->closed.hlc || t->first_end_ms <= what->opened.expiry_ms;
+}
+
+/* The last LSN of the newest table with a record that is due; 0: none. Asks for a freeze if that is
+ * the active table. Tables do not know their buckets, so after a drop all count as due, once. */
+static uint64_t last_to_wait_for(struct part *p, const struct store_purge *what)
+{
+    uint64_t n_dropped = bucket_ids_count(what->dropped), lsn = 0;
+    bool drops = n_dropped > p->n_dropped;
+
+    if (holds_due(p->active, what) || (drops && !table_is_empty(p->active))) {
         atomic_store(&p->wants_freeze, true);
-        return p->active->lsn_last;
+        lsn = p->active->lsn_last;
+    } else if (p->frozen && (drops || holds_due(p->frozen, what))) {
+        lsn = p->frozen->lsn_last;
     }
-    return p->frozen && p->frozen->oldest_tombstone <= floor ? p->frozen->lsn_last : 0;
+    if (drops) {
+        p->n_dropped = n_dropped;
+        p->dropped_lsn = lsn;
+    }
+    return lsn > p->dropped_lsn ? lsn : p->dropped_lsn;
+}
+
+static void keep_what(struct purge *purge, const struct store_purge *what)
+{
+    assert(what->dropped.n <= LIMIT_DROPPED_MAX);
+    purge->what = *what;
+    purge->what.dropped.ranges = purge->dropped;
+    if (what->dropped.n > 0)
+        memcpy(purge->dropped, what->dropped.ranges, 2 * what->dropped.n * sizeof(*purge->dropped));
 }
 
 int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range,
-                    uint64_t floor)
+                    const struct store_purge *what)
 {
     struct store_log *s = log_of(store);
     struct purge *purge = &s->parts[queue].purge;
@@ -111,8 +135,8 @@ int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct
         return -ERR_FULL;
     purge->cookie = cookie;
     purge->range = range;
-    purge->floor = floor;
-    purge->after_lsn = last_to_wait_for(&s->parts[queue], floor);
+    keep_what(purge, what);
+    purge->after_lsn = last_to_wait_for(&s->parts[queue], what);
     purge->error = 0;
     purge->at = (struct purge_place){.zone = zone_of(range.first)};
     atomic_store(&purge->state, PURGE_ASKED);
@@ -149,6 +173,16 @@ size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *o
 static bool is_asked(const struct part *p)
 {
     return atomic_load(&p->purge.state) == PURGE_ASKED;
+}
+
+void purge_note_moment(struct store_log *s, uint32_t zone, uint64_t expires_ms)
+{
+    for (uint32_t q = 0; q < s->n_parts; q++) {
+        struct purge_place *at = &s->parts[q].purge.at;
+
+        if (is_asked(&s->parts[q]) && at->zone == zone && at->begun)
+            fate_ends_add(&at->walk.ends, expires_ms);
+    }
 }
 
 void purge_ask_owners(struct store_log *s)

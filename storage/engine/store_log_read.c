@@ -19,6 +19,7 @@
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/scan_page.h"
+#include "storage/tally.h"
 
 void part_begin(struct store_log *s, uint32_t queue)
 {
@@ -434,7 +435,7 @@ static int zone_sum(struct store_log *s, uint32_t queue, uint32_t number, struct
     int r = part_look(s, queue);
 
     *ret_lsn = 0;
-    memset(z, 0, sizeof(*z));
+    zone_clear(z);
     if (r < 0)
         return r;
     r = lmdb_env_zone(&s->env, queue, number, &bytes);
@@ -448,11 +449,9 @@ static void fold_zone(struct range_fold *f, uint32_t number, const struct zone *
     uint64_t first = range_leaf(zone_range(number).first) - f->first_leaf;
 
     range_fold_reveal(f, lsn);
-    f->info.n_records += z->info.n_records;
-    f->info.n_tombstones += z->info.n_tombstones;
-    f->info.n_bytes += z->info.n_bytes;
-    if (version_compare(z->info.max_version, f->info.max_version) > 0)
-        f->info.max_version = z->info.max_version;
+    tally_join(&f->info, &z->info);
+    if (f->buckets)
+        tally_join_buckets(f->buckets, &z->buckets);
     for (uint32_t i = 0; f->leaves && i < ZONE_LEAVES; i++)
         f->leaves[first + i] ^= z->leaves[i];
 }
@@ -503,20 +502,27 @@ static void raise_to_zones(const struct store_log *s, struct store_range range, 
             *max = s->zone_max[n];
 }
 
-int store_log_vnode_info(struct store *store, uint32_t queue, struct store_range range,
-                         struct store_info *ret)
+int store_log_bucket_info(struct store *store, uint32_t queue, struct store_range range,
+                          struct store_info *ret, struct store_buckets *buckets)
 {
     struct store_log *s = log_of(store);
     struct range_fold f;
     int r;
 
     range_fold_init(&f, range, NULL);
+    f.buckets = buckets;
     r = sum_range(s, queue, range, &f);
     if (r < 0)
         return r;
     raise_to_zones(s, range, &f.info.max_version);
     *ret = f.info;
     return 0;
+}
+
+int store_log_vnode_info(struct store *store, uint32_t queue, struct store_range range,
+                         struct store_info *ret)
+{
+    return store_log_bucket_info(store, queue, range, ret, NULL);
 }
 
 int store_log_meta_get(struct store *store, uint32_t queue, struct slice name, struct buf *out)

@@ -80,7 +80,7 @@ static int read_told(struct store_log *s, uint32_t zone)
     struct slice bytes;
     int r = lmdb_env_zone(&s->env, reader_of(s), zone, &bytes);
 
-    memset(&s->scrubber.told, 0, sizeof(s->scrubber.told));
+    zone_clear(&s->scrubber.told);
     if (r == 0)
         r = zone_decode(bytes, zone, &s->scrubber.told);
     else if (r == 1)

@@ -23,6 +23,7 @@
 #include "storage/bytes.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/merge.h"
+#include "storage/tally.h"
 
 /* Most pages that a purge slice dirties; a purge is in no hurry. */
 #define PURGE_PAGES_MAX 500u
@@ -45,8 +46,10 @@ struct slice_run {
     bool met_damage;
     bool unsure; /* the zone has records out of order, and the faulty ones are unknown */
     size_t n, n_max, pages_max;
-    size_t n_purged;
-    unsigned n_removed; /* misplaced records removed */
+    size_t n_purged;       /* records removed */
+    size_t n_changes;      /* of a purge: records removed or hollowed, and summaries renewed */
+    uint64_t first_end_ms; /* earliest moment written to the zone; UINT64_MAX: none */
+    unsigned n_removed;    /* misplaced records removed */
 };
 
 static bool run_is_full(const struct slice_run *run)
@@ -89,7 +92,7 @@ static int zone_recount(struct slice_run *run)
     int rc;
 
     do {
-        memset(z, 0, sizeof(*z));
+        zone_clear(z);
         z->info.max_version = max;
         z->wiped = wiped;
         rc = count_until_removed(run, &removed);
@@ -105,9 +108,10 @@ static int zone_begin(struct slice_run *run, uint32_t number)
 
     run->number = number;
     run->recount = false;
-    memset(run->zone, 0, sizeof(*run->zone));
+    run->first_end_ms = UINT64_MAX;
+    zone_clear(run->zone);
     if (rc == 0 && bytes.data && zone_decode(bytes, number, run->zone) < 0) {
-        memset(run->zone, 0, sizeof(*run->zone));
+        zone_clear(run->zone);
         run->recount = true;
         /* A zone whose summary was damaged at open has no pending wipes. */
         if (run->s->zone_wiped[number] != WIPE_UNKNOWN)
@@ -118,17 +122,20 @@ static int zone_begin(struct slice_run *run, uint32_t number)
 
 static int zone_end(struct slice_run *run)
 {
-    uint8_t bytes[ZONE_BYTES];
+    uint8_t bytes[ZONE_BYTES_MAX];
     int rc = run->recount ? zone_recount(run) : 0;
+    size_t len;
 
     if (rc != 0)
         return rc;
-    zone_encode(run->zone, run->number, bytes);
+    len = zone_encode(run->zone, run->number, bytes);
+    if (run->first_end_ms != UINT64_MAX)
+        purge_note_moment(run->s, run->number, run->first_end_ms);
     /* If the transaction fails, this count is corrected when the zone is next written. */
     atomic_store_explicit(&run->s->zone_tombstones[run->number], run->zone->info.n_tombstones,
                           memory_order_relaxed);
-    run->txn.n_pages += 1 + ZONE_BYTES / 4096;
-    return lmdb_txn_zone_put(&run->txn, run->number, slice_of(bytes, sizeof(bytes)));
+    run->txn.n_pages += 1 + len / 4096;
+    return lmdb_txn_zone_put(&run->txn, run->number, slice_of(bytes, len));
 }
 
 /* ---- records ------------------------------------------------------------------------------- */
@@ -140,6 +147,8 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
     int error, rc = lmdb_txn_insert(&run->txn, store_key, state, &old, &error);
 
     run->n++;
+    if (state->expires_ms && !state->hollow && state->expires_ms < run->first_end_ms)
+        run->first_end_ms = state->expires_ms;
     if (rc == LMDB_INSERTED) {
         zone_change(run->zone, token, key, &old, state);
         return 0;
@@ -407,53 +416,83 @@ static struct store_range purge_range(const struct purge *purge, uint32_t zone)
     return range;
 }
 
-/* Until the walk has ended, or the slice is full. */
-static int purge_records(struct slice_run *run, struct lmdb_purge *walk)
+static int hollow_record(struct slice_run *run, const struct lmdb_record *rec)
 {
-    struct state none = {0};
+    uint8_t hash[STATE_HASH_BYTES], store_key[STORE_KEY_BYTES_MAX];
+    struct state hollow = merge_hollow(&rec->state, hash);
+
+    zone_change(run->zone, rec->token, &rec->key, &rec->state, &hollow);
+    memcpy(store_key, rec->store_key.data, rec->store_key.len); /* it lies in the page to change */
+    return lmdb_txn_replace(&run->txn, slice_of(store_key, rec->store_key.len), &hollow);
+}
+
+/* Until the walk has ended, or the slice is full. */
+static int purge_records(struct slice_run *run, struct purge_place *at)
+{
+    struct lmdb_purge *walk = &at->walk;
     struct lmdb_record rec;
 
     walk->seeks = true;
     while (!walk->ended && run->n < run->n_max && run->txn.n_pages < PURGE_PAGES_MAX) {
         int rc = lmdb_txn_purge_next(&run->txn, walk, &run->n, run->n_max, &rec);
+        bool removes;
 
         if (rc != 0)
             return rc;
         if (!rec.store_key.len)
             continue;
-        zone_change(run->zone, rec.token, &rec.key, &rec.state, &none);
-        rc = lmdb_txn_delete(&run->txn);
+        removes = fate_of(walk->what, rec.key.bucket, &rec.state) == FATE_REMOVED;
+        rc = removes ? wipe_whole(run, &rec) : hollow_record(run, &rec);
         if (rc != 0)
             return rc;
-        run->n_purged++;
-        walk->ended = !run->recount && run->zone->info.n_tombstones == 0;
+        run->n_purged += removes;
+        run->n_changes++;
+        walk->ended = !at->reads_all && !run->recount && run->zone->info.n_tombstones == 0;
     }
     return 0;
 }
 
-/* False if the zone's summary shows no tombstone; the zone is then not read. */
-static bool zone_has_tombstones(struct slice bytes, uint32_t number)
+/* Sets up the walk, or ends it at once if the zone's summary shows nothing to purge. */
+static void begin_walk(const struct slice_run *run, const struct purge *purge,
+                       struct purge_place *at)
 {
-    struct store_info info;
-    uint64_t wiped;
+    const struct store_purge *what = &purge->what;
+    const struct store_info *info = &run->zone->info;
 
-    return bytes.data &&
-           (zone_decode_info(bytes, number, &info, &wiped) < 0 || info.n_tombstones > 0);
+    at->begun = true;
+    at->dates = info->n_expiring > 0 && info->first_end_ms <= what->opened.expiry_ms;
+    at->reads_all = at->dates || tally_has_any(&run->zone->buckets, what->dropped);
+    at->walk.purged = purge_range(purge, at->zone);
+    at->walk.range = at->dates ? zone_range(at->zone) : at->walk.purged;
+    at->walk.what = what;
+    at->walk.ended =
+        !at->reads_all && !run->recount && (info->n_tombstones == 0 || what->closed.hlc == 0);
+    fate_ends_init(&at->walk.ends, what->opened.expiry_ms);
 }
 
-static int purge_zone(struct slice_run *run, struct purge_place *at)
+/* Renews what the summary knows only roughly, after a walk over all its records. */
+static void end_walk(struct slice_run *run, const struct purge_place *at)
 {
-    size_t n_before = run->n_purged;
-    struct slice bytes;
-    int rc = lmdb_txn_zone_get(&run->txn, at->zone, &bytes);
+    if (at->dates) {
+        fate_ends_tell(&at->walk.ends, &run->zone->info);
+        run->zone->n_unseen = 0;
+    }
+    run->recount |= run->zone->buckets.is_partial;
+    run->n_changes += at->dates || run->zone->buckets.is_partial;
+}
 
-    at->walk.ended = rc == 0 && !zone_has_tombstones(bytes, at->zone);
-    if (rc != 0 || at->walk.ended)
-        return rc;
-    rc = zone_begin(run, at->zone);
+static int purge_zone(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+{
+    size_t n_before = run->n_changes;
+    int rc = zone_begin(run, at->zone);
+
+    if (rc == 0 && !at->begun)
+        begin_walk(run, purge, at);
     if (rc == 0)
-        rc = purge_records(run, &at->walk);
-    return rc == 0 && run->n_purged > n_before ? zone_end(run) : rc;
+        rc = purge_records(run, at);
+    if (rc == 0 && at->walk.ended && at->reads_all)
+        end_walk(run, at);
+    return rc == 0 && run->n_changes > n_before ? zone_end(run) : rc;
 }
 
 static int purge_zones(struct slice_run *run, const struct purge *purge, struct purge_place *at,
@@ -468,9 +507,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
 
         if (!purge_is_settled(run->s, at->zone, &seq))
             break;
-        at->walk.range = purge_range(purge, at->zone);
-        at->walk.floor = purge->floor;
-        rc = purge_zone(run, at);
+        rc = purge_zone(run, purge, at);
         if (rc != 0)
             return rc;
         run->n += PURGE_ZONE_RECORDS;
@@ -481,7 +518,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
         if (at->walk.ended)
             *at = (struct purge_place){.zone = at->zone + 1};
     }
-    return said || run->n_purged == 0 ? 0 : put_place(run, place);
+    return said || run->n_changes == 0 ? 0 : put_place(run, place);
 }
 
 /* ---- transactions -------------------------------------------------------------------------- */
@@ -525,7 +562,7 @@ int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
     r = lmdb_txn_result(rc, false, why);
     if (rc == 0)
         rc = purge_zones(&run, purge, &at, &place);
-    if (r == COMMIT_OK && rc == 0 && run.n_purged == 0)
+    if (r == COMMIT_OK && rc == 0 && run.n_changes == 0)
         lmdb_txn_abort(&run.txn); /* nothing was purged, so nothing is written */
     else if (r == COMMIT_OK)
         r = run_end(&run, rc, why);
@@ -533,7 +570,7 @@ int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
     if (r != COMMIT_OK)
         return r;
     purge->at = at;
-    if (run.n_purged)
+    if (run.n_changes)
         s->apply.pass.place = place;
     atomic_fetch_add_explicit(&s->n_purged, run.n_purged, memory_order_relaxed);
     return COMMIT_OK;

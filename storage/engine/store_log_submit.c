@@ -167,8 +167,9 @@ static size_t op_bytes(const struct store_op *op)
 {
     switch (op->type) {
     case STORE_OP_MERGE:
-        return LOG_RECORD_OVERHEAD_BYTES + STORE_KEY_HEADER_BYTES + RECORD_HEADER_BYTES + 2 +
-               op->key.partition.len + op->key.sort.len + op->state.value.len;
+        return LOG_RECORD_OVERHEAD_BYTES + STORE_KEY_HEADER_BYTES +
+               record_header_bytes(&op->state) + 2 + op->key.partition.len + op->key.sort.len +
+               op->state.value.len;
     case STORE_OP_META:
         return LOG_RECORD_OVERHEAD_BYTES + 1 + META_NAME_BYTES_MAX + FACT_HEADER_BYTES +
                op->value.len;
@@ -180,7 +181,7 @@ static size_t op_bytes(const struct store_op *op)
 
 static bool op_grows(const struct store_op *op)
 {
-    return op->type == STORE_OP_MERGE && !op->state.deleted;
+    return op->type == STORE_OP_MERGE && !state_is_gone(&op->state);
 }
 
 static size_t entry_bytes(const struct store_op *op)

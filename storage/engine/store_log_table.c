@@ -22,6 +22,7 @@ struct table *table_new(void)
     if (!t)
         return NULL;
     t->oldest_tombstone = UINT64_MAX;
+    t->first_end_ms = UINT64_MAX;
     for (uint32_t i = 0; i < TABLE_RANGES; i++) {
         t->ranges[i] = memtable_new();
         if (!t->ranges[i]) {
@@ -80,10 +81,16 @@ int table_reserve(struct table *t, const struct table_need *need)
     return r;
 }
 
-static void note_tombstone(struct table *t, const struct state *state)
+/* Notes from which floor on a purge has to wait for this table. */
+static void note_purgeable(struct table *t, const struct state *state)
 {
+    uint64_t written_ms = version_wall_ms(state->version.hlc);
+    uint64_t end_ms = state->expires_ms > written_ms ? state->expires_ms : written_ms;
+
     if (state->deleted && state->version.hlc < t->oldest_tombstone)
         t->oldest_tombstone = state->version.hlc;
+    if (state->expires_ms && end_ms < t->first_end_ms)
+        t->first_end_ms = end_ms;
 }
 
 const struct memtable_entry *table_put(struct table *t, struct slice store_key,
@@ -95,7 +102,7 @@ const struct memtable_entry *table_put(struct table *t, struct slice store_key,
     t->n_bytes -= memtable_bytes(m);
     e = memtable_put(m, store_key, state, lsn, owner);
     t->n_bytes += memtable_bytes(m);
-    note_tombstone(t, state);
+    note_purgeable(t, state);
     return e;
 }
 
@@ -108,7 +115,7 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
     t->n_bytes -= memtable_bytes(m);
     put = memtable_put_newer(m, store_key, state, lsn) != NULL;
     t->n_bytes += memtable_bytes(m);
-    note_tombstone(t, state);
+    note_purgeable(t, state);
     return put;
 }
 

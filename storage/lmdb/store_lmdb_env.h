@@ -6,7 +6,7 @@
  *   store_lmdb_read.c   snapshots, get, walks, facts: on the callers' threads
  *   store_lmdb_others.c snapshots of other processes: on the apply thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums
- *   store_lmdb_purge.c  a walk that looks for tombstones
+ *   store_lmdb_purge.c  a walk that looks for records to purge
  *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
@@ -18,6 +18,7 @@
 #define QUOIT_STORAGE_STORE_LMDB_ENV_H
 
 #include "storage/disk/fs_kind.h"
+#include "storage/fate.h"
 #include "storage/lmdb/store_lmdb.h"
 #include "storage/record.h"
 
@@ -220,16 +221,18 @@ int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice aft
 void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
 /* Position of a purge in a range, kept from one transaction to the next. */
 struct lmdb_purge {
-    struct store_range range;
-    uint64_t floor;
+    struct store_range range;  /* to be read */
+    struct store_range purged; /* the part of it in which records are purged */
+    const struct store_purge *what;
+    struct fate_ends ends;              /* of the records that were read and stay */
     uint8_t after[STORE_KEY_BYTES_MAX]; /* the last key examined */
     size_t after_len;
     bool ended;
     bool seeks; /* the cursor must be repositioned; set it when a transaction begins */
 };
-/* Finds the next intact tombstone at or below the floor; the caller must delete it before any other
- * call. Adds the number of records examined to *n. ret->store_key is empty if the range has ended
- * or *n has reached n_max. */
+/* Finds the next intact record that is not to stay as it is; the caller must delete or replace it
+ * before any other call. Adds the number of records examined to *n. ret->store_key is empty if the
+ * range has ended or *n has reached n_max. */
 int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, size_t n_max,
                         struct lmdb_record *ret);
 /* Deletes the record that was found last. */

@@ -1,6 +1,7 @@
-/* store_lmdb_purge: a walk over a range, in a write transaction, that looks for tombstones.
+/* store_lmdb_purge: a walk over a range, in a write transaction, that looks for records to
+ * remove or to hollow (storage/fate.h).
  *
- * It recognises tombstones by their headers and verifies the checksum of those alone. So values are
+ * It recognises them by their headers and verifies the checksum of those alone. So other values are
  * not read, and damaged records stay for a scrub to report.
  *
  * After each delete it seeks again, as wipes do (store_lmdb_txn.c). `after` only rises: if a
@@ -54,6 +55,21 @@ static void count_page(struct lmdb_txn *t, const uint8_t *where)
     t->where = where;
 }
 
+/* True if the header claims that the record is to be purged. Notes the moment of one that stays. */
+static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_record *at)
+{
+    struct state claimed;
+
+    if (!record_peek(record, &claimed))
+        return false;
+    if (at->token >= p->purged.first && at->token <= p->purged.last &&
+        fate_of(p->what, at->key.bucket, &claimed) != FATE_STAYS)
+        return true;
+    if (claimed.expires_ms && !claimed.hollow)
+        fate_ends_add(&p->ends, claimed.expires_ms);
+    return false;
+}
+
 int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, size_t n_max,
                         struct lmdb_record *ret)
 {
@@ -70,12 +86,13 @@ int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, siz
             break;
         ++*n;
         note_place(p, lmdb_slice(k));
-        if (!record_claims_tombstone(lmdb_slice(v), p->floor) ||
-            store_key_decode(lmdb_slice(k), &ret->token, &ret->key) < 0 ||
+        if (store_key_decode(lmdb_slice(k), &ret->token, &ret->key) < 0 ||
+            !is_due(p, lmdb_slice(v), ret) ||
             record_decode(lmdb_slice(k), lmdb_slice(v), &ret->state) < 0)
             continue;
         ret->store_key = lmdb_slice(k);
         count_page(t, v.mv_data);
+        t->n_pages += v.mv_size / PAGE_BYTES; /* read for checksum and digest */
         p->seeks = true;
         return 0;
     }

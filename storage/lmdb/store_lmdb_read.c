@@ -41,7 +41,7 @@ static void read_ahead(struct slice bytes)
 
 int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret)
 {
-    if (record.len >= AHEAD_FROM_BYTES && record.len <= RECORD_HEADER_BYTES + LIMIT_VALUE_BYTES)
+    if (record.len >= AHEAD_FROM_BYTES && record.len <= RECORD_HEADER_BYTES_MAX + LIMIT_VALUE_BYTES)
         read_ahead(record);
     return record_decode(store_key, record, ret);
 }

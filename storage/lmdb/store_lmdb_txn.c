@@ -131,7 +131,7 @@ static int put_record(struct lmdb_txn *t, struct slice store_key, const struct s
                       unsigned flags, struct slice *ret)
 {
     MDB_val k = lmdb_val(store_key);
-    MDB_val v = {.mv_size = RECORD_HEADER_BYTES + state->value.len};
+    MDB_val v = {.mv_size = record_header_bytes(state) + state->value.len};
     uint8_t *out;
     int rc = mdb_cursor_put(t->kv, &k, &v, MDB_RESERVE | flags);
 
@@ -146,7 +146,7 @@ static int put_record(struct lmdb_txn *t, struct slice store_key, const struct s
     t->where = out;
     record_header_encode(store_key, state, out);
     if (state->value.len)
-        memcpy(out + RECORD_HEADER_BYTES, state->value.data, state->value.len);
+        memcpy(out + record_header_bytes(state), state->value.data, state->value.len);
     return 0;
 }
 

@@ -42,7 +42,7 @@ void log_record_state(struct slice store_key, const struct state *state, struct 
     bytes_put_le(ret->head, store_key.len, STATE_LENGTH_BYTES);
     memcpy(ret->head + STATE_LENGTH_BYTES, store_key.data, store_key.len);
     record_header_encode(store_key, state, ret->head + len);
-    set_pieces(ret, len + RECORD_HEADER_BYTES, state->value);
+    set_pieces(ret, len + record_header_bytes(state), state->value);
 }
 
 void log_record_fact(struct slice name, struct slice value, struct log_pieces *ret)

@@ -1,6 +1,6 @@
 /* log_record: the payloads of the log's records, as bytes. Pure.
  *
- *   STATE   u16 length of the store key | store key | record (header of 24 bytes, value: record.h)
+ *   STATE   u16 length of the store key | store key | record (header, value: record.h)
  *   FACT    u8 length of the name | name | fact (header of 8 bytes, value: record.h)
  *   WIPE    u64 number | u64 first token | u64 last token
  *
@@ -26,7 +26,7 @@ enum log_type {
 struct log_pieces {
     struct slice piece[3];
     size_t n;
-    uint8_t head[STORE_KEY_BYTES_MAX + 2 + RECORD_HEADER_BYTES];
+    uint8_t head[STORE_KEY_BYTES_MAX + 2 + RECORD_HEADER_BYTES_MAX];
 };
 
 /* Fills *ret in place: do not copy it afterwards. */

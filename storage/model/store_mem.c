@@ -29,6 +29,7 @@
 #include <stdlib.h>
 
 #include "storage/bytes.h"
+#include "storage/fate.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
@@ -336,7 +337,7 @@ static int merge_into(struct store_mem *m, uint64_t lsn, const struct store_op *
     ret->outcome = merge_above(before, state, op->floor, &ret->version);
     if (ret->outcome != OUTCOME_STORED)
         return 0;
-    r = m->full && !state->deleted && !op->needed ? -ERR_NO_SPACE : 0;
+    r = m->full && !state_is_gone(state) && !op->needed ? -ERR_NO_SPACE : 0;
     new = r == 0 ? entry_new(op->token, &op->key, state, lsn) : NULL;
     if (!new) {
         ret->outcome = OUTCOME_NONE;
@@ -501,13 +502,24 @@ static int mem_wipe(struct store *s, uint32_t queue, uint64_t cookie, struct sto
     return 0;
 }
 
-static bool is_purged(const struct entry *e, uint64_t floor)
+/* What is left of an entry after a purge: itself, NULL, or a hollow copy. Without memory for that
+ * copy the entry stays, as it would on a full disk. */
+static struct entry *purged(struct entry *e, const struct store_purge *what, uint64_t lsn)
 {
-    return !e->corrupt && e->state.deleted && e->state.version.hlc <= floor;
+    enum fate fate = e->corrupt ? FATE_STAYS : fate_of(what, e->key.bucket, &e->state);
+    uint8_t hash[STATE_HASH_BYTES];
+    struct state hollow;
+    struct entry *left;
+
+    if (fate != FATE_HOLLOW)
+        return fate == FATE_STAYS ? e : NULL;
+    hollow = merge_hollow(&e->state, hash);
+    left = entry_new(e->token, &e->key, &hollow, lsn);
+    return left ? left : e;
 }
 
 static int mem_purge(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
-                     uint64_t floor)
+                     const struct store_purge *what)
 {
     struct store_mem *m = mem_of(s);
     struct mem_queue *q = &m->queues[queue];
@@ -522,11 +534,14 @@ static int mem_purge(struct store *s, uint32_t queue, uint64_t cookie, struct st
         return r;
     q->purge_lsn = m->last_gone_lsn = ++m->last_lsn;
     for (size_t i = first; i < m->n_entries; i++) {
-        if (i < last && is_purged(m->entries[i], floor))
-            journal_add(m, (struct journal_record){
-                               .type = JOURNAL_RECORD, .lsn = m->last_lsn, .old = m->entries[i]});
-        else
-            m->entries[to++] = m->entries[i];
+        struct entry *old = m->entries[i], *left = i < last ? purged(old, what, m->last_lsn) : old;
+
+        if (left != old)
+            journal_add(m,
+                        (struct journal_record){
+                            .type = JOURNAL_RECORD, .lsn = m->last_lsn, .old = old, .new = left});
+        if (left)
+            m->entries[to++] = left;
     }
     m->n_purged += m->n_entries - to;
     m->n_entries = to;
@@ -660,17 +675,24 @@ static int fold(struct store_mem *m, struct store_range range, struct range_fold
     return 0;
 }
 
-static int mem_vnode_info(struct store *s, uint32_t queue, struct store_range range,
-                          struct store_info *ret)
+static int mem_bucket_info(struct store *s, uint32_t queue, struct store_range range,
+                           struct store_info *ret, struct store_buckets *buckets)
 {
     struct range_fold f;
     int r;
 
     range_fold_init(&f, range, NULL);
+    f.buckets = buckets;
     r = fold(mem_of(s), range, &f);
     if (r == 0)
         *ret = f.info;
     return r;
+}
+
+static int mem_vnode_info(struct store *s, uint32_t queue, struct store_range range,
+                          struct store_info *ret)
+{
+    return mem_bucket_info(s, queue, range, ret, NULL);
 }
 
 static int mem_leaves(struct store *s, uint32_t queue, struct store_range range, uint64_t *ret,
@@ -790,6 +812,7 @@ static const struct store_ops mem_ops = {
     .purge = mem_purge,
     .vnode_info = mem_vnode_info,
     .leaves = mem_leaves,
+    .bucket_info = mem_bucket_info,
     .scrub = mem_scrub,
     .scrubbed = mem_scrubbed,
     .mark = mem_mark,

@@ -1,0 +1,43 @@
+/* bucket: named key spaces, as plain values.
+ *
+ * A key names its bucket by id. The ring holds the definitions, the next id and the ids of dropped
+ * buckets. An id is never used twice, so records of a dropped bucket cannot appear in a later one.
+ */
+#ifndef QUOIT_PROTO_BUCKET_H
+#define QUOIT_PROTO_BUCKET_H
+
+#include "proto/state.h"
+
+#define BUCKET_DEFAULT_NAME "default"
+
+enum bucket_kind {
+    BUCKET_LWW = 0 /* of two writes to a key, the later one wins */
+};
+
+struct bucket {
+    uint32_t id;
+    uint32_t kind;      /* enum bucket_kind, or one of a later version */
+    struct slice name;  /* borrowed */
+    uint64_t ttl_ms;    /* time to live of a put that names none; 0: for ever */
+    struct slice extra; /* packed fields that this version does not know */
+};
+
+/* A set of ids. */
+struct bucket_ids {
+    const uint32_t *ranges; /* [2 * n]: first and last id of each range; ascending */
+    size_t n;
+};
+
+/* True if the name has 1 to LIMIT_NAME_BYTES letters, digits, '-', '_' and '.', and begins with a
+ * letter or a digit. Such a name is safe in a shell, a URL and a metric's label. */
+bool bucket_name_is_valid(struct slice name);
+
+bool bucket_ids_have(struct bucket_ids ids, uint32_t id);
+/* True if `ids` has every id of `part`. In both, ranges must not touch each other. */
+bool bucket_ids_cover(struct bucket_ids ids, struct bucket_ids part);
+uint64_t bucket_ids_count(struct bucket_ids ids);
+/* Writes the set with one more id, which it must lack, to out[2 * (ids.n + 1)]. Ranges that touch
+ * are joined. */
+struct bucket_ids bucket_ids_add(struct bucket_ids ids, uint32_t id, uint32_t *out);
+
+#endif

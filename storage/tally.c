@@ -1,0 +1,129 @@
+/* tally: see tally.h.
+ *
+ * The list of buckets holds only those that have records, so a zone of the default bucket alone has
+ * an empty list and pays nothing for it. A bucket that finds the list full is not counted, and the
+ * list is partial until the zone is counted anew.
+ */
+#include "storage/tally.h"
+
+static uint64_t bytes_of(const struct key *key, const struct state *state)
+{
+    return key->partition.len + key->sort.len + state->value.len;
+}
+
+static bool is_expiring(const struct state *state)
+{
+    return state->expires_ms && !state->hollow;
+}
+
+/* ---- buckets ------------------------------------------------------------------------------- */
+
+/* Index of the first bucket whose id is not below `id`. */
+static uint32_t find_bucket(const struct store_buckets *b, uint32_t id)
+{
+    uint32_t low = 0, high = b->n;
+
+    while (low < high) {
+        uint32_t mid = low + (high - low) / 2;
+
+        if (b->list[mid].id < id)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+static void add_to_bucket(struct store_buckets *b, struct store_bucket more)
+{
+    uint32_t at = find_bucket(b, more.id);
+
+    if (at < b->n && b->list[at].id == more.id) {
+        b->list[at].n_records += more.n_records;
+        b->list[at].n_tombstones += more.n_tombstones;
+        b->list[at].n_bytes += more.n_bytes;
+    } else if (b->n == STORE_BUCKETS_MAX) {
+        b->is_partial = true;
+    } else {
+        memmove(&b->list[at + 1], &b->list[at], (b->n++ - at) * sizeof(b->list[0]));
+        b->list[at] = more;
+    }
+}
+
+/* In a partial list the record may never have been counted. */
+static uint64_t less(uint64_t count, uint64_t by)
+{
+    return count > by ? count - by : 0;
+}
+
+static void remove_from_bucket(struct store_buckets *b, const struct key *key,
+                               const struct state *state)
+{
+    uint32_t at = find_bucket(b, key->bucket);
+    struct store_bucket *bucket = &b->list[at];
+
+    if (at == b->n || bucket->id != key->bucket)
+        return;
+    bucket->n_records = less(bucket->n_records, 1);
+    bucket->n_tombstones = less(bucket->n_tombstones, state_is_gone(state));
+    bucket->n_bytes = less(bucket->n_bytes, bytes_of(key, state));
+    if (bucket->n_records == 0)
+        memmove(bucket, bucket + 1, (--b->n - at) * sizeof(*bucket));
+}
+
+void tally_join_buckets(struct store_buckets *buckets, const struct store_buckets *more)
+{
+    buckets->is_partial |= more->is_partial;
+    for (uint32_t i = 0; i < more->n; i++)
+        add_to_bucket(buckets, more->list[i]);
+}
+
+bool tally_has_any(const struct store_buckets *buckets, struct bucket_ids ids)
+{
+    for (uint32_t i = 0; i < buckets->n; i++)
+        if (bucket_ids_have(ids, buckets->list[i].id))
+            return true;
+    return buckets->is_partial && ids.n > 0;
+}
+
+/* ---- totals -------------------------------------------------------------------------------- */
+
+void tally_add(struct store_info *info, struct store_buckets *buckets, const struct key *key,
+               const struct state *state)
+{
+    info->n_records++;
+    info->n_tombstones += state_is_gone(state);
+    info->n_bytes += bytes_of(key, state);
+    if (version_compare(state->version, info->max_version) > 0)
+        info->max_version = state->version;
+    if (is_expiring(state) && (info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms))
+        info->first_end_ms = state->expires_ms;
+    if (buckets && key->bucket != BUCKET_DEFAULT)
+        add_to_bucket(buckets, (struct store_bucket){key->bucket, 1, state_is_gone(state),
+                                                     bytes_of(key, state)});
+}
+
+void tally_remove(struct store_info *info, struct store_buckets *buckets, const struct key *key,
+                  const struct state *state)
+{
+    info->n_records--;
+    info->n_tombstones -= state_is_gone(state);
+    info->n_bytes -= bytes_of(key, state);
+    info->n_expiring -= is_expiring(state);
+    if (buckets && key->bucket != BUCKET_DEFAULT)
+        remove_from_bucket(buckets, key, state);
+}
+
+void tally_join(struct store_info *info, const struct store_info *more)
+{
+    if (more->n_expiring > 0 && (info->n_expiring == 0 || more->first_end_ms < info->first_end_ms))
+        info->first_end_ms = more->first_end_ms;
+    if (more->n_expiring > 0 && (info->n_expiring == 0 || more->due_ms < info->due_ms))
+        info->due_ms = more->due_ms;
+    info->n_records += more->n_records;
+    info->n_tombstones += more->n_tombstones;
+    info->n_expiring += more->n_expiring;
+    info->n_bytes += more->n_bytes;
+    if (version_compare(more->max_version, info->max_version) > 0)
+        info->max_version = more->max_version;
+}

@@ -1,0 +1,21 @@
+/* tally: adds records to the counts of a range and takes them away again, in total and by bucket.
+ * Pure. */
+#ifndef QUOIT_STORAGE_TALLY_H
+#define QUOIT_STORAGE_TALLY_H
+
+#include "storage/store.h"
+
+/* Adds a record. Leaves due_ms to the caller. buckets may be NULL. */
+void tally_add(struct store_info *info, struct store_buckets *buckets, const struct key *key,
+               const struct state *state);
+/* Takes away a record that was added. max_version and the moments stay: they are bounds. */
+void tally_remove(struct store_info *info, struct store_buckets *buckets, const struct key *key,
+                  const struct state *state);
+/* Adds the counts of another range, except its lsn. */
+void tally_join(struct store_info *info, const struct store_info *more);
+void tally_join_buckets(struct store_buckets *buckets, const struct store_buckets *more);
+
+/* True if the counts may include records of one of these buckets. */
+bool tally_has_any(const struct store_buckets *buckets, struct bucket_ids ids);
+
+#endif
