@@ -75,9 +75,13 @@ data: /var/lib/quoit
 # memory, and may be raised at any start.
 #map-size: 64GiB
 
-# Least time for which the marker of a deletion is kept (on a full node only seconds). The marker is
+# Least time for which a deleted or expired record stays on disk (on a full node only seconds). It is
 # then removed once all replicas agree. Use the same value on all nodes.
 #purge-age: 10m
+
+# Time for which this node's clock must run without a jump, and agree with the other nodes, before
+# it lets expired records be removed from disk. A wrong clock would remove live ones.
+#clock-trust: 1h
 
 # Bytes per second at which stored records are read again and checked: 4KiB or more, or 0 for never.
 # By default all records in a day, at no more than 1MiB per second. Example:

@@ -426,6 +426,7 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_CLOCK:
         clock_judged(&w->clock, in->u.clock.right, in->u.clock.offset_ms, in->u.clock.behind_ms);
+        clock_witnessed(&w->clock, w->now_ms, in->u.clock.witnesses);
         break;
     case EVENT_UPROOTED:
         w->uprooted = in->u.uprooted.is_so;
@@ -554,8 +555,8 @@ struct worker *worker_new(const struct worker_config *config)
     w->software = blob_copy(config->software);
     if (!w->name || !w->software || init_tables(w) < 0 ||
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
-        floors_init(w) < 0 || purge_init(w, config->purge_age_ms) < 0 || fill_init(w) < 0 ||
-        tidy_init(w) < 0 || kept_init(w) < 0) {
+        floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
+        kept_init(w) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -618,13 +619,13 @@ void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret)
     *ret = w->purge->stats;
 }
 
-void worker_floors(const struct worker *w, uint32_t partition, uint64_t *ret_opened,
-                   uint64_t *ret_closed)
+void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,
+                   struct purge_floor *ret_closed)
 {
     const struct floor *f = floor_of(w, partition);
 
-    *ret_opened = f ? f->opened : 0;
-    *ret_closed = f ? f->closed : 0;
+    *ret_opened = f ? f->opened : (struct purge_floor){0};
+    *ret_closed = f ? f->closed : (struct purge_floor){0};
 }
 
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)

@@ -254,7 +254,8 @@ static bool announce(struct membership *m, struct membership_effects *out)
             (struct membership_effect){.type = MEMBERSHIP_CLOCK,
                                        .clock = {.right = m->clock.verdict == CLOCK_IS_RIGHT,
                                                  .offset_ms = m->clock.offset_ms,
-                                                 .behind_ms = m->clock.behind_ms}};
+                                                 .behind_ms = m->clock.behind_ms,
+                                                 .witnesses = m->clock.witnesses}};
         m->clock.told_ms = m->clock.offset_ms;
         m->clock.changed = false;
     }

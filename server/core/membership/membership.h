@@ -13,6 +13,7 @@
 #define QUOIT_CORE_MEMBERSHIP_H
 
 #include "server/core/seam/event.h"
+#include "server/core/value/clock.h"
 #include "server/core/value/ring.h"
 
 /* ---- parameters; the table of tests/sim/README.md shows what they lead to -------------------- */
@@ -147,7 +148,8 @@ struct membership_effect {
         bool right;         /* not ahead */
         int64_t offset_ms;  /* wall clock less monotonic clock: what was judged */
         uint64_t behind_ms; /* behind by at least this; 0: within the tolerance */
-    } clock;                /* CLOCK */
+        enum clock_witnesses witnesses;
+    } clock; /* CLOCK */
 };
 
 #define MEMBERSHIP_EFFECTS_MAX 64u

@@ -76,17 +76,19 @@ static bool has_moved(const struct membership *m)
     return by_ms > (int64_t)LIMIT_CLOCK_AHEAD_MS / 4 || by_ms < -(int64_t)LIMIT_CLOCK_AHEAD_MS / 4;
 }
 
-static void decide(struct membership *m, bool right, uint64_t behind_ms)
+static void decide(struct membership *m, bool right, uint64_t behind_ms,
+                   enum clock_witnesses witnesses)
 {
     enum clock_judgement verdict = right ? CLOCK_IS_RIGHT : CLOCK_IS_OFF;
     uint64_t more_ms = behind_ms > m->clock.behind_ms ? behind_ms - m->clock.behind_ms
                                                       : m->clock.behind_ms - behind_ms;
 
     if (m->clock.verdict == verdict && more_ms <= LIMIT_CLOCK_AHEAD_MS / 4 &&
-        !(right && has_moved(m)))
+        m->clock.witnesses == witnesses && !(right && has_moved(m)))
         return;
     m->clock.verdict = verdict;
     m->clock.behind_ms = behind_ms;
+    m->clock.witnesses = witnesses;
     m->clock.changed = true;
 }
 
@@ -112,6 +114,18 @@ static uint64_t agreed_behind(const struct membership *m, uint32_t n_said)
     return n_said / 2 < SAID_MAX ? most_ms[n_said / 2] : 0;
 }
 
+/* Judges by the readings of n_said of the n_there members that are there, among n_others. One
+ * reading that is ahead does not show which of the two clocks is wrong, so it confirms nothing. */
+static void decide_by_readings(struct membership *m, bool right, uint32_t n_said, uint32_t n_there,
+                               uint32_t n_others)
+{
+    uint64_t behind_ms = agreed_behind(m, n_said);
+    enum clock_witnesses witnesses = 2 * n_there >= n_others ? CLOCK_BY_MOST : CLOCK_BY_SOME;
+
+    decide(m, right, behind_ms,
+           right && (n_said > 1 || behind_ms == 0) ? witnesses : CLOCK_BY_NOBODY);
+}
+
 void clock_judge(struct membership *m)
 {
     uint32_t n_others = 0, n_there = 0, n_said = 0, n_behind = 0;
@@ -129,8 +143,9 @@ void clock_judge(struct membership *m)
         n_behind += is_fresh(m, n) && n->clock_behind;
     }
     if (n_said > 0 && n_said >= (n_there < MEMBERSHIP_CLOCK_SAID ? n_there : MEMBERSHIP_CLOCK_SAID))
-        decide(m, n_behind * 2 <= n_said, agreed_behind(m, n_said));
+        decide_by_readings(m, n_behind * 2 <= n_said, n_said, n_there, n_others);
     else if (m->clock.verdict != CLOCK_IS_OFF && n_there == 0 &&
              (n_others == 0 || m->now_ms - m->clock.stepped_ms >= MEMBERSHIP_CLOCK_ALONE_MS))
-        decide(m, true, m->clock.verdict == CLOCK_IS_RIGHT ? m->clock.behind_ms : 0);
+        decide(m, true, m->clock.verdict == CLOCK_IS_RIGHT ? m->clock.behind_ms : 0,
+               n_others == 0 ? CLOCK_BY_MOST : CLOCK_BY_NOBODY);
 }

@@ -89,6 +89,7 @@ struct membership {
             CLOCK_IS_OFF
         } verdict;
         uint64_t behind_ms;
+        enum clock_witnesses witnesses;
         int64_t offset_ms;   /* wall clock less monotonic clock */
         int64_t told_ms;     /* offset_ms as last announced */
         uint64_t stepped_ms; /* when the wall clock last jumped; at first, the start */

@@ -7,8 +7,8 @@
  * new ring, proposed to the register (register.h). A job therefore survives the restart of every
  * node and depends on no particular node. The rebalancer has five duties:
  *
- *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job. The node
- *              that gets the order proposes the ring for it.
+ *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job, or changes
+ *              a bucket. The node that gets the order proposes the ring for it.
  *   reports    This node reports the progress of the slots that it fills (fill.h) to the driver.
  *   driving    The driver is the voter with the lowest id among those that are up. It begins
  *              steps, marks filled slots READY, changes voters and ends the job, and combines all
@@ -51,7 +51,8 @@ enum rebalancer_order {
     ORDER_LIMIT, /* LIMIT, LEAST, SLOTS: set that field of struct wire_job_bounds */
     ORDER_LEAST,
     ORDER_SLOTS,
-    ORDER_LEVEL /* raise the level of the cluster */
+    ORDER_LEVEL, /* raise the level of the cluster */
+    ORDER_BUCKET /* find, create, set or drop a bucket */
 };
 
 struct rebalancer_event {
@@ -88,6 +89,7 @@ struct rebalancer_event {
             struct slice by;         /* COMMIT: who made it; at most LIMIT_JOB_BY_BYTES */
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
+            struct wire_bucket_request bucket; /* BUCKET; its name is valid, and borrowed */
         } order;
     } u;
 };
@@ -121,7 +123,7 @@ struct rebalancer_effect {
                                             -ERR_NO_QUORUM (nothing was changed),
                                             -ERR_UNKNOWN_OUTCOME, -ERR_OVERLOADED (another order
                                             is under way), -ERR_LEVEL (lower than the ring's, or
-                                            higher than this program knows) */
+                                            higher than this program knows), or as buckets_judge */
     const char *why;           /* DONE: a sentence, or NULL; lives until the next step */
     uint32_t job;              /* DONE: number of the job */
 };

@@ -111,8 +111,11 @@ struct rebalancer_order_held {
     uint64_t epoch;    /* COMMIT, LEVEL: of the proposed ring; 0: none yet */
     struct buf ring;   /* COMMIT: the ring to propose, packed */
     struct buf text;
-    bool is_unknown; /* an attempt may yet be decided */
-    bool has_looked; /* the register has been read since the order came */
+    struct wire_bucket_request bucket; /* BUCKET; its name lies in bucket_name */
+    uint8_t bucket_name[LIMIT_NAME_BYTES];
+    uint32_t bucket_id; /* BUCKET: the one that the last proposal concerns */
+    bool is_unknown;    /* an attempt may yet be decided */
+    bool has_looked;    /* the register has been read since the order came */
     char why[512];
 };
 

@@ -25,8 +25,13 @@
  *
  * LEVEL is recomputed like PAUSE. It is proposed only once all members of the served ring have
  * marked their directories (rebalancer_level.c).
+ *
+ * BUCKET is recomputed too. Any outcome without a change is told only after the register was read:
+ * the bucket may have just been made or changed through another node.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
+
+#include "server/core/value/buckets.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -170,15 +175,19 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
         return has_bounds(job, new_bounds(o, job->bounds)) && !wire_job_has_ended(job);
     case ORDER_COMMIT:
     case ORDER_LEVEL:
+    case ORDER_BUCKET:
         break;
     }
     return false;
 }
 
-static void edit_ring(struct job_edit *edit, const struct rebalancer *r)
+/* 0 or -ERR_NO_MEMORY. */
+static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 {
-    const struct rebalancer_order_held *o = &r->order;
+    struct rebalancer_order_held *o = &r->order;
 
+    if (o->order == ORDER_BUCKET)
+        return buckets_change(&edit->next, &o->bucket, edit->arena, &o->bucket_id);
     if (o->order == ORDER_LEVEL)
         edit->next.level = o->value;
     else if (sets_bound(o))
@@ -187,6 +196,7 @@ static void edit_ring(struct job_edit *edit, const struct rebalancer *r)
         job_cancel(edit, r->up);
     else
         job_set_state(edit, o->order == ORDER_PAUSE ? JOB_PAUSED : JOB_RUNNING);
+    return 0;
 }
 
 static uint64_t ask_until_ms(const struct rebalancer *r)
@@ -200,26 +210,23 @@ static void put_edited(struct rebalancer *r)
     struct arena arena;
 
     arena_init(&arena, JOB_ARENA_BUDGET);
-    if (job_open(&edit, r->ring, &arena) < 0) {
-        finish(r, -ERR_NO_MEMORY, NULL);
+    if (job_open(&edit, r->ring, &arena) == 0 && edit_ring(&edit, r) == 0 &&
+        put_ring(r, PUT_ORDER, job_close(&edit), ask_until_ms(r))) {
+        order_move(&r->order, ORDER_ASKED);
+        r->order.epoch = edit.next.epoch;
     } else {
-        edit_ring(&edit, r);
-        if (put_ring(r, PUT_ORDER, job_close(&edit), ask_until_ms(r))) {
-            order_move(&r->order, ORDER_ASKED);
-            r->order.epoch = edit.next.epoch;
-        } else {
-            finish(r, -ERR_NO_MEMORY, NULL);
-        }
+        finish(r, -ERR_NO_MEMORY, NULL);
     }
     arena_deinit(&arena);
 }
 
-static void look_again(struct rebalancer *r)
+/* Ends the order with this outcome, once the register has shown that the served ring is current. */
+static void look_again(struct rebalancer *r, int error, const char *why)
 {
     if (!put_is_free(r))
         return; /* busy, or the current ring is about to be served here */
     if (r->order.has_looked && ring_epoch(r->ring) >= r->put.wait_epoch) {
-        finish(r, -ERR_NO_JOB, NULL);
+        finish(r, error, why);
         return;
     }
     put_read(r);
@@ -237,7 +244,7 @@ static void change_job(struct rebalancer *r)
     else if (job && wire_job_has_ended(job))
         finish(r, -ERR_NO_JOB, NULL);
     else if (!job)
-        look_again(r);
+        look_again(r, -ERR_NO_JOB, NULL);
     else if (job->state == JOB_CANCELLING && !sets_bound(&r->order))
         finish(r, -ERR_REFUSED, "the job is being cancelled");
     else if (put_is_free(r))
@@ -259,6 +266,30 @@ static bool judge_level(struct rebalancer *r)
 static void change_level(struct rebalancer *r)
 {
     if (!judge_level(r) && level_is_marked(r) && put_is_free(r))
+        put_edited(r);
+}
+
+static void begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
+{
+    struct slice name = order->bucket.name;
+
+    assert(bucket_name_is_valid(name));
+    o->bucket = *order;
+    o->bucket.bucket.name = slice_of(memcpy(o->bucket_name, name.data, name.len), name.len);
+}
+
+static void change_bucket(struct rebalancer *r)
+{
+    struct rebalancer_order_held *o = &r->order;
+    const char *why = NULL;
+    int rc;
+
+    if (o->is_unknown) /* a proposal may have won: a later bucket of that name is another one */
+        o->bucket.bucket.id = o->bucket_id;
+    rc = buckets_judge(ring_wire(r->ring), &o->bucket, &why);
+    if (rc != BUCKETS_TO_CHANGE)
+        look_again(r, rc, why);
+    else if (put_is_free(r))
         put_edited(r);
 }
 
@@ -296,6 +327,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = refuse_slots(o);
     else if (o->order == ORDER_LEVEL)
         rc = level_begin(r);
+    else if (o->order == ORDER_BUCKET)
+        begin_bucket(o, &in->u.order.bucket);
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else
@@ -378,6 +411,8 @@ void orders_go_on(struct rebalancer *r)
         give_up(r);
     } else if (o->phase == ORDER_WAITING && o->order == ORDER_LEVEL) {
         change_level(r);
+    } else if (o->phase == ORDER_WAITING && o->order == ORDER_BUCKET) {
+        change_bucket(r);
     } else if (o->phase == ORDER_WAITING && o->order != ORDER_COMMIT) {
         change_job(r);
     } else if (o->phase == ORDER_WAITING && put_is_free(r)) {

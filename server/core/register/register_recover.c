@@ -13,7 +13,8 @@
  * surviving node, and the recovered ring contradicts that move.
  *
  * A node with such a later ring adopts the recovered one only if no number goes backward
- * (ring_next.c). So next_incarnation, the fence versions and the job number all jump ahead. The
+ * (ring_next.c). So next_incarnation, the fence versions, the job number and the next bucket id all
+ * jump ahead. The
  * incarnations of slots do not: a node that knows of a later holder refuses the ring and keeps its
  * data. In that case recovery ran on the wrong node. It must be repeated on a node that has the
  * later ring, until the other nodes follow. Each repetition makes the numbers jump again, and past
@@ -28,7 +29,9 @@
  */
 #include "server/core/register/register_recover.h"
 
+#include "proto/level.h"
 #include "server/core/register/register_facts.h"
+#include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 
 #include <stdlib.h>
@@ -152,6 +155,11 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
         r = halt_moves(ring, arena);
     ring->epoch += (uint64_t)jumps * REGISTER_RECOVER_EPOCHS;
     ring->next_incarnation += jumps * REGISTER_RECOVER_INCARNATIONS;
+    if (ring->level >= LEVEL_BUCKETS) {
+        uint64_t next = buckets_next_id(ring) + (uint64_t)jumps * REGISTER_RECOVER_BUCKETS;
+
+        ring->next_bucket = next < UINT32_MAX ? (uint32_t)next : UINT32_MAX;
+    }
     ring->voters = voter;
     ring->n_voters = 1;
     return r < 0 ? r : raise_job(ring, jumps, wall_ms, arena);

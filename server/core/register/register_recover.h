@@ -14,6 +14,8 @@
 /* Fence versions that one jump skips. One ring can end a step of a partition and begin the next,
  * and each of the two may raise the fence version. */
 #define REGISTER_RECOVER_FENCES (2 * REGISTER_RECOVER_EPOCHS)
+/* Ids of buckets that one jump skips: each ring may have made one bucket. */
+#define REGISTER_RECOVER_BUCKETS REGISTER_RECOVER_EPOCHS
 /* Incarnations that one jump skips: each ring may begin one step in every partition. */
 #define REGISTER_RECOVER_INCARNATIONS ((uint64_t)LIMIT_PARTITIONS_MAX * REGISTER_RECOVER_EPOCHS)
 

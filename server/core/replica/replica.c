@@ -23,6 +23,9 @@
  * store reads when it takes the operation. A write-back names a slot that holds its record. If the
  * floor refuses it, the record is fetched from that slot, and the reply is NOT_YET meanwhile.
  *
+ * A dropped bucket is refused, also after the read: its records may be gone here already, and a
+ * coordinator with an older ring must not take that for an answer.
+ *
  * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
  */
@@ -82,7 +85,6 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
     p->token = 0;
     p->source = 0;
     p->fills = use_of(msg) == USE_FILL;
-    p->deleted_hlc = 0;
     p->gated_bytes = 0;
     list_init(&p->gated);
     w->pendings_used++;
@@ -259,6 +261,23 @@ int pending_check(const struct worker *w, const struct pending *p)
     return err;
 }
 
+/* The bucket that a client's request is about; the default one for other requests. */
+static uint32_t bucket_of(const struct wire_peer *msg)
+{
+    return msg->type == PEER_GET    ? msg->u.get.key.bucket
+           : msg->type == PEER_PUT  ? msg->u.put.key.bucket
+           : msg->type == PEER_SCAN ? msg->u.scan.bucket
+                                    : BUCKET_DEFAULT;
+}
+
+/* 0, or the error to reply with to a get or a scan whose read has ended with `error`. */
+static int check_read(const struct worker *w, const struct pending *p, int error)
+{
+    if (ring_has_dropped(w->ring, p->bucket))
+        return ERR_UNKNOWN_BUCKET;
+    return error ? -error : replica_check(w, &p->replica, USE_READ);
+}
+
 /* Refuses the request, and returns false, unless the key's token lies in the partition that it
  * names. A record stored elsewhere could not be found again. */
 static bool token_belongs(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -289,6 +308,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
         return;
     }
     p->token = token;
+    p->bucket = key->bucket;
     p->until_ms = until_ms;
     e = worker_emit(out, EFFECT_GET);
     e->u.get.cookie = pending_cookie(w, p);
@@ -344,10 +364,10 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     p->token = token;
     p->until_ms = until_ms;
     p->source = msg->u.put.source;
-    p->version = state->version;
+    p->header = *state;
+    p->header.value = (struct slice){0};
     p->counts = !is_filling(w, &msg->replica);
-    p->deleted_hlc = state->deleted ? state->version.hlc : 0;
-    if (p->source && floor && state->version.hlc <= floor->opened) {
+    if (p->source && floor && state->version.hlc <= floor->opened.hlc) {
         p->bytes = store_key_of(p->token, &msg->u.put.key);
         if (!p->bytes) {
             pending_refuse(w, p, ERR_NO_MEMORY, out);
@@ -363,7 +383,7 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     e->u.store.owner = owner;
     e->u.store.heal = false;
     e->u.store.needed = msg->u.put.needed;
-    e->u.store.floor = floor ? &floor->opened : NULL;
+    e->u.store.floor = floor ? &floor->opened.hlc : NULL;
     e->u.store.until_ms = until_ms;
 }
 
@@ -378,6 +398,7 @@ static void recv_scan(struct worker *w, struct addr from, const struct wire_peer
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
     }
+    p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;
     e = worker_emit(out, EFFECT_SCAN);
     e->u.scan.cookie = pending_cookie(w, p);
@@ -401,6 +422,8 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
         err = ERR_SHUTTING_DOWN;
     if (!err && !knows_filling(w, msg))
         err = ERR_NOT_YET;
+    if (!err && ring_has_dropped(w->ring, bucket_of(msg)))
+        err = ERR_UNKNOWN_BUCKET;
     if (err) {
         replica_refuse(w, from, msg, err, out);
         return;
@@ -569,7 +592,7 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
 
     if (!p)
         return;
-    err = in->u.got.error ? -in->u.got.error : replica_check(w, &p->replica, USE_READ);
+    err = check_read(w, p, in->u.got.error);
     if (err == ERR_CORRUPT) {
         heal_token(w, p->token);
         tell_damaged(w, p, out);
@@ -611,7 +634,7 @@ void replica_scanned(struct worker *w, const struct event *in, struct effects *o
         replica_purge_scanned(w, p, in, out);
         return;
     }
-    err = in->u.scanned.error ? -in->u.scanned.error : replica_check(w, &p->replica, USE_READ);
+    err = check_read(w, p, in->u.scanned.error);
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)
         heal_record(w, slice_of(page->cursor, page->cursor_len));
     if (err == ERR_CORRUPT)
@@ -637,7 +660,7 @@ void replica_scanned(struct worker *w, const struct event *in, struct effects *o
         pending_answer(w, p, &reply, page->lsn, out);
 }
 
-/* Handles a write-back that the opened floor refused. A tombstone at or below the closed floor
+/* Handles a write-back that the opened floor refused. A record that the closed floor forgets
  * counts as held. Any other record is fetched from its source, and the reply is NOT_YET. True: that
  * reply has been sent. False: the caller sends *reply. */
 static bool answer_below_floor(struct worker *w, struct pending *p, struct wire_peer *reply,
@@ -645,7 +668,7 @@ static bool answer_below_floor(struct worker *w, struct pending *p, struct wire_
 {
     if (!p->source || !p->bytes)
         return false;
-    if (p->deleted_hlc && p->deleted_hlc <= floor_closed(w, p->replica.partition)) {
+    if (purge_floor_forgets(floor_closed(w, p->replica.partition), &p->header)) {
         reply->u.put_reply.outcome = OUTCOME_DUPLICATE;
         return false;
     }
@@ -700,7 +723,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         return;
     }
     if (done->outcome == OUTCOME_STORED && p->counts)
-        kept_note(w, &p->replica, p->token, p->version);
+        kept_note(w, &p->replica, p->token, p->header.version);
     if (replica_check(w, &p->replica, USE_WRITE)) {
         /* The write is stored, but we no longer answer for this slot. A refusal would be wrong, so
          * nothing is sent, except to a sibling that relayed it and must free its entry. */
@@ -714,9 +737,10 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     replica_reply_init(w, &reply, PEER_PUT_REPLY, p->id, &p->replica, 0);
     reply.u.put_reply.outcome = done->outcome;
     reply.u.put_reply.version = done->version;
-    if (done->outcome == OUTCOME_SUPERSEDED && kept_has(w, &p->replica, p->token, p->version)) {
+    if (done->outcome == OUTCOME_SUPERSEDED &&
+        kept_has(w, &p->replica, p->token, p->header.version)) {
         reply.u.put_reply.outcome = OUTCOME_DUPLICATE;
-        reply.u.put_reply.version = p->version;
+        reply.u.put_reply.version = p->header.version;
     }
     if (done->outcome == OUTCOME_SUPERSEDED_FLOOR && answer_below_floor(w, p, &reply, out))
         return;

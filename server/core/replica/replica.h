@@ -35,8 +35,8 @@ struct pending {
     /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE: the request. Gated: the
      * bytes of the reply. */
     struct blob *bytes;
-    struct version version; /* PUT */
-    uint64_t deleted_hlc;   /* PUT of a tombstone: its version's clock; else 0 */
+    struct state header;    /* PUT: its state without the value */
+    uint32_t bucket;        /* GET, BRIEF, SCAN */
     bool counts;            /* PUT: the slot was not joining when it came */
     bool fills;             /* COMPARE, PULL, FILL: on behalf of a fill */
     uint32_t source;        /* PUT, write-back: 1 + a slot that holds the record; else 0 */

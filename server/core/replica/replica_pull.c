@@ -20,7 +20,7 @@
 struct pull_job {
     struct blob *blob; /* in which it lies */
     uint32_t slot, quiet_ms, bytes_max;
-    bool deletions;             /* send only tombstones */
+    bool deletions;             /* send only records without a value */
     uint32_t at, end, n_leaves; /* leaves at .. end - 1 are being scanned */
     struct place after, until, looked;
     const uint32_t *leaves;
@@ -32,7 +32,7 @@ struct pull_job {
     struct buf bytes;
     size_t size; /* of keys and values in it */
     uint64_t lsn;
-    uint64_t closed; /* our purge floor */
+    struct purge_floor closed; /* our purge floor */
     bool young, damaged;
 };
 
@@ -284,8 +284,8 @@ static int read_page(struct worker *w, struct pull_job *job, const struct store_
         *ret = PAGE_FULL;
         if (job->n_records == PULL_RECORDS_MAX || job->n_looked == PULL_LOOKED_MAX)
             return 0;
-        wanted = !floor_hides(job->closed, &r->state) && is_wanted(job, r) &&
-                 (r->state.deleted || !job->deletions);
+        wanted = !floor_hides(w, job->closed, r) && is_wanted(job, r) &&
+                 (state_is_gone(&r->state) || !job->deletions);
         if (wanted && !young && !has_room(job, r))
             return 0;
         job->n_looked++;

@@ -10,8 +10,8 @@
  * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
  * those would enter without showing in the list or the count.
  *
- * In digests of records, tombstones at or below the closed floor count as absent, because one slot
- * may have removed them and another not yet.
+ * In digests of records, those that floor_hides count as absent, because one slot may have removed
+ * them and another not yet.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -26,7 +26,8 @@
 
 /* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
-    uint64_t floor, closed, entered;
+    uint64_t floor, entered; /* floor: its clock */
+    struct purge_floor closed;
     uint64_t lsn;
     uint32_t n, at;     /* number of leaves (0: all, from the tree), and the one being read */
     uint32_t n_looked;  /* since the last rest */
@@ -103,9 +104,9 @@ void replica_purge_leaves(struct worker *w, struct pending *p, const struct even
            in->u.leaves.lsn, out);
 }
 
-static void count(struct purge_ask *ask, const struct wire_record *r)
+static void count(const struct worker *w, struct purge_ask *ask, const struct wire_record *r)
 {
-    if (r->state.version.hlc <= ask->floor && !floor_hides(ask->closed, &r->state))
+    if (r->state.version.hlc <= ask->floor && !floor_hides(w, ask->closed, r))
         ask->digests[ask->at] ^= merge_digest(&r->key, &r->state);
 }
 
@@ -123,7 +124,7 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
         return;
     }
     for (size_t i = 0; i < page->n; i++)
-        count(ask, &page->items[i]);
+        count(w, ask, &page->items[i]);
     ask->lsn = page->lsn > ask->lsn ? page->lsn : ask->lsn;
     ask->n_looked += (uint32_t)page->n;
     place_set(&ask->after,
@@ -174,9 +175,9 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
     /* A floor in the future would make all puts be stamped anew. A clock known to be behind is
      * allowed for: otherwise no partition of its node would ever be purged. */
     if (msg->u.purge.step == PURGE_OPEN &&
-        version_wall_ms(msg->u.purge.floor) > w->wall_ms + w->clock.behind_ms)
+        version_wall_ms(msg->u.purge.floor.hlc) > w->wall_ms + w->clock.behind_ms)
         return ERR_CLOCK;
-    if (msg->u.purge.step != PURGE_OPEN && msg->u.purge.floor > f->opened)
+    if (msg->u.purge.step != PURGE_OPEN && !purge_floor_covers(f->opened, msg->u.purge.floor))
         return ERR_BAD_REQUEST;
     if (msg->u.purge.step == PURGE_LIST && is_taking_in(w, msg->replica.partition))
         return ERR_NOT_YET;
@@ -218,7 +219,7 @@ void replica_purge(struct worker *w, struct addr from, const struct wire_peer *m
                    uint64_t until_ms, struct effects *out)
 {
     int err = check_step(w, msg);
-    struct purge_ask ask = {.floor = msg->u.purge.floor,
+    struct purge_ask ask = {.floor = msg->u.purge.floor.hlc,
                             .closed = floor_closed(w, msg->replica.partition),
                             .n = (uint32_t)msg->u.purge.n_leaves};
     struct pending *p;

@@ -76,6 +76,20 @@ static const char *scan_wrong(const struct worker *w, const struct wire_request 
     return NULL;
 }
 
+/* 0, or why our ring does not allow the request. A client with a newer ring may know of a bucket or
+ * a level that we have not heard of yet. */
+static int ring_refusal(const struct worker *w, const struct wire_request *req)
+{
+    bool is_behind = req->ring_epoch > ring_epoch(w->ring);
+
+    if (!ring_has_bucket(w->ring, req->key.bucket))
+        return is_behind && !ring_has_dropped(w->ring, req->key.bucket) ? ERR_NOT_YET
+                                                                        : ERR_UNKNOWN_BUCKET;
+    if (worker_lacks_level(w->ring, req))
+        return is_behind ? ERR_NOT_YET : ERR_LEVEL_LOW;
+    return 0;
+}
+
 /* 0, or the error with which the request is refused before an operation is made. */
 static int request_refusal(const struct worker *w, const struct wire_request *req,
                            const char **ret_text)
@@ -84,11 +98,9 @@ static int request_refusal(const struct worker *w, const struct wire_request *re
         return ERR_SHUTTING_DOWN;
     if (!w->ring)
         return ERR_NOT_READY;
-    if (req->op == OP_SCAN) {
+    if (req->op == OP_SCAN)
         *ret_text = scan_wrong(w, req);
-        return *ret_text ? ERR_BAD_REQUEST : 0;
-    }
-    return ring_has_bucket(w->ring, req->key.bucket) ? 0 : ERR_UNKNOWN_BUCKET;
+    return *ret_text ? ERR_BAD_REQUEST : ring_refusal(w, req);
 }
 
 static bool overloaded(struct worker *w, const struct wire_request *req)
@@ -157,6 +169,13 @@ static void op_begin(struct worker *w, struct op *op, struct effects *out)
         put_start(w, op, out);
 }
 
+static void take_life(const struct worker *w, struct op *op, const struct wire_life *life)
+{
+    op->state.expires_ms = life->expires_ms;
+    op->ttl_ms =
+        wire_life_is_set(life) ? life->ttl_ms : ring_bucket_ttl_ms(w->ring, op->key.bucket);
+}
+
 static void start_data(struct worker *w, uint64_t conn, const struct wire_request *req,
                        uint64_t waited_ms, struct effects *out)
 {
@@ -183,6 +202,9 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
     op->seen = req->hlc;
     op->until = req->until ? req->until : UINT64_MAX;
     op->key.bucket = req->key.bucket;
+    op->ttl_ms = 0;
+    if (req->op == OP_PUT)
+        take_life(w, op, &req->u.life);
     op->entry.n_slots = 0;
     if (op_keep_bytes(w, op, req) < 0) {
         op_reply_error(w, op, ERR_NO_MEMORY, out);

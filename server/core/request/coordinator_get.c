@@ -5,7 +5,7 @@
  *   READ    ask one slot for the value, the others for their version only
  *   FETCH   if the slot with the newest version did not send the value, ask it for the value
  *   BACK    if the slots disagree, write the newest state back until W slots hold it
- *   reply   with the value, or "not found" if the key is absent or deleted
+ *   reply   with the value, or "not found" if the key is absent, deleted or expired (expiry.h)
  *
  * Why versions suffice: equal versions are the same write, and a record's checksum is verified when
  * it is read.
@@ -20,6 +20,7 @@
  * purged (get_contradiction), a newer write that arrives during the write-back (get_recv), a slow
  * fetch (get_review_fetch).
  */
+#include "server/core/request/expiry.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/write_back.h"
 
@@ -53,19 +54,39 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
 
 /* ---- replying ------------------------------------------------------------------------------ */
 
+/* True if a slot has dropped the value of this version, or has a floor that forgets it. */
+static bool get_is_gone(const struct op *op, const struct state *state)
+{
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        const struct quorum_answer *a = &op->slots[i].answer;
+
+        if (a->answered && (a->absent ? purge_floor_forgets(a->floor, state)
+                                      : a->hollow && !version_compare(a->version, state->version)))
+            return true;
+    }
+    return state->hollow;
+}
+
 /* Replies with a state that `replicas` slots hold. state may borrow from the current event. */
 static void get_reply(struct worker *w, struct op *op, const struct state *state, uint32_t replicas,
                       struct effects *out)
 {
     struct wire_response res = {.type = RESULT_GET};
+    struct wire_get_result *get = &res.u.get;
 
-    res.u.get.replicas = replicas;
-    if (state->kind != STATE_NONE) {
-        res.u.get.found = !state->deleted;
-        res.u.get.version = state->version;
-        if (!state->deleted)
-            res.u.get.value = state->value;
+    get->replicas = replicas;
+    get->version = state->version;
+    get->found = state->kind != STATE_NONE && !state->deleted;
+    if (state->expires_ms) {
+        if (!get_is_gone(op, state) && !expiry_left_ms(w, op, state->expires_ms, &get->ttl_ms)) {
+            expiry_refuse(w, op, out);
+            return;
+        }
+        get->found = get->ttl_ms > 0;
+        get->expires_ms = get->found ? state->expires_ms : 0;
     }
+    if (get->found)
+        get->value = state->value;
     op_reply(w, op, &res, out);
 }
 
@@ -197,6 +218,22 @@ static void get_contradiction(struct worker *w, struct op *op, struct effects *o
     get_again(w, op, out);
 }
 
+/* The newest record lies at or below the floor of a slot that lacks it. That is no contradiction if
+ * it has expired: a slot that was just filled may have the floor's clock before its moment. */
+static void get_decide_dead(struct worker *w, struct op *op, const struct quorum_answer *newest,
+                            const struct quorum_view *view, struct effects *out)
+{
+    bool is_gone = quorum_is_gone(newest, view->floor);
+    uint64_t left_ms = 1;
+
+    if (!is_gone && newest->expires_ms && !expiry_left_ms(w, op, newest->expires_ms, &left_ms))
+        expiry_refuse(w, op, out);
+    else if (is_gone || left_ms == 0)
+        get_reply(w, op, &(struct state){0}, view->n_answered, out);
+    else
+        get_contradiction(w, op, out);
+}
+
 /* The whole state of the version that `answer` names, or NULL if it is not at hand. */
 static const struct state *get_state_of(const struct op *op, const struct quorum_answer *answer,
                                         const struct state *fresh)
@@ -281,11 +318,11 @@ static void get_decide_read(struct worker *w, struct op *op, const struct state 
     view = quorum_merge(answers, op->entry.n_slots);
     if (view.n_answered < op->need)
         return;
-    if (view.newest >= 0 && view.dead && !answers[view.newest].deleted) {
-        get_contradiction(w, op, out);
+    if (view.newest >= 0 && view.dead) {
+        get_decide_dead(w, op, &answers[view.newest], &view, out);
         return;
     }
-    if (view.newest < 0 || view.dead) {
+    if (view.newest < 0) {
         get_reply(w, op, &(struct state){0}, view.n_answered, out);
         return;
     }
@@ -334,6 +371,8 @@ static void get_take(struct op *op, uint32_t slot, const struct wire_peer *msg)
     }
     a->version = msg->u.get_reply.state.version;
     a->deleted = msg->u.get_reply.state.deleted;
+    a->hollow = msg->u.get_reply.state.hollow;
+    a->expires_ms = msg->u.get_reply.state.expires_ms;
 }
 
 static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,

@@ -40,7 +40,7 @@
  * record is in the way, the refusal names the version that the write would have needed, so that the
  * client can allow it: a poisoned key stays writable for that client too.
  */
-#include "server/core/request/op.h"
+#include "server/core/request/expiry.h"
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
@@ -174,6 +174,10 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
         op_reply_error(w, op, ERR_DEADLINE, out);
         return;
     }
+    if (op->ttl_ms && !expiry_stamp(w, op)) {
+        expiry_refuse(w, op, out);
+        return;
+    }
     list_remove(&op->stamping);
     if (!put_has_quorum(w, op)) { /* the quorum may have gone during the wait for the clock */
         op_reply_error(w, op, ERR_NO_QUORUM, out);
@@ -263,6 +267,7 @@ static void put_reply(struct worker *w, struct op *op, uint32_t acks, struct eff
 
     res.u.write.version = op->state.version;
     res.u.write.replicas = acks;
+    res.u.write.expires_ms = op->state.expires_ms;
     op_reply(w, op, &res, out);
 }
 

@@ -4,13 +4,14 @@
  * which one of these pages breaks off, all records of the W slots are known. The reply holds the
  * newest version of each key up to there, and its cursor stands after the last key examined.
  *
- * Tombstones are left out. A live record that is absent from another slot's page, and not above
+ * Tombstones, expired records and the records of other buckets are left out, after the merge.
+ * A live record that is absent from another slot's page, and not above
  * that slot's closed purge floor, is a contradiction, handled as in a get. The merged page has the
  * same limits as a slot's page (bytes, records), so it fits a frame whatever the replicas send. A
  * scan writes nothing back: it is for export and comparison, and each key by itself is as fresh as
  * a quorum get that started with the page.
  */
-#include "server/core/request/op.h"
+#include "server/core/request/expiry.h"
 #include "server/core/value/records.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -30,6 +31,7 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
     msg.type = PEER_SCAN;
     msg.u.scan.cursor = op->cursor;
     msg.u.scan.page_bytes = scan_page_bytes(op);
+    msg.u.scan.bucket = op->key.bucket;
     op_ask(w, op, slot, &msg, out);
 }
 
@@ -63,6 +65,7 @@ struct scan_merge {
     size_t n_out, bytes_out;
     struct scan_head last; /* last key looked at */
     bool dead;             /* a live record lies below the floor of a page that lacks it */
+    bool unjudged;         /* a record has a moment, and this node has no time to go by */
     bool cut;              /* the page ended before the partition did */
 };
 
@@ -105,29 +108,45 @@ static int merge_least(const struct scan_merge *m)
     return least;
 }
 
+/* True if a reader gets the record's value. */
+static bool merge_is_live(struct scan_merge *m, const struct state *state, struct purge_floor floor)
+{
+    uint64_t left_ms = 0;
+
+    if (!state->expires_ms)
+        return !state->deleted;
+    if (state->hollow || purge_floor_forgets(floor, state))
+        return false;
+    m->unjudged |= !expiry_left_ms(m->w, m->op, state->expires_ms, &left_ms);
+    return left_ms > 0;
+}
+
 /* Takes the least key from all heads that have it; the newest version goes out. */
 static void merge_take(struct scan_merge *m, int least)
 {
     const struct wire_record *newest = NULL;
-    uint64_t floor = 0; /* highest floor of the slots that lack the key */
+    struct purge_floor floor = {0}; /* highest floor of the slots that lack the key */
 
     m->last = m->heads[least];
     for (uint32_t i = 0; i < m->op->entry.n_slots; i++) {
         struct scan_head *head = &m->heads[i];
+        int order;
 
         if (!head->record || head_compare(head, &m->last) != 0) {
-            if (m->op->slots[i].phase == PHASE_DONE && m->op->scans[i].floor > floor)
-                floor = m->op->scans[i].floor;
+            if (m->op->slots[i].phase == PHASE_DONE)
+                floor = purge_floor_max(floor, m->op->scans[i].floor);
             continue;
         }
-        if (!newest || version_compare(head->record->state.version, newest->state.version) > 0)
+        order = newest ? version_compare(head->record->state.version, newest->state.version) : 1;
+        if (order > 0 || (order == 0 && head->record->state.hollow))
             newest = head->record;
         merge_advance(m, i);
     }
-    if (!newest || newest->state.deleted)
+    if (!newest || newest->key.bucket != m->op->key.bucket ||
+        !merge_is_live(m, &newest->state, floor))
         return;
-    m->dead |= newest->state.version.hlc <= floor;
-    if (newest->state.version.hlc > floor) {
+    m->dead |= newest->state.version.hlc <= floor.hlc;
+    if (newest->state.version.hlc > floor.hlc) {
         m->out[m->n_out++] = *newest;
         m->bytes_out += record_bytes(newest);
     }
@@ -187,6 +206,10 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
     worker_bury(w, records);
     m.out = (struct wire_record *)(((uintptr_t)records->data + 15) & ~(uintptr_t)15);
     merge_run(&m);
+    if (m.unjudged) {
+        expiry_refuse(w, op, out);
+        return;
+    }
     if (m.dead) {
         scan_contradiction(w, op, out);
         return;

@@ -247,6 +247,8 @@ static int refusal_weight(int err)
     switch (err) {
     case 0:
         return 0;
+    case ERR_UNKNOWN_BUCKET:
+        return 6;
     case ERR_NO_SPACE:
         return 5;
     case ERR_CORRUPT:

@@ -87,7 +87,8 @@ struct scan_answer {
     struct blob *blob; /* holds records and their bytes */
     const struct wire_record *records;
     size_t n;
-    uint64_t floor; /* closed purge floor: keys absent from the page are deleted up to it */
+    struct purge_floor
+        floor; /* closed purge floor: keys absent from the page are deleted up to it */
     bool more;
 };
 
@@ -120,6 +121,7 @@ struct op {
     bool have_state;    /* get: `state` holds the newest whole state that was kept */
     uint64_t seen;      /* put: the highest time that the client knows of */
     uint64_t until;     /* put: highest version time allowed, by our clock; UINT64_MAX: any */
+    uint64_t ttl_ms;    /* put: time to live, from its stamp on; 0: none, or state has a moment */
     struct state state; /* put: what is written; get: newest full state known */
     struct blob *value; /* get: holds state.value */
     struct scan_answer scans[LIMIT_SLOTS_MAX];

@@ -28,6 +28,7 @@
 #define QUOIT_CORE_EVENT_H
 
 #include "proto/wire.h"
+#include "server/core/value/clock.h"
 #include "storage/store.h"
 
 struct ring;
@@ -118,6 +119,7 @@ struct event {
             bool right;
             int64_t offset_ms;
             uint64_t behind_ms;
+            enum clock_witnesses witnesses;
         } clock;
         struct {
             bool is_so;
@@ -173,7 +175,7 @@ enum effect_type {
     EFFECT_SCAN,      /* read a page -> EVENT_SCANNED */
     EFFECT_LEAVES,    /* read leaves of the hash tree -> EVENT_LEAVES */
     EFFECT_INFO,      /* count the records of a range -> EVENT_INFO */
-    EFFECT_PURGE,     /* remove tombstones for good -> EVENT_STORED */
+    EFFECT_PURGE,     /* remove what is deleted, expired or dropped -> EVENT_STORED */
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
     EFFECT_FILLING,   /* report the progress of a slot's filling to control */
     EFFECT_LOAD,      /* merge many records in one piece -> EVENT_STORED */
@@ -229,7 +231,7 @@ struct effect {
         struct {
             uint64_t cookie;
             struct store_range range;
-            uint64_t floor;
+            struct store_purge what;
         } purge;
         struct {
             uint64_t cookie;

@@ -28,6 +28,9 @@ struct worker;
 #define WORKER_COMPARE_MS 45000u
 /* Minimum age of a tombstone before it is purged: longer than any write is under way (purge.h). */
 #define WORKER_PURGE_AGE_MS 600000u
+/* Time for which a clock must have been steady before it destroys expired values (clock.h): long
+ * enough for time synchronisation or an operator to correct it after a start. */
+#define WORKER_CLOCK_TRUST_MS 3600000u
 
 struct worker_config {
     struct wire_id node_id;
@@ -43,6 +46,7 @@ struct worker_config {
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
+    uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
     uint32_t load_bytes;       /* 0 = ANTIENTROPY_LOAD_BYTES */
 };
@@ -83,8 +87,8 @@ const struct ring *worker_ring(const struct worker *w);
 void worker_stats(const struct worker *w, struct worker_stats *ret);
 void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret);
 /* The purge floors of this node's slot of a partition; 0 where the worker has none. */
-void worker_floors(const struct worker *w, uint32_t partition, uint64_t *ret_opened,
-                   uint64_t *ret_closed);
+void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,
+                   struct purge_floor *ret_closed);
 void worker_repair_stats(const struct worker *w, struct worker_repair_stats *ret);
 /* Number of reachable remote slots that may hold writes which this worker's slots missed, for
  * instance while this node was unreachable. 0: it has caught up. Walks over all pairs. */
@@ -93,6 +97,8 @@ uint32_t worker_n_behind(const struct worker *w);
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
 /* Nothing is in flight (used to stop). */
 bool worker_idle(const struct worker *w);
+/* True if the request is a put with a time, and the level of the ring is too low for that. */
+bool worker_lacks_level(const struct ring *ring, const struct wire_request *req);
 /* How long the client waits for the reply: the request's deadline or the default, at most
  * LIMIT_DEADLINE_MAX_MS. */
 uint64_t worker_patience_ms(const struct wire_request *req);

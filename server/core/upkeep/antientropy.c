@@ -137,7 +137,7 @@ bool comparison_holds(const struct worker *w, const struct comparison *s)
     ring_lookup(w->ring, s->partition, &e);
     return e.fence == s->fence && s->slot < e.n_slots && e.slots[s->slot].node == s->node &&
            e.slots[s->slot].incarnation == s->incarnation && floor_takes_in(w, s->partition) &&
-           floor_closed(w, s->partition) == s->closed;
+           purge_floor_covers(s->closed, floor_closed(w, s->partition));
 }
 
 /* The entry stays taken (DRAIN) until the store has finished all its merges, because a purge floor
@@ -398,7 +398,7 @@ static void recv_compare_reply(struct worker *w, struct comparison *s, const str
     bool root = s->n_arcs == 0;
     int r;
 
-    if (msg->u.compare_reply.closed > s->closed) { /* we missed the closing of a floor */
+    if (!purge_floor_covers(s->closed, msg->u.compare_reply.closed)) { /* we missed a closing */
         floor_close(w, s->partition, msg->u.compare_reply.closed);
         if (!floor_takes_in(w, s->partition))
             return; /* floor_close has ended this comparison */

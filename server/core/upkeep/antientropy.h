@@ -223,8 +223,8 @@ struct comparison {
     uint32_t generation;
     uint32_t partition, own_slot, slot, node, fence;
     uint64_t own_incarnation, incarnation;
-    uint64_t closed;  /* our closed purge floor when it began */
-    uint64_t filling; /* the incarnation being filled (fill.h); 0: our slot is READY */
+    struct purge_floor closed; /* our closed purge floor when it began */
+    uint64_t filling;          /* the incarnation being filled (fill.h); 0: our slot is READY */
     uint64_t begun_ms;
     bool sealed; /* the source is sealed: the rate does not hold it back */
     bool reads;  /* pulls all leaves after the first n_read, whether they differ or not */

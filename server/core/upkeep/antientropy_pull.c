@@ -8,8 +8,8 @@
  * A leaf whose digest is 0 is empty here, and is not read. A record of ours that fails its checksum
  * is not listed, so the other slot sends its own; the store decides whether that may replace ours.
  *
- * A full store refuses everything but deletions. So after a refusal only deletions are requested
- * for a while, and a comparison that fills a slot ends.
+ * A full store refuses everything but deletions and hollow records. So after a refusal only those
+ * are requested for a while, and a comparison that fills a slot ends.
  *
  * A fill fetches a whole slot. Through the log each record would be written three times, and synced
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
@@ -261,7 +261,7 @@ static bool tell_record(struct worker *w, struct comparison *s, const struct wir
     struct pull *p = &s->pull;
     uint64_t token = ring_token(w->ring, &r->key);
 
-    if (floor_hides(s->closed, &r->state))
+    if (floor_hides(w, s->closed, r))
         return true; /* the other may have removed it already */
     if (p->n_known == LIMIT_PULL_KNOWN) {
         p->end = index_of_token(w, s, store_cursor_token(place_slice(&p->until)), p->at) + 1;
@@ -427,13 +427,14 @@ static void emit_merge(struct worker *w, struct comparison *s, uint32_t number, 
     floor_note_entry(w, s->partition, r->state.version);
 }
 
-/* True for a tombstone at or below our closed floor, from a slot that has not purged it yet. It is
- * skipped, unless we hold an older record of its key, which only damage explains. */
-static bool is_buried(const struct comparison *s, const struct wire_record *r)
+/* True for a record that floor_hides, from a slot that has not purged it yet. It is skipped, unless
+ * we hold an older record of its key, which only damage explains. */
+static bool is_buried(const struct worker *w, const struct comparison *s,
+                      const struct wire_record *r)
 {
     uint64_t hash;
 
-    if (!floor_hides(s->closed, &r->state))
+    if (!floor_hides(w, s->closed, r))
         return false;
     hash = merge_key_hash(&r->key);
     for (size_t i = 0; i < s->pull.n_known; i++)
@@ -458,7 +459,7 @@ static void emit_load(struct worker *w, struct comparison *s, struct effects *ou
     for (; p->n_emitted < p->n_records; p->n_emitted++) {
         const struct wire_record *r = &p->records[p->n_emitted];
 
-        if (is_buried(s, r))
+        if (is_buried(w, s, r))
             continue;
         items[n++] = (struct store_item){ring_token(w->ring, &r->key), r->key, r->state};
         floor_note_entry(w, s->partition, r->state.version);
@@ -532,7 +533,7 @@ static bool merge_one_by_one(struct worker *w, struct comparison *s, struct effe
     struct pull *p = &s->pull;
 
     while (p->n_emitted < p->n_records) {
-        if (is_buried(s, &p->records[p->n_emitted])) {
+        if (is_buried(w, s, &p->records[p->n_emitted])) {
             p->n_emitted++;
             continue;
         }
@@ -543,7 +544,7 @@ static bool merge_one_by_one(struct worker *w, struct comparison *s, struct effe
             return true;
         }
         for (uint32_t i = 0; i < MERGES_AT_ONCE && p->n_emitted < p->n_records &&
-                             !is_buried(s, &p->records[p->n_emitted]);
+                             !is_buried(w, s, &p->records[p->n_emitted]);
              i++)
             emit_merge(w, s, p->n_emitted++, out);
     }

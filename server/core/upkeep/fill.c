@@ -258,12 +258,13 @@ static void ask(struct worker *w, struct fill *f, enum wire_fill_step step, stru
 static bool take_floors(struct worker *w, const struct fill *f, const struct wire_peer *msg)
 {
     struct floor *floor = floor_of(w, f->partition);
-    uint64_t opened = msg->u.fill_reply.opened, closed = msg->u.fill_reply.closed;
-    bool news = floor && (opened > floor->opened || closed > floor->closed);
+    struct purge_floor opened = msg->u.fill_reply.opened, closed = msg->u.fill_reply.closed;
+    bool news = floor && !(purge_floor_covers(floor->opened, opened) &&
+                           purge_floor_covers(floor->closed, closed));
 
     if (news) {
-        floor->opened = opened > floor->opened ? opened : floor->opened;
-        floor->closed = closed > floor->closed ? closed : floor->closed;
+        floor->opened = purge_floor_max(floor->opened, opened);
+        floor->closed = purge_floor_max(floor->closed, closed);
     }
     return news;
 }

@@ -41,16 +41,16 @@ struct floor *floor_of(const struct worker *w, uint32_t partition)
     return f && f->incarnation ? f : NULL;
 }
 
-uint64_t floor_closed(const struct worker *w, uint32_t partition)
+struct purge_floor floor_closed(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return f ? f->closed : 0;
+    return f ? f->closed : (struct purge_floor){0};
 }
 
 static bool wants_to_close(const struct floor *f)
 {
-    return f->closing > f->closed;
+    return !purge_floor_covers(f->closed, f->closing);
 }
 
 bool floor_takes_healed(const struct worker *w, uint32_t partition)
@@ -71,7 +71,7 @@ void floor_note_entry(struct worker *w, uint32_t partition, struct version versi
 {
     struct floor *f = floor_of(w, partition);
 
-    if (f && version.hlc <= f->opened)
+    if (f && version.hlc <= f->opened.hlc)
         f->entered++;
 }
 
@@ -121,39 +121,62 @@ static void want_purge(struct worker *w, struct floor *f, uint8_t n_looks)
 {
     w->floors->n_due += !f->purge;
     f->purge = true;
+    f->dropped_only = false;
+    f->purge_ms = 0;
     f->n_looks = n_looks;
     floors_look(w);
+}
+
+static void want_dropped_purged(struct worker *w, struct floor *f)
+{
+    if (!f || f->purge || w->floors->n_dropped == 0)
+        return;
+    want_purge(w, f, f->n_looks);
+    f->dropped_only = true;
+}
+
+void floor_purge_dropped(struct worker *w, uint32_t partition)
+{
+    want_dropped_purged(w, floor_of(w, partition));
+}
+
+/* True if the slot's floors forget anything. */
+static bool has_floor(const struct floor *f)
+{
+    return f->closed.hlc > 0 || f->opened.expiry_ms > 0;
 }
 
 void floor_purge(struct worker *w, uint32_t partition)
 {
     struct floor *f = floor_of(w, partition);
 
-    if (f && f->closed > 0)
+    if (f && has_floor(f))
         want_purge(w, f, FLOOR_LOOKS);
+    want_dropped_purged(w, f);
 }
 
 bool floor_is_purging(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return f && (f->purge || wants_to_close(f));
+    return f && ((f->purge && !f->dropped_only) || wants_to_close(f));
 }
 
 bool floor_wants_look(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return f && f->n_looks > 0 && !f->purge;
+    return f && f->n_looks > 0 && (!f->purge || f->dropped_only);
 }
 
-void floor_looked(struct worker *w, uint32_t partition, uint64_t n_tombstones)
+void floor_looked(struct worker *w, uint32_t partition, const struct store_info *info)
 {
     struct floor *f = floor_of(w, partition);
 
     if (!f || f->n_looks == 0)
         return;
-    if (n_tombstones > 0)
+    if (info->n_tombstones > 0 ||
+        (info->n_expiring > 0 && info->first_end_ms <= f->opened.expiry_ms))
         want_purge(w, f, f->n_looks - 1);
     else
         f->n_looks = 0;
@@ -169,7 +192,7 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
     f->closed = fact->closed;
     f->sealed_for = fact->sealed_for;
     f->noted = true;
-    if (f->closed > 0)
+    if (has_floor(f))
         want_purge(w, f, FLOOR_LOOKS);
 }
 
@@ -178,6 +201,8 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 {
     struct floors *fl = w->floors;
     uint32_t n = ring_wire(ring)->n_partitions;
+    uint64_t n_dropped = bucket_ids_count(ring_wire(ring)->dropped);
+    bool drops = n_dropped > fl->n_dropped;
 
     if (fl->n != n && new_shape(w, n) < 0)
         return -ERR_NO_MEMORY;
@@ -188,33 +213,38 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
                   : 0);
     for (size_t i = 0; i < n_facts; i++)
         take_fact(w, &facts[i]);
-    for (uint32_t p = 0; p < n; p++)
+    fl->n_dropped = n_dropped;
+    for (uint32_t p = 0; p < n; p++) {
         fl->list[p].fresh = false;
+        if (drops)
+            floor_purge_dropped(w, p);
+    }
     return 0;
 }
 
 /* ---- opening, freezing, closing ------------------------------------------------------------ */
 
 /* False: no memory. */
-static bool write_fact(struct worker *w, uint32_t partition, uint64_t closed, uint64_t cookie,
-                       struct effects *out)
+static bool write_fact(struct worker *w, uint32_t partition, struct purge_floor closed,
+                       uint64_t cookie, struct effects *out)
 {
     const struct floor *f = &w->floors->list[partition];
-    struct blob *bytes = blob_new(FLOOR_FACT_BYTES + STORE_META_NAME_MAX + 1);
+    struct blob *bytes = blob_new(FLOOR_FACT_BYTES_MAX + STORE_META_NAME_MAX + 1);
     struct effect *e;
+    size_t len;
 
     if (!bytes)
         return false;
     worker_bury(w, bytes);
-    floor_fact_pack(&(struct floor_fact){.incarnation = f->incarnation,
-                                         .opened = f->opened,
-                                         .closed = closed,
-                                         .sealed_for = f->sealed_for},
-                    bytes->data);
+    len = floor_fact_pack(&(struct floor_fact){.incarnation = f->incarnation,
+                                               .opened = f->opened,
+                                               .closed = closed,
+                                               .sealed_for = f->sealed_for},
+                          bytes->data);
     e = worker_emit(out, EFFECT_STORE);
     e->u.store = (struct store_op){.type = STORE_OP_META, .cookie = cookie};
-    e->u.store.value = slice_of(bytes->data, FLOOR_FACT_BYTES);
-    e->u.store.name = floor_fact_name(partition, (char *)bytes->data + FLOOR_FACT_BYTES);
+    e->u.store.value = slice_of(bytes->data, len);
+    e->u.store.name = floor_fact_name(partition, (char *)bytes->data + len);
     return true;
 }
 
@@ -222,15 +252,19 @@ bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct ef
 {
     const struct floor *f = &w->floors->list[partition];
 
-    return write_fact(w, partition, f->writing > f->closed ? f->writing : f->closed, cookie, out);
+    return write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out);
 }
 
-bool floor_open(struct worker *w, uint32_t partition, uint64_t floor, uint64_t cookie,
+bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, uint64_t cookie,
                 struct effects *out)
 {
     struct floor *f = &w->floors->list[partition];
 
-    f->opened = floor > f->opened ? floor : f->opened;
+    if (floor.expiry_ms > f->opened.expiry_ms && (!f->purge || f->dropped_only)) {
+        want_purge(w, f, FLOOR_LOOKS);
+        f->purge_ms = w->now_ms + FLOOR_HOLLOW_MS;
+    }
+    f->opened = purge_floor_max(f->opened, floor);
     return floor_note(w, partition, cookie, out);
 }
 
@@ -252,14 +286,15 @@ bool floor_freeze(struct worker *w, uint32_t partition)
     return drop_requests(w, partition);
 }
 
-void floor_close(struct worker *w, uint32_t partition, uint64_t floor)
+void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor)
 {
     struct floor *f = floor_of(w, partition);
 
-    if (!f || floor > f->opened || floor <= f->closing || floor <= f->closed)
+    if (!f || !purge_floor_covers(f->opened, floor) ||
+        purge_floor_covers(purge_floor_max(f->closing, f->closed), floor))
         return;
     w->floors->n_due += !wants_to_close(f);
-    f->closing = floor;
+    f->closing = purge_floor_max(purge_floor_max(f->closing, f->closed), floor);
     drop_requests(w, partition);
     floors_look(w);
 }
@@ -268,13 +303,13 @@ static void recv_closed(struct worker *w, struct floor *f, int error)
 {
     struct floors *fl = w->floors;
 
-    if (!error && f->writing > f->closed) {
-        f->closed = f->writing;
+    if (!error && !purge_floor_covers(f->closed, f->writing)) {
+        f->closed = purge_floor_max(f->closed, f->writing);
         f->frozen_ms = 0;
         fl->n_due -= !wants_to_close(f);
         want_purge(w, f, FLOOR_LOOKS);
     }
-    f->writing = 0;
+    f->writing = (struct purge_floor){0};
     fl->look_ms = error ? w->now_ms + FLOOR_AGAIN_MS : w->now_ms;
 }
 
@@ -284,10 +319,9 @@ static void recv_purged(struct worker *w, struct floor *f, int error)
 
     fl->purging = false;
     fl->look_ms = w->now_ms;
-    if (!error || !f || f->purge)
+    if (!error || !f)
         return;
-    f->purge = true;
-    fl->n_due++;
+    want_purge(w, f, f->n_looks);
     fl->look_ms = w->now_ms + FLOOR_AGAIN_MS;
 }
 
@@ -312,7 +346,7 @@ static void begin_close(struct worker *w, uint32_t partition, struct effects *ou
 {
     struct floor *f = &w->floors->list[partition];
 
-    if (f->writing || !drop_requests(w, partition))
+    if (f->writing.hlc || !drop_requests(w, partition))
         return; /* retried when that write or merge is done */
     if (write_fact(w, partition, f->closing, floor_cookie(WORK_CLOSE, partition, f->incarnation),
                    out))
@@ -333,7 +367,11 @@ static void begin_purge(struct worker *w, uint32_t partition, struct effects *ou
     e = worker_emit(out, EFFECT_PURGE);
     e->u.purge.cookie = floor_cookie(WORK_PURGE, partition, f->incarnation);
     e->u.purge.range = partition_range(w, partition);
-    e->u.purge.floor = f->closed;
+    e->u.purge.what = (struct store_purge){.dropped = ring_wire(w->ring)->dropped};
+    if (!f->dropped_only) {
+        e->u.purge.what.closed = f->closed;
+        e->u.purge.what.opened = f->opened;
+    }
 }
 
 bool floors_drain(struct worker *w, struct effects *out)
@@ -347,7 +385,7 @@ bool floors_drain(struct worker *w, struct effects *out)
         struct floor *f = &fl->list[p];
 
         /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
-        if (!wants_to_close(f) && (!f->purge || fill_is_under_way(w, p)))
+        if (!wants_to_close(f) && (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
             continue;
         if (!worker_room(w, out)) {
             fl->look_ms = w->now_ms;

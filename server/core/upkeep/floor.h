@@ -1,15 +1,17 @@
 /* floor: the purge floors of this node's slots.
  *
  * Removing a tombstone forgets a deletion: any copy of the older value that is still under way
- * would bring the key back. So each slot keeps two times beside its records, in the form of a
- * version's clock. Both only grow.
+ * would bring the key back. The same holds for an expired record. So each slot keeps two floors
+ * beside its records. Each is a version's clock and a moment (proto/state.h), and both only grow.
  *
  *   opened    A pushed record (a put, a write-back) at or below it is refused, unless the slot
  *             holds that key at that version or newer. A refused put is stamped anew; after a
- *             refused write-back the slot fetches the key itself.
+ *             refused write-back the slot fetches the key itself. An expired record that this floor
+ *             forgets loses its value and keeps its header: it becomes hollow. That needs no other
+ *             slot, so dead values leave the disk also while a replica is away.
  *   closed    All slots of the partition held the same records up to it when it was closed, and
- *             nothing has come in since. So an absent key is deleted up to this time. "Absent"
- *             replies carry it, and tombstones up to it may be removed.
+ *             nothing has come in since. So an absent key is deleted or expired up to this
+ *             floor. "Absent" replies carry it, and the records that it forgets may be removed.
  *
  * Both are facts in the log before anybody hears of them. purge.h says how they rise.
  *
@@ -18,6 +20,13 @@
  * agreement. It thaws when it has closed, or by itself after FLOOR_FREEZE_MS (the round was
  * abandoned, or its driver is gone). No request from before the freeze is under way then, so it
  * takes in only what the others hold now.
+ *
+ * The records of a dropped bucket need no floor. A floor protects a key from its older values, and
+ * these keys are never read again: the id is not reused, no later ring takes the drop back, and the
+ * ring is on disk before a worker gets it. A slot that knows of the drop refuses the bucket, and
+ * neither lists, sends nor fetches its records. A slot that does not know yet has removed nothing,
+ * and one that was filled without those records becomes READY only in a ring that has the drop. So
+ * each slot removes them on its own, whoever is away.
  *
  * A worker has the floors of the partitions that it owns. Private to server/core, except for the
  * facts (floor_facts.h).
@@ -33,23 +42,28 @@
 #define FLOOR_FREEZE_MS 3000u
 /* Pause before a retry of a fact that could not be written, or a purge that could not begin. */
 #define FLOOR_AGAIN_MS 1000u
+/* Pause between the opening of a floor and the hollowing of its records. Most floors are closed
+ * within it, and their records are then removed without being rewritten first. */
+#define FLOOR_HOLLOW_MS 2000u
 /* A purge misses tombstones that were still in memory, on their way to disk. The slot checks for
  * such leftovers up to this many times, at the turns of purge.h. */
 #define FLOOR_LOOKS 3u
 
 struct floor {
-    uint64_t incarnation; /* of our slot, or of the one that we fill; 0: neither */
-    uint64_t opened;      /* in force; read by the store while it takes an operation */
-    uint64_t closed;      /* durable */
-    uint64_t closing;     /* to be closed, once no request or merge of ours is under way */
-    uint64_t entered;     /* changes with each record at or below `opened` that we take in */
-    uint64_t frozen_ms;   /* frozen until this time; 0: not frozen */
-    uint64_t sealed_for;  /* the incarnation for which it was last sealed (fill.h); 0: none */
-    bool noted;           /* a fact of this incarnation is on disk */
-    uint64_t writing;     /* closed floor of the fact being written; 0: none */
-    uint8_t n_looks;      /* remaining checks for leftover tombstones */
-    bool fresh;           /* new with the ring that is being taken */
-    bool purge;           /* there may be tombstones to remove */
+    uint64_t incarnation;       /* of our slot, or of the one that we fill; 0: neither */
+    struct purge_floor opened;  /* in force; read by the store while it takes an operation */
+    struct purge_floor closed;  /* durable */
+    struct purge_floor closing; /* to be closed, once no request or merge of ours is under way */
+    uint64_t entered;           /* changes with each record at or below `opened` that we take in */
+    uint64_t frozen_ms;         /* frozen until this time; 0: not frozen */
+    uint64_t sealed_for;        /* the incarnation for which it was last sealed (fill.h); 0: none */
+    bool noted;                 /* a fact of this incarnation is on disk */
+    struct purge_floor writing; /* closed floor of the fact being written; hlc 0: none */
+    uint8_t n_looks;            /* remaining checks for leftover tombstones */
+    bool fresh;                 /* new with the ring that is being taken */
+    bool purge;                 /* there may be records to remove or to hollow */
+    bool dropped_only;          /* purge: only those of dropped buckets */
+    uint64_t purge_ms;          /* purge: not before this time */
 };
 
 struct floors {
@@ -59,6 +73,7 @@ struct floors {
     uint32_t n_due;       /* slots that wait to close, plus slots that wait to purge */
     uint64_t look_ms;     /* when to search for those; UINT64_MAX: after the next change */
     bool purging;         /* the store is purging one partition */
+    uint64_t n_dropped;   /* buckets that the last ring has dropped */
 };
 
 int floors_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -71,8 +86,8 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 /* The floors of our slot; NULL if this worker does not own the partition, or the node has no
  * slot. */
 struct floor *floor_of(const struct worker *w, uint32_t partition);
-/* The closed floor, or 0 if there is none. */
-uint64_t floor_closed(const struct worker *w, uint32_t partition);
+/* The closed floor; zero if there is none. */
+struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it is not frozen, closing or sealed. */
 bool floor_takes_in(const struct worker *w, uint32_t partition);
 /* The same for records that replace damaged ones. A sealed slot may take those: it is complete only
@@ -80,15 +95,17 @@ bool floor_takes_in(const struct worker *w, uint32_t partition);
 bool floor_takes_healed(const struct worker *w, uint32_t partition);
 /* Counts a fetched record in floor.entered. Call before giving the record to the store. */
 void floor_note_entry(struct worker *w, uint32_t partition, struct version version);
-/* True for a tombstone at or below the closed floor: it counts as removed. */
-static inline bool floor_hides(uint64_t closed, const struct state *state)
+/* True for a record that counts as removed: the closed floor forgets it, or its bucket is
+ * dropped. */
+static inline bool floor_hides(const struct worker *w, struct purge_floor closed,
+                               const struct wire_record *r)
 {
-    return state->deleted && state->version.hlc <= closed;
+    return purge_floor_forgets(closed, &r->state) || ring_has_dropped(w->ring, r->key.bucket);
 }
 
 /* Raises the opened floor at once, and writes the fact: EVENT_STORED with the cookie follows.
  * False: no memory, the fact is not written. */
-bool floor_open(struct worker *w, uint32_t partition, uint64_t floor, uint64_t cookie,
+bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, uint64_t cookie,
                 struct effects *out);
 /* Writes the slot's fact as it stands: EVENT_STORED with the cookie follows. False: no memory. */
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out);
@@ -96,11 +113,15 @@ bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct ef
 bool floor_freeze(struct worker *w, uint32_t partition);
 /* All slots agree up to `floor`: closes it once no request or merge of ours is under way. Does
  * nothing if `floor` is above the opened floor. */
-void floor_close(struct worker *w, uint32_t partition, uint64_t floor);
+void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor);
 
 /* Schedules a purge after a fill: the slot may hold tombstones from before it took over its closed
  * floor, which is durable. */
 void floor_purge(struct worker *w, uint32_t partition);
+
+/* Schedules the removal of dropped buckets' records, if the ring has such buckets. It costs next to
+ * nothing where there is no such record. */
+void floor_purge_dropped(struct worker *w, uint32_t partition);
 
 /* The partition's tombstones up to a closed floor are still to be removed. */
 bool floor_is_purging(const struct worker *w, uint32_t partition);
@@ -110,7 +131,7 @@ void floors_look(struct worker *w);
 /* floor_wants_look: true if the last purge should be checked for leftovers. floor_looked takes the
  * result. */
 bool floor_wants_look(const struct worker *w, uint32_t partition);
-void floor_looked(struct worker *w, uint32_t partition, uint64_t n_tombstones);
+void floor_looked(struct worker *w, uint32_t partition, const struct store_info *info);
 void floors_recv_stored(struct worker *w, const struct event *in);
 /* False: the effect list is full. */
 bool floors_drain(struct worker *w, struct effects *out);

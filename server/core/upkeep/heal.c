@@ -16,6 +16,7 @@
  *
  * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
  * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.
+ * The same holds, and nobody is asked, for a key of a dropped bucket.
  *
  * The same steps fetch a single record when a purge floor refuses a get's write-back (floor.h).
  * They then ask only the slot that the get named: a reply to our own request cannot be a stale
@@ -303,16 +304,23 @@ static void ask(struct worker *w, struct heal *h, struct effects *out)
 
     ring_lookup(w->ring, h->partition, &h->entry);
     own = ring_entry_slot(&h->entry, w->node);
-    if (own < 0 || h->source > h->entry.n_slots || answers_needed(h) >= h->entry.n_ready ||
-        store_cursor_decode(heal_key_slice(h), &h->token, &key) < 0) {
+    if (own < 0 || h->source > h->entry.n_slots ||
+        store_cursor_decode(heal_key_slice(h), &h->token, &key) < 0 ||
+        (answers_needed(h) >= h->entry.n_ready && !ring_has_dropped(w->ring, key.bucket))) {
         heal_end(w, h); /* not ours any more, or too few slots */
         return;
     }
     memset(h->answered, 0, sizeof h->answered);
     h->state = (struct state){0};
-    h->floor = 0;
+    h->floor = (struct purge_floor){0};
     h->closed = floor_closed(w, h->partition);
     heal_move(h, HEAL_ASK);
+    if (ring_has_dropped(w->ring, key.bucket)) {
+        for (uint32_t i = 0; i < h->entry.n_slots; i++)
+            h->answered[i] = true;
+        h->until_ms = w->now_ms;
+        return;
+    }
     h->until_ms = w->now_ms + HEAL_ANSWER_MS;
     for (uint32_t i = 0; i < h->entry.n_slots; i++)
         if (i != (uint32_t)own && h->entry.slots[i].state == SLOT_READY &&
@@ -380,8 +388,8 @@ void heal_recv_reply(struct worker *w, const struct wire_peer *msg)
     if (msg->u.get_reply.found == FOUND_STATE) {
         if (!take_state(w, h, &msg->u.get_reply.state))
             return; /* as if it had not answered */
-    } else if (msg->u.get_reply.floor > h->floor) {
-        h->floor = msg->u.get_reply.floor;
+    } else {
+        h->floor = purge_floor_max(h->floor, msg->u.get_reply.floor);
     }
     h->answered[slot] = true;
     if (enough(h))
@@ -409,9 +417,9 @@ static bool still_holds(const struct worker *w, const struct heal *h)
 
 static void merge(struct worker *w, struct heal *h, struct effects *out)
 {
-    uint64_t lowest = h->floor > HEAL_LOWEST_HLC ? h->floor : HEAL_LOWEST_HLC;
+    uint64_t lowest = h->floor.hlc > HEAL_LOWEST_HLC ? h->floor.hlc : HEAL_LOWEST_HLC;
     struct state deleted = {.kind = STATE_LWW, .deleted = true, .version = {.hlc = lowest}};
-    bool dead = h->state.kind == STATE_NONE || h->state.version.hlc <= h->floor;
+    bool dead = h->state.kind == STATE_NONE || h->state.version.hlc <= h->floor.hlc;
     struct effect *e;
     struct key key;
     uint64_t token;
@@ -420,12 +428,12 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
         heal_end(w, h); /* they have it no more */
         return;
     }
-    if (dead && h->state.kind != STATE_NONE && !h->state.deleted) {
+    if (dead && h->state.kind != STATE_NONE && !purge_floor_forgets(h->floor, &h->state)) {
         heal_later(w, h); /* live at one, absent at another: it was deleted meanwhile, or lost */
         return;
     }
     if (!still_holds(w, h) || !floor_takes_healed(w, h->partition) ||
-        floor_closed(w, h->partition) != h->closed ||
+        !purge_floor_covers(h->closed, floor_closed(w, h->partition)) ||
         store_cursor_decode(heal_key_slice(h), &token, &key) < 0) {
         heal_later(w, h);
         return;

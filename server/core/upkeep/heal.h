@@ -30,8 +30,8 @@ struct heal {
     uint8_t n_vain;
     uint32_t generation;
     uint32_t partition;
-    uint32_t source; /* 1 + the only slot to fetch from; 0: our record is damaged */
-    uint64_t closed; /* our closed purge floor when it asked */
+    uint32_t source;           /* 1 + the only slot to fetch from; 0: our record is damaged */
+    struct purge_floor closed; /* our closed purge floor when it asked */
     uint64_t token;
     uint8_t store_key[STORE_CURSOR_BYTES_MAX];
     size_t store_key_len; /* 0: not known yet */
@@ -39,8 +39,8 @@ struct heal {
     uint64_t ask_from_ms; /* before this a coordinator may count a reply from before the damage */
     struct ring_entry entry;        /* as asked */
     bool answered[LIMIT_SLOTS_MAX]; /* with a state, or "absent" */
-    uint64_t floor;
-    struct state state; /* the newest of the replies */
+    struct purge_floor floor;       /* the highest of the "absent" replies */
+    struct state state;             /* the newest of the replies */
     struct blob *value;
 };
 

@@ -66,7 +66,7 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
 
     forget_lists(w, r);
     pu->stats.n_closed += closed;
-    pu->stats.n_abandoned += !closed;
+    pu->stats.n_abandoned += !closed && !r->opens_only;
     if (closed)
         pu->turns[r->partition].n_passed = 0;
     purge_round_move(r, PURGE_IDLE);
@@ -121,9 +121,10 @@ static void ask_all(struct worker *w, struct purge_round *r, struct effects *out
     memset(r->differs, 0, r->n_all * sizeof *r->differs);
     r->n_differ = 0;
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
-        r->slots[i].answered = r->entry.slots[i].state != SLOT_READY;
+        r->slots[i].answered = r->entry.slots[i].state != SLOT_READY ||
+                               (r->opens_only && !worker_node_up(w, r->entry.slots[i].node));
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
-        if (r->entry.slots[i].state == SLOT_READY)
+        if (!r->slots[i].answered)
             ask(w, r, i, out);
 }
 
@@ -143,7 +144,8 @@ bool purge_round_holds(const struct worker *w, const struct purge_round *r)
         if (e.slots[i].incarnation != r->entry.slots[i].incarnation ||
             e.slots[i].node != r->entry.slots[i].node ||
             e.slots[i].state != r->entry.slots[i].state ||
-            (e.slots[i].state == SLOT_READY && !worker_node_up(w, e.slots[i].node)))
+            (e.slots[i].state == SLOT_READY && !r->opens_only &&
+             !worker_node_up(w, e.slots[i].node)))
             return false;
     return true;
 }
@@ -304,7 +306,7 @@ static void decide(struct worker *w, struct purge_round *r, struct effects *out)
         again(w, r, false);
         return;
     }
-    if (r->error || !purge_round_holds(w, r)) {
+    if (r->error || r->opens_only || !purge_round_holds(w, r)) {
         purge_round_end(w, r, r->step == PURGE_CLOSE);
         return;
     }
@@ -342,9 +344,19 @@ uint64_t purge_age_ms(const struct purge *pu, uint32_t partition)
 
 /* The floor comes from our own clock, even if others say that it is behind. Of two nodes, the one
  * that is ahead says so too, and no floor may lie in the future. */
+struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition)
+{
+    uint64_t age_ms = purge_age_ms(w->purge, partition);
+    uint64_t ms = w->wall_ms > age_ms ? w->wall_ms - age_ms : 0;
+    bool expires = ring_wire(w->ring)->level >= LEVEL_BUCKETS &&
+                   clock_is_steady(&w->clock, w->now_ms, w->purge->trust_ms);
+
+    return (struct purge_floor){.hlc = version_hlc_from_ms(ms), .expiry_ms = expires ? ms : 0};
+}
+
 void purge_round_open(struct worker *w, struct purge_round *r)
 {
-    r->floor = version_hlc_from_ms(w->wall_ms - purge_age_ms(w->purge, r->partition));
+    r->floor = purge_next_floor(w, r->partition);
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = 0;
     memset(r->slots, 0, sizeof r->slots);

@@ -29,6 +29,13 @@
  * that space soon. A write in flight for longer than the age is refused by the floor and stamped
  * anew.
  *
+ * Expired records go in the same rounds, by the floor's moment. That moment destroys values, so it
+ * does depend on a clock: the driver sets it, to the floor's own time, only if its clock is steady
+ * (value/clock.h). Otherwise the round has no moment, and removes tombstones alone.
+ *
+ * While a slot is away, no floor can be closed. The first slot that is up then drives rounds of the
+ * step OPEN alone, if records have expired, so that those that are there drop the values.
+ *
  * A round mostly waits, for syncs and for busy slots. So a worker drives several independent rounds
  * of different partitions at a time. They are begun at a pace that gives each partition one turn
  * per age.
@@ -42,8 +49,11 @@
 
 /* A round reads the whole zone to find its tombstones. So it waits until one record in PURGE_SHARE
  * is a tombstone, or for PURGE_PERIODS_MAX turns: a day by default. */
-#define PURGE_SHARE 16u
+#define PURGE_SHARE STORE_PURGE_SHARE
 #define PURGE_PERIODS_MAX 144u
+/* Turns per age of a partition with expiring records. They expire without any write, so only a turn
+ * finds out. */
+#define PURGE_EXPIRING_TURNS 4u
 /* For partitions with a slot on a full node: the age, the time between two turns, and the share. */
 #define PURGE_PRESSED_AGE_MS 5000u
 #define PURGE_PRESSED_TURN_MS 5000u
@@ -88,9 +98,10 @@ struct purge_round {
     uint32_t partition;
     uint64_t question; /* differs with each step of any round */
     uint64_t until_ms; /* ASKED and WAITING: goes on then; at once when all have answered */
-    uint64_t floor;
+    struct purge_floor floor;
     uint32_t n_tries;
-    bool drives; /* we drive the round; else we only check for leftover tombstones */
+    bool drives;     /* we drive the round; else we only check for leftover tombstones */
+    bool opens_only; /* a slot is away: the round ends after OPEN */
     struct ring_entry entry;
     struct purge_slot slots[LIMIT_SLOTS_MAX];
     int error;              /* from a reply to this step */
@@ -110,8 +121,9 @@ struct purge_turn {
 };
 
 struct purge {
-    uint64_t age_ms; /* 0: no rounds are made */
-    uint32_t n;      /* partitions */
+    uint64_t age_ms;   /* 0: no rounds are made */
+    uint64_t trust_ms; /* time for which the clock must have been steady to set a moment */
+    uint32_t n;        /* partitions */
     struct purge_turn *turns;
     uint32_t cursor;
     uint64_t look_ms; /* for the next turn */
@@ -123,7 +135,7 @@ struct purge {
     struct worker_purge_stats stats;
 };
 
-int purge_init(struct worker *w, uint64_t age_ms); /* 0 or -ERR_NO_MEMORY */
+int purge_init(struct worker *w, const struct worker_config *config); /* 0 or -ERR_NO_MEMORY */
 void purge_deinit(struct worker *w);
 /* 0 or -ERR_NO_MEMORY */
 int purge_recv_ring(struct worker *w);
@@ -147,9 +159,12 @@ void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *
 void purge_round_end(struct worker *w, struct purge_round *r, bool closed);
 /* The age from which the partition's tombstones may be purged: shorter if a full node holds it. */
 uint64_t purge_age_ms(const struct purge *pu, uint32_t partition);
+/* The floor of a round that begins now. */
+struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition);
 /* Recomputes purge.due_ms. Call after rounds or turns have changed. */
 void purge_note_due(struct worker *w);
-/* True if the partition's slots are unchanged since the round began, all up, and none is moving. */
+/* True if the partition's slots are unchanged since the round began, and none is moving.
+ * Unless the round only opens, all must be up. */
 bool purge_round_holds(const struct worker *w, const struct purge_round *r);
 
 #endif

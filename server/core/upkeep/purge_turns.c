@@ -1,7 +1,7 @@
 /* purge_turns: which partition has its purge round next, and when. See purge.h.
  *
- * Each partition has one turn per age. At its turn the driver counts its tombstones, and begins a
- * round if they are worth it. The other nodes check whether their last purge left tombstones
+ * Each partition has one turn per age. At its turn the driver counts its tombstones and expired
+ * records, and begins a round if they are worth it. The other nodes check whether their last purge left tombstones
  * behind. Turns are spread at random over the age, so they rarely need pacing. Turns that come late
  * or together wait for one of the PURGE_ROUNDS entries, and for a pause after each other.
  *
@@ -16,22 +16,32 @@
 
 /* ---- the next ------------------------------------------------------------------------------ */
 
-/* True if we drive the partition's rounds, our clock is not off, and no slot is being filled,
- * moved, or down. */
-static bool may_begin(const struct worker *w, uint32_t partition, struct ring_entry *entry)
+/* True if we drive the partition's rounds, our clock is not off, and no slot is being filled or
+ * moved. The driver is the first slot that is up, from the primary on. */
+static bool may_begin(const struct worker *w, struct purge_round *r)
 {
-    if (ring_move(w->ring, partition))
+    const struct ring_entry *entry = &r->entry;
+    const struct ring_slot *driver = NULL;
+
+    if (ring_move(w->ring, r->partition))
         return false;
-    ring_lookup(w->ring, partition, entry);
+    ring_lookup(w->ring, r->partition, &r->entry);
+    r->opens_only = false;
     for (uint32_t i = 0; i < entry->n_slots; i++) {
-        const struct ring_slot *s = &entry->slots[i];
+        const struct ring_slot *s = &entry->slots[(entry->primary + i) % entry->n_slots];
 
         if (s->state == SLOT_NONE)
             continue;
-        if (s->state != SLOT_READY || (s->node != w->node && !worker_node_up(w, s->node)))
+        if (s->state != SLOT_READY)
             return false;
+        if (!worker_node_up(w, s->node))
+            r->opens_only = true;
+        else if (!driver)
+            driver = s;
     }
-    return entry->slots[entry->primary].node == w->node && !clock_is_off(&w->clock, w->wall_ms);
+    if (r->opens_only && !purge_next_floor(w, r->partition).expiry_ms)
+        return false;
+    return driver && driver->node == w->node && !clock_is_off(&w->clock, w->wall_ms);
 }
 
 static bool is_under_way(const struct purge *pu, uint32_t partition)
@@ -74,11 +84,12 @@ static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partitio
 {
     struct purge *pu = w->purge;
 
+    floor_purge_dropped(w, partition); /* a crash or a late write may have left records */
     if (is_under_way(pu, partition) ||
         (pu->turns[partition].pressed && floor_is_purging(w, partition)))
         return false;
     r->partition = partition;
-    r->drives = may_begin(w, partition, &r->entry);
+    r->drives = may_begin(w, r);
     pu->turns[partition].n_passed += r->drives;
     return r->drives || floor_wants_look(w, partition);
 }
@@ -140,12 +151,40 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
             (struct store_range){e->u.info.range.first & ~zone, e->u.info.range.first | zone};
 }
 
-static bool is_worth_it(const struct purge_turn *turn, const struct store_info *info)
+static bool has_tombstones_due(const struct purge_turn *turn, const struct store_info *info)
 {
     uint32_t share = turn->pressed ? PURGE_PRESSED_SHARE : PURGE_SHARE;
 
     return info->n_tombstones > 0 &&
            (info->n_tombstones * share >= info->n_records || turn->n_passed >= PURGE_PERIODS_MAX);
+}
+
+/* On a full node any expired record is worth a round: a few values may take all the space. */
+static bool has_expired_due(const struct purge_turn *turn, const struct store_info *info,
+                            uint64_t expiry_ms)
+{
+    if (info->n_expiring == 0 || info->first_end_ms > expiry_ms)
+        return false;
+    return turn->pressed || turn->n_passed >= PURGE_PERIODS_MAX ||
+           (info->due_ms <= expiry_ms && info->n_expiring * PURGE_SHARE >= info->n_records);
+}
+
+static bool is_worth_it(const struct worker *w, const struct purge_round *r,
+                        const struct store_info *info)
+{
+    const struct purge_turn *turn = &w->purge->turns[r->partition];
+
+    return has_expired_due(turn, info, purge_next_floor(w, r->partition).expiry_ms) ||
+           (!r->opens_only && has_tombstones_due(turn, info));
+}
+
+static void hasten_turn(struct worker *w, struct purge_turn *turn)
+{
+    struct purge *pu = w->purge;
+    uint64_t due_ms = w->now_ms + pu->age_ms / PURGE_EXPIRING_TURNS;
+
+    turn->due_ms = due_ms < turn->due_ms ? due_ms : turn->due_ms;
+    pu->look_ms = due_ms < pu->look_ms ? due_ms : pu->look_ms;
 }
 
 /* A floor is permanent, so it is never taken from a clock that may be wrong, or that was set less
@@ -157,9 +196,13 @@ static void take_info(struct worker *w, struct purge_round *r, const struct stor
     struct purge_turn *turn = &pu->turns[r->partition];
     uint64_t age_ms = purge_age_ms(pu, r->partition);
 
+    if (!r->drives || r->opens_only)
+        floor_looked(w, r->partition, info);
     if (!r->drives)
-        floor_looked(w, r->partition, info->n_tombstones);
-    else if (!is_worth_it(turn, info))
+        return;
+    if (info->n_expiring > 0)
+        hasten_turn(w, turn);
+    if (!is_worth_it(w, r, info))
         turn->pressed = turn->pressed && is_on_full_node(w, r->partition);
     else if (purge_round_holds(w, r) && clock_ran_for(&w->clock, w->now_ms, age_ms) &&
              w->wall_ms > age_ms)
@@ -286,12 +329,13 @@ int purge_recv_ring(struct worker *w)
     return 0;
 }
 
-int purge_init(struct worker *w, uint64_t age_ms)
+int purge_init(struct worker *w, const struct worker_config *config)
 {
     w->purge = calloc(1, sizeof *w->purge);
     if (!w->purge)
         return -ERR_NO_MEMORY;
-    w->purge->age_ms = age_ms;
+    w->purge->age_ms = config->purge_age_ms;
+    w->purge->trust_ms = config->clock_trust_ms ? config->clock_trust_ms : WORKER_CLOCK_TRUST_MS;
     return 0;
 }
 

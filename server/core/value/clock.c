@@ -108,6 +108,38 @@ void clock_judged(struct clock *c, bool right, int64_t offset_ms, uint64_t behin
         go_back(c, c->wall_ms);
 }
 
+/* ---- expiry -------------------------------------------------------------------------------- */
+
+void clock_witnessed(struct clock *c, uint64_t now_ms, enum clock_witnesses witnesses)
+{
+    bool right = c->trust == CLOCK_RIGHT;
+
+    if (right && witnesses != CLOCK_BY_NOBODY) {
+        c->is_agreed = true;
+        c->agreed_ms = c->judged_ms + (int64_t)c->behind_ms;
+    }
+    if (!c->is_by_most)
+        c->by_most_ms = now_ms;
+    c->is_by_most = right && witnesses == CLOCK_BY_MOST;
+}
+
+bool clock_expiry_ms(const struct clock *c, uint64_t now_ms, bool alone, uint64_t *ret_ms)
+{
+    if (c->is_agreed)
+        *ret_ms = now_ms + (uint64_t)c->agreed_ms;
+    else if (c->trust == CLOCK_UNWATCHED || (alone && clock_is_trusted(c)))
+        *ret_ms = c->wall_ms;
+    else
+        return false;
+    return true;
+}
+
+bool clock_is_steady(const struct clock *c, uint64_t now_ms, uint64_t ms)
+{
+    return clock_ran_for(c, now_ms, ms) &&
+           (c->trust == CLOCK_UNWATCHED || (c->is_by_most && now_ms - c->by_most_ms >= ms));
+}
+
 /* ---- stamps -------------------------------------------------------------------------------- */
 
 uint64_t clock_next(const struct clock *c, uint64_t wall_ms)

@@ -24,6 +24,14 @@
  * Versions from different processes of one node differ in the actor, which includes the start's
  * number.
  *
+ * Expiry has two rules of its own:
+ *
+ *   judge   The time by which records expire is the monotonic clock plus an offset: that of the
+ *           last verdict in which other nodes found our wall clock right, lag included. So it goes
+ *           on evenly while the wall clock is wrong. Without such a verdict there is no such time.
+ *   steady  Values are destroyed only by a wall clock that has run without a step, and has been
+ *           right by a majority of the members, for a long time since the start (purge.h).
+ *
  * Going back in time loses no write. A stamp may be lower than a stored record of the same key, as
  * can happen on any node whose clock is behind. The replicas report that, and the write is stamped
  * again above that record (coordinator_put.c). tests/spin/owners.pml checks this for arbitrary
@@ -53,6 +61,13 @@
  * CLOCK_STALL_MS. With the default time-out both are equal; the other parts are for other nodes. */
 #define CLOCK_STALL_PARTS 5u
 
+/* Who has confirmed a verdict that the wall clock is right. */
+enum clock_witnesses {
+    CLOCK_BY_NOBODY = 0, /* no other member is there, or a single one whose clock is ahead */
+    CLOCK_BY_SOME,
+    CLOCK_BY_MOST /* a majority of the members is there; or the node is the only member */
+};
+
 struct clock {
     uint64_t actor;
     uint64_t last; /* highest stamp made or time adopted, in this era */
@@ -70,12 +85,16 @@ struct clock {
         CLOCK_RIGHT,         /* judged right; see right_ms */
         CLOCK_OFF
     } trust;
-    uint64_t wall_ms;   /* wall clock in this step */
-    int64_t offset_ms;  /* wall clock minus monotonic clock, in this step */
-    uint64_t set_at_ms; /* monotonic time of the last wall clock step, or of the start */
-    uint64_t behind_ms; /* lower bound of our wall clock's lag behind the other nodes */
-    int64_t right_ms;   /* last offset judged right, updated for drift; 0: none yet */
-    int64_t judged_ms;  /* the offset that was judged last, right or wrong */
+    uint64_t wall_ms;    /* wall clock in this step */
+    int64_t offset_ms;   /* wall clock minus monotonic clock, in this step */
+    uint64_t set_at_ms;  /* monotonic time of the last wall clock step, or of the start */
+    uint64_t behind_ms;  /* lower bound of our wall clock's lag behind the other nodes */
+    int64_t right_ms;    /* last offset judged right, updated for drift; 0: none yet */
+    int64_t judged_ms;   /* the offset that was judged last, right or wrong */
+    bool is_agreed;      /* a verdict has had witnesses */
+    int64_t agreed_ms;   /* offset of the last such verdict, plus the lag */
+    bool is_by_most;     /* all verdicts since by_most_ms were right, and CLOCK_BY_MOST */
+    uint64_t by_most_ms; /* monotonic */
 };
 
 enum clock_verdict {
@@ -94,6 +113,13 @@ void clock_look(struct clock *c, uint64_t now_ms, uint64_t wall_ms);
 /* Delivers control's verdict on the wall clock. offset_ms: wall clock minus monotonic clock at the
  * time that was judged. behind_ms: the least lag of our wall clock behind the other nodes. */
 void clock_judged(struct clock *c, bool right, int64_t offset_ms, uint64_t behind_ms);
+/* Says who has confirmed the verdict that clock_judged has just delivered. */
+void clock_witnessed(struct clock *c, uint64_t now_ms, enum clock_witnesses witnesses);
+/* Sets *ret_ms to the time by which records expire. False: there is none. alone: the request needs
+ * no second slot, so a trusted clock without witnesses will do. */
+bool clock_expiry_ms(const struct clock *c, uint64_t now_ms, bool alone, uint64_t *ret_ms);
+/* True if the steady rule has held for the last `ms` milliseconds. */
+bool clock_is_steady(const struct clock *c, uint64_t now_ms, uint64_t ms);
 /* True if the wall clock is neither judged wrong nor waiting for a verdict. */
 bool clock_is_trusted(const struct clock *c);
 /* True if the wall clock is trusted and has not been set during the last `ms` milliseconds. The

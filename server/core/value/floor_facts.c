@@ -2,6 +2,7 @@
  *
  *   name     floor/PPPPP   partition, in hexadecimal
  *   value    incarnation, opened, closed, sealed_for: 8 bytes each, most significant first
+ *            From level 2 on, once a floor has a moment: the moments of opened and closed too
  *
  * A floor binds only the incarnation of the slot that it was written for, so a fact of another
  * incarnation counts as missing. The fact of the next incarnation overwrites it. This is safe
@@ -21,27 +22,29 @@ struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 
     return slice_of(out, (size_t)len);
 }
 
-void floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES])
+size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES_MAX])
 {
-    for (unsigned i = 0; i < 8; i++) {
-        out[i] = (uint8_t)(fact->incarnation >> (56 - 8 * i));
-        out[8 + i] = (uint8_t)(fact->opened >> (56 - 8 * i));
-        out[16 + i] = (uint8_t)(fact->closed >> (56 - 8 * i));
-        out[24 + i] = (uint8_t)(fact->sealed_for >> (56 - 8 * i));
-    }
+    const uint64_t numbers[] = {fact->incarnation, fact->opened.hlc,       fact->closed.hlc,
+                                fact->sealed_for,  fact->opened.expiry_ms, fact->closed.expiry_ms};
+    size_t len =
+        fact->opened.expiry_ms || fact->closed.expiry_ms ? FLOOR_FACT_BYTES_MAX : FLOOR_FACT_BYTES;
+
+    for (size_t i = 0; i < len; i++)
+        out[i] = (uint8_t)(numbers[i / 8] >> (56 - 8 * (i % 8)));
+    return len;
 }
 
-static struct floor_fact unpack(const uint8_t in[FLOOR_FACT_BYTES], uint32_t partition)
+static struct floor_fact unpack(struct slice bytes, uint32_t partition)
 {
-    struct floor_fact fact = {.partition = partition};
+    uint64_t numbers[FLOOR_FACT_BYTES_MAX / 8] = {0};
 
-    for (unsigned i = 0; i < 8; i++) {
-        fact.incarnation = fact.incarnation << 8 | in[i];
-        fact.opened = fact.opened << 8 | in[8 + i];
-        fact.closed = fact.closed << 8 | in[16 + i];
-        fact.sealed_for = fact.sealed_for << 8 | in[24 + i];
-    }
-    return fact;
+    for (size_t i = 0; i < bytes.len; i++)
+        numbers[i / 8] = numbers[i / 8] << 8 | bytes.data[i];
+    return (struct floor_fact){.partition = partition,
+                               .incarnation = numbers[0],
+                               .opened = {numbers[1], numbers[4]},
+                               .closed = {numbers[2], numbers[5]},
+                               .sealed_for = numbers[3]};
 }
 
 int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact)
@@ -53,10 +56,10 @@ int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact
 
     buf_init(&value);
     r = store->ops->meta_get(store, queue, floor_fact_name(fact->partition, name), &value);
-    if (r == 0 && value.len != FLOOR_FACT_BYTES)
+    if (r == 0 && value.len != FLOOR_FACT_BYTES && value.len != FLOOR_FACT_BYTES_MAX)
         r = -ERR_CORRUPT;
     if (r == 0)
-        found = unpack(value.data, fact->partition);
+        found = unpack(buf_slice(&value), fact->partition);
     buf_deinit(&value);
     if (r != 0 || found.incarnation != fact->incarnation)
         return r < 0 ? r : 0;

@@ -13,7 +13,8 @@ struct ring;
 
 struct floor_fact {
     uint32_t partition;
-    uint64_t incarnation, opened, closed;
+    uint64_t incarnation;
+    struct purge_floor opened, closed;
     uint64_t sealed_for; /* the incarnation that takes the slot over; 0: never sealed */
 };
 
@@ -22,11 +23,14 @@ struct floor_facts {
     size_t n;
 };
 
+/* A fact whose floors have no moment, and one whose floors have. */
 #define FLOOR_FACT_BYTES 32u
+#define FLOOR_FACT_BYTES_MAX 48u
 
 /* Writes the name of a partition's fact to out: at most STORE_META_NAME_MAX bytes. */
 struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 1]);
-void floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES]);
+/* Returns the length. */
+size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES_MAX]);
 
 /* Reads the fact for fact->partition and fact->incarnation into *fact. Returns 1 if it exists, 0 if
  * not, or a negative error as floor_facts_read does. */

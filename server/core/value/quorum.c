@@ -20,12 +20,25 @@ uint32_t quorum_need(enum wire_level level, uint32_t n)
     return n / 2 + 1;
 }
 
+static bool is_forgotten(const struct quorum_answer *a, struct purge_floor floor)
+{
+    const struct state header = {
+        .deleted = a->deleted, .version = a->version, .expires_ms = a->expires_ms};
+
+    return purge_floor_forgets(floor, &header);
+}
+
+bool quorum_is_gone(const struct quorum_answer *a, struct purge_floor floor)
+{
+    return a->deleted || a->hollow || is_forgotten(a, floor);
+}
+
 bool quorum_holds(const struct quorum_answer *a, const struct quorum_answer *newest)
 {
     if (!a->answered)
         return false;
-    if (a->absent) /* a closed floor at or above a tombstone counts as that tombstone */
-        return newest->deleted && newest->version.hlc <= a->floor;
+    if (a->absent) /* a closed floor counts as every record that it forgets */
+        return is_forgotten(newest, a->floor);
     return version_compare(a->version, newest->version) == 0; /* equal versions: the same write */
 }
 
@@ -40,8 +53,7 @@ struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n)
             continue;
         view.n_answered++;
         if (a->absent) {
-            if (a->floor > view.floor)
-                view.floor = a->floor;
+            view.floor = purge_floor_max(view.floor, a->floor);
             continue;
         }
         if (view.newest < 0 || version_compare(a->version, answers[view.newest].version) > 0)
@@ -49,7 +61,7 @@ struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n)
     }
     if (view.newest < 0)
         return view;
-    view.dead = answers[view.newest].version.hlc <= view.floor;
+    view.dead = answers[view.newest].version.hlc <= view.floor.hlc;
     for (uint32_t i = 0; i < n; i++)
         if (answers[i].answered && !quorum_holds(&answers[i], &answers[view.newest]))
             view.agree = view.dead && answers[i].absent ? view.agree : false;
@@ -59,7 +71,7 @@ struct quorum_view quorum_merge(const struct quorum_answer *answers, uint32_t n)
 /* The version that an answer has reached. An absent answer covers all versions up to its floor. */
 static struct version reached(const struct quorum_answer *a)
 {
-    return a->absent ? (struct version){a->floor, UINT64_MAX} : a->version;
+    return a->absent ? (struct version){a->floor.hlc, UINT64_MAX} : a->version;
 }
 
 /* The number of answers at or above version v; with `beyond`, strictly above. */
@@ -77,11 +89,11 @@ static uint32_t n_reached(const struct quorum_answer *answers, uint32_t n, struc
  * while the slots were being asked, or there is damage. */
 static bool has_dead(const struct quorum_answer *answers, uint32_t n)
 {
-    uint64_t floor = quorum_merge(answers, n).floor;
+    struct purge_floor floor = quorum_merge(answers, n).floor;
 
     for (uint32_t i = 0; i < n; i++)
-        if (answers[i].answered && !answers[i].absent && !answers[i].deleted &&
-            answers[i].version.hlc <= floor)
+        if (answers[i].answered && !answers[i].absent && !quorum_is_gone(&answers[i], floor) &&
+            answers[i].version.hlc <= floor.hlc)
             return true;
     return false;
 }

@@ -14,17 +14,18 @@ uint32_t quorum_need(enum wire_level level, uint32_t n);
 struct quorum_answer {
     bool answered;
     bool absent;
-    bool deleted;
-    struct version version; /* of the value or tombstone; unset when absent */
-    uint64_t floor;         /* absent: versions with hlc <= floor are deleted */
+    bool deleted, hollow;
+    struct version version;   /* of the value or tombstone; unset when absent */
+    uint64_t expires_ms;      /* the moment of the value; 0: none */
+    struct purge_floor floor; /* absent: all versions up to it are deleted or expired */
 };
 
 struct quorum_view {
     uint32_t n_answered;
-    int newest;     /* index of an answer that holds the newest state; -1: all absent */
-    bool agree;     /* all answers say the same */
-    uint64_t floor; /* highest floor of the absent answers */
-    bool dead;      /* the newest state is at or below `floor`: it counts as deleted */
+    int newest;               /* index of an answer that holds the newest state; -1: all absent */
+    bool agree;               /* all answers say the same */
+    struct purge_floor floor; /* highest floor of the absent answers */
+    bool dead;                /* the newest state is at or below `floor`: it counts as deleted */
 };
 
 /* Merges those of the n answers that have `answered` set. */
@@ -42,6 +43,10 @@ struct quorum_held {
  * floor. n_counted: the number of slots of which `need` is a majority. */
 bool quorum_held(const struct quorum_answer *answers, uint32_t n, uint32_t n_counted, uint32_t need,
                  struct quorum_held *ret);
+
+/* True if the answer's record is known to hold no value for any reader, whatever the time: it is a
+ * tombstone, hollow, or forgotten under the floor. */
+bool quorum_is_gone(const struct quorum_answer *answer, struct purge_floor floor);
 
 /* True if the slot that gave `answer` needs no write-back of the state in `newest`. */
 bool quorum_holds(const struct quorum_answer *answer, const struct quorum_answer *newest);

@@ -6,7 +6,7 @@
  *
  *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
  *     range. The number of partitions is a power of two.
- *   - Members have distinct ids and names, buckets ascend, and voters are distinct members.
+ *   - Members have distinct ids and names, and voters are distinct members. Buckets: buckets.h.
  *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
  *     at most once, distinct incarnations below next_incarnation, and a READY primary.
  *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
@@ -27,6 +27,7 @@
 #include "server/core/value/ring.h"
 
 #include "proto/level.h"
+#include "server/core/value/buckets.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -112,14 +113,6 @@ static bool voters_ok(const struct wire_ring *w)
             if (w->voters[j] == w->voters[i])
                 return false;
     }
-    return true;
-}
-
-static bool buckets_ok(const struct wire_ring *w)
-{
-    for (size_t i = 0; i < w->n_buckets; i++)
-        if (w->buckets[i] <= (i ? w->buckets[i - 1] : 0))
-            return false;
     return true;
 }
 
@@ -219,6 +212,8 @@ static size_t strings_bytes(const struct wire_ring *w)
     for (size_t i = 0; i < w->n_jobs; i++)
         n +=
             w->jobs[i].text.len + w->jobs[i].by.len + w->jobs[i].weights.len + w->jobs[i].extra.len;
+    for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
+        n += w->definitions[i].name.len + w->definitions[i].extra.len;
     return n + w->extra.len;
 }
 
@@ -266,6 +261,22 @@ static void copy_members(struct wire_member *to, const struct wire_ring *w, uint
     }
 }
 
+static void copy_buckets(struct wire_ring *to, struct bucket *definitions, uint32_t *dropped,
+                         uint8_t **text)
+{
+    if (to->dropped.n > 0)
+        memcpy(dropped, to->dropped.ranges, 2 * to->dropped.n * sizeof(*dropped));
+    to->dropped.ranges = dropped;
+    if (!to->definitions)
+        return;
+    for (size_t i = 0; i < to->n_buckets; i++) {
+        definitions[i] = to->definitions[i];
+        definitions[i].name = copy_text(definitions[i].name, text);
+        definitions[i].extra = copy_text(definitions[i].extra, text);
+    }
+    to->definitions = definitions;
+}
+
 /* Allocates the ring and copies the wire struct with all its arrays. The caller has checked the
  * counts. */
 static struct ring *ring_copy(const struct wire_ring *w)
@@ -283,6 +294,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t primary = reserve(&l, w->n_partitions, sizeof(uint32_t));
     size_t voters = reserve(&l, w->n_voters, sizeof(uint32_t));
     size_t buckets = reserve(&l, w->n_buckets, sizeof(uint32_t));
+    size_t definitions = reserve(&l, w->n_buckets, sizeof(struct bucket));
+    size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
     size_t steps = reserve(&l, w->n_steps, sizeof(struct wire_step));
     size_t moves = reserve(&l, count_moves(w), sizeof(struct ring_move));
@@ -309,6 +322,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.primary = memcpy(base + primary, w->primary, w->n_partitions * sizeof(uint32_t));
     ring->wire.voters = memcpy(base + voters, w->voters, w->n_voters * sizeof(uint32_t));
     ring->wire.buckets = memcpy(base + buckets, w->buckets, w->n_buckets * sizeof(uint32_t));
+    copy_buckets(&ring->wire, (struct bucket *)(base + definitions), (uint32_t *)(base + dropped),
+                 &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);
@@ -415,7 +430,7 @@ int ring_new(const struct wire_ring *wire, uint32_t (*intern)(void *, const stru
 
     if (wire->level > level_max())
         return -ERR_LEVEL;
-    if (!counts_ok(wire) || !members_ok(wire) || !voters_ok(wire) || !buckets_ok(wire) ||
+    if (!counts_ok(wire) || !members_ok(wire) || !voters_ok(wire) || !buckets_are_sound(wire) ||
         !jobs_ok(wire))
         return -ERR_BAD_REQUEST;
     ring = ring_copy(wire);
@@ -472,20 +487,19 @@ uint32_t ring_partition(const struct ring *ring, uint64_t token)
 
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket)
 {
-    const uint32_t *buckets = ring->wire.buckets;
-    size_t low = 0, high = ring->wire.n_buckets;
+    return buckets_find(&ring->wire, bucket) >= 0;
+}
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
+bool ring_has_dropped(const struct ring *ring, uint32_t bucket)
+{
+    return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);
+}
 
-        if (buckets[mid] == bucket)
-            return true;
-        if (buckets[mid] < bucket)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return false;
+uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket)
+{
+    int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
+
+    return at < 0 ? 0 : ring->wire.definitions[at].ttl_ms;
 }
 
 int ring_member_of(const struct ring *ring, const struct wire_id *id)

@@ -28,6 +28,9 @@ uint64_t ring_epoch(const struct ring *ring);
 uint64_t ring_token(const struct ring *ring, const struct key *key);
 uint32_t ring_partition(const struct ring *ring, uint64_t token);
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket);
+bool ring_has_dropped(const struct ring *ring, uint32_t bucket);
+/* The time to live of a put into the bucket that names none; 0: for ever, or no such bucket. */
+uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket);
 /* Index into members, or -1. */
 int ring_member_of(const struct ring *ring, const struct wire_id *id);
 uint32_t ring_member_node(const struct ring *ring, uint32_t member);

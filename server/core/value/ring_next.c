@@ -7,7 +7,7 @@
  * it.
  *
  * These may change: members, addresses, voters, primaries, slot states, steps, n_slots, n_replicas
- * and buckets. Partitions may be split; each part is then compared with the partition that it came
+ * and buckets (buckets.h). Partitions may be split; each part is then compared with the partition that it came
  * from. A new incarnation need not be at or above the held ring's next_incarnation: a number may be
  * assigned in one ring and appear in a slot only in a later one.
  *
@@ -16,6 +16,8 @@
  * that had missed the last moves.
  */
 #include "server/core/value/ring.h"
+
+#include "server/core/value/buckets.h"
 
 static bool same_space(const struct wire_ring *a, const struct wire_ring *b)
 {
@@ -118,5 +120,5 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
         if (gives_back(held, old, next, p))
             return "slots are with former holders again: was it recovered from an older ring?";
     }
-    return NULL;
+    return buckets_next_fault(a, b);
 }

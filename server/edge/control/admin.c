@@ -1,9 +1,11 @@
-/* admin: carries out operators' requests: plans, orders to jobs, upgrades.
+/* admin: carries out operators' requests: plans, orders to jobs, upgrades, buckets.
  *
  *     OP_PLAN, dry run       --> planner.c --> answered at once
  *     OP_JOB, to look        --> answered at once
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
+ *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
  *     OP_PLAN, to commit     --> planner.c --+
+ *     change a bucket -----------------------+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
  *
  * A plan is made again when it is committed. It equals what the operator saw unless another plan
@@ -43,8 +45,8 @@ struct admin_order {
     uint64_t id, until_ms;
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
-    bool raises;             /* OP_UPGRADE */
-    bool done;               /* the next three fields are set */
+    enum rebalancer_order order;
+    bool done; /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
     uint32_t job;
@@ -161,18 +163,34 @@ static void answer_plan(struct control *c, struct letter *letter, const struct p
     question_answer(c, letter, &res);
 }
 
+static void answer_buckets(struct control *c, struct letter *letter)
+{
+    const struct wire_ring *ring = ring_wire(c->decided);
+    struct bucket only = wire_ring_bucket(ring, 0);
+    struct wire_response res = {.type = RESULT_BUCKET};
+
+    res.u.bucket = ring->definitions ? (struct wire_bucket_result){ring->epoch, ring->definitions,
+                                                                   ring->n_buckets}
+                                     : (struct wire_bucket_result){ring->epoch, &only, 1};
+    question_answer(c, letter, &res);
+}
+
 static void answer(struct control *c, struct admin_order *o)
 {
     if (o->error == -ERR_NO_QUORUM && !*o->why) {
         question_refuse(c, o->letter, o->error,
                         slice_str("too few voters are up to decide; `quoit admin status` says what "
                                   "to do"));
+    } else if (o->error == -ERR_LEVEL_LOW) {
+        levels_refuse_low(c, o->letter);
     } else if (o->error) {
         question_refuse(c, o->letter, o->error, slice_str(o->why));
     } else if (o->planned) {
         o->planned->told.job = o->job;
         answer_plan(c, o->letter, o->planned);
-    } else if (o->raises) {
+    } else if (o->order == ORDER_BUCKET) {
+        answer_buckets(c, o->letter);
+    } else if (o->order == ORDER_LEVEL) {
         levels_answer(c, o->letter);
     } else {
         answer_job(c, o->letter);
@@ -234,7 +252,7 @@ static void order(struct admin *a, struct control *c, struct letter *letter,
                               .until_ms = until_ms,
                               .letter = letter,
                               .planned = planned,
-                              .raises = event->u.order.order == ORDER_LEVEL};
+                              .order = event->u.order.order};
     a->orders = o;
     event->u.order.id = o->id;
     event->u.order.until_ms = until_ms;
@@ -354,6 +372,30 @@ static void take_upgrade(struct admin *a, struct control *c, struct letter *lett
         order(a, c, letter, NULL, until_ms, &event);
 }
 
+static void take_bucket(struct admin *a, struct control *c, struct letter *letter,
+                        const struct wire_bucket_request *req, uint64_t until_ms)
+{
+    struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
+
+    if (!c->serving)
+        question_refuse(c, letter, ERR_NOT_READY, (struct slice){0});
+    else if (req->order == BUCKET_LIST ||
+             (req->order == BUCKET_FIND &&
+              wire_ring_find_bucket(ring_wire(c->decided), req->bucket.name) >= 0))
+        answer_buckets(c, letter);
+    else
+        order(a, c, letter, NULL, until_ms, &event);
+}
+
+/* A put that the level of a worker's ring does not allow. Our ring or the client's may be newer. */
+static void refuse_put(struct control *c, struct letter *letter, const struct wire_request *req)
+{
+    if (req->ring_epoch > ring_epoch(c->decided) || !worker_lacks_level(c->decided, req))
+        question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
+    else
+        levels_refuse_low(c, letter);
+}
+
 /* Waits at most half of the request's time-out, because the plan needs time too. */
 static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
 {
@@ -381,6 +423,10 @@ static void take(struct admin *a, struct control *c, struct letter *letter, uint
         question_refuse(c, letter, rc, (struct slice){0});
     else if (req.op == OP_UPGRADE)
         take_upgrade(a, c, letter, &req, until_ms);
+    else if (req.op == OP_BUCKET)
+        take_bucket(a, c, letter, &req.u.bucket, until_ms);
+    else if (req.op == OP_PUT)
+        refuse_put(c, letter, &req);
     else if (req.op == OP_PLAN)
         take_plan(a, c, letter, &req, until_ms, newcomer_ms);
     else

@@ -117,6 +117,19 @@ bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_
     return n == 0;
 }
 
+void levels_refuse_low(struct control *c, struct letter *letter)
+{
+    char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
+    bool allowed = levels_allow(c, LEVEL_BUCKETS, old);
+
+    snprintf(text, sizeof(text),
+             "buckets and expiry need level %u, and the cluster has level %u. %.512s%s "
+             "`quoit admin upgrade %u` raises it",
+             LEVEL_BUCKETS, ring_wire(c->decided)->level, allowed ? "" : old,
+             allowed ? "The command" : "; then", LEVEL_BUCKETS);
+    question_refuse(c, letter, ERR_LEVEL_LOW, slice_str(text));
+}
+
 bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES])
 {
     size_t n = name_those(c, 0, is_away, text), len = strlen(text);

@@ -104,7 +104,8 @@ static void tell_clock(struct membership_driver *d, const struct membership_effe
     struct event event = {.type = EVENT_CLOCK,
                           .u.clock = {.right = e->clock.right,
                                       .offset_ms = e->clock.offset_ms,
-                                      .behind_ms = e->clock.behind_ms}};
+                                      .behind_ms = e->clock.behind_ms,
+                                      .witnesses = e->clock.witnesses}};
 
     if (!e->clock.right)
         log_error(&c->node->log,

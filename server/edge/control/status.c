@@ -206,6 +206,26 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
 
 /* ---- the answer ---------------------------------------------------------------------------- */
 
+/* Adds the buckets, and what the workers have counted. 0 or -ERR_NO_MEMORY. */
+static int tell_data(const struct control *c, const struct letter *letter, struct arena *arena,
+                     struct wire_status_result *ret)
+{
+    const struct wire_ring *ring = ring_wire(c->ring);
+    struct wire_bucket_status *buckets = arena_alloc(arena, ring->n_buckets * sizeof(*buckets));
+
+    if (!buckets)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        buckets[i] = (struct wire_bucket_status){.bucket = wire_ring_bucket(ring, i)};
+    ret->buckets = buckets;
+    ret->n_buckets = ring->n_buckets;
+    if (letter->u.question.ring) {
+        ret->ring = ring;
+        counts_of(letter, c->ring, buckets, ret);
+    }
+    return 0;
+}
+
 void status_answer(struct control *c, struct letter *letter)
 {
     struct wire_status_result status;
@@ -215,10 +235,8 @@ void status_answer(struct control *c, struct letter *letter)
 
     arena_init(&arena, STATUS_ARENA_BYTES);
     rc = status_look(c, &arena, &status);
-    if (rc == 0 && letter->u.question.ring) {
-        status.ring = ring_wire(c->ring);
-        counts_of(letter, c->ring, &status);
-    }
+    if (rc == 0)
+        rc = tell_data(c, letter, &arena, &status);
     if (rc < 0)
         question_refuse(c, letter, rc, (struct slice){0});
     else

@@ -444,7 +444,8 @@ static const struct metric metrics[] = {
 
     {"quoit_store_keys", GAUGE, "Records, deleted ones included until they are purged.",
      .value = keys},
-    {"quoit_store_tombstones", GAUGE, "Deleted records in the data file, to be purged.",
+    {"quoit_store_tombstones", GAUGE,
+     "Deleted records, and expired ones without their value, in the data file, to be purged.",
      STORE(n_tombstones)},
     {"quoit_store_purged_total", COUNTER, "Deleted records that were purged.", STORE(n_purged)},
     {"quoit_store_map_bytes", GAUGE, "The largest that the data file may grow to.",

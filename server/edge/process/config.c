@@ -84,8 +84,12 @@ static const struct argp_option options[] = {
      4},
     {"map-size", KEY_MAP_SIZE, "SIZE", 0, "Size limit of the data file [64GiB]", 4},
     {"purge-age", KEY_PURGE_AGE, "TIME", 0,
-     "Minimum time to keep the marker of a deleted record (seconds on a full node); it is removed "
-     "once all replicas agree. Use the same value on all nodes [10m]",
+     "Minimum time to keep a deleted or expired record on disk (seconds on a full node); it is "
+     "removed once all replicas agree. Use the same value on all nodes [10m]",
+     4},
+    {"clock-trust", KEY_CLOCK_TRUST, "TIME", 0,
+     "Time for which this node's clock must run without a jump, and agree with the other nodes, "
+     "before it lets expired records be removed from disk [1h]",
      4},
     {"scrub-rate", KEY_SCRUB_RATE, "SIZE", 0,
      "Bytes per second at which stored records are reread and checked: 4KiB or more, or 0 for off "
@@ -197,6 +201,7 @@ static void config_defaults(struct config *c)
     c->weight = 1;
     c->map_bytes = STORE_LMDB_MAP_DEFAULT;
     c->purge_age_ms = WORKER_PURGE_AGE_MS;
+    c->clock_trust_ms = WORKER_CLOCK_TRUST_MS;
     c->scrub_rate = CONFIG_SCRUB_RATE_AUTO;
     c->log_level = LOG_INFO;
     c->idle_ms = DEFAULT_IDLE_MS;
@@ -413,6 +418,8 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
         return set_map_size(c, text, why);
     case KEY_PURGE_AGE:
         return set_duration(&c->purge_age_ms, text, why);
+    case KEY_CLOCK_TRUST:
+        return set_duration(&c->clock_trust_ms, text, why);
     case KEY_SCRUB_RATE:
         return set_scrub_rate(c, text, why);
     case KEY_LOG_LEVEL:

@@ -35,7 +35,7 @@ struct config {
     uint64_t memory_bytes; /* 0: what the process may use */
     uint64_t map_bytes;
     uint64_t scrub_rate; /* bytes per second; 0: none */
-    uint32_t purge_age_ms;
+    uint32_t purge_age_ms, clock_trust_ms;
     enum log_level log_level;
     enum log_format log_format;
     bool insecure, accept_suspect, check_config;
@@ -87,6 +87,7 @@ enum config_key {
     KEY_MAP_SIZE,
     KEY_SCRUB_RATE,
     KEY_PURGE_AGE,
+    KEY_CLOCK_TRUST,
     KEY_LOG_LEVEL,
     KEY_LOG_FORMAT,
     KEY_INSECURE,

@@ -104,7 +104,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     cl->known = true;
     conn_owe_answer(c);
     uint64_t tag = meter_tag(&cl->wl->meters, req.op);
-    if (question_is(cl->wl, req.op)) {
+    if (question_is(cl->wl, &req)) {
         question_ask(cl->wl, c, &req, body, tag);
         return CONN_NEXT;
     }

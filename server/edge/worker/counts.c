@@ -13,6 +13,7 @@
  */
 #include "server/edge/worker/counts.h"
 
+#include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/tree.h"
 #include "server/edge/worker/worker_loop.h"
@@ -20,32 +21,65 @@
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
-/* Of every partition: records, then tombstones, then digests. */
-static uint64_t *table_of(const struct letter *letter)
+struct table {
+    struct store_buckets buckets; /* of READY slots */
+    struct store_info total;      /* of the same slots, all buckets */
+    uint32_t n_counted;           /* those slots */
+    uint64_t vnodes[];            /* of every partition: records, then tombstones, then digests */
+};
+
+static struct table *table_of(const struct letter *letter)
 {
-    return (uint64_t *)(void *)letter->u.question.counts->data;
+    return (struct table *)(void *)letter->u.question.counts->data;
 }
 
 /* For this ring. NULL: no memory, or nothing to be counted. */
 static struct blob *table_new(const struct ring *ring)
 {
-    uint32_t n = ring_wire(ring)->n_partitions;
-    struct blob *table = n <= STORE_ZONES ? blob_new(3 * n * sizeof(uint64_t)) : NULL;
+    size_t n = ring_wire(ring)->n_partitions;
+    struct blob *table =
+        n <= STORE_ZONES ? blob_new(sizeof(struct table) + 3 * n * sizeof(uint64_t)) : NULL;
 
     if (table)
         memset(table->data, 0, table->len);
     return table;
 }
 
-void counts_of(const struct letter *letter, const struct ring *ring, struct wire_status_result *ret)
+/* The default bucket comes first, and has what no other has. */
+static void tell_buckets(const struct table *t, const struct wire_ring *ring,
+                         struct wire_bucket_status *buckets)
+{
+    buckets[0].n_records = t->total.n_records - t->total.n_tombstones;
+    buckets[0].n_bytes = t->total.n_bytes;
+    for (uint32_t i = 0; i < t->buckets.n; i++) {
+        const struct store_bucket *b = &t->buckets.list[i];
+        int at = buckets_find(ring, b->id);
+
+        buckets[0].n_records -= b->n_records - b->n_tombstones;
+        buckets[0].n_bytes -= b->n_bytes;
+        if (at < 0)
+            continue;
+        buckets[at].n_records = b->n_records - b->n_tombstones;
+        buckets[at].n_bytes = b->n_bytes;
+    }
+}
+
+void counts_of(const struct letter *letter, const struct ring *ring,
+               struct wire_bucket_status *buckets, struct wire_status_result *ret)
 {
     uint32_t n = ring_wire(ring)->n_partitions;
+    const struct table *t;
 
     if (!letter->u.question.counts || letter->u.question.epoch != ring_epoch(ring))
         return;
-    ret->vnode_records = table_of(letter);
+    t = table_of(letter);
+    ret->vnode_records = t->vnodes;
     ret->vnode_tombstones = ret->vnode_records + n;
     ret->vnode_digests = ret->vnode_tombstones + n;
+    if (t->buckets.is_partial)
+        return;
+    ret->n_counted = t->n_counted;
+    tell_buckets(t, ring_wire(ring), buckets);
 }
 
 /* ---- counting ------------------------------------------------------------------------------ */
@@ -61,7 +95,7 @@ static bool is_ours(const struct worker_loop *wl, uint32_t partition, uint64_t f
 }
 
 /* leaves: room for those of a partition. */
-static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leaves, uint64_t *table)
+static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leaves, struct table *t)
 {
     uint32_t n = ring_wire(wl->ring)->n_partitions;
     uint64_t first = token_partition_first(partition, n);
@@ -69,16 +103,27 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
     struct store *s = wl->node->store;
     struct store_info info;
     uint64_t lsn;
+    bool is_ready;
 
     if (!is_ours(wl, partition, first))
         return;
     wl->read = true;
-    if (s->ops->vnode_info(s, wl->index, range, &info) < 0 ||
-        s->ops->leaves(s, wl->index, range, leaves, &lsn) < 0)
+    is_ready = ring_home(wl->ring, partition, 0).stay == STAY_READY;
+    if (s->ops->bucket_info(s, wl->index, range, &info, is_ready ? &t->buckets : NULL) < 0) {
+        t->buckets.is_partial = true;
         return;
-    table[partition] = 1 + info.n_records;
-    table[n + partition] = 1 + info.n_tombstones;
-    table[2 * n + partition] = tree_digest(leaves, tree_n_leaves(tree_partition_bits(n)));
+    }
+    if (is_ready) {
+        t->total.n_records += info.n_records;
+        t->total.n_tombstones += info.n_tombstones;
+        t->total.n_bytes += info.n_bytes;
+        t->n_counted++;
+    }
+    if (s->ops->leaves(s, wl->index, range, leaves, &lsn) < 0)
+        return;
+    t->vnodes[partition] = 1 + info.n_records;
+    t->vnodes[n + partition] = 1 + info.n_tombstones;
+    t->vnodes[2 * n + partition] = tree_digest(leaves, tree_n_leaves(tree_partition_bits(n)));
 }
 
 /* Counts for one slice. Returns true when this worker is finished with the first question. */

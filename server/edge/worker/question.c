@@ -7,7 +7,8 @@
  * On a node that no ring names yet, the workers have no ring. Control has one and sends it to
  * clients, which find the members that way and continue with them.
  *
- * Admin requests travel packed as they came, and control unpacks them again.
+ * Admin requests travel packed as they came, and control unpacks them again. So does a put that the
+ * cluster's level does not allow: only control knows which nodes are too old.
  */
 #include "server/edge/worker/question.h"
 
@@ -17,12 +18,14 @@
 
 static bool has_body(enum wire_op op)
 {
-    return op_table[op].handler == OP_BY_ADMIN;
+    return op_table[op].handler == OP_BY_ADMIN || op == OP_PUT;
 }
 
-bool question_is(const struct worker_loop *wl, enum wire_op op)
+bool question_is(const struct worker_loop *wl, const struct wire_request *req)
 {
-    return op_table[op].handler != OP_BY_WORKER || (op == OP_RING && !wl->ring);
+    if (op_table[req->op].handler != OP_BY_WORKER)
+        return true;
+    return wl->ring ? worker_lacks_level(wl->ring, req) : req->op == OP_RING;
 }
 
 /* ---- workers ------------------------------------------------------------------------------- */

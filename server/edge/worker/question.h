@@ -13,7 +13,7 @@ struct worker_loop;
 #define QUESTIONS_MAX 64u
 
 /* Whether control answers the operation: by op_table.h, and OP_RING while the worker has none. */
-bool question_is(const struct worker_loop *wl, enum wire_op op);
+bool question_is(const struct worker_loop *wl, const struct wire_request *req);
 /* Forwards a client's request to control; body is the packed request. */
 void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_request *req,
                   struct slice body, uint64_t tag);

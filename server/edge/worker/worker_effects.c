@@ -398,7 +398,7 @@ static void run_load(struct worker_loop *wl, const struct effect *e)
 static void run_purge(struct worker_loop *wl, const struct effect *e)
 {
     struct store *s = wl->node->store;
-    int error = s->ops->purge(s, wl->index, e->u.purge.cookie, e->u.purge.range, e->u.purge.floor);
+    int error = s->ops->purge(s, wl->index, e->u.purge.cookie, e->u.purge.range, &e->u.purge.what);
 
     if (error < 0)
         store_failed(wl, e->u.purge.cookie, error);

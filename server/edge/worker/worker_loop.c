@@ -467,7 +467,8 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .name = slice_str(node->disk.name),
                                    .software = slice_str("quoitd " QUOIT_VERSION),
                                    .compare_ms = WORKER_COMPARE_MS,
-                                   .purge_age_ms = node->config.purge_age_ms};
+                                   .purge_age_ms = node->config.purge_age_ms,
+                                   .clock_trust_ms = node->config.clock_trust_ms};
     wl->core = worker_new(&config);
     return wl->core ? 0 : -ERR_NO_MEMORY;
 }

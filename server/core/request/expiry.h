@@ -1,0 +1,24 @@
+/* expiry: the moment that a put gets, and whether a record that was read has expired. Private to
+ * server/core.
+ *
+ * Only the coordinator judges, after it has merged the slots' records and written the newest one
+ * back. A slot always answers with its record, expired or not: if it said "absent" by its own clock,
+ * an older value without a moment would win, from a slot that had missed the newer write.
+ */
+#ifndef QUOIT_CORE_EXPIRY_H
+#define QUOIT_CORE_EXPIRY_H
+
+#include "server/core/request/op.h"
+
+/* Sets op->state.expires_ms for a put with a time to live. False: the node has no time to go by. */
+bool expiry_stamp(const struct worker *w, struct op *op);
+
+/* Judges a record with a moment by the node's clock. Sets *ret_ms to the time that it has left; 0:
+ * it has expired. False: the node has no time to go by, and must answer CLOCK. */
+bool expiry_left_ms(const struct worker *w, const struct op *op, uint64_t expires_ms,
+                    uint64_t *ret_ms);
+
+/* Ends the operation with CLOCK, and a sentence about expiry. */
+void expiry_refuse(struct worker *w, struct op *op, struct effects *out);
+
+#endif

@@ -1,0 +1,192 @@
+/* buckets: see buckets.h.
+ *
+ * An id is in one of three states, and passes through them in this order only: not given out, a
+ * bucket, dropped. Dropped ids are listed, and not just left out, because slots destroy their
+ * records: a bucket that a recovered ring has never heard of must not pass for a dropped one.
+ *
+ * Orders say how a bucket is to be, not what to do to it, so each may be repeated after an unknown
+ * outcome.
+ */
+#include "server/core/value/buckets.h"
+
+#include "proto/level.h"
+
+/* ---- rules --------------------------------------------------------------------------------- */
+
+int buckets_find(const struct wire_ring *ring, uint32_t id)
+{
+    size_t low = 0, high = ring->n_buckets;
+
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+
+        if (ring->buckets[mid] == id)
+            return (int)mid;
+        if (ring->buckets[mid] < id)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return -1;
+}
+
+uint32_t buckets_next_id(const struct wire_ring *ring)
+{
+    return ring->next_bucket ? ring->next_bucket : BUCKET_DEFAULT + 1;
+}
+
+static bool definition_is_sound(const struct wire_ring *ring, size_t i)
+{
+    const struct bucket *b = &ring->definitions[i];
+
+    return b->id == ring->buckets[i] && b->id < ring->next_bucket && b->kind == BUCKET_LWW &&
+           b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
+           wire_ring_find_bucket(ring, b->name) == (int)i && !bucket_ids_have(ring->dropped, b->id);
+}
+
+static bool dropped_are_sound(const struct wire_ring *ring)
+{
+    uint64_t least = BUCKET_DEFAULT + 1;
+
+    if (ring->dropped.n > LIMIT_DROPPED_MAX)
+        return false;
+    for (size_t i = 0; i < ring->dropped.n; i++) {
+        uint32_t first = ring->dropped.ranges[2 * i], last = ring->dropped.ranges[2 * i + 1];
+
+        if (first < least || last < first || last >= ring->next_bucket)
+            return false;
+        least = last + 2ull;
+    }
+    return true;
+}
+
+bool buckets_are_sound(const struct wire_ring *ring)
+{
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        if (ring->buckets[i] <= (i ? ring->buckets[i - 1] : 0))
+            return false;
+    if (!ring->definitions)
+        return ring->dropped.n == 0;
+    if (ring->level < LEVEL_BUCKETS || ring->buckets[0] != BUCKET_DEFAULT ||
+        !dropped_are_sound(ring))
+        return false;
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        if (!definition_is_sound(ring, i))
+            return false;
+    return true;
+}
+
+const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next)
+{
+    if (buckets_next_id(next) < buckets_next_id(held))
+        return "its next bucket id goes backward";
+    for (size_t i = 0; i < held->n_buckets; i++)
+        if (buckets_find(next, held->buckets[i]) < 0 &&
+            !bucket_ids_have(next->dropped, held->buckets[i]))
+            return "it lacks a bucket that was not dropped: was it recovered from an older ring?";
+    if (!bucket_ids_cover(next->dropped, held->dropped))
+        return "it does not know of a dropped bucket: was it recovered from an older ring?";
+    return NULL;
+}
+
+/* ---- orders -------------------------------------------------------------------------------- */
+
+/* The index of the bucket that the order is about, or -1. */
+static int find_ordered(const struct wire_ring *ring, const struct wire_bucket_request *order)
+{
+    int at = wire_ring_find_bucket(ring, order->bucket.name);
+    bool pinned = order->order >= BUCKET_SET && order->bucket.id != 0;
+
+    return at >= 0 && pinned && ring->buckets[at] != order->bucket.id ? -1 : at;
+}
+
+static int refuse(const char *why, const char **ret_why)
+{
+    *ret_why = why;
+    return -ERR_REFUSED;
+}
+
+_Static_assert(LIMIT_BUCKETS_MAX == 256, "the sentence below names the limit");
+
+static int judge_new(const struct wire_ring *ring, const char **ret_why)
+{
+    if (ring->n_buckets == LIMIT_BUCKETS_MAX)
+        return refuse("a cluster has at most 256 buckets: drop one first", ret_why);
+    /* Each bucket may need a range of its own when it is dropped. */
+    if (buckets_next_id(ring) == UINT32_MAX ||
+        ring->dropped.n + ring->n_buckets > LIMIT_DROPPED_MAX)
+        return refuse("the cluster has used up its ids for buckets", ret_why);
+    return BUCKETS_TO_CHANGE;
+}
+
+/* As buckets_judge, whatever the level. */
+static int judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
+                 const char **ret_why)
+{
+    int at = find_ordered(ring, order);
+    bool is_same = at >= 0 && wire_ring_bucket(ring, (size_t)at).ttl_ms == order->bucket.ttl_ms;
+
+    if (at < 0 && order->order == BUCKET_CREATE)
+        return judge_new(ring, ret_why);
+    if (at < 0)
+        return order->order == BUCKET_DROP && bucket_ids_have(ring->dropped, order->bucket.id)
+                   ? 0
+                   : -ERR_UNKNOWN_BUCKET;
+    switch (order->order) {
+    case BUCKET_CREATE:
+        return is_same ? 0
+                       : refuse("a bucket of this name exists, with another time to live: "
+                                "`quoit admin bucket set` changes that",
+                                ret_why);
+    case BUCKET_SET:
+        return is_same ? 0 : BUCKETS_TO_CHANGE;
+    case BUCKET_DROP:
+        return ring->buckets[at] == BUCKET_DEFAULT
+                   ? refuse("the bucket `default` cannot be dropped", ret_why)
+                   : BUCKETS_TO_CHANGE;
+    case BUCKET_LIST:
+    case BUCKET_FIND:
+        break;
+    }
+    return 0;
+}
+
+int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
+                  const char **ret_why)
+{
+    int r = judge(ring, order, ret_why);
+
+    return r == BUCKETS_TO_CHANGE && ring->level < LEVEL_BUCKETS ? -ERR_LEVEL_LOW : r;
+}
+
+int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
+                   struct arena *arena, uint32_t *ret_id)
+{
+    int at = find_ordered(ring, order);
+    uint32_t id = at < 0 ? buckets_next_id(ring) : ring->buckets[at];
+    struct bucket *list = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*list));
+    uint32_t *ids = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*ids));
+    uint32_t *dropped = arena_alloc(arena, 2 * (ring->dropped.n + 1) * sizeof(*dropped));
+    size_t n = 0;
+
+    if (!list || !ids || !dropped)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        if (order->order != BUCKET_DROP || ring->buckets[i] != id)
+            list[n++] = wire_ring_bucket(ring, i);
+    ring->next_bucket = buckets_next_id(ring) + (at < 0);
+    if (at < 0)
+        list[n++] =
+            (struct bucket){.id = id, .name = order->bucket.name, .ttl_ms = order->bucket.ttl_ms};
+    else if (order->order == BUCKET_DROP)
+        ring->dropped = bucket_ids_add(ring->dropped, id, dropped);
+    else
+        list[at].ttl_ms = order->bucket.ttl_ms;
+    for (size_t i = 0; i < n; i++)
+        ids[i] = list[i].id;
+    ring->buckets = ids;
+    ring->definitions = list;
+    ring->n_buckets = n;
+    *ret_id = id;
+    return 0;
+}

@@ -1,0 +1,28 @@
+/* buckets: the rules for a ring's buckets, and the changes that operators order. Pure. */
+#ifndef QUOIT_CORE_BUCKETS_H
+#define QUOIT_CORE_BUCKETS_H
+
+#include "proto/wire.h"
+
+/* True if ids, definitions, next id and dropped ids of the ring agree with each other. */
+bool buckets_are_sound(const struct wire_ring *ring);
+/* The index of the bucket with this id, or -1. */
+int buckets_find(const struct wire_ring *ring, uint32_t id);
+/* The id that the next bucket will get. */
+uint32_t buckets_next_id(const struct wire_ring *ring);
+/* Checks whether the buckets of `next` may follow those of `held`. NULL if so, else the reason. */
+const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next);
+
+#define BUCKETS_TO_CHANGE 1
+
+/* Compares the ring with an order other than LIST. 0: the ring is as ordered. BUCKETS_TO_CHANGE:
+ * buckets_change will make it so. -ERR_UNKNOWN_BUCKET, -ERR_LEVEL_LOW, or -ERR_REFUSED with a static
+ * sentence in *ret_why. */
+int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
+                  const char **ret_why);
+/* Carries out an order that was judged BUCKETS_TO_CHANGE, with arrays in the arena; the name is
+ * borrowed from the order. *ret_id: the bucket concerned. 0 or -ERR_NO_MEMORY. */
+int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
+                   struct arena *arena, uint32_t *ret_id);
+
+#endif
