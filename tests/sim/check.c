@@ -27,6 +27,8 @@
  *              no process of a node stamps at or below what an earlier one has stamped, unless the
  *              wall clock was set back
  *   bounded    operations in flight stay within their limit; at the end nothing is in flight
+ *
+ * expiry.c adds what must hold of records that expire, and of buckets that are dropped.
  */
 #include "tests/sim/sim.h"
 
@@ -54,7 +56,7 @@ static bool older(struct version a, struct version b)
 uint32_t check_partition(const struct world *w, uint32_t key)
 {
     char text[16];
-    struct key k = client_key(key, text);
+    struct key k = client_key(w, key, text);
 
     return ring_partition(w->rings[0], ring_token(w->rings[0], &k));
 }
@@ -105,6 +107,11 @@ static const struct written *find_written(const struct history *h, struct versio
     return found && !version_is_none(found->version) ? found : NULL;
 }
 
+const struct written *check_written(const struct world *w, struct version v, uint32_t key)
+{
+    return find_written(&w->history, v, key);
+}
+
 static void note_written(struct world *w, uint32_t key, const struct state *state, uint64_t value)
 {
     struct history *h = &w->history;
@@ -114,11 +121,12 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version, key, state->deleted, value};
+        *x = (struct written){state->version, key, state->deleted, value, state->expires_ms};
         h->n_written++;
         if (state->deleted && older(h->tombstone[key], state->version))
             h->tombstone[key] = state->version;
-    } else if (x->deleted != state->deleted || x->value != value) {
+    } else if (x->deleted != state->deleted || x->value != value ||
+               x->expires_ms != state->expires_ms) {
         sim_fail(w, "version %llx.%llx of key %u was given to call %llu and to call %llu",
                  (unsigned long long)state->version.hlc, (unsigned long long)state->version.actor,
                  key, (unsigned long long)x->value, (unsigned long long)value);
@@ -129,8 +137,13 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
 {
     uint32_t key = (uint32_t)client_key_index(w, &op->key);
     uint64_t value = op->state.deleted ? 0 : call_of_value(op->state.value);
+    const struct written *whole = find_written(&w->history, op->state.version, key);
     struct call *c;
 
+    if (op->state.hollow && whole) {
+        w->stats.covers[COVER_HOLLOW_COPIED]++;
+        value = whole->value;
+    }
     note_written(w, key, &op->state, value);
     if (op->state.deleted)
         return;
@@ -139,6 +152,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
         return;
     }
     c = &w->history.calls[value];
+    expiry_check_stored(w, c, &op->state);
     if (c->until && op->state.version.hlc > c->until)
         sim_fail(w, "call %llu has a version that is %llu ms past its time",
                  (unsigned long long)value,
@@ -208,7 +222,8 @@ void check_message(struct world *w, const struct node *n, const struct wire_peer
     struct version v = msg->u.put.state.version;
     struct node *by;
 
-    if (version_wall_ms(msg->hlc) > n->wall_most_ms + LIMIT_CLOCK_AHEAD_MS)
+    if (version_wall_ms(msg->hlc) >
+        n->wall_most_ms + n->verdicts.behind_most_ms + LIMIT_CLOCK_AHEAD_MS)
         sim_fail(w, "%s says it is %llu ms ahead of its wall clock", n->name,
                  (unsigned long long)(version_wall_ms(msg->hlc) - n->wall_most_ms));
     if (msg->type != PEER_PUT || !msg->u.put.first_hand)
@@ -256,7 +271,11 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
     const struct call *c = &w->history.calls[id];
     struct version v = is_write(c) ? res->u.write.version : res->u.get.version;
 
-    if (res->error.code || c->op == OP_SCAN || version_is_none(v))
+    w->stats.covers[COVER_UNJUDGED] += res->error.code == ERR_CLOCK && !is_write(c);
+    if (res->error.code)
+        return;
+    expiry_check_reply(w, n, worker, id, needed(w, n->workers[worker], c), res);
+    if (c->op == OP_SCAN || version_is_none(v) || expiry_is_dropped(w, c->key))
         return;
     if (holders(w, c, v) < needed(w, n->workers[worker], c))
         sim_fail(w, "%s answers call %llu with a version that is durable on %u slots only", n->name,
@@ -291,52 +310,57 @@ static void check_value(struct world *w, uint64_t id, uint32_t key, struct versi
 {
     const struct written *x = find_written(&w->history, v, key);
 
-    if (version_is_none(v)
-            ? found
-            : !x || x->deleted == found || (found && call_of_value(value) != x->value))
+    if (found ? !x || x->deleted || call_of_value(value) != x->value
+              : !version_is_none(v) && (!x || (!x->deleted && !x->expires_ms)))
         sim_fail(w, "call %llu returned what was not written", (unsigned long long)id);
 }
 
-static uint64_t closed_at(const struct world *w, uint32_t node, uint32_t key)
+static struct purge_floor closed_at(const struct world *w, uint32_t node, uint32_t key)
 {
     const struct node *n = &w->nodes[node];
     uint32_t partition = check_partition(w, key);
     struct floor_fact fact = {.partition = partition,
                               .incarnation =
                                   ring_home(rings_newest(w), partition, node).incarnation};
-    uint64_t most = 0, opened, closed;
+    struct purge_floor most = {0}, opened, closed;
 
     if (!n->alive && fact.incarnation && floor_fact_read(n->disk.store, 0, &fact) > 0)
         most = fact.closed;
     for (uint32_t k = 0; n->alive && k < n->n_workers; k++) {
         worker_floors(n->workers[k], partition, &opened, &closed);
-        most = closed > most ? closed : most;
+        most = purge_floor_max(most, closed);
     }
     return most;
 }
 
 /* The highest purge floor that is closed somewhere, of the key's partition. */
-static uint64_t closed_of(const struct world *w, uint32_t key)
+static struct purge_floor closed_of(const struct world *w, uint32_t key)
 {
-    uint64_t most = 0;
+    struct purge_floor most = {0};
 
-    for (uint32_t i = 0; i < w->n_nodes; i++) {
-        uint64_t closed = closed_at(w, i, key);
-
-        most = closed > most ? closed : most;
-    }
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        most = purge_floor_max(most, closed_at(w, i, key));
     return most;
 }
 
-/* What an absent key stands for: the newest deletion that a floor closed there may have hidden. */
-static struct version hidden(const struct world *w, uint32_t key, uint64_t closed)
+/* Not purge_floor_forgets: mistakes are planted there. */
+static bool is_hidden(const struct written *x, struct purge_floor closed)
+{
+    bool has_expired = x->expires_ms > 0 && x->expires_ms <= closed.expiry_ms;
+
+    return (x->deleted || has_expired) && x->version.hlc <= closed.hlc;
+}
+
+/* What an absent key stands for: the newest deletion or expired value that a floor closed there may
+ * have hidden. */
+static struct version hidden(const struct world *w, uint32_t key, struct purge_floor closed)
 {
     const struct history *h = &w->history;
     struct version newest = {0};
 
-    for (size_t i = 0; closed && i < h->cap_written; i++)
-        if (h->written[i].key == key && h->written[i].deleted &&
-            h->written[i].version.hlc <= closed && older(newest, h->written[i].version))
+    for (size_t i = 0; closed.hlc && i < h->cap_written; i++)
+        if (h->written[i].key == key && is_hidden(&h->written[i], closed) &&
+            older(newest, h->written[i].version))
             newest = h->written[i].version;
     return newest;
 }
@@ -345,14 +369,15 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
                       const struct wire_get_result *from)
 {
     struct wire_get_result copy = *from, *get = &copy;
+    const struct written *x = find_written(&w->history, get->version, c->key);
 
     w->stats.covers[get->found ? COVER_FOUND : COVER_NOT_FOUND]++;
     check_value(w, id, c->key, get->version, get->found, get->value);
     if (!at_quorum(c))
         return;
     if (!version_is_none(get->version) ||
-        closed_of(w, c->key) == 0) /* else it may be any deletion */
-        linear_seen(w, c, get->version, get->found ? call_of_value(get->value) : 0);
+        closed_of(w, c->key).hlc == 0) /* else it may be any deletion */
+        linear_seen(w, c, get->version, x ? x->value : 0);
     if (version_is_none(get->version)) {
         get->version = hidden(w, c->key, closed_of(w, c->key));
         w->stats.covers[COVER_ABSENT_BELOW] += !version_is_none(get->version);
@@ -378,7 +403,8 @@ static void check_scan(struct world *w, uint64_t id, const struct call *c,
         const struct wire_record *r = &scan->records[i];
         int key = client_key_index(w, &r->key);
 
-        if (key < 0 || seen[key] || check_partition(w, (uint32_t)key) != c->partition) {
+        if (key < 0 || seen[key] || r->key.bucket != expiry_bucket(w, c->key) ||
+            check_partition(w, (uint32_t)key) != c->partition) {
             sim_fail(w, "call %llu scanned a key that is not there", (unsigned long long)id);
             return;
         }
@@ -388,9 +414,9 @@ static void check_scan(struct world *w, uint64_t id, const struct call *c,
             sim_fail(w, "call %llu scanned less than what was at a quorum before it began",
                      (unsigned long long)id);
     }
-    /* What is missing from a whole page is deleted, by something not older than the floor. */
+    /* What is missing from a whole page is deleted or expired, and not older than the floor. */
     if (at_quorum(c) && c->whole && scan->cursor.len == 0 && !seen[c->key] &&
-        older(w->history.tombstone[c->key], c->floor))
+        older(w->history.tombstone[c->key], c->floor) && !expiry_explains_absence(w, c))
         sim_fail(w, "call %llu scanned past a key that is there", (unsigned long long)id);
 }
 
@@ -398,6 +424,8 @@ void check_answer(struct world *w, uint64_t id, const struct wire_response *res)
 {
     const struct call *c = &w->history.calls[id];
 
+    if (res->error.code == 0 && w->demanding && expiry_is_dropped(w, c->key))
+        sim_fail(w, "call %llu succeeds in a dropped bucket", (unsigned long long)id);
     if (res->error.code == 0) {
         if (is_write(c))
             check_write(w, id, c, res->u.write.version);
@@ -423,7 +451,7 @@ static bool is_buried(const struct world *w, uint32_t key, struct version v, uin
 {
     const struct written *x = find_written(&w->history, v, key);
 
-    return x && x->deleted && v.hlc <= closed_at(w, node, key);
+    return x && is_hidden(x, closed_at(w, node, key));
 }
 
 /* ---- who has a slot ---------------------------------------------------------------------- */
@@ -470,7 +498,7 @@ void check_forgotten(struct world *w, const struct node *n, uint32_t partition)
 /* Durably, or it is deleted there for good, perhaps by something newer. */
 static bool has(const struct world *w, uint32_t node, uint32_t key, struct version v)
 {
-    return !older(w->nodes[node].disk.shadow.durable[key], v) ||
+    return expiry_is_dropped(w, key) || !older(w->nodes[node].disk.shadow.durable[key], v) ||
            !older(hidden(w, key, closed_at(w, node, key)), v);
 }
 
@@ -547,6 +575,8 @@ void check_converged(struct world *w)
         struct version newest = {0};
         struct ring_entry e;
 
+        if (expiry_is_dropped(w, key))
+            continue;
         ring_lookup(ring, check_partition(w, key), &e);
         for (uint32_t s = 0; s < e.n_slots; s++) {
             struct version v = w->nodes[e.slots[s].node].disk.shadow.current[key];

@@ -13,21 +13,21 @@
 /* Beyond its deadline an answer may be late by what the way takes, timers' grain, and drift. */
 #define SLACK_US (100 * MS)
 
-struct key client_key(uint32_t key, char text[16])
+struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
     snprintf(text, 16, "key-%u", key);
-    return (struct key){.bucket = BUCKET_DEFAULT, .partition = slice_str(text)};
+    return (struct key){.bucket = expiry_bucket(w, key), .partition = slice_str(text)};
 }
 
 int client_key_index(const struct world *w, const struct key *key)
 {
     uint32_t i;
 
-    if (key->bucket != BUCKET_DEFAULT || key->partition.len != 5 || key->sort.len != 0 ||
+    if (key->partition.len != 5 || key->sort.len != 0 ||
         memcmp(key->partition.data, "key-", 4) != 0)
         return -1;
     i = key->partition.data[4] - '0';
-    return i < w->n_keys ? (int)i : -1;
+    return i < w->n_keys && key->bucket == expiry_bucket(w, i) ? (int)i : -1;
 }
 
 /* The call's number in decimal, padded: says who wrote it, and takes one blob or many. */
@@ -70,14 +70,17 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
                                  .op = c->op,
                                  .level = c->level};
     if (c->op == OP_SCAN) {
+        req->key.bucket = expiry_bucket(w, c->key);
         req->u.scan.partition = c->partition;
         req->u.scan.n_partitions = SIM_PARTITIONS;
         req->u.scan.page_bytes = c->whole ? 0 : 1 + (uint32_t)sim_below(w, 300);
         return;
     }
-    req->key = client_key(c->key, key_text);
-    if (c->op == OP_PUT)
-        req->value = value_of(id, value_text);
+    req->key = client_key(w, c->key, key_text);
+    if (c->op != OP_PUT)
+        return;
+    req->value = value_of(id, value_text);
+    req->u.life = c->life;
 }
 
 static void send_call(struct world *w, uint64_t id)
@@ -168,10 +171,11 @@ void client_act(struct world *w, uint32_t index)
     if (!client->active)
         return;
     call.partition = check_partition(w, call.key);
+    call.life = expiry_draw_life(w);
     call.deadline_us = (sim_chance(w, 200) ? 5 + sim_below(w, 100) : 500 + sim_below(w, 2000)) * MS;
     if (w->demanding) {
         call.deadline_us = 3 * SECOND;
-        call.must_succeed = !in_the_way(w, &call);
+        call.must_succeed = !in_the_way(w, &call) && !expiry_is_dropped(w, call.key);
     }
     if (client->n_open < client->depth)
         client_call(w, index, call);

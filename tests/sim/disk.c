@@ -170,7 +170,7 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
 {
     struct disk *d = &n->disk;
     int key = client_key_index(w, &op->key);
-    bool room = !d->full || op->state.deleted || op->needed;
+    bool room = !d->full || op->state.deleted || op->state.hollow || op->needed;
 
     if (key < 0) {
         sim_fail(w, "%s was given a key that nobody wrote", n->name);
@@ -431,13 +431,15 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
     struct store *s = n->disk.store;
     int error = refuses(w, d, 100) ? -ERR_FULL
                                    : s->ops->purge(s, worker, e->u.purge.cookie, e->u.purge.range,
-                                                   e->u.purge.floor);
+                                                   &e->u.purge.what);
 
     if (error < 0) {
         refuse(w, n, worker, &(struct store_op){.cookie = e->u.purge.cookie}, 1, error);
         return;
     }
-    d->purged[ring_partition(w->rings[0], e->u.purge.range.first)] = e->u.purge.floor;
+    expiry_check_purge(w, n, &e->u.purge.what);
+    if (e->u.purge.what.closed.hlc)
+        d->purged[ring_partition(w->rings[0], e->u.purge.range.first)] = e->u.purge.what.closed.hlc;
     w->stats.covers[COVER_PURGED]++;
     begin_sync(w, n);
 }
@@ -481,7 +483,7 @@ static bool is_rotten(const struct world *w, struct node *n, uint32_t key)
 {
     struct store *s = n->disk.store;
     char text[16];
-    struct key k = client_key(key, text);
+    struct key k = client_key(w, key, text);
     struct state state;
     uint64_t lsn;
     int r = s->ops->get(s, 0, ring_token(w->rings[0], &k), &k, &state, &lsn);
@@ -494,9 +496,9 @@ bool disk_rot(struct world *w, struct node *n, uint32_t key)
 {
     struct disk *d = &n->disk;
     char text[16];
-    struct key k = client_key(key, text);
+    struct key k = client_key(w, key, text);
 
-    if (version_is_none(d->shadow.durable[key]) ||
+    if (version_is_none(d->shadow.durable[key]) || expiry_is_dropped(w, key) ||
         version_compare(d->shadow.durable[key], d->shadow.current[key]) != 0 ||
         d->shadow.current[key].hlc <= d->purged[check_partition(w, key)])
         return false; /* on its way, or nothing is there to go bad */

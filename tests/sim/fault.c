@@ -56,6 +56,8 @@ static void restart_later(struct world *w, const struct node *n)
     /* Now and then longer than a sealed slot is waited for. */
     uint64_t most = !w->healed && w->moves && sim_chance(w, 100) ? 60 * SECOND : 2 * SECOND;
 
+    if (w->options.expiry && !w->healed && most < 8 * SECOND) /* often longer than the purge age */
+        most = 8 * SECOND;
     sim_push(w, w->now_us + 10 * MS + sim_delay(w, most),
              (struct item){.type = ITEM_START, .node = (uint16_t)n->index});
 }
@@ -132,7 +134,7 @@ static void jump_clock(struct world *w, struct node *n)
     n->skew_ms += by_ms;
     n->skew_ms = n->skew_ms > 4000 ? 4000 : n->skew_ms < -4000 ? -4000 : n->skew_ms;
     if (by_ms % 8 == 0)
-        n->skew_ms = 2 * 3600 * 1000;
+        n->skew_ms = (w->options.expiry ? 365 * 24 : 2) * 3600 * 1000ll;
     sim_trace(w, "%s: clock off by %lld ms", n->name, (long long)n->skew_ms);
 }
 

@@ -5,6 +5,7 @@
  *   sim --file PATH               one seed a line; # begins a comment
  *   sim --minutes M               fresh seeds for so long
  *   --nodes N                     instead of a drawn number
+ *   --expiry                      records expire, a bucket is dropped, clocks are judged
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -56,7 +57,15 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "nodes that lost their disk",
                                                     "nodes that joined",
                                                     "nodes that left for good",
-                                                    "ranges left behind, and empty at the end"};
+                                                    "ranges left behind, and empty at the end",
+                                                    "gets of an expired value",
+                                                    "values shown before their moment",
+                                                    "hollow records copied",
+                                                    "values shown by a node whose clock is off",
+                                                    "reads refused for want of a clock",
+                                                    "jumps of all clocks together",
+                                                    "buckets dropped",
+                                                    "absences of a node at the end"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -123,8 +132,10 @@ static void run_minutes(struct report *r, double minutes)
         run_seed(r, seed++);
 }
 
-/* So many seeds see everything; the rarest things happen in some of them only. */
+/* Seeds that see everything; the rarest things happen in some of them only. */
 #define COVERS_ALL 400
+/* Seeds with --expiry that see everything about expiry. */
+#define COVERS_EXPIRY 100
 
 /* Prints the table; returns how many of its lines are zero. */
 static int summary(const struct report *r)
@@ -139,15 +150,16 @@ static int summary(const struct report *r)
     }
     for (uint32_t i = 0; i < COVER_TRACE + sizeof(trace_text) / sizeof(trace_text[0]); i++) {
         const char *text = i < COVER_TRACE ? cover_text[i] : trace_text[i - COVER_TRACE];
+        bool of_expiry = i >= COVER_EXPIRED && i < COVER_TRACE;
 
-        if (!text || !text[0])
+        if (!text || !text[0] || (of_expiry && !r->options.expiry))
             continue;
-        zeros += r->stats.covers[i] == 0;
+        zeros += r->stats.covers[i] == 0 && of_expiry == r->options.expiry;
         if (!r->quiet)
             printf("  %-45s %8llu\n", text, (unsigned long long)r->stats.covers[i]);
     }
     for (uint32_t i = 0; stages_text(i); i++) {
-        zeros += r->stats.turns[i] == 0;
+        zeros += r->stats.turns[i] == 0 && !r->options.expiry;
         if (!r->quiet)
             printf("  fill: %-39s %8llu\n", stages_text(i), (unsigned long long)r->stats.turns[i]);
     }
@@ -163,7 +175,8 @@ static int summary(const struct report *r)
 static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
-          "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n",
+          "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
+          "           [--expiry]\n",
           stderr);
     return 2;
 }
@@ -177,6 +190,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.purge = true;
     if (strcmp(argv[0], "--moves") == 0)
         return r->options.moves = true;
+    if (strcmp(argv[0], "--expiry") == 0)
+        return r->options.expiry = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -246,7 +261,7 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.n_seeds >= COVERS_ALL && zeros > 0) {
+    if (r.n_seeds >= (r.options.expiry ? COVERS_EXPIRY : COVERS_ALL) && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");
         return 1;
     }

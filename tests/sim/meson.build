@@ -1,7 +1,7 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
-sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'fault.c', 'heap.c',
-  'linear.c', 'main.c',
-  'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c', 'stages.c', 'world.c')
+sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'expiry.c', 'fault.c',
+  'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
+  'stages.c', 'verdict.c', 'world.c')
 sim_exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
   include_directories: root_inc)
 
@@ -17,6 +17,8 @@ foreach part : [0, 1]
     timeout: sim_timeout, args: ['--quiet', '--seeds',
       '@0@..@1@'.format(part * 1000 + 1, part * 1000 + sim_per_test)])
 endforeach
+test('sim expiry seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: ['--quiet', '--expiry', '--seeds', sim_plain ? '1..100' : '1..5'])
 test('sim kept seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

@@ -174,7 +174,7 @@ static void describe(struct world *w, const struct node *n, uint32_t worker, con
         v = m->u.get_reply.state.version;
         detail = m->error ? -m->error : (int)m->u.get_reply.found;
     } else if (m->type == PEER_PURGE) {
-        v.hlc = m->u.purge.floor;
+        v.hlc = m->u.purge.floor.hlc;
         detail = (int)m->u.purge.step;
     } else if (m->type == PEER_FILL) {
         detail = (int)m->u.fill.step;

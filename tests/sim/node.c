@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The cluster's clocks start here; the year does not matter. */
-#define WALL_BASE_MS 1700000000000ull
 /* Slots are filled by comparing, so somebody has to; but all else is left to requests. */
 #define HARDLY_EVER_MS 3600000u
 
@@ -28,7 +26,7 @@ uint64_t node_mono_ms(const struct world *w, const struct node *n)
 
 uint64_t node_wall_ms(const struct world *w, const struct node *n)
 {
-    return WALL_BASE_MS + drifted_us(w, n) / 1000 + (uint64_t)n->skew_ms;
+    return WALL_BASE_MS + drifted_us(w, n) / 1000 + (uint64_t)n->skew_ms + w->misled_ms;
 }
 
 /* ---- effects ----------------------------------------------------------------------------- */
@@ -326,6 +324,10 @@ void node_item(struct world *w, struct node *n, struct item *item)
     case ITEM_REQUEST:
         recv_request(w, n, item);
         return;
+    case ITEM_LOOK:
+    case ITEM_VERDICT:
+        verdict_item(w, n, item);
+        return;
     case ITEM_STOPPED:
         recv_stopped(w, n);
         return;
@@ -379,6 +381,8 @@ void node_start(struct world *w, struct node *n)
                                    .compare_ms =
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,
                                    .purge_age_ms = w->purge_age_ms,
+                                   .clock_watched = w->options.expiry,
+                                   .clock_trust_ms = SIM_TRUST_MS,
                                    .load_bytes = w->options.seed % 2 ? 1 : 0};
 
     if (w->enabled[FAULT_TIGHT] && !w->healed) {
@@ -399,6 +403,7 @@ void node_start(struct world *w, struct node *n)
         if (!n->workers[i])
             abort();
     }
+    verdict_start(w, n);
     node_publish(w, n, n->ring);
     net_node_up(w, n->index);
 }

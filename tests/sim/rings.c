@@ -17,6 +17,7 @@
 #include "tests/sim/sim.h"
 
 #include "server/core/placement/job.h"
+#include "server/core/value/buckets.h"
 
 #include <stdlib.h>
 
@@ -100,6 +101,7 @@ void rings_init(struct world *w)
     arena_init(&arena, 4u << 20);
     if (ring_form(&in, &arena, &wire) < 0)
         abort();
+    expiry_init(w, &wire, &arena);
     add_first(w, wire);
     arena_deinit(&arena);
 }
@@ -389,6 +391,19 @@ static void close_edit(struct world *w, struct job_edit *e, struct arena *arena)
 }
 
 /* A new ring without any meaning but that it is new. */
+void rings_change_bucket(struct world *w, const struct wire_bucket_request *order)
+{
+    struct job_edit e;
+    struct arena arena;
+    uint32_t id;
+
+    open_edit(w, &e, &arena);
+    if (buckets_change(&e.next, order, &arena, &id) < 0)
+        abort();
+    e.is_edited = true;
+    close_edit(w, &e, &arena);
+}
+
 void rings_fence(struct world *w)
 {
     struct job_edit e;

@@ -7,6 +7,7 @@
  *   rings    what was decided; slots move       stages   what was seen of those
  *   orders   jobs are paused, cancelled         ambush   faults at a stage of those
  *   members  nodes join, and leave for good     linear   values of a key come and go once
+ *   expiry   moments and buckets                verdict  what nodes are told of their clocks
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -31,6 +32,10 @@
 #define SIM_PARTITIONS 64u
 #define SIM_VALUE_MAX 600u
 #define SIM_NEVER UINT64_MAX
+/* The cluster's clocks start here; the year does not matter. */
+#define WALL_BASE_MS 1700000000000ull
+/* --clock-trust in runs with expiry. */
+#define SIM_TRUST_MS 2000u
 #define FILL_TURNS_MAX 48u
 #define SIM_RINGS_MAX 512u
 
@@ -105,6 +110,14 @@ enum cover {
     COVER_JOINED,
     COVER_LEFT,
     COVER_TIDY,
+    COVER_EXPIRED, /* from here on only in runs with expiry */
+    COVER_EXPIRING,
+    COVER_HOLLOW_COPIED,
+    COVER_JUDGED_OFF,
+    COVER_UNJUDGED,
+    COVER_MISLED,
+    COVER_BUCKET_DROPPED,
+    COVER_AWAY,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -135,6 +148,8 @@ enum item_type {
     ITEM_REAP,
     ITEM_REFUSED, /* submit failed: a = cookie, b = error */
     ITEM_REQUEST, /* a = call; bytes */
+    ITEM_LOOK,    /* control judges the wall clock */
+    ITEM_VERDICT, /* a = offset, b = see verdict.c */
     ITEM_STOPPED, /* look whether it has become idle */
     /* of the rest of the world */
     ITEM_START,   /* node */
@@ -148,6 +163,8 @@ enum item_type {
     ITEM_DRIVE,   /* steps begin and end */
     ITEM_HEARD,   /* the driver hears: a = incarnation, b = enum wire_fill_phase */
     ITEM_AMBUSH,  /* see ambush.c */
+    ITEM_MISLEAD, /* all clocks are off by a milliseconds */
+    ITEM_DROP,    /* a bucket is dropped */
     ITEM_FAULT    /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
 };
 
@@ -199,6 +216,11 @@ struct node {
     bool set_back;                     /* the clock, since this process or the one before began */
     int64_t skew_ms;
     int32_t drift_ppm;
+    struct verdicts { /* of this process: verdict.c */
+        uint64_t told, told_offset, behind_most_ms;
+        bool is_agreed[SIM_WORKERS_MAX];
+        int64_t error_ms[SIM_WORKERS_MAX]; /* of the time that a worker was last told to be right */
+    } verdicts;
     uint32_t ring; /* newest known: index in world.rings */
     struct stage { /* of the slots that it fills, as last seen */
         uint64_t incarnation;
@@ -232,12 +254,14 @@ struct call {
     uint32_t client, node, key;
     uint32_t generation; /* of the node */
     uint64_t start_us, deadline_us;
-    uint64_t until;       /* write: it is to get no version above this hlc; 0: any */
-    struct version floor; /* newest version known to be at a quorum when it started */
-    uint32_t n_stored;    /* stores that took its value */
-    uint32_t partition;   /* scan */
-    uint32_t span;        /* put: its place in linear.spans, once it was seen */
-    bool whole;           /* scan: one page for the partition */
+    uint64_t until;        /* write: it is to get no version above this hlc; 0: any */
+    struct version floor;  /* newest version known to be at a quorum when it started */
+    struct wire_life life; /* put */
+    uint64_t judged_ms;    /* read: the time that its node may go by, as it answers; 0: none */
+    uint32_t n_stored;     /* stores that took its value */
+    uint32_t partition;    /* scan */
+    uint32_t span;         /* put: its place in linear.spans, once it was seen */
+    bool whole;            /* scan: one page for the partition */
     bool must_succeed;
 };
 
@@ -254,6 +278,7 @@ struct written {
     uint32_t key;
     bool deleted;
     uint64_t value; /* the call that wrote it, 0 for a deletion */
+    uint64_t expires_ms;
 };
 
 struct history {
@@ -263,6 +288,7 @@ struct history {
     size_t n_written, cap_written;
     struct version floor[SIM_KEYS_MAX];     /* newest acknowledged or read at quorum */
     struct version tombstone[SIM_KEYS_MAX]; /* newest written */
+    uint64_t expired_ms; /* the highest moment of a floor by which a disk has purged */
 };
 
 /* When a write was seen, see linear.c. */
@@ -309,8 +335,9 @@ struct sim_options {
     uint64_t seed;
     uint32_t n_nodes; /* 0 = drawn */
     bool trace;
-    bool purge; /* tombstones go in every run, not only in some */
-    bool moves; /* the same of slots that change hands */
+    bool purge;  /* tombstones go in every run, not only in some */
+    bool moves;  /* the same of slots that change hands */
+    bool expiry; /* records expire, buckets are dropped, and clocks are judged */
 };
 
 struct world {
@@ -338,8 +365,10 @@ struct world {
     struct client clients[SIM_CLIENTS_MAX];
     struct history history;
     struct linear linear;
-    bool one_clock; /* all nodes have the same time */
-    bool lurks;     /* the ambush is the only fault (ambush.c) */
+    bool one_clock;     /* all nodes have the same time */
+    bool lurks;         /* the ambush is the only fault (ambush.c) */
+    uint64_t misled_ms; /* by which all clocks are ahead now */
+    bool has_dropped;   /* the ring that drops a bucket is decided */
 
     bool enabled[N_FAULTS], healed, demanding, storm;
     uint32_t loss, duplicate, reorder; /* per mille, now */
@@ -419,7 +448,7 @@ void client_closed(struct world *w, uint64_t id);
 void client_late(struct world *w, uint64_t id);
 /* Tells the clients of a node that has gone down. */
 void client_lost_node(struct world *w, uint32_t node);
-struct key client_key(uint32_t key, char text[16]);
+struct key client_key(const struct world *w, uint32_t key, char text[16]);
 int client_key_index(const struct world *w, const struct key *key);
 
 /* The keys' partitions. */
@@ -461,6 +490,38 @@ void linear_blind(struct world *w, uint64_t hlc);
 void linear_check(struct world *w);
 void linear_free(struct world *w);
 
+/* The write of that version, or NULL. */
+const struct written *check_written(const struct world *w, struct version v, uint32_t key);
+
+/* Every function of expiry.c and verdict.c does nothing, and draws nothing, in other runs. */
+uint32_t expiry_bucket(const struct world *w, uint32_t key);
+bool expiry_is_dropped(const struct world *w, uint32_t key);
+/* Adds the buckets to the first ring, and plans the run's drop. */
+void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena);
+void expiry_drop(struct world *w);
+struct wire_life expiry_draw_life(struct world *w);
+void expiry_check_stored(struct world *w, const struct call *c, const struct state *state);
+void expiry_check_purge(struct world *w, const struct node *n, const struct store_purge *what);
+/* A node is about to answer with success. n_needed: the slots that the call's level needs. */
+void expiry_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
+                        uint32_t n_needed, const struct wire_response *res);
+/* True if a write at or above the call's floor had expired for the node that answered it. */
+bool expiry_explains_absence(const struct world *w, const struct call *c);
+/* After some seconds of silence: what has expired or was dropped is on no disk. */
+void expiry_check_gone(struct world *w);
+/* A last story: values expire while a node is away, which returns with a full disk. */
+void expiry_tell_absence(struct world *w);
+void sim_run_for(struct world *w, uint64_t us);
+
+/* The true time, which no node knows. */
+uint64_t verdict_true_ms(const struct world *w);
+void verdict_init(struct world *w);
+void verdict_start(struct world *w, struct node *n);
+void verdict_item(struct world *w, struct node *n, const struct item *item);
+/* Sets the time by which the worker may judge expiry. False: it has none. */
+bool verdict_time_ms(const struct world *w, const struct node *n, uint32_t worker, bool alone,
+                     uint64_t *ret_ms);
+
 /* Which faults the run has. */
 void fault_draw(struct world *w);
 void fault_init(struct world *w);
@@ -499,6 +560,8 @@ bool members_are_leaving(const struct world *w);
 void rings_init(struct world *w);
 struct ring *rings_newest(const struct world *w);
 void rings_fence(struct world *w);
+/* Decides a ring with this change of its buckets. */
+void rings_change_bucket(struct world *w, const struct wire_bucket_request *order);
 /* Ends and begins steps, and does so again. */
 void rings_act(struct world *w);
 void rings_heard(struct world *w, uint64_t incarnation, uint32_t phase);

@@ -144,6 +144,14 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_AMBUSH:
         ambush_item(w, item);
         return;
+    case ITEM_MISLEAD:
+        sim_trace(w, "all clocks are off by %llu ms", (unsigned long long)item->a);
+        w->stats.covers[COVER_MISLED] += item->a != 0;
+        w->misled_ms = item->a;
+        return;
+    case ITEM_DROP:
+        expiry_drop(w);
+        return;
     case ITEM_FAULT:
         fault_item(w, item);
         return;
@@ -199,6 +207,11 @@ static void run_until(struct world *w, uint64_t until_us)
     w->now_us = w->failed ? w->now_us : until_us;
 }
 
+void sim_run_for(struct world *w, uint64_t us)
+{
+    run_until(w, w->now_us + us);
+}
+
 /* ---- the run ----------------------------------------------------------------------------- */
 
 static void build(struct world *w)
@@ -214,7 +227,8 @@ static void build(struct world *w)
     w->n_keys = 1 + (uint32_t)sim_below(w, SIM_KEYS_MAX);
     /* Much less, and all are always about to compare, and put each other off. */
     w->compare_ms = sim_chance(w, w->moves ? 500 : 250) ? 1500 + (uint32_t)sim_below(w, 1000) : 0;
-    if ((w->options.purge || w->enabled[FAULT_AMBUSH]) && w->compare_ms % 2 == 0)
+    if ((w->options.purge || w->options.expiry || w->enabled[FAULT_AMBUSH]) &&
+        w->compare_ms % 2 == 0)
         w->compare_ms = 1501;
     w->purge_age_ms = w->compare_ms % 2 ? 100 + w->compare_ms / 4 : 0;
     if (w->enabled[FAULT_AMBUSH]) /* it waits for floors */
@@ -228,6 +242,7 @@ static void build(struct world *w)
         node_init(w, i);
     rings_init(w);
     fault_init(w);
+    verdict_init(w);
     net_init(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         sim_push(w, sim_below(w, 500 * MS), (struct item){.type = ITEM_START, .node = (uint16_t)i});
@@ -248,7 +263,8 @@ static void read_all(struct world *w)
                                           .node = node,
                                           .key = key,
                                           .deadline_us = 3 * SECOND,
-                                          .must_succeed = !all || !w->rotten[key]});
+                                          .must_succeed = (!all || !w->rotten[key]) &&
+                                                          !expiry_is_dropped(w, key)});
 }
 
 static void set_clients(struct world *w, bool active)
@@ -332,6 +348,8 @@ static void run(struct world *w)
     run_until(w, w->now_us + 4 * SECOND);
     read_all(w);
     run_until(w, w->now_us + 4 * SECOND);
+    expiry_check_gone(w);
+    expiry_tell_absence(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
         run_until(w, w->now_us + MS);
     if (!w->failed) {
