@@ -110,8 +110,13 @@ def an_export_is_restored_whole(reader):
     reader.output(r"printf '\0\377\t\n' | quoit put --hex ff00 -")
     reader.follow("docs/backup.md", "Export")
     backup = (reader.root / "tmp/quoit-backup.jsonl").read_text()
-    equal(len(backup.splitlines()), 5, f"records in\n{backup}")
+    equal(len(backup.splitlines()), 6, f"records in\n{backup}")
     reader.follow("docs/backup.md", "Restore an export, and test it")
+
+
+def buckets_are_made_used_and_dropped(reader):
+    for heading in "Buckets", "Values that expire", "Drop a bucket":
+        reader.follow("docs/buckets.md", heading)
 
 
 def a_snapshot_brings_back_its_moment(reader):
@@ -154,8 +159,9 @@ def main():
              five_commands_lead_from_a_clone_to_a_value,
              the_program_of_the_library_compiles_and_runs,
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
-             a_snapshot_brings_back_its_moment, a_node_is_added_and_taken_away,
-             a_lost_machine_is_replaced, no_example_of_these_pages_was_left_out]
+             buckets_are_made_used_and_dropped, a_snapshot_brings_back_its_moment,
+             a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
+             no_example_of_these_pages_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
         reader = Reader(Path(scratch))
         try:
