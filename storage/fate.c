@@ -24,12 +24,12 @@ void fate_ends_init(struct fate_ends *e, uint64_t from_ms)
     *e = (struct fate_ends){.from_ms = from_ms, .first_ms = UINT64_MAX};
 }
 
-void fate_ends_add(struct fate_ends *e, uint64_t expires_ms)
+void fate_ends_add(struct fate_ends *e, uint64_t expires_ms, uint64_t n)
 {
     uint32_t bin =
         expires_ms > e->from_ms ? 64u - (uint32_t)__builtin_clzll(expires_ms - e->from_ms) : 0;
 
-    e->bins[bin < FATE_BINS ? bin : FATE_BINS - 1]++; /* a damaged header may claim any moment */
+    e->bins[bin < FATE_BINS ? bin : FATE_BINS - 1] += n; /* a damaged header may claim any moment */
     e->first_ms = expires_ms < e->first_ms ? expires_ms : e->first_ms;
 }
 

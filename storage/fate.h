@@ -13,6 +13,13 @@ enum fate {
 /* Reads no value, so it may be asked of a header alone. */
 enum fate fate_of(const struct store_purge *what, uint32_t bucket, const struct state *state);
 
+/* A floor that covers both of the purge's. Records that it does not forget stay as they are, unless
+ * their bucket is dropped. */
+static inline struct purge_floor fate_reach(const struct store_purge *what)
+{
+    return purge_floor_max(what->closed, what->opened);
+}
+
 #define FATE_BINS 49u
 
 /* The moments of the records that a walk over a zone has left. */
@@ -25,7 +32,8 @@ struct fate_ends {
 };
 
 void fate_ends_init(struct fate_ends *e, uint64_t from_ms);
-void fate_ends_add(struct fate_ends *e, uint64_t expires_ms);
+/* Adds n records with this moment. */
+void fate_ends_add(struct fate_ends *e, uint64_t expires_ms, uint64_t n);
 /* Sets first_end_ms and due_ms of the zone's info. */
 void fate_ends_tell(const struct fate_ends *e, struct store_info *info);
 

@@ -25,9 +25,9 @@
  *
  * SPACE: puts are refused when more than STORE_SPACE_PERCENT of the map is used, or less than
  * min(15 %, 4 GiB) of the file system is free. Deletes, hollow records and facts may use the
- * rest. Puts marked `needed` may use half of the rest, though an engine may refuse them too. store_log's data file
- * does not shrink, so its free pages count as free space. A put that stores nothing (DUPLICATE,
- * SUPERSEDED) takes no space and is answered as usual.
+ * rest. Puts marked `needed` may use half of the rest, though an engine may refuse them too.
+ * store_log's data file does not shrink, so its free pages count as free space. A put that stores
+ * nothing (DUPLICATE, SUPERSEDED) takes no space and is answered as usual.
  *
  * Engines: store_log (a node's), store_mem (the simulator's disk and the tests' oracle). In
  * store_log only the queue that owns a token may touch that token's records.
@@ -343,13 +343,14 @@ struct store_ops {
     int (*wipe)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range);
 
     /* Removes or hollows records of the range (whole leaves) on disk, as `what` says. Records that
-     * other queues still hold in memory may stay until a later purge. Works in slices, so that other
-     * operations do not wait. The outcome can be reaped when the purge is on disk. One purge at a
-     * time per queue: -ERR_FULL while another is under way.
+     * other queues still hold in memory may stay until a later purge. So may records of a bucket
+     * that the queue submits after one of its purges has named the bucket as dropped. Works in
+     * slices, so that other operations do not wait. The outcome can be reaped when the purge is on
+     * disk. One purge at a time per queue: -ERR_FULL while another is under way.
      *
      * Call this only when the closed floor and the dropped ids are durable. A purge is not logged,
-     * so after a restart before the outcome the caller asks again. A crash may bring removed records
-     * back, but never the values that they hid. */
+     * so after a restart before the outcome the caller asks again. A crash may bring removed
+     * records and dropped values back, but never the older values that they hid. */
     int (*purge)(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
                  const struct store_purge *what);
 

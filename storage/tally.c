@@ -11,11 +11,6 @@ static uint64_t bytes_of(const struct key *key, const struct state *state)
     return key->partition.len + key->sort.len + state->value.len;
 }
 
-static bool is_expiring(const struct state *state)
-{
-    return state->expires_ms && !state->hollow;
-}
-
 /* ---- buckets ------------------------------------------------------------------------------- */
 
 /* Index of the first bucket whose id is not below `id`. */
@@ -96,7 +91,8 @@ void tally_add(struct store_info *info, struct store_buckets *buckets, const str
     info->n_bytes += bytes_of(key, state);
     if (version_compare(state->version, info->max_version) > 0)
         info->max_version = state->version;
-    if (is_expiring(state) && (info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms))
+    if (tally_is_expiring(state) &&
+        (info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms))
         info->first_end_ms = state->expires_ms;
     if (buckets && key->bucket != BUCKET_DEFAULT)
         add_to_bucket(buckets, (struct store_bucket){key->bucket, 1, state_is_gone(state),
@@ -109,7 +105,7 @@ void tally_remove(struct store_info *info, struct store_buckets *buckets, const 
     info->n_records--;
     info->n_tombstones -= state_is_gone(state);
     info->n_bytes -= bytes_of(key, state);
-    info->n_expiring -= is_expiring(state);
+    info->n_expiring -= tally_is_expiring(state);
     if (buckets && key->bucket != BUCKET_DEFAULT)
         remove_from_bucket(buckets, key, state);
 }

@@ -5,6 +5,12 @@
 
 #include "storage/store.h"
 
+/* True if the record counts in n_expiring. */
+static inline bool tally_is_expiring(const struct state *state)
+{
+    return state->expires_ms && !state->hollow;
+}
+
 /* Adds a record. Leaves due_ms to the caller. buckets may be NULL. */
 void tally_add(struct store_info *info, struct store_buckets *buckets, const struct key *key,
                const struct state *state);

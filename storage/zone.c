@@ -68,6 +68,14 @@ static void note_expiring(struct zone *z)
         z->info.due_ms = z->info.first_end_ms;
 }
 
+/* The estimate "never" holds only while the expiring records are less than a share of the zone.
+ * They become more also when other records go. */
+static bool has_become_due(const struct store_info *info)
+{
+    return info->due_ms == UINT64_MAX && info->n_expiring > 0 &&
+           info->n_expiring * STORE_PURGE_SHARE >= info->n_records;
+}
+
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new)
 {
@@ -75,8 +83,10 @@ void zone_change(struct zone *z, uint64_t token, const struct key *key, const st
         tally_remove(&z->info, &z->buckets, key, old);
     if (new->kind != STATE_NONE)
         tally_add(&z->info, &z->buckets, key, new);
-    if (new->kind != STATE_NONE &&new->expires_ms && !new->hollow)
+    if (new->kind != STATE_NONE && tally_is_expiring(new))
         note_expiring(z);
+    if (has_become_due(&z->info))
+        z->info.due_ms = z->info.first_end_ms;
     z->leaves[range_leaf(token) % ZONE_LEAVES] ^= merge_digest(key, old) ^ merge_digest(key, new);
 }
 

@@ -86,7 +86,8 @@ struct table {
     uint64_t lsn_last;
     uint64_t disk_bytes;       /* estimate of the entries' size on disk */
     uint64_t oldest_tombstone; /* clock of the oldest tombstone put in; UINT64_MAX: none */
-    uint64_t first_end_ms; /* the least floor's moment that forgets an entry; UINT64_MAX: none */
+    /* The lowest clock and the earliest moment among entries with a moment; UINT64_MAX: none. */
+    uint64_t oldest_expiring, first_end_ms;
 };
 
 /* A walk over a table in key order; entry NULL: past the end. */
@@ -564,9 +565,9 @@ bool part_has_purged(const struct part *p);
 /* True if the zone's tombstones may be purged. The zone's records are then on disk up to the log
  * group *ret_seq, and the purge's transaction must record that; 0: nothing to record. */
 bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq);
-/* Apply thread: a record with this moment was written to the zone, perhaps behind the walk of a
- * purge. */
-void purge_note_moment(struct store_log *s, uint32_t zone, uint64_t expires_ms);
+/* Apply thread: n expiring records were written to the zone, perhaps behind the walk of a purge.
+ * None of them expires before first_end_ms. */
+void purge_note_moments(struct store_log *s, uint32_t zone, uint64_t first_end_ms, uint64_t n);
 /* Apply thread, at each tick: asks owners to freeze the tables that a purge waits for. */
 void purge_ask_owners(struct store_log *s);
 /* Apply thread: true if a purge slice is due now. Otherwise lowers *ret_wait_ms if one is due

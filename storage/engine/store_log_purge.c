@@ -1,5 +1,7 @@
-/* store_log_purge: removes tombstones at or below a floor from the data file. Expired records
- * and those of dropped buckets go the same way (storage/fate.h), and "tombstone" below includes them.
+/* store_log_purge: removes tombstones at or below a floor from the data file.
+ *
+ * Expired records and those of dropped buckets go the same way (storage/fate.h), and "tombstone"
+ * below includes them.
  *
  *   asker --purge--> [asked] --> apply: a slice at a time, between passes and loads
  *   asker <--reap--- [done]  <-----'  its zones are gone through
@@ -88,9 +90,13 @@ static bool wants_freeze(struct store_log *s, uint32_t zone)
 
 /* ---- the asker's thread -------------------------------------------------------------------- */
 
+/* May err towards true: the lowest clock and the earliest moment can be those of two entries. */
 static bool holds_due(const struct table *t, const struct store_purge *what)
 {
-    return t->oldest_tombstone <= what->closed.hlc || t->first_end_ms <= what->opened.expiry_ms;
+    struct purge_floor reach = fate_reach(what);
+
+    return t->oldest_tombstone <= what->closed.hlc ||
+           (t->oldest_expiring <= reach.hlc && t->first_end_ms <= reach.expiry_ms);
 }
 
 /* The last LSN of the newest table with a record that is due; 0: none. Asks for a freeze if that is
@@ -175,13 +181,13 @@ static bool is_asked(const struct part *p)
     return atomic_load(&p->purge.state) == PURGE_ASKED;
 }
 
-void purge_note_moment(struct store_log *s, uint32_t zone, uint64_t expires_ms)
+void purge_note_moments(struct store_log *s, uint32_t zone, uint64_t first_end_ms, uint64_t n)
 {
     for (uint32_t q = 0; q < s->n_parts; q++) {
         struct purge_place *at = &s->parts[q].purge.at;
 
         if (is_asked(&s->parts[q]) && at->zone == zone && at->begun)
-            fate_ends_add(&at->walk.ends, expires_ms);
+            fate_ends_add(&at->walk.ends, first_end_ms, n);
     }
 }
 

@@ -48,7 +48,8 @@ struct slice_run {
     size_t n, n_max, pages_max;
     size_t n_purged;       /* records removed */
     size_t n_changes;      /* of a purge: records removed or hollowed, and summaries renewed */
-    uint64_t first_end_ms; /* earliest moment written to the zone; UINT64_MAX: none */
+    uint64_t n_expiring;   /* expiring records written to the zone */
+    uint64_t first_end_ms; /* their earliest moment */
     unsigned n_removed;    /* misplaced records removed */
 };
 
@@ -108,6 +109,7 @@ static int zone_begin(struct slice_run *run, uint32_t number)
 
     run->number = number;
     run->recount = false;
+    run->n_expiring = 0;
     run->first_end_ms = UINT64_MAX;
     zone_clear(run->zone);
     if (rc == 0 && bytes.data && zone_decode(bytes, number, run->zone) < 0) {
@@ -129,8 +131,8 @@ static int zone_end(struct slice_run *run)
     if (rc != 0)
         return rc;
     len = zone_encode(run->zone, run->number, bytes);
-    if (run->first_end_ms != UINT64_MAX)
-        purge_note_moment(run->s, run->number, run->first_end_ms);
+    if (run->n_expiring > 0)
+        purge_note_moments(run->s, run->number, run->first_end_ms, run->n_expiring);
     /* If the transaction fails, this count is corrected when the zone is next written. */
     atomic_store_explicit(&run->s->zone_tombstones[run->number], run->zone->info.n_tombstones,
                           memory_order_relaxed);
@@ -147,7 +149,8 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
     int error, rc = lmdb_txn_insert(&run->txn, store_key, state, &old, &error);
 
     run->n++;
-    if (state->expires_ms && !state->hollow && state->expires_ms < run->first_end_ms)
+    run->n_expiring += tally_is_expiring(state);
+    if (tally_is_expiring(state) && state->expires_ms < run->first_end_ms)
         run->first_end_ms = state->expires_ms;
     if (rc == LMDB_INSERTED) {
         zone_change(run->zone, token, key, &old, state);
@@ -458,16 +461,16 @@ static void begin_walk(const struct slice_run *run, const struct purge *purge,
 {
     const struct store_purge *what = &purge->what;
     const struct store_info *info = &run->zone->info;
+    uint64_t expiry_ms = fate_reach(what).expiry_ms;
 
     at->begun = true;
-    at->dates = info->n_expiring > 0 && info->first_end_ms <= what->opened.expiry_ms;
-    at->reads_all = at->dates || tally_has_any(&run->zone->buckets, what->dropped);
+    at->dates = info->n_expiring > 0 && info->first_end_ms <= expiry_ms;
+    at->reads_all = at->dates || run->recount || tally_has_any(&run->zone->buckets, what->dropped);
     at->walk.purged = purge_range(purge, at->zone);
     at->walk.range = at->dates ? zone_range(at->zone) : at->walk.purged;
     at->walk.what = what;
-    at->walk.ended =
-        !at->reads_all && !run->recount && (info->n_tombstones == 0 || what->closed.hlc == 0);
-    fate_ends_init(&at->walk.ends, what->opened.expiry_ms);
+    at->walk.ended = !at->reads_all && (info->n_tombstones == 0 || what->closed.hlc == 0);
+    fate_ends_init(&at->walk.ends, expiry_ms);
 }
 
 /* Renews what the summary knows only roughly, after a walk over all its records. */

@@ -22,7 +22,7 @@ struct table *table_new(void)
     if (!t)
         return NULL;
     t->oldest_tombstone = UINT64_MAX;
-    t->first_end_ms = UINT64_MAX;
+    t->oldest_expiring = t->first_end_ms = UINT64_MAX;
     for (uint32_t i = 0; i < TABLE_RANGES; i++) {
         t->ranges[i] = memtable_new();
         if (!t->ranges[i]) {
@@ -84,13 +84,12 @@ int table_reserve(struct table *t, const struct table_need *need)
 /* Notes from which floor on a purge has to wait for this table. */
 static void note_purgeable(struct table *t, const struct state *state)
 {
-    uint64_t written_ms = version_wall_ms(state->version.hlc);
-    uint64_t end_ms = state->expires_ms > written_ms ? state->expires_ms : written_ms;
-
     if (state->deleted && state->version.hlc < t->oldest_tombstone)
         t->oldest_tombstone = state->version.hlc;
-    if (state->expires_ms && end_ms < t->first_end_ms)
-        t->first_end_ms = end_ms;
+    if (state->expires_ms && state->version.hlc < t->oldest_expiring)
+        t->oldest_expiring = state->version.hlc;
+    if (state->expires_ms && state->expires_ms < t->first_end_ms)
+        t->first_end_ms = state->expires_ms;
 }
 
 const struct memtable_entry *table_put(struct table *t, struct slice store_key,

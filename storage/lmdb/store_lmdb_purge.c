@@ -1,8 +1,8 @@
 /* store_lmdb_purge: a walk over a range, in a write transaction, that looks for records to
  * remove or to hollow (storage/fate.h).
  *
- * It recognises them by their headers and verifies the checksum of those alone. So other values are
- * not read, and damaged records stay for a scrub to report.
+ * It recognises them by their headers and verifies the checksum of those alone. So other values
+ * are not read, and damaged records stay for a scrub to report.
  *
  * After each delete it seeks again, as wipes do (store_lmdb_txn.c). `after` only rises: if a
  * damaged key breaks the order, the walk skips the records that it cannot reach, and still ends.
@@ -66,7 +66,7 @@ static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_
         fate_of(p->what, at->key.bucket, &claimed) != FATE_STAYS)
         return true;
     if (claimed.expires_ms && !claimed.hollow)
-        fate_ends_add(&p->ends, claimed.expires_ms);
+        fate_ends_add(&p->ends, claimed.expires_ms, 1);
     return false;
 }
 
@@ -88,7 +88,7 @@ int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, siz
         note_place(p, lmdb_slice(k));
         if (store_key_decode(lmdb_slice(k), &ret->token, &ret->key) < 0 ||
             !is_due(p, lmdb_slice(v), ret) ||
-            record_decode(lmdb_slice(k), lmdb_slice(v), &ret->state) < 0)
+            lmdb_record_decode(lmdb_slice(k), lmdb_slice(v), &ret->state) < 0)
             continue;
         ret->store_key = lmdb_slice(k);
         count_page(t, v.mv_data);
