@@ -61,6 +61,13 @@ static inline bool purge_floor_forgets(struct purge_floor floor, const struct st
            (state->deleted || (state->expires_ms && state->expires_ms <= floor.expiry_ms));
 }
 
+/* False if the floor's moment lies above its clock. A slot that adopted such a floor could forget
+ * records that have not expired. */
+static inline bool purge_floor_is_sound(struct purge_floor floor)
+{
+    return floor.expiry_ms <= version_wall_ms(floor.hlc);
+}
+
 static inline struct purge_floor purge_floor_max(struct purge_floor a, struct purge_floor b)
 {
     return (struct purge_floor){a.hlc > b.hlc ? a.hlc : b.hlc,

@@ -708,8 +708,8 @@ struct wire_peer {
         } get;
         struct {
             enum wire_found found;
-            struct state state; /* FOUND_BRIEF: value empty */
-            struct purge_floor floor;
+            struct state state;       /* FOUND_BRIEF: value empty */
+            struct purge_floor floor; /* its moment is sent with FOUND_ABSENT only */
         } get_reply;
         struct {
             struct key key;

@@ -107,8 +107,9 @@ int pb_read_compare(const Quoit__Peer__Compare *pb, struct wire_peer *ret)
     ret->u.compare.bits = pb->bits;
     ret->u.compare.n_arcs = pb->n_arcs;
     ret->u.compare.salt = pb->salt;
-    ret->u.compare.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
     ret->u.compare.filling = pb->filling;
+    if (pb_read_floor(pb->closed, pb->closed_expiry_ms, &ret->u.compare.closed) < 0)
+        return -ERR_BAD_REQUEST;
     return read_growing(pb->arcs, pb->n_arcs, LIMIT_COMPARE_ARCS, &ret->u.compare.arcs);
 }
 
@@ -120,8 +121,7 @@ int pb_read_compare_reply(const Quoit__Peer__CompareReply *pb, struct wire_peer 
     ret->u.compare_reply.later = pb->later;
     ret->u.compare_reply.parts = pb->parts;
     ret->u.compare_reply.n_parts = pb->n_parts;
-    ret->u.compare_reply.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
-    return 0;
+    return pb_read_floor(pb->closed, pb->closed_expiry_ms, &ret->u.compare_reply.closed);
 }
 
 int pb_read_pull(const Quoit__Peer__Pull *pb, struct wire_peer *ret)
@@ -156,10 +156,9 @@ int pb_read_pull_reply(const Quoit__Peer__PullReply *pb, struct arena *arena, st
 int pb_read_purge(const Quoit__Peer__Purge *pb, struct wire_peer *ret)
 {
     if (pb->step == QUOIT__PEER__PURGE_STEP__PURGE_NONE || (unsigned int)pb->step > PURGE_CLOSE ||
-        pb->floor == 0 || pb->floor_expiry_ms > version_wall_ms(pb->floor))
+        pb->floor == 0 || pb_read_floor(pb->floor, pb->floor_expiry_ms, &ret->u.purge.floor) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.purge.step = (enum wire_purge_step)pb->step;
-    ret->u.purge.floor = (struct purge_floor){pb->floor, pb->floor_expiry_ms};
     ret->u.purge.n_leaves = pb->n_leaves;
     return read_growing(pb->leaves, pb->n_leaves, LIMIT_PULL_LEAVES, &ret->u.purge.leaves);
 }

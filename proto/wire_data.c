@@ -6,7 +6,7 @@
  *
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
- *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; from bit 4 on the kind of state
+ *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; from bit 4 the kind of state
  *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
@@ -18,8 +18,8 @@
  *             TIMED_GET_REPLY, TIMED_PUT   u64 moment; then as GET_REPLY, PUT
  *    key      u32 bucket; u16 length of the partition key, of the sort key; both
  *
- * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for an
- * absent key that of the floor.
+ * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for
+ * an absent key that of the floor.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as
@@ -323,7 +323,7 @@ static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flag
         return -ERR_BAD_REQUEST;
     if (found == FOUND_ABSENT) {
         ret->u.get_reply.floor.expiry_ms = moment;
-        return 0;
+        return purge_floor_is_sound(ret->u.get_reply.floor) ? 0 : -ERR_BAD_REQUEST;
     }
     if (take_header(version, flags, moment, &ret->u.get_reply.state) < 0)
         return -ERR_BAD_REQUEST;

@@ -30,11 +30,12 @@ void pb_write_fill_reply(const struct wire_peer *msg, Quoit__Peer__FillReply *re
     ret->sealed = msg->u.fill_reply.sealed;
 }
 
-void pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret)
+int pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret)
 {
-    ret->u.fill_reply.opened = (struct purge_floor){pb->opened, pb->opened_expiry_ms};
-    ret->u.fill_reply.closed = (struct purge_floor){pb->closed, pb->closed_expiry_ms};
     ret->u.fill_reply.sealed = pb->sealed;
+    if (pb_read_floor(pb->opened, pb->opened_expiry_ms, &ret->u.fill_reply.opened) < 0)
+        return -ERR_BAD_REQUEST;
+    return pb_read_floor(pb->closed, pb->closed_expiry_ms, &ret->u.fill_reply.closed);
 }
 
 int pb_write_report(const struct wire_peer *msg, Quoit__Peer__Report *ret, void **ret_block)

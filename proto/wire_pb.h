@@ -63,6 +63,13 @@ void pb_write_extra(struct slice extra, ProtobufCMessageUnknownField *field, Pro
 struct key pb_read_key(const Quoit__Key *pb);
 void pb_write_key(const struct key *key, Quoit__Key *ret);
 
+/* 0 or -ERR_BAD_REQUEST. */
+static inline int pb_read_floor(uint64_t hlc, uint64_t expiry_ms, struct purge_floor *ret)
+{
+    *ret = (struct purge_floor){hlc, expiry_ms};
+    return purge_floor_is_sound(*ret) ? 0 : -ERR_BAD_REQUEST;
+}
+
 /* The ring for packing; unpacking needs only the arena. */
 struct pb_ring {
     Quoit__Ring ring;
@@ -178,7 +185,7 @@ void pb_write_purge_reply(const struct wire_peer *msg, Quoit__Peer__PurgeReply *
 void pb_write_fill(const struct wire_peer *msg, Quoit__Peer__Fill *ret);
 int pb_read_fill(const Quoit__Peer__Fill *pb, struct wire_peer *ret);
 void pb_write_fill_reply(const struct wire_peer *msg, Quoit__Peer__FillReply *ret);
-void pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret);
+int pb_read_fill_reply(const Quoit__Peer__FillReply *pb, struct wire_peer *ret);
 /* Packing: free() *ret_block afterwards. */
 int pb_write_report(const struct wire_peer *msg, Quoit__Peer__Report *ret, void **ret_block);
 int pb_read_report(const Quoit__Peer__Report *pb, struct arena *arena, struct wire_peer *ret);

@@ -392,10 +392,10 @@ int pb_read_records(Quoit__Peer__ScanRecord *const *pb, size_t n, struct arena *
 static int peer_read_scan_reply(const Quoit__Peer__ScanReply *pb, struct arena *arena,
                                 struct wire_peer *ret)
 {
-    if (pb_read_cursor(pb->cursor, &ret->u.scan_reply.cursor) < 0)
+    if (pb_read_cursor(pb->cursor, &ret->u.scan_reply.cursor) < 0 ||
+        pb_read_floor(pb->floor, pb->floor_expiry_ms, &ret->u.scan_reply.floor) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.scan_reply.n_records = pb->n_records;
-    ret->u.scan_reply.floor = (struct purge_floor){pb->floor, pb->floor_expiry_ms};
     return pb_read_records(pb->records, pb->n_records, arena, &ret->u.scan_reply.records);
 }
 
@@ -524,8 +524,7 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
         return pb_read_fill(pb->fill, ret);
     case QUOIT__PEER__MESSAGE__BODY_FILL_REPLY:
         ret->type = PEER_FILL_REPLY;
-        pb_read_fill_reply(pb->fill_reply, ret);
-        return 0;
+        return pb_read_fill_reply(pb->fill_reply, ret);
     case QUOIT__PEER__MESSAGE__BODY_REPORT:
         ret->type = PEER_REPORT;
         return pb_read_report(pb->report, arena, ret);

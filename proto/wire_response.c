@@ -5,7 +5,7 @@
  * retryable flag and text say what to do), and an unknown result reads as RESULT_NONE. An error
  * text that is too long or not printable is replaced by the sentence from err.h.
  *
- * A page omits deleted and expired records, so each record is a last-writer-wins state with a value.
+ * A page omits deleted and expired records, so each one is a last-writer-wins state with a value.
  */
 #include "proto/wire_pb.h"
 
