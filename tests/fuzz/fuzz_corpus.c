@@ -116,6 +116,9 @@ int main(int argc, char **argv)
     must(wire_ring_pack(ring, &frame));
     write_file("ring", 0, 0xff, buf_slice(&frame));
     sample_ring_free(ring);
+    frame.len = 0;
+    must(wire_ring_pack(sample_ring_with_buckets(), &frame));
+    write_file("ring", 1, 0xff, buf_slice(&frame));
     write_file("frame", 0, 1, buf_slice(&stream));
     write_file("frame", 1, 7, slice_of(stream.data, stream.len / 2));
     write_file("frame", 2, 255, buf_slice(&stream));

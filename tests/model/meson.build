@@ -37,10 +37,6 @@ test('model_claim_loose', test_claim_loose, protocol: 'tap', suite: 'model', env
 log_fault_dep = [rigs['disk'], log_rig_dep]
 fault_dep = [rigs['disk'], rigs['fault'], store_rig_dep]
 tamper_dep = [rigs['tamper'], fault_dep]
-# A program that knows one level more than the product.
-level_two = static_library('level_two', '../../proto/level.c', c_args: '-DLEVEL_MAX=2',
-  include_directories: root_inc)
-level_two_dep = declare_dependency(link_whole: level_two)
 # name -> source, dependencies
 fault_tests = {
   'log_crash': ['test_log_crash.c', log_fault_dep],
@@ -55,8 +51,10 @@ fault_tests = {
   'store_heal': ['test_store_heal.c', tamper_dep],
   'store_purge': ['test_store_purge.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
+  'store_expiry': ['test_store_expiry.c', [tamper_dep, declare_dependency(
+    link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
   'store_order': ['test_store_order.c', tamper_dep],
-  'store_mark': ['test_store_mark.c', [level_two_dep, fault_dep]],
+  'store_mark': ['test_store_mark.c', fault_dep],
   'store_scrub': ['test_store_scrub.c', tamper_dep],
   'store_log_power': ['test_store_log_power.c', fault_dep],
   'store_lmdb': ['test_store_lmdb.c', [fault_dep, declare_dependency(

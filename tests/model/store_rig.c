@@ -122,6 +122,20 @@ void rig_reopen(struct rig *rig)
     rig_start(rig);
 }
 
+void rig_kill_and_reopen(struct rig *rig)
+{
+    char command[256];
+
+    snprintf(command, sizeof(command), "cp -a %s %s.copy 2>/dev/null; test -f %s.copy/data.mdb",
+             rig->dir, rig->dir, rig->dir);
+    assert_int_equal(system(command), 0);
+    rig_stop(rig);
+    rig_dir_remove(rig->dir);
+    snprintf(command, sizeof(command), "mv %s.copy %s", rig->dir, rig->dir);
+    assert_int_equal(system(command), 0);
+    rig_start(rig);
+}
+
 void rig_stop(struct rig *rig)
 {
     rig->s->ops->close(rig->s);
@@ -256,10 +270,14 @@ void rig_wipe(struct rig *rig, uint64_t first, uint64_t last)
 
 void rig_purge(struct rig *rig, uint64_t first, uint64_t last, uint64_t floor)
 {
-    struct store_range range = {.first = first, .last = last};
+    rig_purge_with(rig, (struct store_range){first, last}, RIG_TOMBSTONES(floor));
+}
+
+void rig_purge_with(struct rig *rig, struct store_range range, const struct store_purge *what)
+{
     struct store_done done;
 
-    assert_int_equal(rig->s->ops->purge(rig->s, 0, 97, range, floor), 0);
+    assert_int_equal(rig->s->ops->purge(rig->s, 0, 97, range, what), 0);
     rig_reap(rig, 0, &done, 1);
     assert_int_equal(done.cookie, 97);
     assert_int_equal(done.error, 0);

@@ -77,7 +77,12 @@ struct store_scrub rig_scrub(struct rig *rig, uint32_t queue, const struct store
                              size_t bytes_max);
 int rig_load(struct rig *rig, const struct store_item *items, size_t n);
 void rig_wipe(struct rig *rig, uint64_t first, uint64_t last);
+/* A purge of the tombstones up to this clock value, and of nothing else. */
+#define RIG_TOMBSTONES(floor) (&(struct store_purge){.closed.hlc = (floor), .opened.hlc = (floor)})
 void rig_purge(struct rig *rig, uint64_t first, uint64_t last, uint64_t floor);
+void rig_purge_with(struct rig *rig, struct store_range range, const struct store_purge *what);
+/* Opens what a process that is killed now would leave of a store on disk. */
+void rig_kill_and_reopen(struct rig *rig);
 
 /* Tests need no murmur: this spreads keys over the tokens, leaves included. */
 uint64_t rig_token(struct slice partition_key);

@@ -824,15 +824,16 @@ static void a_queue_has_one_purge_at_a_time(void **state)
     const struct store_ops *ops = rig->s->ops;
     struct store_done done;
 
-    assert_int_equal(ops->purge(rig->s, 0, 1, all, 5), 0);
-    assert_int_equal(ops->purge(rig->s, 0, 2, all, 5), -ERR_FULL);
-    assert_int_equal(ops->purge(rig->s, 1, 3, all, 5), 0);
+    assert_int_equal(ops->purge(rig->s, 0, 1, all, RIG_TOMBSTONES(5)), 0);
+    assert_int_equal(ops->purge(rig->s, 0, 2, all, RIG_TOMBSTONES(5)), -ERR_FULL);
+    assert_int_equal(ops->purge(rig->s, 1, 3, all, RIG_TOMBSTONES(5)), 0);
     rig_reap(rig, 1, &done, 1);
     assert_int_equal(done.cookie, 3);
-    assert_int_equal(ops->purge(rig->s, 0, 4, all, 5), -ERR_FULL); /* until it is reaped */
+    assert_int_equal(ops->purge(rig->s, 0, 4, all, RIG_TOMBSTONES(5)),
+                     -ERR_FULL); /* until it is reaped */
     rig_reap(rig, 0, &done, 1);
     assert_int_equal(done.cookie, 1);
-    assert_int_equal(ops->purge(rig->s, 0, 5, all, 5), 0);
+    assert_int_equal(ops->purge(rig->s, 0, 5, all, RIG_TOMBSTONES(5)), 0);
     rig_reap(rig, 0, &done, 1);
     assert_int_equal(done.cookie, 5);
 }

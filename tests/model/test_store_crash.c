@@ -128,25 +128,26 @@ static void a_purge_is_kept_or_undone_like_an_operation(void **state)
     submit(s, "value", 5);
     store_mem_sync(s, UINT64_MAX);
     assert_int_equal(s->ops->reap(s, 0, dones, 4), 3);
-    assert_int_equal(s->ops->purge(s, 0, 7, all, 5), 0);
+    assert_int_equal(s->ops->purge(s, 0, 7, all, RIG_TOMBSTONES(5)), 0);
     assert_int_equal(hlc_of(s, "k", &lsn), 0);
     assert_int_equal(lsn, store_mem_last_lsn(s));
     assert_int_equal(hlc_of(s, "newer", &lsn), 6);
     assert_int_equal(hlc_of(s, "value", &lsn), 5);
-    assert_int_equal(s->ops->purge(s, 0, 8, all, 9), -ERR_FULL);
+    assert_int_equal(s->ops->purge(s, 0, 8, all, RIG_TOMBSTONES(9)), -ERR_FULL);
     store_mem_crash(s, 0, 1);
     assert_int_equal(hlc_of(s, "k", &lsn), 5);
     assert_int_equal(s->ops->reap(s, 0, dones, 4), 0);
 
-    assert_int_equal(s->ops->purge(s, 0, 9, all, 5), 0);
+    assert_int_equal(s->ops->purge(s, 0, 9, all, RIG_TOMBSTONES(5)), 0);
     last = store_mem_last_lsn(s);
     assert_int_equal(s->ops->reap(s, 0, dones, 4), 0);
     store_mem_sync(s, last);
-    assert_int_equal(s->ops->purge(s, 0, 10, all, 9), -ERR_FULL); /* until it is reaped */
+    assert_int_equal(s->ops->purge(s, 0, 10, all, RIG_TOMBSTONES(9)),
+                     -ERR_FULL); /* until it is reaped */
     assert_int_equal(s->ops->reap(s, 0, dones, 4), 1);
     assert_int_equal(dones[0].cookie, 9);
     assert_int_equal(dones[0].lsn, last);
-    assert_int_equal(s->ops->purge(s, 0, 10, all, 9), 0);
+    assert_int_equal(s->ops->purge(s, 0, 10, all, RIG_TOMBSTONES(9)), 0);
     assert_int_equal(s->ops->stats(s, 0, &stats), 0);
     assert_int_equal(stats.n_purged, 3); /* one of them twice */
     s->ops->close(s);
@@ -286,7 +287,7 @@ static bool do_random(struct store *s, struct test_random *random, struct past *
     if (ret->what == PAST_WIPE)
         r = s->ops->wipe(s, 0, 0, range);
     else if (ret->what == PAST_PURGE)
-        r = s->ops->purge(s, 0, 0, range, ret->floor);
+        r = s->ops->purge(s, 0, 0, range, RIG_TOMBSTONES(ret->floor));
     if (ret->what != PAST_MERGE) {
         assert_true(r == 0 || (r == -ERR_FULL && ret->what == PAST_PURGE));
         return r == 0;

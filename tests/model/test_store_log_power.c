@@ -185,7 +185,8 @@ static void purge_some(struct world *w, struct fault_store *f, struct test_rando
         range = (struct store_range){0, UINT64_MAX};
     w->floor = floor > w->floor ? floor : w->floor;
     cookie = op_new(w, (struct op){.purge = true, .range = range, .floor = w->floor});
-    while ((r = f->s->ops->purge(f->s, fault_queue(token), cookie, range, w->floor)) == -ERR_FULL)
+    while ((r = f->s->ops->purge(f->s, fault_queue(token), cookie, range,
+                                 RIG_TOMBSTONES(w->floor))) == -ERR_FULL)
         reap_some(f, n_out);
     assert_int_equal(r, 0);
     ++*n_out;

@@ -1,9 +1,8 @@
 /* test_store_mark: the format for which a directory is marked: in the file STORE and in the fact
  * s:format.
  *
- * Built with a level more than the product has (proto/level.c), so that there is a mark above the
- * first one. A directory of the released version is one whose two places say STORE_FORMAT_RELEASED:
- * nothing else in it differs.
+ * A directory of the released version is one whose two places say STORE_FORMAT_RELEASED: nothing
+ * else in it differs.
  */
 #include <errno.h>
 #include <pthread.h>

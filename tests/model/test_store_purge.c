@@ -63,7 +63,7 @@ static void purge_all(struct rig *rig, uint64_t floor)
 
 static void begin_purge(struct rig *rig, uint64_t floor)
 {
-    assert_int_equal(rig->s->ops->purge(rig->s, 0, 7, scrub_all, floor), 0);
+    assert_int_equal(rig->s->ops->purge(rig->s, 0, 7, scrub_all, RIG_TOMBSTONES(floor)), 0);
 }
 
 static int end_purge(struct rig *rig)
@@ -82,21 +82,6 @@ static void set_up(struct rig *rig)
     for (unsigned i = 0; i < N_DELETED; i++)
         bury(rig, i, 20);
     rig_reopen(rig);
-}
-
-/* The store as a process that is killed now leaves it, opened; what it was goes on nowhere. */
-static void kill_and_reopen(struct rig *rig)
-{
-    char command[256];
-
-    snprintf(command, sizeof(command), "cp -a %s %s.copy 2>/dev/null; test -f %s.copy/data.mdb",
-             rig->dir, rig->dir, rig->dir);
-    assert_int_equal(system(command), 0);
-    rig_stop(rig);
-    rig_dir_remove(rig->dir);
-    snprintf(command, sizeof(command), "mv %s.copy %s", rig->dir, rig->dir);
-    assert_int_equal(system(command), 0);
-    rig_start(rig);
 }
 
 /* Deleted, and perhaps purged. */
@@ -246,7 +231,7 @@ static void a_purge_does_not_wait_for_loads_into_other_zones(void **state)
     set_up(&rig);
     assert_int_equal(rig.s->ops->load(rig.s, 0, 8, &item, 1), 0);
     /* On another queue: this one is not to hear yet that the load has ended. */
-    assert_int_equal(rig.s->ops->purge(rig.s, RIG_WORKERS, 7, zone, 20), 0);
+    assert_int_equal(rig.s->ops->purge(rig.s, RIG_WORKERS, 7, zone, RIG_TOMBSTONES(20)), 0);
     rig_reap(&rig, RIG_WORKERS, &done, 1);
     assert_int_equal(n_purged(&rig), (N_DELETED + SCRUB_KEY_ZONES - 1) / SCRUB_KEY_ZONES);
     rig_reap(&rig, 0, &done, 1);
@@ -267,7 +252,7 @@ static void a_crash_brings_back_tombstones_and_nothing_older(void **state)
         bury(&rig, i, 20);
     }
     for (unsigned round = 0; round < 3; round++) {
-        kill_and_reopen(&rig); /* all of it is in the log, some perhaps on disk */
+        rig_kill_and_reopen(&rig); /* all of it is in the log, some perhaps on disk */
         assert_true(scrub_sums_are_true(&rig));
         for (unsigned i = 0; i < N_DELETED; i++)
             assert_gone(&rig, i, 20);
@@ -287,11 +272,11 @@ static void what_a_loaded_tombstone_hides_in_the_log_stays_hidden(void **state)
         scrub_put(&rig, i, 15, false);
     for (unsigned i = 0; i < N_DELETED; i += 10)
         load_tombstone(&rig, i, 20);
-    kill_and_reopen(&rig);
+    rig_kill_and_reopen(&rig);
     purge_all(&rig, 20); /* what was replayed may be older than what is on disk */
     assert_int_equal(n_purged(&rig), N_DELETED / 10);
     scrub_put(&rig, SCRUB_KEYS - 1, 15, false);
-    kill_and_reopen(&rig);
+    rig_kill_and_reopen(&rig);
     for (unsigned i = 0; i < N_DELETED; i++)
         assert_int_equal(scrub_get(&rig, i), i % 10 ? 15 : 0);
     assert_true(scrub_sums_are_true(&rig));
@@ -320,7 +305,7 @@ static void a_log_that_cannot_be_left_behind_yet_is_waited_for(void **state)
     log_shim_let_go();
     rig_reap(&rig, 0, dones, 3);
     assert_int_equal(n_purged(&rig), 1);
-    kill_and_reopen(&rig);
+    rig_kill_and_reopen(&rig);
     assert_int_equal(scrub_get(&rig, 0), 0);
     assert_int_equal(scrub_get(&rig, 1), 15);
     assert_int_equal(scrub_get(&rig, 2), 15);
@@ -368,7 +353,7 @@ static void what_other_parts_hold_in_the_log_is_not_waited_for(void **state)
     put_on(&rig, 1, 16);
     rig_purge(&rig, op.token, op.token, 21);
     assert_int_equal(n_purged(&rig), 1);
-    kill_and_reopen(&rig);
+    rig_kill_and_reopen(&rig);
     assert_int_equal(rig.s->ops->get(rig.s, 0, op.token, &op.key, &found, &lsn), 0);
     assert_int_equal(found.kind, STATE_NONE);
     rig_close(&rig);
@@ -396,7 +381,7 @@ static void what_was_on_disk_before_a_load_stays_hidden_in_the_log(void **state)
     assert_int_equal(rig_load(&rig, &item, 1), 0);
     rig_purge(&rig, op.token, op.token, 21);
     assert_int_equal(n_purged(&rig), 2);
-    kill_and_reopen(&rig);
+    rig_kill_and_reopen(&rig);
     assert_int_equal(rig.s->ops->get(rig.s, 0, op.token, &op.key, &found, &lsn), 0);
     assert_int_equal(found.kind, STATE_NONE);
     rig_close(&rig);

@@ -1,17 +1,21 @@
 /* test_store_twin: random operations given to the model and a node's store at once, which must
  * agree in every answer: outcomes, reads, scans with random cursors and budgets, facts, counts,
  * leaves, before and after restarts. Few keys and few versions, so that merges meet; few tokens, so
- * that ranges do. A scrub between any two of them has nothing to complain of.
+ * that ranges do. Keys lie in three buckets; some records have a moment, and some arrive hollow. A
+ * scrub between any two operations has nothing to complain of.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/merge.h"
 #include "storage/zone.h"
 #include "tests/model/store_rig.h"
 
 #define N_STEPS 1500u
 #define N_STEPS_QUICK 500u
 #define N_KEYS 40u
+#define N_BUCKETS 3u
+#define MOMENT_MAX 50u
 #define BATCH_MAX 20u
 /* So few that tables freeze and go to disk all the time. */
 #define TABLES_BYTES (96u << 10)
@@ -23,6 +27,7 @@ struct twins {
     struct test_random random;
     struct blob *values; /* what values are cut from */
     char keys[N_KEYS][48];
+    uint8_t hashes[61 * 3][STATE_HASH_BYTES]; /* of hollow records, by version */
     uint64_t floors[3];
     struct store_scrub_place at; /* of the scrub */
 };
@@ -38,6 +43,11 @@ static uint64_t token_of_key(unsigned i)
     return i % 8 == 7 ? UINT64_MAX : (uint64_t)(i % 8) << 61;
 }
 
+static struct key key_of(const struct twins *t, unsigned i)
+{
+    return (struct key){.bucket = 1 + i % N_BUCKETS, .partition = slice_str(t->keys[i])};
+}
+
 static struct store_op random_op(struct twins *t, uint64_t cookie)
 {
     unsigned i = (unsigned)below(t, N_KEYS);
@@ -47,6 +57,7 @@ static struct store_op random_op(struct twins *t, uint64_t cookie)
 
     op.cookie = cookie;
     op.token = token_of_key(i);
+    op.key = key_of(t, i);
     op.state.version.actor = below(t, 3);
     /* Equal versions are the same write. */
     op.state.deleted = (op.state.version.hlc * 5 + op.state.version.actor) % 7 == 0;
@@ -57,6 +68,11 @@ static struct store_op random_op(struct twins *t, uint64_t cookie)
         op.state.value = slice_of(t->values->data + at, len);
         op.state.value.len = (at * 2654435761u) % 4 ? at % 60 : at * 31 % VALUE_MAX;
         op.owner = below(t, 2) ? t->values : NULL;
+        op.state.expires_ms = at % 5 < 3 ? 1 + at * 17 % MOMENT_MAX : 0;
+        if (op.state.expires_ms && at % 11 == 0) {
+            op.state = merge_hollow(&op.state, t->hashes[at]);
+            op.owner = NULL;
+        }
     }
     if (below(t, 4) == 0)
         op.floor = &t->floors[below(t, ARRAY_LEN(t->floors))];
@@ -84,6 +100,8 @@ static void assert_same_state(const struct state *a, const struct state *b)
     if (a->kind == STATE_NONE)
         return;
     assert_int_equal(a->deleted, b->deleted);
+    assert_int_equal(a->hollow, b->hollow);
+    assert_int_equal(a->expires_ms, b->expires_ms);
     assert_int_equal(version_compare(a->version, b->version), 0);
     assert_true(slice_equal(a->value, b->value));
 }
@@ -124,6 +142,8 @@ static int by_key(const void *a, const void *b)
 
     if (x->token != y->token)
         return x->token < y->token ? -1 : 1;
+    if (x->key.bucket != y->key.bucket)
+        return x->key.bucket < y->key.bucket ? -1 : 1;
     if (x->key.partition.len != y->key.partition.len)
         return x->key.partition.len < y->key.partition.len ? -1 : 1;
     return slice_compare(x->key.partition, y->key.partition);
@@ -161,69 +181,40 @@ static void wipe_some(struct twins *t)
     rig_wipe(&t->disk, range.first, range.last);
 }
 
-static void put_back(struct twins *t, unsigned i, const struct state *s)
+static void compare_key(struct twins *t, unsigned i)
 {
-    struct store_op op = {.type = STORE_OP_MERGE,
-                          .token = token_of_key(i),
-                          .key = rig_key(slice_str(t->keys[i])),
-                          .state = *s};
-
-    assert_int_equal(rig_do(&t->mem, &op).outcome, OUTCOME_STORED);
-}
-
-static struct state get_from(struct rig *rig, unsigned i, const char *name)
-{
-    struct key key = rig_key(slice_str(name));
-    struct state s;
-    uint64_t lsn;
-
-    assert_int_equal(rig->s->ops->get(rig->s, 0, token_of_key(i), &key, &s, &lsn), 0);
-    return s;
-}
-
-/* What is still in memory stays, to be put back into the model, which keeps nothing. */
-static void purge_some(struct twins *t)
-{
-    struct store_range range = random_range(t);
-    uint64_t floor = below(t, 70);
-    struct state before[N_KEYS], after;
-    bool cold = below(t, 3) == 0; /* all is on disk */
-
-    end_wake_up(t);
-    if (cold) {
-        rig_reopen(&t->mem);
-        rig_reopen(&t->disk);
-    }
-    for (unsigned i = 0; i < N_KEYS; i++)
-        before[i] = get_from(&t->mem, i, t->keys[i]);
-    end_wake_up(t); /* of tombstones no bytes are asked for */
-    rig_purge(&t->disk, range.first, range.last, floor);
-    rig_purge(&t->mem, range.first, range.last, floor);
-    for (unsigned i = 0; i < N_KEYS; i++) {
-        struct state gone = get_from(&t->mem, i, t->keys[i]);
-
-        after = get_from(&t->disk, i, t->keys[i]);
-        if (before[i].kind == STATE_NONE || gone.kind != STATE_NONE || after.kind == STATE_NONE) {
-            assert_same_state(&gone, &after);
-            continue;
-        }
-        assert_false(cold);
-        assert_same_state(&before[i], &after);
-        put_back(t, i, &before[i]);
-    }
-    end_wake_up(t);
-}
-
-static void read_one(struct twins *t)
-{
-    unsigned i = (unsigned)below(t, N_KEYS);
-    struct key key = rig_key(slice_str(t->keys[i]));
+    struct key key = key_of(t, i);
     struct state a, b;
     uint64_t lsn;
 
     assert_int_equal(t->mem.s->ops->get(t->mem.s, 0, token_of_key(i), &key, &a, &lsn), 0);
     assert_int_equal(t->disk.s->ops->get(t->disk.s, 0, token_of_key(i), &key, &b, &lsn), 0);
     assert_same_state(&a, &b);
+}
+
+/* The queue that purges owns all tables, so nothing that is due may stay. A dropped bucket is
+ * written again here, which no node does: the restart makes the store forget the last drop. */
+static void purge_some(struct twins *t)
+{
+    static const uint32_t ids[] = {2, 2, 3, 3};
+    struct store_range range = random_range(t);
+    struct store_purge what = {.closed = {below(t, 70), below(t, MOMENT_MAX)}};
+
+    what.opened = purge_floor_max(what.closed, (struct purge_floor){below(t, 90), below(t, 70)});
+    end_wake_up(t);
+    if (below(t, 3) == 0) {
+        rig_reopen(&t->mem);
+        rig_reopen(&t->disk);
+        for (uint64_t n = below(t, 3); n > 0; n--)
+            submit_a_batch(t);
+        what.dropped = (struct bucket_ids){ids + 2 * below(t, 2), below(t, 2)};
+    }
+    end_wake_up(t);
+    rig_purge_with(&t->disk, range, &what);
+    rig_purge_with(&t->mem, range, &what);
+    for (unsigned i = 0; i < N_KEYS; i++)
+        compare_key(t, i);
+    end_wake_up(t);
 }
 
 /* Pages of both, side by side, through a whole range. */
@@ -269,12 +260,24 @@ static void scrub_some(struct twins *t)
     t->at = slice.next;
 }
 
+static void assert_same_buckets(const struct store_buckets *a, const struct store_buckets *b)
+{
+    assert_int_equal(a->n, b->n);
+    for (uint32_t i = 0; i < a->n; i++) {
+        assert_int_equal(a->list[i].id, b->list[i].id);
+        assert_int_equal(a->list[i].n_records, b->list[i].n_records);
+        assert_int_equal(a->list[i].n_tombstones, b->list[i].n_tombstones);
+        assert_int_equal(a->list[i].n_bytes, b->list[i].n_bytes);
+    }
+}
+
 static void compare_sums(struct twins *t)
 {
     struct store_range range = {0, UINT64_MAX};
     size_t n_leaves = (size_t)1 << STORE_LEAF_BITS;
     uint64_t *a = malloc(n_leaves * sizeof(*a)), *b = malloc(n_leaves * sizeof(*b));
     struct store_info info_a, info_b;
+    struct store_buckets buckets_a = {0}, buckets_b = {0};
     struct store_stats stats;
     uint64_t lsn;
 
@@ -282,8 +285,14 @@ static void compare_sums(struct twins *t)
     assert_int_equal(t->mem.s->ops->leaves(t->mem.s, 0, range, a, &lsn), 0);
     assert_int_equal(t->disk.s->ops->leaves(t->disk.s, 0, range, b, &lsn), 0);
     assert_memory_equal(a, b, n_leaves * sizeof(*a));
-    assert_int_equal(t->mem.s->ops->vnode_info(t->mem.s, 0, range, &info_a), 0);
-    assert_int_equal(t->disk.s->ops->vnode_info(t->disk.s, 0, range, &info_b), 0);
+    assert_int_equal(t->mem.s->ops->bucket_info(t->mem.s, 0, range, &info_a, &buckets_a), 0);
+    assert_int_equal(t->disk.s->ops->bucket_info(t->disk.s, 0, range, &info_b, &buckets_b), 0);
+    assert_same_buckets(&buckets_a, &buckets_b);
+    /* The model knows the first moment; the store a bound and an estimate. */
+    assert_true(info_a.n_expiring == 0 || info_b.first_end_ms <= info_a.first_end_ms);
+    assert_true(info_a.n_expiring == 0 || info_b.first_end_ms <= info_b.due_ms);
+    info_b.first_end_ms = info_a.first_end_ms;
+    info_b.due_ms = info_a.due_ms;
     assert_true(version_compare(info_b.max_version, info_a.max_version) >= 0);
     info_b.max_version = info_a.max_version; /* it remembers those that are gone */
     assert_memory_equal(&info_a, &info_b, sizeof(info_a));
@@ -318,14 +327,14 @@ static void step(struct twins *t)
     if (dice < 400)
         submit_a_batch(t);
     else if (dice < 700)
-        read_one(t);
+        compare_key(t, (unsigned)below(t, N_KEYS));
     else if (dice < 850)
         scan_some(t);
     else if (dice < 880)
         load_some(t);
     else if (dice < 900)
         wipe_some(t);
-    else if (dice < 910)
+    else if (dice < 925)
         purge_some(t);
     else if (dice < 940)
         compare_facts(t);

@@ -21,6 +21,7 @@ endforeach
 unit_tests = {
   'proto': {
     'address': proto_dep,
+    'bucket': proto_dep,
     'descriptor': pb_dep,
     'err': proto_dep,
     'frame': proto_dep,
@@ -30,11 +31,14 @@ unit_tests = {
     'token': [proto_dep, murmur_dep],
     'wire': rigs['wire_sample'],
     'wire_bad': rigs['wire_sample'],
+    'wire_bucket': rigs['wire_sample'],
   },
   'storage': {
     'map_line': storage_pure_dep,
     'merge': storage_pure_dep,
     'cold': storage_pure_dep,
+    'fate': storage_pure_dep,
+    'tally': storage_pure_dep,
     'pace': storage_pure_dep,
     'log_group': storage_pure_dep,
     'log_room': storage_pure_dep,
@@ -148,6 +152,9 @@ test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol:
 # Includes point down only.
 test('arrows', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('test_arrows.py'), meson.project_source_root()])
+# The schemas serve other languages.
+test('schemas', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  args: ['-B', files('proto/test_schemas.py'), meson.project_source_root()])
 # Links in the documentation resolve.
 test('pages', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('test_pages.py'), meson.project_source_root()])

@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 2);
+    assert_int_equal(n_ring, 3);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -82,7 +82,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 14);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 16);
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 8);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 2);
@@ -90,7 +90,10 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 7);
+    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 8);
+    assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__bucket__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__member_status__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__scan_reply__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__request__descriptor), 0);
@@ -141,18 +144,20 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3},
                    {"hlc", 4}, {"until", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"put", 11},
                    {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15}, {"plan", 16},
-                   {"job", 17}, {"upgrade", 18});
+                   {"job", 17}, {"upgrade", 18}, {"timed_put", 19}, {"bucket_scan", 20},
+                   {"bucket", 21});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
-                   {"upgrade", 17});
+                   {"upgrade", 17}, {"bucket", 18});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
     ASSERT_NUMBERS(quoit__put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
-                   {"replicas", 4});
-    ASSERT_NUMBERS(quoit__write_result__descriptor, {"version", 1}, {"replicas", 2});
+                   {"replicas", 4}, {"expires_ms", 5}, {"ttl_ms", 6});
+    ASSERT_NUMBERS(quoit__write_result__descriptor, {"version", 1}, {"replicas", 2},
+                   {"expires_ms", 3});
     ASSERT_NUMBERS(quoit__scan_request__descriptor, {"partition", 1}, {"n_partitions", 2},
                    {"level", 3}, {"cursor", 4}, {"page_bytes", 5});
     ASSERT_NUMBERS(quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
@@ -161,7 +166,7 @@ static void field_numbers_never_change(void **state)
                    {"slot_member", 13}, {"slot_incarnation", 14}, {"slot_state", 15},
                    {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
-                   {"level", 23});
+                   {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
@@ -184,8 +189,8 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__job_step__descriptor, {"kind", 1}, {"partition", 2}, {"slot", 3},
                    {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7});
     ASSERT_NUMBERS(quoit__peer__fill__descriptor, {"step", 1}, {"incarnation", 2});
-    ASSERT_NUMBERS(quoit__peer__fill_reply__descriptor, {"opened", 1}, {"closed", 2},
-                   {"sealed", 3});
+    ASSERT_NUMBERS(quoit__peer__fill_reply__descriptor, {"opened", 1}, {"closed", 2}, {"sealed", 3},
+                   {"opened_expiry_ms", 4}, {"closed_expiry_ms", 5});
     ASSERT_NUMBERS(quoit__peer__filling__descriptor, {"incarnation", 1}, {"phase", 2});
     ASSERT_NUMBERS(quoit__peer__report__descriptor, {"fillings", 1});
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
@@ -211,12 +216,14 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__ring_reply__descriptor, {"ring", 1});
     ASSERT_NUMBERS(quoit__peer__ring_patch__descriptor, {"from", 1}, {"from_hash", 2},
                    {"patch", 3});
-    ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3});
+    ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3},
+                   {"floor_expiry_ms", 4});
     ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2});
     ASSERT_NUMBERS(quoit__peer__compare__descriptor, {"slot", 1}, {"digest", 2}, {"bits", 3},
-                   {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7});
+                   {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7},
+                   {"closed_expiry_ms", 8});
     ASSERT_NUMBERS(quoit__peer__compare_reply__descriptor, {"digest", 1}, {"parts", 2},
-                   {"later", 3}, {"closed", 4});
+                   {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5});
     ASSERT_NUMBERS(quoit__peer__pull__descriptor, {"slot", 1}, {"quiet_ms", 2}, {"leaves", 3},
                    {"after", 4}, {"until", 5}, {"known", 6}, {"filling", 7}, {"bytes_max", 8},
                    {"deletions", 9});
@@ -240,12 +247,31 @@ static void field_numbers_never_change(void **state)
                    {"n_up", 8}, {"n_by_live", 9}, {"n_no_quorum", 10}, {"n_no_write", 11},
                    {"members", 12}, {"problems", 13}, {"ring", 14}, {"vnode_records", 15},
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
-                   {"level", 19}, {"level_possible", 20});
+                   {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10});
     ASSERT_NUMBERS(quoit__problem__descriptor, {"kind", 1}, {"member", 2}, {"text", 3},
                    {"advice", 4});
+}
+
+static void field_numbers_of_buckets_and_moments_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__timed_put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3},
+                   {"ttl_ms", 4}, {"expires_ms", 5}, {"forever", 6});
+    ASSERT_NUMBERS(quoit__bucket_scan_request__descriptor, {"bucket", 1}, {"scan", 2});
+    ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
+                   {"expires_ms", 4});
+    ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4});
+    ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2});
+    ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2});
+    ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
+                   {"n_bytes", 3});
+    ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
+                   {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7});
+    ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3});
+    ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
+                   {"floor_expiry_ms", 4});
 }
 
 int main(void)
@@ -255,6 +281,7 @@ int main(void)
         cmocka_unit_test(a_planted_recursion_is_found),
         cmocka_unit_test(repeated_fields_are_the_known_ones),
         cmocka_unit_test(field_numbers_never_change),
+        cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
     };
     return cmocka_run_group_tests_name("descriptor", tests, NULL, NULL);
 }

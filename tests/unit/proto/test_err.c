@@ -51,6 +51,7 @@ static const struct {
     {"REFUSED", 34, false},
     {"NO_JOB", 35, false},
     {"LEVEL", 36, false},
+    {"LEVEL_LOW", 37, false},
 };
 
 static void golden_list_holds(void **state)
@@ -102,7 +103,7 @@ static void either_sign_means_the_same(void **state)
 
 static void unknown_reads_as_internal(void **state)
 {
-    static const int unknown[] = {37, -37, 1000, INT_MAX, INT_MIN, -INT_MAX};
+    static const int unknown[] = {38, -38, 1000, INT_MAX, INT_MIN, -INT_MAX};
 
     for (size_t i = 0; i < ARRAY_LEN(unknown); i++) {
         assert_false(err_known(unknown[i]));

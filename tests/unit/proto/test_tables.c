@@ -28,6 +28,12 @@ static void each_reply_answers_one_request_of_its_thread(void **state)
         assert_int_equal(n_requests[i], peer_table[i].role == PEER_IS_REPLY);
 }
 
+/* Operations of the schema that are a put and a scan to everything but the wire. */
+static bool is_a_second_form(const char *name)
+{
+    return strcmp(name, "timed_put") == 0 || strcmp(name, "bucket_scan") == 0;
+}
+
 /* So the labels of metrics are as lasting as the protocol. */
 static void operations_are_those_of_the_schema_by_name(void **state)
 {
@@ -41,8 +47,8 @@ static void operations_are_those_of_the_schema_by_name(void **state)
             continue;
         for (unsigned op = OP_NONE + 1; op < OP_TABLE_LINES; op++)
             n_lines += strcmp(op_table[op].label, request->fields[i].name) == 0;
-        assert_int_equal(n_lines, 1);
-        n++;
+        assert_int_equal(n_lines, !is_a_second_form(request->fields[i].name));
+        n += n_lines;
     }
     assert_int_equal(n, OP_TABLE_LINES - 1);
 }

@@ -41,8 +41,25 @@ static void assert_state(const struct state *a, const struct state *b)
 {
     assert_int_equal(a->kind, b->kind);
     assert_int_equal(a->deleted, b->deleted);
+    assert_int_equal(a->hollow, b->hollow);
+    assert_int_equal(a->expires_ms, b->expires_ms);
     assert_version(a->version, b->version);
     assert_slice(a->value, b->value);
+}
+
+static void assert_floor(struct purge_floor a, struct purge_floor b)
+{
+    assert_int_equal(a.hlc, b.hlc);
+    assert_int_equal(a.expiry_ms, b.expiry_ms);
+}
+
+static void assert_buckets(const struct bucket *a, const struct bucket *b, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        assert_true(a[i].id == b[i].id && a[i].kind == b[i].kind && a[i].ttl_ms == b[i].ttl_ms);
+        assert_slice(a[i].name, b[i].name);
+        assert_slice(a[i].extra, b[i].extra);
+    }
 }
 
 static void assert_records(const struct wire_record *a, size_t n_a, const struct wire_record *b,
@@ -128,6 +145,12 @@ static void assert_ring(const struct wire_ring *a, const struct wire_ring *b)
     assert_steps(a, b);
     assert_jobs(a->jobs, a->n_jobs, b->jobs, b->n_jobs);
     assert_int_equal(a->level, b->level);
+    assert_int_equal(a->definitions != NULL, b->definitions != NULL);
+    if (a->definitions && b->definitions)
+        assert_buckets(a->definitions, b->definitions, a->n_buckets);
+    assert_int_equal(a->next_bucket, b->next_bucket);
+    assert_int_equal(a->dropped.n, b->dropped.n);
+    assert_array(a->dropped.ranges, b->dropped.ranges, 2 * a->dropped.n * sizeof(uint32_t));
     assert_slice(a->extra, b->extra);
 }
 
@@ -168,7 +191,17 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
         assert_int_equal(a->u.upgrade_level, b->u.upgrade_level);
     if (a->op == OP_STATUS)
         assert_int_equal(a->u.status.ring, b->u.status.ring);
+    if (a->op == OP_PUT) {
+        assert_int_equal(a->u.life.ttl_ms, b->u.life.ttl_ms);
+        assert_int_equal(a->u.life.expires_ms, b->u.life.expires_ms);
+        assert_int_equal(a->u.life.forever, b->u.life.forever);
+    }
+    if (a->op == OP_BUCKET) {
+        assert_int_equal(a->u.bucket.order, b->u.bucket.order);
+        assert_buckets(&a->u.bucket.bucket, &b->u.bucket.bucket, 1);
+    }
     if (a->op == OP_SCAN) {
+        assert_int_equal(a->key.bucket, b->key.bucket);
         assert_int_equal(a->u.scan.partition, b->u.scan.partition);
         assert_int_equal(a->u.scan.n_partitions, b->u.scan.n_partitions);
         assert_slice(a->u.scan.cursor, b->u.scan.cursor);
@@ -237,6 +270,13 @@ static void assert_status(const struct wire_status_result *a, const struct wire_
     assert_int_equal(a->ring != NULL, b->ring != NULL);
     if (a->ring)
         assert_ring(a->ring, b->ring);
+    assert_int_equal(a->n_counted, b->n_counted);
+    assert_int_equal(a->n_buckets, b->n_buckets);
+    for (size_t i = 0; i < a->n_buckets; i++) {
+        assert_buckets(&a->buckets[i].bucket, &b->buckets[i].bucket, 1);
+        assert_int_equal(a->buckets[i].n_records, b->buckets[i].n_records);
+        assert_int_equal(a->buckets[i].n_bytes, b->buckets[i].n_bytes);
+    }
     assert_int_equal(a->vnode_records != NULL, b->vnode_records != NULL);
     for (uint32_t p = 0; a->vnode_records && p < a->ring->n_partitions; p++) {
         assert_true(a->vnode_records[p] == b->vnode_records[p]);
@@ -334,10 +374,13 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_slice(a->u.get.value, b->u.get.value);
         assert_version(a->u.get.version, b->u.get.version);
         assert_int_equal(a->u.get.replicas, b->u.get.replicas);
+        assert_int_equal(a->u.get.expires_ms, b->u.get.expires_ms);
+        assert_int_equal(a->u.get.ttl_ms, b->u.get.ttl_ms);
         break;
     case RESULT_WRITE:
         assert_version(a->u.write.version, b->u.write.version);
         assert_int_equal(a->u.write.replicas, b->u.write.replicas);
+        assert_int_equal(a->u.write.expires_ms, b->u.write.expires_ms);
         break;
     case RESULT_SCAN:
         assert_records(a->u.scan.records, a->u.scan.n_records, b->u.scan.records,
@@ -358,6 +401,11 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         break;
     case RESULT_UPGRADE:
         assert_upgrade(a->u.upgrade, b->u.upgrade);
+        break;
+    case RESULT_BUCKET:
+        assert_int_equal(a->u.bucket.epoch, b->u.bucket.epoch);
+        assert_int_equal(a->u.bucket.n_buckets, b->u.bucket.n_buckets);
+        assert_buckets(a->u.bucket.buckets, b->u.bucket.buckets, a->u.bucket.n_buckets);
         break;
     }
 }
@@ -483,8 +531,8 @@ static void assert_fill(const struct wire_peer *a, const struct wire_peer *b)
         assert_int_equal(a->u.fill.step, b->u.fill.step);
         assert_true(a->u.fill.incarnation == b->u.fill.incarnation);
     } else if (a->type == PEER_FILL_REPLY) {
-        assert_true(a->u.fill_reply.opened == b->u.fill_reply.opened);
-        assert_true(a->u.fill_reply.closed == b->u.fill_reply.closed);
+        assert_floor(a->u.fill_reply.opened, b->u.fill_reply.opened);
+        assert_floor(a->u.fill_reply.closed, b->u.fill_reply.closed);
         assert_int_equal(a->u.fill_reply.sealed, b->u.fill_reply.sealed);
     } else if (a->type == PEER_REPORT_REPLY) {
         assert_int_equal(a->u.report_reply_seal_ms, b->u.report_reply_seal_ms);
@@ -515,7 +563,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_GET_REPLY:
         assert_int_equal(a->u.get_reply.found, b->u.get_reply.found);
         assert_state(&a->u.get_reply.state, &b->u.get_reply.state);
-        assert_true(a->u.get_reply.floor == b->u.get_reply.floor);
+        assert_floor(a->u.get_reply.floor, b->u.get_reply.floor);
         break;
     case PEER_PUT:
         assert_key(&a->u.put.key, &b->u.put.key);
@@ -532,12 +580,13 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_SCAN:
         assert_slice(a->u.scan.cursor, b->u.scan.cursor);
         assert_int_equal(a->u.scan.page_bytes, b->u.scan.page_bytes);
+        assert_int_equal(a->u.scan.bucket, b->u.scan.bucket);
         break;
     case PEER_SCAN_REPLY:
         assert_records(a->u.scan_reply.records, a->u.scan_reply.n_records, b->u.scan_reply.records,
                        b->u.scan_reply.n_records);
         assert_slice(a->u.scan_reply.cursor, b->u.scan_reply.cursor);
-        assert_true(a->u.scan_reply.floor == b->u.scan_reply.floor);
+        assert_floor(a->u.scan_reply.floor, b->u.scan_reply.floor);
         break;
     case PEER_FORM:
         assert_form(a->u.form, b->u.form);
@@ -550,7 +599,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_true(a->u.compare.digest == b->u.compare.digest);
         assert_int_equal(a->u.compare.bits, b->u.compare.bits);
         assert_true(a->u.compare.salt == b->u.compare.salt);
-        assert_true(a->u.compare.closed == b->u.compare.closed);
+        assert_floor(a->u.compare.closed, b->u.compare.closed);
         assert_true(a->u.compare.filling == b->u.compare.filling);
         assert_numbers(a->u.compare.arcs, a->u.compare.n_arcs, b->u.compare.arcs,
                        b->u.compare.n_arcs);
@@ -558,7 +607,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_COMPARE_REPLY:
         assert_true(a->u.compare_reply.digest == b->u.compare_reply.digest);
         assert_int_equal(a->u.compare_reply.later, b->u.compare_reply.later);
-        assert_true(a->u.compare_reply.closed == b->u.compare_reply.closed);
+        assert_floor(a->u.compare_reply.closed, b->u.compare_reply.closed);
         assert_numbers(a->u.compare_reply.parts, a->u.compare_reply.n_parts,
                        b->u.compare_reply.parts, b->u.compare_reply.n_parts);
         break;
@@ -567,7 +616,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         break;
     case PEER_PURGE:
         assert_int_equal(a->u.purge.step, b->u.purge.step);
-        assert_true(a->u.purge.floor == b->u.purge.floor);
+        assert_floor(a->u.purge.floor, b->u.purge.floor);
         assert_numbers(a->u.purge.leaves, a->u.purge.n_leaves, b->u.purge.leaves,
                        b->u.purge.n_leaves);
         break;
@@ -936,9 +985,10 @@ static void largest_values_fit_frame_and_budget(void **state)
     assert_int_equal(wire_request_unpack(body_of(&f), &f.arena, &back), 0);
     assert_request(&req, &back);
 
-    struct wire_response res = {.id = 1,
-                                .type = RESULT_GET,
-                                .u.get = {true, slice_of(value, LIMIT_VALUE_BYTES), {1, 1}, 1}};
+    struct wire_response res = {
+        .id = 1,
+        .type = RESULT_GET,
+        .u.get = {true, slice_of(value, LIMIT_VALUE_BYTES), {1, 1}, 1, 0, 0}};
     struct wire_response got;
     assert_int_equal(wire_response_pack(&res, &f.out), 0);
     assert_int_equal(wire_response_unpack(body_of(&f), &f.arena, &got), 0);
@@ -958,8 +1008,8 @@ static void what_exceeds_a_frame_is_not_packed(void **state)
     struct wire_request req = {
         .op = OP_PUT, .key = {1, slice_str("k"), {0}}, .value = slice_of(value, LIMIT_FRAME_BYTES)};
     assert_int_equal(wire_request_pack(&req, &out), -ERR_FRAME_TOO_LARGE);
-    struct wire_response res = {.type = RESULT_GET,
-                                .u.get = {true, slice_of(value, LIMIT_FRAME_BYTES), {1, 1}, 1}};
+    struct wire_response res = {
+        .type = RESULT_GET, .u.get = {true, slice_of(value, LIMIT_FRAME_BYTES), {1, 1}, 1, 0, 0}};
     assert_int_equal(wire_response_pack(&res, &out), -ERR_FRAME_TOO_LARGE);
     struct wire_peer msg = {.type = PEER_PUT};
     msg.u.put.key = req.key;
@@ -1042,7 +1092,7 @@ static void readme_example_is_what_we_send(void **state)
                                 .hlc = hlc,
                                 .now = hlc + 1,
                                 .type = RESULT_WRITE,
-                                .u.write = {{hlc, 0x0102030405060000u}, 1}};
+                                .u.write = {{hlc, 0x0102030405060000u}, 1, 0}};
     struct buf b = {0};
 
     assert_int_equal(wire_request_pack(&req, &b), 0);

@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/level.h"
+
 static const struct wire_id id_a = {"\x01\x02\x03\x04\x05\x06\x07\x08\x09\x0a\x0b\x0c\x0d\x0e\x0f"};
 static const struct wire_id id_b = {"0123456789abcdef"};
 
@@ -24,6 +26,40 @@ static struct state state_of(uint64_t hlc, uint64_t actor, struct slice value)
 static struct state tombstone_of(uint64_t hlc, uint64_t actor)
 {
     return (struct state){.kind = STATE_LWW, .deleted = true, .version = {hlc, actor}};
+}
+
+static struct state timed_of(uint64_t expires_ms, bool hollow, struct slice value)
+{
+    struct state state = state_of(21, 22, value);
+
+    state.expires_ms = expires_ms;
+    state.hollow = hollow;
+    return state;
+}
+
+static const struct bucket sample_buckets[] = {
+    {.id = 1, .name = {(const uint8_t *)"default", 7}},
+    {.id = 7, .name = {(const uint8_t *)"Sessions_2.a-b", 14}, .ttl_ms = LIMIT_TTL_MS}};
+
+static void sample_bucket_requests(struct wire_request *out)
+{
+    static const struct wire_life lives[] = {
+        {.ttl_ms = LIMIT_TTL_MS}, {.expires_ms = LIMIT_EXPIRES_MS}, {.forever = true}};
+
+    for (size_t i = 0; i < 3; i++) {
+        out[i].op = OP_PUT;
+        out[i].level = LEVEL_ONE;
+        out[i].key = key_of(7, SLICE("session"), SLICE("s"));
+        out[i].value = SLICE("for a time");
+        out[i].u.life = lives[i];
+    }
+    out[3].op = OP_SCAN;
+    out[3].level = LEVEL_ALL;
+    out[3].key.bucket = 7;
+    out[3].u.scan = (struct wire_scan_request){63, 64, SLICE("cursor"), 512};
+    out[4].op = out[5].op = out[6].op = OP_BUCKET;
+    out[5].u.bucket = (struct wire_bucket_request){BUCKET_SET, sample_buckets[1]};
+    out[6].u.bucket = (struct wire_bucket_request){BUCKET_DROP, {.name = SLICE("9")}};
 }
 
 static void sample_admin_requests(struct wire_request *out)
@@ -70,12 +106,14 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     out[5].key = key_of(2, SLICE("gone"), SLICE("s"));
     out[6].op = OP_SCAN;
     out[6].level = LEVEL_ONE;
+    out[6].key.bucket = BUCKET_DEFAULT;
     out[6].u.scan = (struct wire_scan_request){1023, 1024, SLICE("\0\0\xff cursor"), 4096};
     out[7].op = OP_RING;
     out[8] = (struct wire_request){.op = OP_PING}; /* everything else is a default */
     out[9].op = OP_STATUS;
     out[9].u.status.ring = true;
     sample_admin_requests(&out[10]);
+    sample_bucket_requests(&out[14]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -87,6 +125,7 @@ static const struct wire_record *sample_records(void)
     records[1] = (struct wire_record){key_of(1, SLICE("a"), SLICE("x")), state_of(3, 4, SLICE(""))};
     records[2] = (struct wire_record){key_of(7, SLICE("\xff\xfe"), SLICE("")),
                                       state_of(UINT64_MAX, UINT64_MAX, SLICE("\0\0"))};
+    records[2].state.expires_ms = LIMIT_EXPIRES_MS;
     return records;
 }
 
@@ -108,6 +147,19 @@ static const struct wire_ring *ring_once(void)
     if (!ring)
         ring = sample_ring(64, 4, 5);
     return ring;
+}
+
+const struct wire_ring *sample_ring_with_buckets(void)
+{
+    static const uint32_t dropped[] = {2, 6, 9, 9};
+    static struct wire_ring ring;
+
+    ring = *ring_once();
+    ring.level = LEVEL_BUCKETS;
+    ring.definitions = sample_buckets;
+    ring.next_bucket = 10;
+    ring.dropped = (struct bucket_ids){dropped, 2};
+    return &ring;
 }
 
 static const struct wire_status_result *sample_status(bool with_ring)
@@ -272,6 +324,28 @@ static const struct wire_upgrade_result *sample_upgrade(void)
     return &result;
 }
 
+static void sample_bucket_responses(struct wire_response *out)
+{
+    static struct wire_bucket_status buckets[2];
+    static struct wire_status_result status;
+
+    buckets[0] = (struct wire_bucket_status){sample_buckets[0], 5, 6};
+    buckets[1] = (struct wire_bucket_status){sample_buckets[1], 1ull << 40, UINT64_MAX};
+    status = *sample_status(true);
+    status.ring = sample_ring_with_buckets();
+    status.buckets = buckets;
+    status.n_buckets = 2;
+    status.n_counted = 51;
+    out[0].type = RESULT_BUCKET;
+    out[0].u.bucket = (struct wire_bucket_result){43, sample_buckets, 2};
+    out[1].type = RESULT_STATUS;
+    out[1].u.status = &status;
+    out[2].type = RESULT_RING;
+    out[2].u.ring = sample_ring_with_buckets();
+    out[3].type = RESULT_WRITE;
+    out[3].u.write = (struct wire_write_result){{13, 14}, 2, 1767226200000u};
+}
+
 void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
 {
     for (size_t i = 0; i < SAMPLE_RESPONSES; i++)
@@ -287,11 +361,11 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[4].type = RESULT_PING;
     out[4].u.ping = (struct wire_ping_result){id_b, SLICE("n1"), SLICE("quoitd 0.1.0"), true};
     out[5].type = RESULT_GET;
-    out[5].u.get = (struct wire_get_result){true, SLICE("v\0v"), {11, 12}, 2};
+    out[5].u.get = (struct wire_get_result){true, SLICE("v\0v"), {11, 12}, 2, 1ull << 41, 600000};
     out[6].type = RESULT_GET; /* not found, and nothing known of it */
-    out[6].u.get = (struct wire_get_result){false, {0}, {0, 0}, 3};
+    out[6].u.get = (struct wire_get_result){.replicas = 3};
     out[7].type = RESULT_WRITE;
-    out[7].u.write = (struct wire_write_result){{UINT64_MAX, 1}, 3};
+    out[7].u.write = (struct wire_write_result){{UINT64_MAX, 1}, 3, 0};
     out[8].type = RESULT_SCAN;
     out[8].u.scan = (struct wire_scan_result){sample_records(), 3, SLICE("next")};
     out[9].type = RESULT_RING;
@@ -306,6 +380,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[13].u.job = sample_job();
     out[14].type = RESULT_UPGRADE;
     out[14].u.upgrade = sample_upgrade();
+    sample_bucket_responses(&out[15]);
 }
 
 static void sample_forms(struct wire_peer *out)
@@ -383,7 +458,7 @@ static void sample_compares(struct wire_peer *out)
 
     out[0].type = PEER_COMPARE;
     out[0].u.compare.slot = 2;
-    out[0].u.compare.closed = 0x99u;
+    out[0].u.compare.closed = (struct purge_floor){0x990000u, 0x98u};
     out[0].u.compare.digest = 0xfeedfacefeedfaceu;
     out[1].type = PEER_COMPARE;
     out[1].u.compare.bits = 15;
@@ -394,7 +469,7 @@ static void sample_compares(struct wire_peer *out)
     out[2].type = PEER_COMPARE_REPLY;
     out[2].u.compare_reply.digest = 77;
     out[2].u.compare_reply.later = true;
-    out[2].u.compare_reply.closed = 0x77u;
+    out[2].u.compare_reply.closed = (struct purge_floor){0x770000u, 0x76u};
     out[2].u.compare_reply.parts = parts;
     out[2].u.compare_reply.n_parts = 3;
     out[3].type = PEER_PULL;
@@ -425,10 +500,10 @@ static void sample_purges(struct wire_peer *out)
 
     out[0].type = PEER_PURGE;
     out[0].u.purge.step = PURGE_OPEN;
-    out[0].u.purge.floor = 1;
+    out[0].u.purge.floor.hlc = 1;
     out[1].type = PEER_PURGE;
     out[1].u.purge.step = PURGE_LIST;
-    out[1].u.purge.floor = UINT64_MAX;
+    out[1].u.purge.floor = (struct purge_floor){UINT64_MAX, LIMIT_EXPIRES_MS};
     out[1].u.purge.leaves = leaves;
     out[1].u.purge.n_leaves = 3;
     out[2].type = PEER_PURGE_REPLY;
@@ -445,8 +520,8 @@ static void sample_fills(struct wire_peer *out)
     out[0].u.fill.step = FILL_SEAL;
     out[0].u.fill.incarnation = 1ull << 40;
     out[1].type = PEER_FILL_REPLY;
-    out[1].u.fill_reply.opened = UINT64_MAX;
-    out[1].u.fill_reply.closed = 5;
+    out[1].u.fill_reply.opened = (struct purge_floor){UINT64_MAX, 6};
+    out[1].u.fill_reply.closed = (struct purge_floor){0x50000u, 4};
     out[1].u.fill_reply.sealed = true;
     out[2].type = PEER_REPORT;
     out[2].u.report.fillings = fillings;
@@ -483,6 +558,35 @@ static void sample_registers(struct wire_peer *out)
     regs[4].before[0] = id_b;
     out[5].type = out[6].type = PEER_REGISTER_ACCEPT_REPLY;
     regs[6].promised = high;
+}
+
+static void sample_moments(struct wire_peer *out)
+{
+    static struct wire_record records[2];
+
+    records[0] =
+        (struct wire_record){key_of(7, SLICE("a"), SLICE("")), timed_of(1, false, SLICE("value"))};
+    records[1] = (struct wire_record){key_of(7, SLICE("b"), SLICE("")),
+                                      timed_of(LIMIT_EXPIRES_MS, true, SLICE("its hash"))};
+    for (size_t i = 0; i < 2; i++) {
+        out[i].type = PEER_PUT;
+        out[i].u.put.key = records[i].key;
+        out[i].u.put.state = records[i].state;
+        out[i].u.put.first_hand = i == 0;
+        out[2 + i].type = out[4 + i].type = PEER_GET_REPLY;
+        out[2 + i].u.get_reply.found = FOUND_STATE;
+        out[2 + i].u.get_reply.state = records[i].state;
+        out[4 + i].u.get_reply.found = FOUND_BRIEF;
+        out[4 + i].u.get_reply.state = timed_of(23, i == 1, SLICE(""));
+    }
+    out[6].type = PEER_GET_REPLY;
+    out[6].u.get_reply.found = FOUND_ABSENT;
+    out[6].u.get_reply.floor = (struct purge_floor){0x420000u, 0x41u};
+    out[7].type = PEER_PULL_REPLY;
+    out[7].u.pull_reply.records = records;
+    out[7].u.pull_reply.n_records = 2;
+    out[8].type = PEER_RING_REPLY;
+    out[8].u.ring_reply = sample_ring_with_buckets();
 }
 
 void sample_peers(struct wire_peer out[SAMPLE_PEERS])
@@ -527,7 +631,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[4].u.get_reply.state = tombstone_of(7, 8);
     out[5].type = PEER_GET_REPLY;
     out[5].u.get_reply.found = FOUND_ABSENT;
-    out[5].u.get_reply.floor = 4242;
+    out[5].u.get_reply.floor.hlc = 4242;
     out[6].type = PEER_GET_REPLY;
     out[6].error = ERR_CORRUPT;
     out[7].type = PEER_PUT;
@@ -549,11 +653,12 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[11].type = PEER_SCAN;
     out[11].u.scan.cursor = SLICE("\0cursor");
     out[11].u.scan.page_bytes = 1u << 18;
+    out[11].u.scan.bucket = 7;
     out[12].type = PEER_SCAN_REPLY;
     out[12].u.scan_reply.records = sample_records_deleted();
     out[12].u.scan_reply.n_records = 2;
     out[12].u.scan_reply.cursor = SLICE("after");
-    out[12].u.scan_reply.floor = 31;
+    out[12].u.scan_reply.floor = (struct purge_floor){0x310000u, 0x30u};
     sample_forms(&out[13]);
     sample_gossips(&out[18]);
     sample_compares(&out[21]);
@@ -568,6 +673,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[47].u.mark_level = 3;
     out[48].type = PEER_MARK_REPLY;
     out[48].u.mark_level = 4;
+    sample_moments(&out[49]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)

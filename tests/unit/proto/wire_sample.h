@@ -6,9 +6,9 @@
 
 #include "proto/wire.h"
 
-#define SAMPLE_REQUESTS 14
-#define SAMPLE_RESPONSES 15
-#define SAMPLE_PEERS 49
+#define SAMPLE_REQUESTS 21
+#define SAMPLE_RESPONSES 19
+#define SAMPLE_PEERS 58
 
 /* All bytes are static. */
 void sample_requests(struct wire_request out[SAMPLE_REQUESTS]);
@@ -18,5 +18,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
 /* A ring with n_members members and its table, all arrays from malloc; sample_ring_free. */
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members);
 void sample_ring_free(struct wire_ring *ring);
+/* A static ring with definitions of buckets and dropped ids. */
+const struct wire_ring *sample_ring_with_buckets(void);
 
 #endif

@@ -325,15 +325,15 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
 
     log_record_state(key, &s, &p);
     payload = joined(&p, out);
-    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT);
+    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT_PLAIN);
     assert_int_equal(decode_state_copy(out, payload.len), 0);
-    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT + 1);
+    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT_FIELDS + 1);
     assert_int_equal(decode_state_copy(out, payload.len), -ERR_FORMAT);
     log_record_fact(slice_str("ring"), slice_str("value"), &p);
     payload = joined(&p, out);
-    set_format(out, payload.len, 1, 5, RECORD_FORMAT);
+    set_format(out, payload.len, 1, 5, RECORD_FORMAT_PLAIN);
     assert_int_equal(decode_fact_copy(out, payload.len), 0);
-    set_format(out, payload.len, 1, 5, RECORD_FORMAT + 1);
+    set_format(out, payload.len, 1, 5, RECORD_FORMAT_PLAIN + 1);
     assert_int_equal(decode_fact_copy(out, payload.len), -ERR_FORMAT);
     free(out);
 }

@@ -200,6 +200,46 @@ static void values_of_all_sizes_have_their_own_digest(void **state)
     free(huge);
 }
 
+/* The numbers are from another program's encoding. */
+static void digests_of_tombstones_and_of_moments_never_change(void **state)
+{
+    struct key key = {.bucket = 1, .partition = slice_of("user", 4), .sort = slice_of("7", 1)};
+    struct state s = {
+        .kind = STATE_LWW, .deleted = true, .version = {0x0102030405060708u, 0x1112131415161718u}};
+
+    assert_int_equal(merge_digest(&key, &s), 0x15b05776155d706cull);
+    s.deleted = false;
+    s.value = slice_of("value", 5);
+    s.expires_ms = 0x212223242526u;
+    assert_int_equal(merge_digest(&key, &s), 0x480b639bc230434aull);
+}
+
+static void a_hollow_record_keeps_its_digest(void **state)
+{
+    static const size_t lengths[] = {0, 1, STATE_HASH_BYTES, 5000};
+    static const uint8_t bytes[5000] = {1};
+    struct key key = {.bucket = 2, .partition = slice_of("user", 4)};
+    uint64_t before = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(lengths); i++) {
+        struct state s = {.kind = STATE_LWW,
+                          .version = {5, 6},
+                          .expires_ms = 7,
+                          .value = slice_of(bytes, lengths[i])};
+        uint8_t hash[STATE_HASH_BYTES];
+        struct state hollow = merge_hollow(&s, hash);
+        uint64_t digest = merge_digest(&key, &s);
+
+        assert_true(hollow.hollow && state_is_sound(&hollow) && state_is_gone(&hollow));
+        assert_int_equal(merge_digest(&key, &hollow), digest);
+        assert_int_equal(merge_states(&hollow, &s), OUTCOME_DUPLICATE);
+        assert_int_not_equal(digest, before); /* the value counts */
+        hollow.expires_ms++;
+        assert_int_not_equal(merge_digest(&key, &hollow), digest);
+        before = digest;
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +251,8 @@ int main(void)
         cmocka_unit_test(the_digest_of_a_state_never_changes),
         cmocka_unit_test(every_part_of_a_state_counts),
         cmocka_unit_test(values_of_all_sizes_have_their_own_digest),
+        cmocka_unit_test(digests_of_tombstones_and_of_moments_never_change),
+        cmocka_unit_test(a_hollow_record_keeps_its_digest),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

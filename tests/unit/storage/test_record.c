@@ -1,7 +1,7 @@
 /* test_record: the formats on disk, byte for byte, and what becomes of damaged ones. */
 #include "proto/err.h"
 #include "storage/record.h"
-#include "tests/unit/test.h"
+#include "tests/unit/readme.h"
 
 static const struct key sample_key = {.bucket = 0x01020304,
                                       .partition = {(const uint8_t *)"user", 4},
@@ -145,26 +145,36 @@ static uint32_t crc32c(uint32_t crc, const uint8_t *data, size_t len)
     return crc;
 }
 
-/* Changes a header byte and makes the checksum right again, bit by bit. */
+/* Makes the checksum of a record of sample_key right, bit by bit, and decodes it. */
+static int seal_and_decode(uint8_t *record, size_t len, struct state *ret)
+{
+    uint8_t key[STORE_KEY_BYTES_MAX];
+    size_t key_len = store_key_encode(42, &sample_key, key);
+    uint32_t crc;
+
+    memset(record + 4, 0, 4);
+    crc = ~crc32c(crc32c(~0u, key, key_len), record, len);
+    for (unsigned i = 0; i < 4; i++)
+        record[4 + i] = (uint8_t)(crc >> (8 * i));
+    return record_decode(slice_of(key, key_len), slice_of(record, len), ret);
+}
+
+/* Decodes the sample with one byte of its header changed. */
 static int decode_with(size_t at, uint8_t byte)
 {
     uint8_t key[STORE_KEY_BYTES_MAX], record[64];
     size_t key_len, len = sample_record(key, &key_len, record, false);
     struct state s;
-    uint32_t crc;
 
     record[at] = byte;
-    memset(record + 4, 0, 4);
-    crc = ~crc32c(crc32c(~0u, key, key_len), record, len);
-    for (unsigned i = 0; i < 4; i++)
-        record[4 + i] = (uint8_t)(crc >> (8 * i));
-    return record_decode(slice_of(key, key_len), slice_of(record, len), &s);
+    return seal_and_decode(record, len, &s);
 }
 
 static void what_a_later_version_wrote_is_told_from_damage(void **state)
 {
     assert_int_equal(decode_with(0, 1), 0);
-    assert_int_equal(decode_with(0, 2), -ERR_FORMAT);
+    assert_int_equal(decode_with(0, 3), -ERR_FORMAT);
+    assert_int_equal(decode_with(0, 2), -ERR_CORRUPT); /* format 2 without any field */
     assert_int_equal(decode_with(0, 0), -ERR_CORRUPT);
     assert_int_equal(decode_with(1, 2), -ERR_FORMAT); /* a bucket kind of the future */
     assert_int_equal(decode_with(1, 0), -ERR_CORRUPT);
@@ -193,6 +203,110 @@ static void facts_are_checked_like_records(void **state)
         assert_int_equal(fact_decode(name, slice_of(fact, n), &value), -ERR_CORRUPT);
 }
 
+/* ---- format 2 ------------------------------------------------------------------------------ */
+
+#define TIMED_BYTES 40u
+
+/* Without its checksum. */
+static const uint8_t timed[TIMED_BYTES + 1] = "\x02\x01\x02\x00\x00\x00\x00\x00"
+                                              "\x08\x07\x06\x05\x04\x03\x02\x01"
+                                              "\x18\x17\x16\x15\x14\x13\x12\x11"
+                                              "\x26\x25\x24\x23\x22\x21\x00\x00"
+                                              "8 bytes!";
+
+static void a_record_with_a_moment_has_this_layout(void **state)
+{
+    uint8_t key[STORE_KEY_BYTES_MAX], golden[TIMED_BYTES], header[RECORD_HEADER_BYTES_MAX];
+    struct slice store_key = slice_of(key, store_key_encode(42, &sample_key, key));
+    struct state s;
+
+    for (int hollow = 0; hollow < 2; hollow++) {
+        memcpy(golden, timed, TIMED_BYTES);
+        golden[2] = hollow ? 6 : 2;
+        assert_int_equal(seal_and_decode(golden, TIMED_BYTES, &s), 0);
+        assert_true(s.version.hlc == 0x0102030405060708u && s.version.actor == 0x1112131415161718u);
+        assert_true(s.expires_ms == 0x212223242526u && s.hollow == hollow && !s.deleted);
+        assert_true(slice_equal(s.value, slice_str("8 bytes!")));
+        assert_int_equal(record_header_bytes(&s), sizeof(header));
+        record_header_encode(store_key, &s, header);
+        assert_memory_equal(header, golden, sizeof(header));
+    }
+}
+
+static void every_flipped_bit_of_format_2_is_noticed(void **state)
+{
+    uint8_t key[STORE_KEY_BYTES_MAX], record[TIMED_BYTES];
+    struct slice store_key = slice_of(key, store_key_encode(42, &sample_key, key));
+    struct state s;
+
+    memcpy(record, timed, TIMED_BYTES);
+    assert_int_equal(seal_and_decode(record, TIMED_BYTES, &s), 0);
+    for (size_t i = 0; i < 8 * sizeof(record); i++) {
+        record[i / 8] ^= (uint8_t)(1 << i % 8);
+        assert_int_equal(record_decode(store_key, slice_of(record, TIMED_BYTES), &s), -ERR_CORRUPT);
+        record[i / 8] ^= (uint8_t)(1 << i % 8);
+    }
+}
+
+static void reserved_fields_read_as_newer_and_nonsense_as_damage(void **state)
+{
+    static const struct {
+        uint8_t format, flags, len;
+        int want;
+    } cases[] = {
+        {2, 2, 32, 0}, /* an empty value */
+        {2, 8, 40, -ERR_FORMAT},
+        {2, 16, 40, -ERR_FORMAT},
+        {2, 2 | 8 | 16, 40, -ERR_FORMAT},
+        {3, 2, 40, -ERR_FORMAT},
+        {1, 8, 40, -ERR_CORRUPT},
+        {1, 2, 40, -ERR_CORRUPT},
+        {2, 2 | 32, 40, -ERR_CORRUPT},
+        {2, 2, 31, -ERR_CORRUPT},     /* cut inside the moment */
+        {2, 2 | 1, 32, -ERR_CORRUPT}, /* a tombstone with a moment */
+        {2, 2 | 4, 39, -ERR_CORRUPT}, /* hollow, with too short a hash */
+        {2, 4, 32, -ERR_CORRUPT},     /* hollow, without a moment */
+    };
+    uint8_t record[TIMED_BYTES];
+    struct state s;
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        memcpy(record, timed, TIMED_BYTES);
+        record[0] = cases[i].format;
+        record[2] = cases[i].flags;
+        assert_int_equal(seal_and_decode(record, cases[i].len, &s), cases[i].want);
+    }
+    memcpy(record, timed, TIMED_BYTES);
+    record[30] = 1; /* a moment of 2^48 or more */
+    assert_int_equal(seal_and_decode(record, TIMED_BYTES, &s), -ERR_CORRUPT);
+    memset(record + RECORD_HEADER_BYTES, 0, 8);
+    assert_int_equal(seal_and_decode(record, TIMED_BYTES, &s), -ERR_CORRUPT);
+}
+
+static void a_peek_needs_the_whole_header(void **state)
+{
+    struct state s;
+
+    for (size_t len = 0; len <= TIMED_BYTES; len++)
+        assert_int_equal(record_peek(slice_of(timed, len), &s), len >= RECORD_HEADER_BYTES_MAX);
+    assert_true(s.expires_ms == 0x212223242526u && s.version.hlc == 0x0102030405060708u);
+}
+
+static void the_readme_shows_a_record_with_a_moment(void **state)
+{
+    const struct key user = {.bucket = 1, .partition = slice_str("user:1")};
+    const struct state s = {.kind = STATE_LWW,
+                            .version = {0x019b76daa8000001u, 0x0102030405060000u},
+                            .expires_ms = 1767226200000u,
+                            .value = slice_str("hello")};
+    uint8_t key[STORE_KEY_BYTES_MAX], record[RECORD_HEADER_BYTES_MAX + 5];
+
+    record_header_encode(slice_of(key, store_key_encode(0xfbaf295e42a58153u, &user, key)), &s,
+                         record);
+    memcpy(record + RECORD_HEADER_BYTES_MAX, s.value.data, s.value.len);
+    assert_in_readme("storage/README.md", record, sizeof(record));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +319,11 @@ int main(void)
         cmocka_unit_test(every_flipped_bit_is_noticed),
         cmocka_unit_test(what_a_later_version_wrote_is_told_from_damage),
         cmocka_unit_test(facts_are_checked_like_records),
+        cmocka_unit_test(a_record_with_a_moment_has_this_layout),
+        cmocka_unit_test(every_flipped_bit_of_format_2_is_noticed),
+        cmocka_unit_test(reserved_fields_read_as_newer_and_nonsense_as_damage),
+        cmocka_unit_test(a_peek_needs_the_whole_header),
+        cmocka_unit_test(the_readme_shows_a_record_with_a_moment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

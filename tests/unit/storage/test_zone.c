@@ -91,6 +91,10 @@ static struct state random_state(struct test_random *r)
     s.version.actor = test_random_u64(r);
     if (!s.deleted)
         s.value = slice_of(any_bytes, (size_t)test_random_below(r, VALUE_MAX));
+    if (!s.deleted && test_random_below(r, 2))
+        s.expires_ms = 1 + test_random_below(r, 1000);
+    s.hollow = s.expires_ms && test_random_below(r, 4) == 0;
+    s.value.len = s.hollow ? STATE_HASH_BYTES : s.value.len;
     if (test_random_below(r, 8) == 0) /* the other fields mean nothing then */
         s.kind = STATE_NONE;
     return s;
@@ -127,6 +131,8 @@ static void check(const struct model *m)
     assert_int_equal(info->n_records, f.info.n_records);
     assert_int_equal(info->n_tombstones, f.info.n_tombstones);
     assert_int_equal(info->n_bytes, f.info.n_bytes);
+    assert_int_equal(info->n_expiring, f.info.n_expiring);
+    assert_true(info->n_expiring == 0 || info->first_end_ms <= f.info.first_end_ms);
     assert_memory_equal(m->zone.leaves, leaves, sizeof(leaves));
     assert_int_equal(version_compare(info->max_version, m->max_version), 0);
     assert_true(version_compare(info->max_version, f.info.max_version) >= 0);
@@ -153,6 +159,7 @@ static void any_history_of_changes_adds_up(void **state)
 
 static void what_is_taken_out_again_leaves_nothing_but_the_version(void **state)
 {
+    static uint8_t bytes[ZONE_BYTES_MAX], empty_bytes[ZONE_BYTES_MAX];
     static const struct zone empty;
     struct test_random r = {.s = 9};
     struct model *m = model_new(&r, 77);
@@ -169,7 +176,9 @@ static void what_is_taken_out_again_leaves_nothing_but_the_version(void **state)
     check(m);
     assert_true(version_compare(m->zone.info.max_version, (struct version){0}) > 0);
     m->zone.info.max_version = (struct version){0};
-    assert_memory_equal(&m->zone, &empty, sizeof(empty));
+    assert_int_equal(zone_encode(&m->zone, 77, bytes), ZONE_BYTES);
+    assert_int_equal(zone_encode(&empty, 77, empty_bytes), ZONE_BYTES);
+    assert_memory_equal(bytes, empty_bytes, ZONE_BYTES);
     free(m);
 }
 
@@ -222,16 +231,16 @@ static void a_zone_has_this_layout(void **state)
         0x22, 0x21, 0x38, 0x37, 0x36, 0x35, 0x34, 0x33, 0x32, 0x31, 0x48, 0x47, 0x46, 0x45, 0x44,
         0x43, 0x42, 0x41, 0x68, 0x67, 0x66, 0x65, 0x64, 0x63, 0x62, 0x61, 0,    0,    0,    0,
         0,    0,    0,    0,    0x58, 0x57, 0x56, 0x55, 0x54, 0x53, 0x52, 0x51};
-    static uint8_t bytes[ZONE_BYTES], sealed[ZONE_BYTES];
+    static uint8_t bytes[ZONE_BYTES_MAX], sealed[ZONE_BYTES];
     static struct zone z;
 
     assert_int_equal(ZONE_BYTES, 8256);
     fill(&z);
-    memset(bytes, 0xee, sizeof(bytes));
-    zone_encode(&z, 0x01020304, bytes);
+    memset(bytes, 0xee, ZONE_BYTES);
+    assert_int_equal(zone_encode(&z, 0x01020304, bytes), ZONE_BYTES);
     memcpy(sealed, bytes, sizeof(sealed));
     seal(sealed, sizeof(sealed), 0x01020304);
-    assert_memory_equal(bytes, sealed, sizeof(bytes));
+    assert_memory_equal(bytes, sealed, ZONE_BYTES);
     memset(bytes + 4, 0, 4);
     assert_memory_equal(bytes, golden, sizeof(golden));
     for (unsigned i = 0; i < 8; i++)
@@ -240,21 +249,21 @@ static void a_zone_has_this_layout(void **state)
 
 static void a_zone_comes_back(void **state)
 {
-    static uint8_t bytes[ZONE_BYTES];
+    static uint8_t bytes[ZONE_BYTES_MAX];
     static struct zone z, got;
     struct store_info info;
     uint64_t wiped;
 
     fill(&z);
     zone_encode(&z, 5, bytes);
-    assert_int_equal(zone_decode(slice_of(bytes, sizeof(bytes)), 5, &got), 0);
+    assert_int_equal(zone_decode(slice_of(bytes, ZONE_BYTES), 5, &got), 0);
     assert_memory_equal(&got, &z, sizeof(z));
-    assert_int_equal(zone_decode_info(slice_of(bytes, sizeof(bytes)), 5, &info, &wiped), 0);
+    assert_int_equal(zone_decode_info(slice_of(bytes, ZONE_BYTES), 5, &info, &wiped), 0);
     assert_int_equal(wiped, z.wiped);
     assert_memory_equal(&info, &z.info, sizeof(info));
     memset(&z, 0, sizeof(z));
     zone_encode(&z, ZONES - 1, bytes);
-    assert_int_equal(zone_decode(slice_of(bytes, sizeof(bytes)), ZONES - 1, &got), 0);
+    assert_int_equal(zone_decode(slice_of(bytes, ZONE_BYTES), ZONES - 1, &got), 0);
     assert_memory_equal(&got, &z, sizeof(z));
 }
 
@@ -284,29 +293,29 @@ static int verdict(const uint8_t *bytes, size_t len, uint32_t number)
 
 static void every_flipped_bit_is_noticed(void **state)
 {
-    static uint8_t bytes[ZONE_BYTES];
+    static uint8_t bytes[ZONE_BYTES_MAX];
     static struct zone z;
 
     fill(&z);
     zone_encode(&z, 5, bytes);
-    for (size_t i = 0; i < 8 * sizeof(bytes); i++) {
+    for (size_t i = 0; i < 8 * (size_t)ZONE_BYTES; i++) {
         bytes[i / 8] ^= (uint8_t)(1 << i % 8);
-        assert_int_equal(verdict(bytes, sizeof(bytes), 5), -ERR_CORRUPT);
+        assert_int_equal(verdict(bytes, ZONE_BYTES, 5), -ERR_CORRUPT);
         bytes[i / 8] ^= (uint8_t)(1 << i % 8);
     }
     for (uint32_t bit = 0; bit < 32; bit++)
-        assert_int_equal(verdict(bytes, sizeof(bytes), 5 ^ (1u << bit)), -ERR_CORRUPT);
-    assert_int_equal(verdict(bytes, sizeof(bytes), 5), 0);
+        assert_int_equal(verdict(bytes, ZONE_BYTES, 5 ^ (1u << bit)), -ERR_CORRUPT);
+    assert_int_equal(verdict(bytes, ZONE_BYTES, 5), 0);
 }
 
 static void a_zone_that_was_cut_or_has_more_is_corrupt(void **state)
 {
-    static uint8_t bytes[ZONE_BYTES + 8];
+    static uint8_t bytes[ZONE_BYTES_MAX];
     static struct zone z;
 
     fill(&z);
     zone_encode(&z, 5, bytes);
-    for (size_t n = 0; n < sizeof(bytes); n++) {
+    for (size_t n = 0; n < ZONE_BYTES + 8; n++) {
         if (n != ZONE_BYTES)
             assert_int_equal(verdict(bytes, n, 5), -ERR_CORRUPT);
     }
@@ -327,7 +336,8 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
         uint8_t byte;
         int want;
     } cases[] = {{0, 1, 0},
-                 {0, 2, -ERR_FORMAT},
+                 {0, 2, -ERR_CORRUPT}, /* without its tail */
+                 {0, 3, -ERR_FORMAT},
                  {0, 255, -ERR_FORMAT},
                  {0, 0, -ERR_CORRUPT},
                  {1, 1, -ERR_CORRUPT},
@@ -335,7 +345,7 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
                  {55, 0, 0},
                  {56, 1, -ERR_CORRUPT},
                  {63, 1, -ERR_CORRUPT}};
-    static uint8_t bytes[ZONE_BYTES + 100];
+    static uint8_t bytes[ZONE_BYTES_MAX];
     static struct zone z;
 
     fill(&z);
@@ -345,11 +355,118 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
         seal(bytes, ZONE_BYTES, 5);
         assert_int_equal(verdict(bytes, ZONE_BYTES, 5), cases[i].want);
     }
-    bytes[0] = 2; /* of any length */
+    bytes[0] = 3; /* of any length */
     seal(bytes, 20, 5);
     assert_int_equal(verdict(bytes, 20, 5), -ERR_FORMAT);
     seal(bytes, sizeof(bytes), 5);
     assert_int_equal(verdict(bytes, sizeof(bytes), 5), -ERR_FORMAT);
+}
+
+/* ---- format 2 ------------------------------------------------------------------------------ */
+
+static void a_tail_has_this_layout(void **state)
+{
+    static const uint8_t golden[] = "\x01\x11\0\0\0\0\0\0"
+                                    "\x02\x12\0\0\0\0\0\0"
+                                    "\x03\x13\0\0\0\0\0\0"
+                                    "\x04\x14\0\0\0\0\0\0"
+                                    "\x01\0\0\0\x01\0\0\0"
+                                    "\x05\x15\0\0"
+                                    "\x06\x16\0\0\0\0\0\0"
+                                    "\x07\x17\0\0\0\0\0\0"
+                                    "\x08\x18\0\0\0\0\0\0";
+    const size_t len = ZONE_BYTES + sizeof(golden) - 1;
+    static uint8_t bytes[ZONE_BYTES_MAX], plain[ZONE_BYTES_MAX];
+    static struct zone z;
+
+    fill(&z);
+    zone_encode(&z, 5, plain);
+    z.info.n_expiring = 0x1101;
+    z.info.first_end_ms = 0x1202;
+    z.info.due_ms = 0x1303;
+    z.n_unseen = 0x1404;
+    z.buckets.n = 1;
+    z.buckets.is_partial = true;
+    z.buckets.list[0] = (struct store_bucket){0x1505, 0x1606, 0x1707, 0x1808};
+    assert_int_equal(zone_encode(&z, 5, bytes), len);
+    plain[0] = 2;
+    memcpy(plain + ZONE_BYTES, golden, sizeof(golden) - 1);
+    seal(plain, len, 5);
+    assert_memory_equal(bytes, plain, len);
+}
+
+static void a_tail_of_any_length_comes_back(void **state)
+{
+    static const uint32_t counts[] = {0, 1, STORE_BUCKETS_MAX};
+    static uint8_t bytes[ZONE_BYTES_MAX], again[ZONE_BYTES_MAX];
+    static struct zone z, got;
+
+    fill(&z);
+    for (uint32_t i = 0; i < STORE_BUCKETS_MAX; i++)
+        z.buckets.list[i] = (struct store_bucket){2 + i, UINT64_MAX - i, 3 + i, 1ull << 40};
+    for (size_t i = 0; i < ARRAY_LEN(counts); i++) {
+        size_t len;
+
+        z.buckets.n = counts[i];
+        z.buckets.is_partial = i == 2;
+        z.info.n_expiring = i == 0;
+        z.info.first_end_ms = 7;
+        z.info.due_ms = UINT64_MAX;
+        z.n_unseen = 9;
+        len = zone_encode(&z, 5, bytes);
+        assert_int_equal(len, ZONE_BYTES + ZONE_TAIL_BYTES + counts[i] * ZONE_BUCKET_BYTES);
+        assert_int_equal(zone_decode(slice_of(bytes, len), 5, &got), 0);
+        assert_int_equal(zone_encode(&got, 5, again), len);
+        assert_memory_equal(bytes, again, len);
+    }
+}
+
+static void a_tail_must_have_the_length_that_it_claims(void **state)
+{
+    static uint8_t bytes[ZONE_BYTES_MAX + ZONE_BUCKET_BYTES];
+    static struct zone z;
+    size_t len;
+
+    z.buckets.n = 2;
+    len = zone_encode(&z, 5, bytes);
+    for (size_t n = ZONE_BYTES; n < len + 30; n++) {
+        seal(bytes, n, 5);
+        assert_int_equal(verdict(bytes, n, 5), n == len ? 0 : -ERR_CORRUPT);
+    }
+    bytes[ZONE_BYTES + 32] = (STORE_BUCKETS_MAX + 1) & 0xff;
+    bytes[ZONE_BYTES + 33] = (STORE_BUCKETS_MAX + 1) >> 8;
+    seal(bytes, sizeof(bytes), 5);
+    assert_int_equal(verdict(bytes, sizeof(bytes), 5), -ERR_CORRUPT);
+}
+
+/* Adds n records with this moment, or removes them. */
+static void change_some(struct zone *z, bool adds, unsigned n, uint64_t expires_ms)
+{
+    const struct state none = {0}, s = {.kind = STATE_LWW, .expires_ms = expires_ms};
+    const struct key key = {.bucket = BUCKET_DEFAULT, .partition = slice_str("k")};
+
+    while (n-- > 0)
+        zone_change(z, 0, &key, adds ? &none : &s, adds ? &s : &none);
+}
+
+static void a_zone_is_due_once_a_share_of_it_expires(void **state)
+{
+    static struct zone z;
+
+    change_some(&z, true, 10 * (STORE_PURGE_SHARE - 1), 0);
+    change_some(&z, true, 9, 500);
+    assert_int_equal(z.info.first_end_ms, 500);
+    assert_int_equal(z.info.due_ms, UINT64_MAX);
+    change_some(&z, true, 1, 700);
+    assert_int_equal(z.info.due_ms, 500);
+    change_some(&z, false, 9, 500);
+    change_some(&z, false, 1, 700);
+    change_some(&z, true, 1, 900); /* the only one: both moments begin anew */
+    assert_int_equal(z.info.first_end_ms, 900);
+    change_some(&z, false, 9 * (STORE_PURGE_SHARE - 1) - 1, 0);
+    assert_int_equal(z.info.due_ms, UINT64_MAX);
+    change_some(&z, false, 1, 0);
+    assert_int_equal(z.info.due_ms, 900);
 }
 
 int main(void)
@@ -363,6 +480,10 @@ int main(void)
         cmocka_unit_test(every_flipped_bit_is_noticed),
         cmocka_unit_test(a_zone_that_was_cut_or_has_more_is_corrupt),
         cmocka_unit_test(what_a_later_version_wrote_is_told_from_damage),
+        cmocka_unit_test(a_tail_has_this_layout),
+        cmocka_unit_test(a_tail_of_any_length_comes_back),
+        cmocka_unit_test(a_tail_must_have_the_length_that_it_claims),
+        cmocka_unit_test(a_zone_is_due_once_a_share_of_it_expires),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
