@@ -1,5 +1,6 @@
 #!/bin/sh
-# Prints the node names or job numbers that may follow the words of a command line, one a line.
+# Prints the names of nodes or buckets, or the job numbers, that may follow the words of a command
+# line, one a line.
 #
 #     complete_names.sh QUOIT WORD...        the words before the cursor
 #
@@ -22,6 +23,8 @@ while [ $# -gt 0 ]; do
             case $group:$verb:$1 in
                 ::*) group=$1 ;;
                 admin::*) verb=$1 ;;
+                admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
+                admin:bucket:* | admin:bucket-named:*) exit 0 ;;
                 admin:job:[0-9]*) n_args=$((n_args + 1)) ;;
                 admin:job:* | admin:status:*) exit 0 ;;
                 # One line may hold several changes: add n4 drain n1.
@@ -44,6 +47,8 @@ case $group:$verb:$((n_args % 2)) in
     admin:status:0) ask status 'nodes|candidates' node ;;
     admin:add:* | admin:replace:1) ask status candidates node ;;
     admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
+    admin:bucket:*) printf '%s\n' create list show set drop ;;
+    admin:bucket-named:*) ask bucket buckets bucket ;;
     admin:job:*)
         [ "$n_args" -gt 0 ] || ask jobs jobs job
         printf '%s\n' watch pause resume cancel limit least slots

@@ -13,7 +13,8 @@ endforeach
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
   'library/many.c', 'library/pool.c', 'library/route.c', 'library/session.c',
-  'library/session_answer.c', 'library/session_choose.c', 'library/status.c')
+  'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
+  'library/status.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
 libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
@@ -39,8 +40,8 @@ jansson_dep = dependency('jansson')
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/histogram.c',
-    'command/job_view.c', 'command/kv_view.c', 'command/lines.c', 'command/opt.c',
-    'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
+    'command/job_view.c', 'command/kv_view.c', 'command/life.c', 'command/lines.c',
+    'command/opt.c', 'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
   include_directories: root_inc)
@@ -61,7 +62,8 @@ many_lib = static_library('quoitmany', ['many/batch.c', 'many/listing.c', 'many/
 many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 
 quoit_exe = executable('quoit', [
-    'command/ask.c', 'command/bench_run.c', 'command/cmd_bench.c', 'command/cmd_change.c',
+    'command/ask.c', 'command/bench_run.c', 'command/bucket_view.c', 'command/cmd_bench.c',
+    'command/cmd_bucket.c', 'command/cmd_change.c',
     'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',

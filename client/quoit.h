@@ -32,14 +32,14 @@
  *     another owner, else to any endpoint (`direct` turns this off);
  *   - retries a get, scan, ping or ring on another node when the connection is lost or the node is
  *     silent for a third of the timeout; with back-off when the node refuses with OVERLOADED,
- *     NOT_READY, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times only
- *     after NO_QUORUM;
+ *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times
+ *     only after NO_QUORUM;
  *   - retries a put or del in the same way if it was certainly not sent, or got such a refusal;
  *   - NEVER resends a put or del that may have been received: the call ends with
  *     QUOIT_ERR_UNKNOWN_OUTCOME, and the write may have been stored or may still be. Where writing
  *     the same value twice does no harm, QUOIT_REPEAT in the call's options allows resending.
- *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade) are not resent either, even
- *     with QUOIT_REPEAT.
+ *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade, quoit_buckets) are not resent
+ *     either, even with QUOIT_REPEAT.
  *
  * Calls return 0 for success, QUOIT_NOT_FOUND (positive) for a missing key, and -QUOIT_ERR_x for a
  * failure. Bytes in a result are borrowed: in a callback until it returns, after a blocking call
@@ -78,6 +78,9 @@ extern "C" {
 #define QUOIT_MANY_MAX 65536u /* records in one call; their results take 12 MiB */
 #define QUOIT_DEFAULT_PORT 7400
 #define QUOIT_OWNERS_MAX 8
+#define QUOIT_BUCKET_DEFAULT 1u                /* id of the bucket "default" */
+#define QUOIT_TTL_MS_MAX 3155760000000ull      /* longest time to live: 100 years */
+#define QUOIT_EXPIRES_MS_MAX 0xffffffffffffull /* latest moment of expiry */
 
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
@@ -92,7 +95,7 @@ enum quoit_error {
     QUOIT_ERR_KEY_EMPTY = 5,
     QUOIT_ERR_VALUE_TOO_LARGE = 6, /* limit and actual in the result */
     QUOIT_ERR_FRAME_TOO_LARGE = 7,
-    QUOIT_ERR_UNKNOWN_BUCKET = 8,
+    QUOIT_ERR_UNKNOWN_BUCKET = 8, /* there is no such bucket, or it was dropped */
     QUOIT_ERR_OVERLOADED = 9,
     QUOIT_ERR_TOO_MANY_CONNECTIONS = 10,
     QUOIT_ERR_DEADLINE = 11,        /* no reply in time; nothing was written */
@@ -120,7 +123,8 @@ enum quoit_error {
     QUOIT_ERR_STALE_PLAN = 33, /* another plan was committed since this one was made */
     QUOIT_ERR_REFUSED = 34,    /* by a safety check; nothing was changed */
     QUOIT_ERR_NO_JOB = 35,
-    QUOIT_ERR_LEVEL = 36 /* the node, or some member, does not know the cluster level */
+    QUOIT_ERR_LEVEL = 36,    /* the node, or some member, does not know the cluster level */
+    QUOIT_ERR_LEVEL_LOW = 37 /* the request needs a higher cluster level: see quoit_upgrade */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive
@@ -261,7 +265,7 @@ struct quoit_options {
     uint32_t timeout_ms; /* 0: the handle's; at most QUOIT_TIMEOUT_MS_MAX */
     uint32_t flags;      /* enum quoit_flag */
     uint32_t lane;       /* which of the connections to a node to use, from 1; 0: any */
-    uint32_t bucket;     /* 0: the default bucket */
+    uint32_t bucket;     /* from quoit_bucket_id; 0: the default bucket */
     const void *sort_key;
     size_t sort_key_len;
 };
@@ -284,7 +288,8 @@ QUOIT_API int quoit_ping_async(struct quoit *q, const struct quoit_options *opti
                                quoit_callback callback, void *ctx);
 /* Reads one page of a partition, 0 .. n_partitions - 1 (call quoit_ring first). cursor: as the
  * previous page returned it, or NULL and 0 for the first page. page_bytes 0: the node's largest
- * page, 256 KiB. A page holds at least one record, however large the record is. */
+ * page, 256 KiB; a larger record is a page by itself. A page holds only live records of the
+ * options' bucket, so it may be empty although the partition goes on. */
 QUOIT_API int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor,
                                size_t cursor_len, uint32_t page_bytes,
                                const struct quoit_options *options, quoit_callback callback,
@@ -310,6 +315,105 @@ QUOIT_API int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor
 QUOIT_API int quoit_ring(struct quoit *q, const struct quoit_options *options,
                          struct quoit_result *ret);
 
+/* ---- expiry -------------------------------------------------------------------------------- */
+
+/* A value may have a moment of expiry, in milliseconds since 1970. From then on its key is not
+ * found, and scans leave it out. The nodes' clocks decide, not the program's. Each put replaces the
+ * moment together with the value; quoit_put gives it the time to live of its bucket.
+ *
+ * Set at most one field besides the size. With none, the bucket decides. */
+struct quoit_life {
+    size_t size;         /* sizeof(struct quoit_life), set by the program */
+    uint64_t ttl_ms;     /* time to live from now; at most QUOIT_TTL_MS_MAX */
+    uint64_t expires_ms; /* the moment; one in the past acts like a delete */
+    bool forever;        /* no moment, although the bucket has a time to live */
+};
+
+/* Like quoit_put_async and quoit_put, which they equal if `life` is NULL.
+ *
+ * -QUOIT_ERR_LEVEL_LOW: the cluster is below level 2; the text says what to do.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, several fields are, or one is above its limit. */
+QUOIT_API int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len,
+                                    const void *value, size_t value_len,
+                                    const struct quoit_life *life,
+                                    const struct quoit_options *options, quoit_callback callback,
+                                    void *ctx);
+QUOIT_API int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, const void *value,
+                              size_t value_len, const struct quoit_life *life,
+                              const struct quoit_options *options, struct quoit_result *ret);
+
+/* A moment of 0 means that the value never expires, or that the result has no value. */
+struct quoit_expiry {
+    size_t size;         /* sizeof(struct quoit_expiry), set by the program */
+    uint64_t expires_ms; /* get, put: the value's moment */
+    uint64_t ttl_ms;     /* get: time left by the node's clock; at least 1 if there is a moment */
+    /* scan: the moment of each of the result's records; borrowed like them */
+    const uint64_t *records_expires_ms;
+};
+
+/* Tells the moments that belong to a result: in a callback to that callback's result, otherwise to
+ * that of the last blocking call with a struct quoit_result. Sends no request. Returns 0, or
+ * -QUOIT_ERR_BAD_REQUEST if the size was not set. */
+QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);
+
+/* ---- buckets ------------------------------------------------------------------------------- */
+
+/* A bucket is a named key space. Requests name it by its id, in struct quoit_options. No id is used
+ * twice: after a drop, requests with the id fail with -QUOIT_ERR_UNKNOWN_BUCKET, also if a new
+ * bucket has the name. */
+enum quoit_bucket_kind {
+    QUOIT_BUCKET_LWW = 0 /* of two writes to a key, the later one wins */
+};
+
+struct quoit_bucket {
+    uint32_t id;
+    uint32_t kind;    /* enum quoit_bucket_kind, or a kind of a newer version */
+    const char *name; /* 1 to 64 letters, digits, '-', '_', '.'; a letter or a digit first */
+    uint64_t ttl_ms;  /* time to live of a put that names none; 0: for ever */
+};
+
+/* Finds the id of a bucket: in the handle's ring if that is up to date and has the name, otherwise
+ * by asking a node. Blocks, and is refused inside a callback; QUOIT_BUCKET_FIND is the asynchronous
+ * way. Returns 0, -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets. */
+QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
+                              const struct quoit_options *options, struct quoit_result *ret);
+
+enum quoit_bucket_order {
+    QUOIT_BUCKET_LIST = 0,   /* as the answering node knows them; `bucket` may be NULL */
+    QUOIT_BUCKET_FIND = 1,   /* by name; finds a bucket that was just made through another node */
+    QUOIT_BUCKET_CREATE = 2, /* succeeds too if the bucket exists with this definition */
+    QUOIT_BUCKET_SET = 3,    /* a new ttl_ms, for later puts only */
+    QUOIT_BUCKET_DROP = 4    /* with all its records, for good */
+};
+
+struct quoit_buckets {
+    size_t size;    /* sizeof(struct quoit_buckets), set by the program */
+    uint64_t epoch; /* of the ring that has these buckets */
+    /* All buckets after the order, by id; valid until the next quoit_buckets or quoit_bucket_id. */
+    const struct quoit_bucket *buckets;
+    size_t n_buckets;
+};
+
+/* Lists or changes the buckets. `bucket` gives the name, and for CREATE and SET the ttl_ms. If it
+ * has an id, SET and DROP touch only that bucket, never a later one of the same name. *told is
+ * written on success, before the callback runs, so it must stay valid until then; it may be NULL.
+ *
+ * -QUOIT_ERR_UNKNOWN_BUCKET: FIND, SET or DROP of a name that no bucket has.
+ * -QUOIT_ERR_REFUSED: the name is taken by another definition, there are 256 buckets, or the bucket
+ * to drop is "default"; the text says which.
+ * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 2; the text says what to do.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: it is safe to give the order again.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
+ * -QUOIT_ERR_BAD_REQUEST: the name or ttl_ms is not valid, or the size was not set. */
+QUOIT_API int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
+                                  const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                                  const struct quoit_options *options, quoit_callback callback,
+                                  void *ctx);
+QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
+                            const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                            const struct quoit_options *options, struct quoit_result *ret);
+
 /* ---- many keys at once ---------------------------------------------------------------------- */
 
 struct quoit_many {
@@ -317,8 +421,9 @@ struct quoit_many {
     /* One result per record, in the same order. Valid until the next call with many keys has
      * returned, so that call's records may point into them. */
     const struct quoit_result *results;
-    size_t n_results; /* 0 if the call as a whole was refused */
-    const char *text; /* why the call as a whole was refused; else "" */
+    size_t n_results;                    /* 0 if the call as a whole was refused */
+    const char *text;                    /* why the call as a whole was refused; else "" */
+    const uint64_t *expires_ms, *ttl_ms; /* for each result, as in struct quoit_expiry */
 };
 
 /* Get, put or delete up to QUOIT_MANY_MAX keys, and wait for all. A record gives key and sort key,
@@ -341,6 +446,10 @@ QUOIT_API int quoit_put_many(struct quoit *q, const struct quoit_record *records
                              const struct quoit_options *options, struct quoit_many *ret);
 QUOIT_API int quoit_del_many(struct quoit *q, const struct quoit_record *records, size_t n_records,
                              const struct quoit_options *options, struct quoit_many *ret);
+/* Like quoit_put_many, with one life for all records. */
+QUOIT_API int quoit_put_many_timed(struct quoit *q, const struct quoit_record *records,
+                                   size_t n_records, const struct quoit_life *life,
+                                   const struct quoit_options *options, struct quoit_many *ret);
 
 /* ---- status of the cluster ------------------------------------------------------------------ */
 
@@ -404,6 +513,14 @@ struct quoit_partition {
     struct quoit_replica replicas[QUOIT_OWNERS_MAX]; /* in order of slot */
 };
 
+/* A bucket, and what the answering node's replicas hold of it. For the whole cluster, multiply by
+ * n_partitions / n_counted of the status. */
+struct quoit_bucket_status {
+    struct quoit_bucket bucket;
+    uint64_t n_records; /* without deleted ones; expired ones count until they are purged */
+    uint64_t n_bytes;   /* of their keys and values */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -420,10 +537,13 @@ struct quoit_status {
     const struct quoit_problem *problems;
     const struct quoit_partition *partitions; /* [n_partitions], or NULL unless asked for */
     uint32_t level, level_possible;           /* see quoit_upgrade; 0: the node is too old to say */
+    const struct quoit_bucket_status *buckets; /* by id; none from a node of 0.1.0 */
+    size_t n_buckets;
+    uint32_t n_counted; /* partitions that the buckets' counts cover; 0: there are no counts */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred
- * KiB). */
+ * KiB), and the buckets have counts. */
 QUOIT_API int quoit_status_async(struct quoit *q, bool partitions,
                                  const struct quoit_options *options, quoit_callback callback,
                                  void *ctx);

@@ -83,13 +83,15 @@ static int send(struct hand *h)
 {
     struct bench_thread *t = h->thread;
     const struct bench_config *c = t->bench->config;
-    struct quoit_options o = {.lane = h->lane, .flags = c->repeat ? QUOIT_REPEAT : 0};
+    struct quoit_options o = {
+        .lane = h->lane, .flags = c->repeat ? QUOIT_REPEAT : 0, .bucket = t->bench->cli->bucket};
     size_t key_len = t->prefix_len + BENCH_KEY_DIGITS;
 
     bench_key_write(t->key + t->prefix_len, h->key);
     if (h->kind == OP_READ || h->kind == OP_RMW_READ)
         return quoit_get_async(t->q, t->key, key_len, &o, finish, h);
-    return quoit_put_async(t->q, t->key, key_len, choose_value(t), c->value_size, &o, finish, h);
+    return quoit_put_timed_async(t->q, t->key, key_len, choose_value(t), c->value_size,
+                                 &t->bench->cli->life, &o, finish, h);
 }
 
 /* ---- measuring --------------------------------------------------------------------------- */
@@ -288,7 +290,7 @@ static void on_loaded(struct quoit *q, const struct quoit_result *r, void *ctx)
 
 static void load_one(struct bench_thread *t, uint64_t key)
 {
-    struct quoit_options o = {.flags = QUOIT_REPEAT};
+    struct quoit_options o = {.flags = QUOIT_REPEAT, .bucket = t->bench->cli->bucket};
     struct quoit_result refused = {.node = "", .limit = QUOIT_KEY_BYTES_MAX};
     struct hand *h = t->idle;
     int r;
@@ -296,8 +298,8 @@ static void load_one(struct bench_thread *t, uint64_t key)
     o.lane = h->lane;
     h->key = key;
     bench_key_write(t->key + t->prefix_len, key);
-    r = quoit_put_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, choose_value(t),
-                        t->bench->config->value_size, &o, on_loaded, h);
+    r = quoit_put_timed_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, choose_value(t),
+                              t->bench->config->value_size, &t->bench->cli->life, &o, on_loaded, h);
     if (r < 0) {
         refused.code = r;
         refused.text = quoit_error_text(r);
@@ -339,9 +341,10 @@ static int connect_thread(struct bench_thread *t, uint64_t clients)
     cli.config.connections = (uint32_t)clients;
     cli.config.max_requests = (uint32_t)t->n_hands;
     cli.config.max_bytes = SIZE_MAX; /* bounded by the hands */
-    code = cli_connect(&cli, &t->q);
+    code = cli_connect_bucket(&cli, &t->q);
     if (code != CLI_OK)
         return code;
+    t->bench->cli->bucket = cli.bucket; /* no thread runs yet */
     if (cli.config.direct)
         quoit_ping(t->q, &options, &r);
     else

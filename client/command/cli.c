@@ -7,10 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "client/command/life.h"
 #include "client/command/text.h"
+#include "proto/bucket.h"
 
 #define COLUMNS 80
 
@@ -64,6 +65,13 @@ static int set_level(struct cli *cli, const char *name)
     return CLI_OK;
 }
 
+static int set_life(struct cli *cli, const char *text)
+{
+    const char *why = life_parse(text, &cli->life);
+
+    return why ? report_usage(cli, "--ttl %s: %s", text, why) : CLI_OK;
+}
+
 int cli_setup(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
@@ -79,10 +87,13 @@ int cli_setup(struct cli *cli)
     cli->quiet = of[OPT_QUIET] != NULL;
     cli->out_tty = isatty(STDOUT_FILENO);
     cli->err_tty = isatty(STDERR_FILENO);
+    cli->life = (struct quoit_life){.size = sizeof(cli->life)};
     if (of[OPT_OUTPUT])
         r = set_output(cli, of[OPT_OUTPUT]);
     if (r == CLI_OK && of[OPT_CONSISTENCY])
         r = set_level(cli, of[OPT_CONSISTENCY]);
+    if (r == CLI_OK && of[OPT_TTL])
+        r = set_life(cli, of[OPT_TTL]);
     if (r != CLI_OK || !of[OPT_TIMEOUT])
         return r;
     if (text_duration_us(of[OPT_TIMEOUT], &us) < 0 || us < 1000 ||
@@ -106,6 +117,46 @@ int cli_connect(struct cli *cli, struct quoit **ret)
         return CLI_ERROR;
     }
     return CLI_OK;
+}
+
+int cli_bucket_name(const struct cli *cli, const char *name)
+{
+    if (bucket_name_is_valid(slice_str(name)))
+        return CLI_OK;
+    return report_usage(cli,
+                        "'%s' cannot be the name of a bucket: a name has 1 to 64 letters, digits, "
+                        "'-', '_' and '.', and begins with a letter or a digit",
+                        name);
+}
+
+static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_result r;
+
+    if (quoit_bucket_id(q, name, &cli->bucket, &options, &r) == 0)
+        return CLI_OK;
+    if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_result(cli, cli->verb->name, slice_of(NULL, 0), &r);
+    report_no_bucket(cli->verb->name, name, cli->opt.from_env[OPT_BUCKET]);
+    return CLI_ERROR; /* exit 3 would say that the key is missing */
+}
+
+int cli_connect_bucket(struct cli *cli, struct quoit **ret)
+{
+    const char *name = cli->opt.of[OPT_BUCKET];
+    struct quoit *q = NULL;
+    int code = name ? cli_bucket_name(cli, name) : CLI_OK;
+
+    if (code == CLI_OK)
+        code = cli_connect(cli, &q);
+    if (code == CLI_OK && name)
+        code = find_bucket(cli, q, name);
+    if (code == CLI_OK)
+        *ret = q;
+    else
+        quoit_free(q);
+    return code;
 }
 
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret)
@@ -145,7 +196,7 @@ int cli_key(const struct cli *cli, const char *arg, struct buf *out)
 
 struct quoit_options cli_key_options(const struct cli *cli)
 {
-    struct quoit_options o = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_options o = {.flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
 
     if (cli->opt.of[OPT_REPEAT])
         o.flags |= QUOIT_REPEAT;
@@ -161,7 +212,7 @@ int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, s
     buf_init(&key);
     code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
-        code = cli_connect(cli, &q);
+        code = cli_connect_bucket(cli, &q);
     if (code == CLI_OK) {
         code = run(cli, q, buf_slice(&key));
         quoit_free(q);
@@ -351,19 +402,22 @@ void cli_json_id(json_t *object, const char *name, const uint8_t id[16])
 void cli_json_version(json_t *object, const struct quoit_version *version)
 {
     char text[64];
-    struct tm tm;
-    time_t seconds = (time_t)((version->hlc >> 16) / 1000);
 
     if (version->hlc == 0 && version->actor == 0)
         return;
     snprintf(text, sizeof(text), "%016" PRIx64 "-%016" PRIx64, version->hlc, version->actor);
     cli_json_text(object, "version", text);
-    if (!gmtime_r(&seconds, &tm))
-        return;
-    snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900,
-             tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
-             (int)((version->hlc >> 16) % 1000));
+    text_show_moment(version->hlc >> 16, text, sizeof(text));
     cli_json_text(object, "written", text);
+}
+
+void cli_json_moment(json_t *object, uint64_t expires_ms)
+{
+    char text[64];
+
+    text_show_moment(expires_ms, text, sizeof(text));
+    cli_json_known(object, "expires_ms", expires_ms > 0, expires_ms);
+    cli_json_text(object, "expires", expires_ms ? text : NULL);
 }
 
 int cli_json_print(const struct cli *cli, json_t *object)

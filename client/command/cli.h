@@ -44,6 +44,8 @@ struct cli {
     const struct verb *verb;
     struct opt_values opt;
     struct quoit_config config;
+    struct quoit_life life; /* of --ttl; without it no field but the size is set */
+    uint32_t bucket;        /* id of --bucket, set by cli_connect_bucket; 0: the default */
     enum cli_output output;
     bool verbose, quiet;
     bool out_tty, err_tty;
@@ -52,6 +54,13 @@ struct cli {
 static inline bool cli_is_json(const struct cli *cli)
 {
     return cli->output == OUTPUT_JSON || cli->output == OUTPUT_JSONL;
+}
+
+/* True for a failure that the next key would meet as well, so that a long list should end. */
+static inline bool cli_fails_every_key(int code)
+{
+    return code == -QUOIT_ERR_UNREACHABLE || code == -QUOIT_ERR_UNKNOWN_BUCKET ||
+           code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED;
 }
 
 struct verb {
@@ -85,6 +94,7 @@ int help_dump(void);
 int cmd_get(struct cli *cli);
 int cmd_put(struct cli *cli);
 int cmd_del(struct cli *cli);
+int cmd_ttl(struct cli *cli);
 /* Get, put or del of the keys that are arguments, or of the lines of standard input. */
 int cmd_many(struct cli *cli, bool from_input);
 int cmd_ping(struct cli *cli);
@@ -94,6 +104,7 @@ int cmd_export(struct cli *cli);
 int cmd_bench(struct cli *cli);
 int cmd_admin_status(struct cli *cli);
 int cmd_admin_change(struct cli *cli); /* add, drain, remove, replace, weight, balance */
+int cmd_admin_bucket(struct cli *cli);
 int cmd_admin_jobs(struct cli *cli);
 int cmd_admin_recover(struct cli *cli);
 int cmd_admin_job(struct cli *cli);
@@ -111,6 +122,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *result);
 /* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
+/* Says that no bucket has the name, and what to do. */
+void report_no_bucket(const char *what, const char *name, bool from_env);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
 int exit_of_result(const char *what, int code);
@@ -121,6 +134,10 @@ int exit_of_result(const char *what, int code);
 int cli_setup(struct cli *cli);
 /* Makes the handle. CLI_OK, or an exit code after a message. */
 int cli_connect(struct cli *cli, struct quoit **ret);
+/* Checks the spelling of a bucket's name. CLI_OK, or CLI_USAGE after a message. */
+int cli_bucket_name(const struct cli *cli, const char *name);
+/* Like cli_connect, for verbs that work on keys: also finds the id of --bucket. */
+int cli_connect_bucket(struct cli *cli, struct quoit **ret);
 /* Parses a numeric option in [min, max]; leaves *ret as it is if the option is not given. CLI_OK or
  * CLI_USAGE. */
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret);
@@ -154,6 +171,8 @@ void cli_json_known(json_t *object, const char *name, bool known, uint64_t value
 void cli_json_text(json_t *object, const char *name, const char *text); /* NULL: null */
 void cli_json_id(json_t *object, const char *name, const uint8_t id[16]);
 void cli_json_version(json_t *object, const struct quoit_version *version);
+/* Sets expires_ms and expires, both null for 0. */
+void cli_json_moment(json_t *object, uint64_t expires_ms);
 /* Prints the object and releases it: indented for json, on one line for jsonl. */
 int cli_json_print(const struct cli *cli, json_t *object);
 

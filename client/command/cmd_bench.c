@@ -304,6 +304,10 @@ static json_t *result_json(const struct team *team)
     json_object_set_new(o, "error_codes", codes_json(s));
     json_object_set_new(o, "client_cpu_seconds", json_real(team->client_cpu));
     set_config(o, team->config);
+    if (team->bench.cli->opt.of[OPT_BUCKET])
+        cli_json_text(o, "bucket", team->bench.cli->opt.of[OPT_BUCKET]);
+    if (team->bench.cli->life.ttl_ms)
+        cli_json_int(o, "ttl_ms", team->bench.cli->life.ttl_ms);
     free(all);
     return o;
 }

@@ -1,4 +1,5 @@
-/* cmd_export: `quoit export` prints all records, partition by partition and page by page.
+/* cmd_export: `quoit export` prints all records of a bucket, partition by partition and page by
+ * page.
  *
  * A window of partitions is read ahead so that round trips overlap. Only the first of them prints;
  * each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until its turn. So memory is
@@ -38,9 +39,10 @@ struct export
     uint32_t first;              /* the partition that is being printed */
     struct reader readers[EXPORT_WINDOW];
     uint64_t records, failed, failed_in_row, unprintable;
-    bool has_begun; /* something was printed */
-    bool broken;    /* stdout does not take more */
-    int code;       /* of the first failure */
+    uint64_t n_moments_lost; /* records that were printed without their moment */
+    bool has_begun;          /* something was printed */
+    bool broken;             /* stdout does not take more */
+    int code;                /* of the first failure */
     uint64_t start_ns;
     struct progress progress;
 };
@@ -55,7 +57,8 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx);
 static void ask(struct reader *rd)
 {
     struct export *ex = rd->export;
-    int r = quoit_scan_async(ex->q, rd->partition, rd->cursor.data, rd->cursor.len, 0, NULL,
+    struct quoit_options options = {.bucket = ex->cli->bucket};
+    int r = quoit_scan_async(ex->q, rd->partition, rd->cursor.data, rd->cursor.len, 0, &options,
                              on_page, rd);
 
     if (r == 0) {
@@ -79,11 +82,13 @@ static void write_out(struct export *ex, struct buf *b)
     b->len = 0;
 }
 
-static int add_record(struct export *ex, struct buf *out, const struct quoit_record *from)
+static int add_record(struct export *ex, struct buf *out, const struct quoit_record *from,
+                      uint64_t expires_ms)
 {
     struct line_record record = {.key = slice_of(from->key, from->key_len),
                                  .sort_key = slice_of(from->sort_key, from->sort_key_len),
-                                 .value = slice_of(from->value, from->value_len)};
+                                 .value = slice_of(from->value, from->value_len),
+                                 .expires_ms = expires_ms};
 
     if (ex->cli->opt.of[OPT_JSONL] || ex->cli->output == OUTPUT_JSONL ||
         ex->cli->output == OUTPUT_JSON)
@@ -92,6 +97,7 @@ static int add_record(struct export *ex, struct buf *out, const struct quoit_rec
         ex->unprintable++;
         return 0;
     }
+    ex->n_moments_lost += expires_ms > 0;
     return line_write_raw(&record, out);
 }
 
@@ -114,9 +120,10 @@ static void page_failed(struct reader *rd, const struct quoit_result *r)
 static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
     struct reader *rd = ctx;
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
     size_t i;
 
-    (void)q;
+    quoit_expiry(q, &expiry);
     rd->asking = false;
     if (r->code == -QUOIT_ERR_CLOSED)
         return; /* we are leaving */
@@ -127,7 +134,7 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
     for (i = 0; i < r->n_records; i++) {
         size_t whole = rd->ahead.len;
 
-        if (add_record(rd->export, &rd->ahead, &r->records[i]) < 0) {
+        if (add_record(rd->export, &rd->ahead, &r->records[i], expiry.records_expires_ms[i]) < 0) {
             struct quoit_result full = {.code = -QUOIT_ERR_NO_MEMORY,
                                         .text = quoit_error_text(QUOIT_ERR_NO_MEMORY),
                                         .node = ""};
@@ -182,6 +189,11 @@ static int finish(struct export *ex)
                ex->unprintable == 1 ? "record has a sort key and was"
                                     : "records have a sort key and were",
                ex->unprintable == 1 ? "it" : "them");
+    if (ex->n_moments_lost > 0 && !ex->cli->quiet)
+        report("export: this format has no place for the moment of expiry, which %" PRIu64
+               " record%s; "
+               "an import would not restore it. --jsonl keeps it.",
+               ex->n_moments_lost, ex->n_moments_lost == 1 ? " has" : "s have");
     if (ex->failed_in_row >= EXPORT_FAILURES_MAX)
         report("export: INCOMPLETE: given up after %u of %u partitions", ex->first,
                ex->n_partitions);
@@ -215,7 +227,7 @@ int cmd_export(struct cli *cli)
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct export ex = {.cli = cli};
     struct quoit_result r;
-    int code = cli_connect(cli, &ex.q);
+    int code = cli_connect_bucket(cli, &ex.q);
     uint32_t i;
 
     if (code != CLI_OK)

@@ -1,9 +1,10 @@
-/* cmd_kv: get, put, del: one key each. Many keys are handed to ../many/. */
+/* cmd_kv: get, put, del, ttl: one key each. Many keys are handed to ../many/. */
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/command/kv_view.h"
+#include "client/command/life.h"
 #include "client/command/text.h"
 
 /* True if the only argument is a `-` that does not stand behind `--`. */
@@ -12,14 +13,24 @@ static bool is_dash_alone(const struct cli *cli)
     return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
 }
 
-static int print_get(struct cli *cli, struct slice key, const struct quoit_result *r)
+/* Of the handle's last result. */
+static struct quoit_expiry expiry_of(const struct quoit *q)
+{
+    struct quoit_expiry e = {.size = sizeof(e)};
+
+    quoit_expiry(q, &e);
+    return e;
+}
+
+static int print_get(struct cli *cli, struct slice key, const struct quoit_result *r,
+                     const struct quoit_expiry *e)
 {
     if (cli_is_json(cli))
-        return cli_json_print(cli, kv_view_get_json(key, r));
+        return cli_json_print(cli, kv_view_get_json(key, r, e));
     if (r->code != 0)
         return CLI_OK;
     if (cli->output == OUTPUT_TABLE) {
-        kv_view_table(key, r);
+        kv_view_table(key, r, e);
         return CLI_OK;
     }
     if (cli_write(cli, slice_of(r->value, r->value_len)) == -QUOIT_ERR_NO_MEMORY) {
@@ -31,22 +42,47 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
     return CLI_OK; /* cli_finish reports errors of stdout */
 }
 
+static int print_ttl(struct cli *cli, struct slice key, const struct quoit_result *r,
+                     const struct quoit_expiry *e)
+{
+    char left[64];
+
+    if (cli_is_json(cli)) {
+        json_t *object = json_object();
+
+        cli_json_bytes(object, "key", key);
+        json_object_set_new(object, "found", json_boolean(r->code == 0));
+        if (r->code == 0) {
+            cli_json_moment(object, e->expires_ms);
+            cli_json_known(object, "ttl_ms", e->expires_ms > 0, e->ttl_ms);
+        }
+        return cli_json_print(cli, object);
+    }
+    life_show(e->ttl_ms, left, sizeof(left));
+    if (r->code == 0)
+        puts(left);
+    return CLI_OK;
+}
+
+/* For get and ttl, which differ only in what they print. */
 static int get(struct cli *cli, struct quoit *q, struct slice key)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
+    struct quoit_expiry e;
     char shown[200];
     int code;
 
     quoit_get(q, key.data, key.len, &options, &r);
     if (r.code < 0)
-        return report_result(cli, "get", key, &r);
-    code = print_get(cli, key, &r);
+        return report_result(cli, cli->verb->name, key, &r);
+    e = expiry_of(q);
+    code = cli->verb->run == cmd_ttl ? print_ttl(cli, key, &r, &e) : print_get(cli, key, &r, &e);
     if (r.code != QUOIT_NOT_FOUND)
         return code;
     if (!cli->quiet) {
         text_show(key, shown, sizeof(shown));
-        report("get %s: not found", shown);
+        report("%s %s: not found", cli->verb->name, shown);
     }
     return CLI_NOT_FOUND;
 }
@@ -56,19 +92,28 @@ int cmd_get(struct cli *cli)
     return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, get);
 }
 
+int cmd_ttl(struct cli *cli)
+{
+    return cli_with_key(cli, get);
+}
+
 /* Prints the result of a put or del: JSON if asked for, else a line on a terminal or with
  * --verbose. */
-static int print_written(struct cli *cli, const char *what, struct slice key,
+static int print_written(struct cli *cli, const struct quoit *q, const char *what, struct slice key,
                          const struct quoit_result *r)
 {
-    char shown[200];
+    struct quoit_expiry e = expiry_of(q);
+    char shown[200], moment[64] = "";
 
     if (cli_is_json(cli))
-        return cli_json_print(cli, kv_view_write_json(key, r));
+        return cli_json_print(cli, kv_view_write_json(key, r, &e));
     if (cli->verbose || (cli->err_tty && !cli->quiet)) {
         text_show(key, shown, sizeof(shown));
-        report("%s %s: synced on %u %s (%s)", what, shown, r->replicas,
-               r->replicas == 1 ? "replica" : "replicas", r->node);
+        if (e.expires_ms)
+            text_show_moment(e.expires_ms, moment, sizeof(moment));
+        report("%s %s: synced on %u %s (%s)%s%s", what, shown, r->replicas,
+               r->replicas == 1 ? "replica" : "replicas", r->node, *moment ? "; expires " : "",
+               moment);
     }
     return CLI_OK;
 }
@@ -78,9 +123,10 @@ static int put(struct cli *cli, struct quoit *q, struct slice key, const struct 
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
 
-    if (quoit_put(q, key.data, key.len, value->data, value->len, &options, &r) < 0)
+    if (quoit_put_timed(q, key.data, key.len, value->data, value->len, &cli->life, &options, &r) <
+        0)
         return report_result(cli, "put", key, &r);
-    return print_written(cli, "put", key, &r);
+    return print_written(cli, q, "put", key, &r);
 }
 
 static int del(struct cli *cli, struct quoit *q, struct slice key)
@@ -90,7 +136,7 @@ static int del(struct cli *cli, struct quoit *q, struct slice key)
 
     if (quoit_del(q, key.data, key.len, &options, &r) < 0)
         return report_result(cli, "del", key, &r);
-    return print_written(cli, "del", key, &r);
+    return print_written(cli, q, "del", key, &r);
 }
 
 static int put_argument(struct cli *cli, struct buf *value)
@@ -123,7 +169,7 @@ int cmd_put(struct cli *cli)
     if (code == CLI_OK)
         code = put_argument(cli, &value);
     if (code == CLI_OK)
-        code = cli_connect(cli, &q);
+        code = cli_connect_bucket(cli, &q);
     if (code == CLI_OK) {
         code = put(cli, q, buf_slice(&key), &value);
         quoit_free(q);

@@ -465,7 +465,8 @@ int cmd_admin_status(struct cli *cli)
     code = cli_connect(cli, &q);
     if (code != CLI_OK)
         return code;
-    if (quoit_status(q, cli->opt.of[OPT_VNODES] != NULL, &options, &r) < 0)
+    /* The counts of buckets come with the partitions. */
+    if (quoit_status(q, json, &options, &r) < 0)
         code = report_result(cli, "admin status", slice_of(NULL, 0), &r);
     else
         code = show(cli, q, r.status);

@@ -55,14 +55,14 @@ static int where_table(struct slice key, const struct quoit_place *place)
 
 static int where(struct cli *cli, struct quoit *q, struct slice key)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_options options = cli_key_options(cli);
     struct quoit_place place;
     struct quoit_result r;
     int code;
 
     if (quoit_ring(q, &options, &r) < 0)
         return report_result(cli, "where", key, &r);
-    code = quoit_locate(q, key.data, key.len, NULL, &place);
+    code = quoit_locate(q, key.data, key.len, &options, &place);
     if (code < 0) {
         r.code = code;
         r.text = quoit_error_text(code);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "client/command/life.h"
 #include "client/command/text.h"
 
 static json_t *with_version(json_t *object, const struct quoit_result *r)
@@ -12,7 +13,8 @@ static json_t *with_version(json_t *object, const struct quoit_result *r)
     return object;
 }
 
-json_t *kv_view_get_json(struct slice key, const struct quoit_result *r)
+json_t *kv_view_get_json(struct slice key, const struct quoit_result *r,
+                         const struct quoit_expiry *e)
 {
     json_t *object = json_object();
 
@@ -20,20 +22,27 @@ json_t *kv_view_get_json(struct slice key, const struct quoit_result *r)
     json_object_set_new(object, "found", json_boolean(r->code == 0));
     if (r->code == 0)
         cli_json_bytes(object, "value", slice_of(r->value, r->value_len));
+    if (e->expires_ms) {
+        cli_json_moment(object, e->expires_ms);
+        cli_json_int(object, "ttl_ms", e->ttl_ms);
+    }
     return with_version(object, r);
 }
 
-json_t *kv_view_write_json(struct slice key, const struct quoit_result *r)
+json_t *kv_view_write_json(struct slice key, const struct quoit_result *r,
+                           const struct quoit_expiry *e)
 {
     json_t *object = json_object();
 
     cli_json_bytes(object, "key", key);
+    if (e->expires_ms)
+        cli_json_moment(object, e->expires_ms);
     return with_version(object, r);
 }
 
-void kv_view_table(struct slice key, const struct quoit_result *r)
+void kv_view_table(struct slice key, const struct quoit_result *r, const struct quoit_expiry *e)
 {
-    char shown[512], size[32];
+    char shown[512], size[32], left[64];
 
     text_show(key, shown, sizeof(shown));
     printf("KEY        %s\n", shown);
@@ -42,5 +51,10 @@ void kv_view_table(struct slice key, const struct quoit_result *r)
     printf("VALUE      %s\n", shown);
     printf("SIZE       %s\n", size);
     printf("VERSION    %016" PRIx64 "-%016" PRIx64 "\n", r->version.hlc, r->version.actor);
+    if (e->expires_ms) {
+        text_show_moment(e->expires_ms, shown, sizeof(shown));
+        life_show(e->ttl_ms, left, sizeof(left));
+        printf("EXPIRES    %s, in %s\n", shown, left);
+    }
     printf("REPLICAS   %u answered\n", r->replicas);
 }

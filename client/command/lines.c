@@ -1,6 +1,7 @@
 /* lines: see lines.h. */
 #include "client/command/lines.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "client/command/text.h"
@@ -114,6 +115,14 @@ static int json_part(const char *name, struct slice s, char before, struct buf *
     return r < 0 ? r : buf_append(out, "\"", 1);
 }
 
+static int json_moment(uint64_t expires_ms, struct buf *out)
+{
+    char text[48];
+    int n = snprintf(text, sizeof(text), ",\"expires_ms\":%" PRIu64, expires_ms);
+
+    return buf_append(out, text, (size_t)n);
+}
+
 int line_write_json(const struct line_record *record, struct buf *out)
 {
     int r = json_part("key", record->key, '{', out);
@@ -122,5 +131,7 @@ int line_write_json(const struct line_record *record, struct buf *out)
         r = json_part("sort_key", record->sort_key, ',', out);
     if (r == 0)
         r = json_part("value", record->value, ',', out);
+    if (r == 0 && record->expires_ms)
+        r = json_moment(record->expires_ms, out);
     return r < 0 ? r : buf_append(out, "}\n", 2);
 }

@@ -3,7 +3,8 @@
  *   raw     key TAB value NEWLINE, with TAB, newline, CR and backslash inside written \t \n \r \\ ;
  *           every other byte stands for itself, NUL and bytes that are not text included
  *   jsonl   {"key":"...","value":"..."} NEWLINE; a part that is not UTF-8 is given as key_b64 or
- *           value_b64. A sort key travels as sort_key; raw has no place for one.
+ *           value_b64. A sort key travels as sort_key, a moment of expiry as the number expires_ms;
+ *           raw has no place for either.
  *
  * Any bytes survive a round trip through either.
  */
@@ -16,6 +17,7 @@
 
 struct line_record {
     struct slice key, sort_key, value;
+    uint64_t expires_ms; /* since 1970; 0: the record has no moment */
 };
 
 /* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must have no sort key. */

@@ -8,6 +8,7 @@
 static const struct opt options[] = {
     {OPT_ENDPOINTS, 'e', "endpoints", "HOST:PORT,...", "QUOIT_ENDPOINTS",
      "nodes to connect to [127.0.0.1:7400]"},
+    {OPT_BUCKET, 'b', "bucket", "NAME", "QUOIT_BUCKET", "the bucket of the keys [default]"},
     {OPT_TIMEOUT, 't', "timeout", "5s", "QUOIT_TIMEOUT", "give up after this long [5s]"},
     {OPT_CONSISTENCY, 'c', "consistency", "one|quorum|all", "QUOIT_CONSISTENCY",
      "replicas that must answer [quorum]"},
@@ -20,6 +21,7 @@ static const struct opt options[] = {
     {OPT_HEX, 0, "hex", NULL, NULL, "KEY is hexadecimal"},
     {OPT_HEX_VALUE, 0, "hex-value", NULL, NULL, "VALUE is hexadecimal: no @ and no -"},
     {OPT_VALUE, 0, "value", "TEXT", NULL, "put: literal value; import: its column"},
+    {OPT_TTL, 0, "ttl", "TIME", NULL, "time to live: 90s, 10m, 12h, 30d or never"},
     {OPT_REPEAT, 0, "repeat", NULL, NULL, "retry a lost write; it may be done twice"},
     {OPT_JSONL, 0, "jsonl", NULL, NULL, "JSON lines instead of key<TAB>value"},
     {OPT_IN_FLIGHT, 0, "in-flight", "N", NULL, "requests in flight at once [512]"},

@@ -15,6 +15,7 @@
 enum opt_id {
     OPT_END = 0, /* ends a verb's list */
     OPT_ENDPOINTS,
+    OPT_BUCKET,
     OPT_TIMEOUT,
     OPT_CONSISTENCY,
     OPT_OUTPUT,
@@ -26,6 +27,7 @@ enum opt_id {
     OPT_HEX,
     OPT_HEX_VALUE,
     OPT_VALUE,
+    OPT_TTL,
     OPT_REPEAT,
     OPT_JSONL,
     OPT_IN_FLIGHT,

@@ -109,6 +109,7 @@ int exit_of_code(int code)
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_STALE_PLAN:
     case QUOIT_ERR_LEVEL:
+    case QUOIT_ERR_LEVEL_LOW:
         return CLI_SAFETY;
     case QUOIT_ERR_NO_JOB:
         return CLI_NOT_FOUND;
@@ -144,17 +145,26 @@ static void report_unreachable(const struct cli *cli, const struct quoit_result 
            *why ? " (" : "", why, *why ? ")" : "");
 }
 
+void report_no_bucket(const char *what, const char *name, bool from_env)
+{
+    report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
+           "`quoit admin bucket create %s` makes this one.",
+           what, name, from_env ? " (QUOIT_BUCKET names it)" : "", name);
+}
+
 static void report_unknown(const struct cli *cli, const char *head, const char *key,
                            const struct quoit_result *r)
 {
-    char why[300], look[256] = "";
+    char why[300], look[320] = "";
+    const char *bucket = cli->opt.of[OPT_BUCKET];
 
     if (strcmp(r->text, "no answer in time") == 0)
         snprintf(why, sizeof(why), "no answer in %g s", cli->config.timeout_ms / 1e3);
     else
         text_show(slice_str(r->text), why, sizeof(why));
     if (*key)
-        snprintf(look, sizeof(look), " (`quoit get %s`)", key);
+        snprintf(look, sizeof(look), " (`quoit get %s%s%s%s`)", bucket ? "-b " : "",
+                 bucket ? bucket : "", bucket ? " " : "", key);
     report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Look first%s, then "
            "decide.",
            head, why, look);
@@ -179,7 +189,12 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report("%s: no answer in %g s%s%s%s.", head, cli->config.timeout_ms / 1e3,
                *r->node ? " from " : "", r->node, is_write(what) ? "; nothing was written" : "");
         break;
+    case QUOIT_ERR_UNKNOWN_BUCKET: /* its id was found when the command began */
+        report("%s: the bucket was dropped meanwhile; `quoit admin bucket list` shows the buckets.",
+               head);
+        break;
     case QUOIT_ERR_NO_QUORUM:
+    case QUOIT_ERR_LEVEL_LOW:
         report("%s: refused%s: %s.", head, is_write(what) ? ", nothing was written" : "", text);
         break;
     case QUOIT_ERR_KEY_TOO_LARGE:
@@ -216,6 +231,7 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
         return CLI_UNKNOWN;
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_NO_QUORUM:
+    case QUOIT_ERR_LEVEL_LOW:
         report("%s: refused, nothing was changed: %s.", what, text);
         return exit_of_code(r->code);
     case QUOIT_ERR_NO_JOB:

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/command/bucket_view.h"
+
 static const char *const problem_words[] = {
     "other",  "down",  "stopped", "never_came", "no_space",  "clock",     "more",    "voters",
     "behind", "hangs", "leaving", "unfinished", "unreached", "low_space", "uprooted"};
@@ -119,7 +121,20 @@ static json_t *vnode_json(uint32_t number, const struct quoit_partition *p)
     return object;
 }
 
-static void add_lists(json_t *root, const struct quoit_status *s, const struct quoit_member *only)
+static json_t *buckets_json(const struct quoit_status *s)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < s->n_buckets; i++) {
+        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s);
+
+        json_array_append_new(list, bucket_view_json(&v));
+    }
+    return list;
+}
+
+static void add_lists(json_t *root, const struct quoit_status *s, const struct quoit_member *only,
+                      bool with_vnodes)
 {
     json_t *nodes = json_array(), *problems = json_array(), *vnodes = json_array();
     json_t *candidates = json_array();
@@ -136,9 +151,10 @@ static void add_lists(json_t *root, const struct quoit_status *s, const struct q
     json_object_set_new(root, "nodes", nodes);
     json_object_set_new(root, "candidates", candidates);
     json_object_set_new(root, "problems", problems);
-    for (uint32_t p = 0; s->partitions && p < s->n_partitions; p++)
+    json_object_set_new(root, "buckets", buckets_json(s));
+    for (uint32_t p = 0; with_vnodes && p < s->n_partitions; p++)
         json_array_append_new(vnodes, vnode_json(p, &s->partitions[p]));
-    if (s->partitions)
+    if (with_vnodes)
         json_object_set_new(root, "vnodes", vnodes);
     else
         json_decref(vnodes);
@@ -164,6 +180,6 @@ int status_print_json(struct cli *cli, const struct quoit_status *s,
     cli_json_int(root, "partitions_no_write", s->n_no_write);
     cli_json_int(root, "level", s->level);
     cli_json_int(root, "level_possible", s->level_possible);
-    add_lists(root, s, only);
+    add_lists(root, s, only, s->partitions && cli->opt.of[OPT_VNODES]);
     return cli_json_print(cli, root);
 }

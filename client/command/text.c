@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "proto/err.h"
 
@@ -43,6 +44,14 @@ int text_duration_us(const char *text, uint64_t *ret)
 {
     static const struct unit units[] = {{"us", 1},   {"ms", 1e3},   {"s", 1e6},   {"", 1e6},
                                         {"m", 60e6}, {"min", 60e6}, {"h", 3600e6}};
+
+    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+}
+
+int text_duration_ms(const char *text, uint64_t *ret)
+{
+    static const struct unit units[] = {{"ms", 1},     {"s", 1e3},    {"m", 60e3},
+                                        {"min", 60e3}, {"h", 3600e3}, {"d", 86400e3}};
 
     return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
 }
@@ -441,4 +450,14 @@ void text_show_seconds(uint64_t seconds, char *ret, size_t size)
                  units[i].unit, rest, units[i + 1].unit);
     else
         snprintf(ret, size, "%" PRIu64 " %s", seconds / units[i].seconds, units[i].unit);
+}
+
+void text_show_moment(uint64_t ms, char *ret, size_t size)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+
+    gmtime_r(&seconds, &tm);
+    snprintf(ret, size, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900, tm.tm_mon + 1,
+             tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(ms % 1000));
 }

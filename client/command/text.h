@@ -8,6 +8,9 @@
 /* Durations: 250us, 5ms, 5s, 2m, 1h; a bare number is seconds; fractions are allowed (0.5s).
  * In microseconds. 0 or -ERR_CONFIG. */
 int text_duration_us(const char *text, uint64_t *ret);
+/* Long durations: 500ms, 90s, 10m, 12h, 30d; the unit is required; fractions are allowed. In
+ * milliseconds. 0 or -ERR_CONFIG. */
+int text_duration_ms(const char *text, uint64_t *ret);
 /* Counts and sizes: 100, 100k, 10M, 1G (1000s), 4KiB, 8MiB, 1GiB (1024s). 0 or -ERR_CONFIG. */
 int text_size(const char *text, uint64_t *ret);
 
@@ -47,5 +50,7 @@ void text_show_count(uint64_t n, char *ret, size_t size);
 void text_show_us(uint64_t us, char *ret, size_t size);
 /* "45 s", "2 min 33 s", "3 h 5 min", "2 d 4 h" */
 void text_show_seconds(uint64_t seconds, char *ret, size_t size);
+/* Milliseconds since 1970 as "2026-03-01T12:00:00.250Z" */
+void text_show_moment(uint64_t ms, char *ret, size_t size);
 
 #endif

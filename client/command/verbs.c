@@ -56,8 +56,8 @@ static const struct verb verbs[] = {
                     "  quoit get -- --odd                  a key that starts with a dash\n",
         .outputs = "raw|json|jsonl|table",
         .options = OPTIONS(OPT_HEX, OPT_END),
-        .common =
-            OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
         .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
                  "      10 some keys were answered and some failed",
         .see_also = "quoit put, quoit where, `quoit help exit-codes`",
@@ -70,12 +70,17 @@ static const struct verb verbs[] = {
         .alias = "set",
         .usage = "KEY VALUE|-|@FILE",
         .summary = "Store VALUE under KEY, replacing what was there.",
-        .about = "Success means that the replicas required by --consistency have synced the value\n"
-                 "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
-                 "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
-                 "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
-                 "same key, the last wins. `quoit set` is another name for put.",
+        .about =
+            "Success means that the replicas required by --consistency have synced the value\n"
+            "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
+            "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
+            "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
+            "same key, the last wins. `quoit set` is another name for put.\n"
+            "After --ttl the key is not found any more. Without --ttl the value gets the time\n"
+            "to live of its bucket, whatever time the value before it had.",
         .examples = "  quoit put user:42 Ada\n"
+                    "  quoit put --ttl 10m session:9 Ada   gone in ten minutes\n"
+                    "  quoit put -b orders 1001 paid       in the bucket orders\n"
                     "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
                     "  date | quoit put now -              standard input, newline included\n"
                     "  quoit put at --value @home          literally: no @ and no -\n"
@@ -83,12 +88,13 @@ static const struct verb verbs[] = {
                     "  quoit put - < pairs.tsv             many keys, one per line\n"
                     "  quoit put -c all user:42 Ada        only if every replica has it\n",
         .outputs = "raw|json|jsonl",
-        .options = OPTIONS(OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
-        .common =
-            OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
+        .options = OPTIONS(OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
         .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
-                 "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored",
-        .see_also = "quoit get, quoit import, `quoit help exit-codes`",
+                 "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
+                 "      9 --ttl needs `quoit admin upgrade 2` (not stored)",
+        .see_also = "quoit get, quoit ttl, quoit import, `quoit help exit-codes`",
         .min_args = 1,
         .max_args = 2,
         .run = cmd_put,
@@ -108,14 +114,33 @@ static const struct verb verbs[] = {
                     "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_HEX, OPT_REPEAT, OPT_END),
-        .common =
-            OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
         .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
                  "      8 no quorum (not deleted), 10 some deleted",
         .see_also = "quoit put, `quoit help exit-codes`",
         .min_args = 1,
         .max_args = INT_MAX,
         .run = cmd_del,
+    },
+    {
+        .name = "ttl",
+        .usage = "KEY",
+        .summary = "Print the time until KEY expires, or `never`.",
+        .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
+                 "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never.",
+        .examples = "  quoit ttl session:9\n"
+                    "  quoit ttl session:9 -o json         milliseconds left, and the moment\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
+        .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
+                 "      8 no quorum",
+        .see_also = "quoit put, quoit admin bucket",
+        .min_args = 1,
+        .max_args = 1,
+        .run = cmd_ttl,
     },
     {
         .name = "import",
@@ -138,7 +163,9 @@ static const struct verb verbs[] = {
             "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
             "import stops and names the line to go on from. Of several lines with the same\n"
             "key, the last wins. Run an interrupted import again; that overwrites what\n"
-            "others have written to the same keys since, as may the retry of a lost request.",
+            "others have written to the same keys since, as may the retry of a lost request.\n"
+            "A JSON record with expires_ms keeps that moment. Other records get --ttl, or\n"
+            "else the time to live of the bucket; the import then says so.",
         .examples = "  quoit import people.csv --key email --dry-run\n"
                     "  quoit import backup.tsv.gz\n"
                     "  quoit export | quoit -e other:7400 import -\n"
@@ -146,9 +173,9 @@ static const struct verb verbs[] = {
         .outputs = "json|jsonl|raw",
         .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
                            OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL,
-                           OPT_IN_FLIGHT, OPT_MAX_ERRORS, OPT_END),
-        .common = OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT,
-                          OPT_QUIET, OPT_END),
+                           OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
         .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
                  "      6 outcome unknown, 8 no quorum (none stored)",
         .see_also = "quoit export",
@@ -159,16 +186,19 @@ static const struct verb verbs[] = {
     {
         .name = "export",
         .usage = "",
-        .summary = "Print all records, in the format that import reads.",
+        .summary = "Print a bucket's records, in a format that import reads.",
         .about = "Reads partition by partition, each at --consistency. Records written during the\n"
                  "export may or may not be in it. Two exports of one cluster have the same\n"
-                 "order. -o json prints the same as -o jsonl: one object per line.",
+                 "order. -o json prints the same as -o jsonl: one object per line.\n"
+                 "Only --jsonl keeps the moments at which records expire. One export has one\n"
+                 "bucket: the default one, unless --bucket names another.",
         .examples = "  quoit export > backup.tsv\n"
+                    "  quoit export -b orders --jsonl > orders.jsonl\n"
                     "  quoit export --jsonl | jq .key\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_JSONL, OPT_END),
-        .common = OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT,
-                          OPT_QUIET, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
         .exits = "0 all printed, 10 incomplete, 5 no node reachable",
         .see_also = "quoit import",
         .min_args = 0,
@@ -184,7 +214,7 @@ static const struct verb verbs[] = {
                     "  quoit where user:42 -o json\n",
         .outputs = "table|json|jsonl",
         .options = OPTIONS(OPT_HEX, OPT_END),
-        .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),
         .exits = "0 shown, 5 no node reachable or none in a ring, 6 timed out",
         .see_also = "quoit get, quoit ping",
         .min_args = 1,
@@ -223,11 +253,12 @@ static const struct verb verbs[] = {
                     "  quoit bench --mix b --clients 16 --duration 30s\n"
                     "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
         .outputs = "table|json|jsonl",
-        .options = OPTIONS(OPT_MIX, OPT_READS, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS, OPT_DEPTH,
-                           OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS,
-                           OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_REPEAT, OPT_ASSERT, OPT_END),
-        .common = OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_DIRECT,
-                          OPT_QUIET, OPT_END),
+        .options =
+            OPTIONS(OPT_MIX, OPT_READS, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS, OPT_DEPTH,
+                    OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS, OPT_SEED,
+                    OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
         .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked",
         .see_also = "quoit ping",
         .min_args = 0,
@@ -254,6 +285,32 @@ static const struct verb verbs[] = {
         .min_args = 0,
         .max_args = 1,
         .run = cmd_admin_status,
+    },
+    {
+        .name = "admin bucket",
+        .usage = "[list|create|show|set|drop] [NAME]",
+        .summary = "Make, list, change and drop buckets: named key spaces.",
+        .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
+                 "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
+                 "digits, '-', '_' and '.'. A bucket's --ttl is the time to live of values that\n"
+                 "are put without one; `set` changes it for later puts only. Creating a bucket\n"
+                 "that exists with the same --ttl succeeds. `drop` tells how many records it\n"
+                 "deletes, and asks. Counts include expired records until they are purged.",
+        .examples = "  quoit admin bucket create orders\n"
+                    "  quoit admin bucket create sessions --ttl 30d\n"
+                    "  quoit admin bucket list\n"
+                    "  quoit admin bucket show sessions -o json\n"
+                    "  quoit admin bucket set sessions --ttl never\n"
+                    "  quoit admin bucket drop sessions --yes\n",
+        .outputs = "table|json|jsonl",
+        .options = OPTIONS(OPT_TTL, OPT_YES, OPT_DRY_RUN, OPT_END),
+        .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_QUIET, OPT_END),
+        .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
+                 "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
+        .see_also = "quoit put, quoit ttl, quoit admin upgrade",
+        .min_args = 0,
+        .max_args = 2,
+        .run = cmd_admin_bucket,
     },
     {
         .name = "admin add",
@@ -453,6 +510,11 @@ const char *verb_hint(const char *word)
 {
     static const char listing[] = "`quoit export | cut -f1` lists the keys. It reads every record "
                                   "of the cluster, and does not sort them.";
+    static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
+                                  "--bucket NAME chooses one.";
+    static const char expire[] =
+        "a new time comes with the value: `quoit put --ttl 10m KEY VALUE`. "
+        "A time alone could bring back a value that was just deleted.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -464,6 +526,13 @@ const char *verb_hint(const char *word)
         {"rm", "`quoit del KEY...` deletes keys."},
         {"mget", "`quoit get` takes several keys."},
         {"mset", "`quoit put -` reads many keys and values from standard input."},
+        {"bucket", buckets},
+        {"buckets", buckets},
+        {"admin buckets", buckets},
+        {"expire", expire},
+        {"setex", "`quoit put --ttl 10m KEY VALUE` stores a value that expires."},
+        {"persist", "a new time comes with the value: `quoit put --ttl never KEY VALUE`."},
+        {"pttl", "`quoit ttl KEY -o json` tells the milliseconds that are left."},
     };
 
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {

@@ -163,7 +163,7 @@ static void on_heading(void *ctx, struct slice source)
 
 static void show_record(const struct import *im, const struct line_record *r)
 {
-    char key[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES];
+    char key[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES], moment[64] = "";
     struct buf line = {0};
 
     if (cli_is_json(im->cli)) {
@@ -174,7 +174,9 @@ static void show_record(const struct import *im, const struct line_record *r)
     }
     text_show(r->key, key, sizeof(key));
     text_show(r->value, value, sizeof(value));
-    printf("%s = %s\n", key, value);
+    if (r->expires_ms)
+        text_show_moment(r->expires_ms, moment, sizeof(moment));
+    printf("%s = %s%s%s\n", key, value, *moment ? "   expires " : "", moment);
 }
 
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
@@ -408,9 +410,11 @@ static int connect_and_run(struct import *im)
 
     if (is_trial(im))
         return run_with_rejects(im);
-    code = cli_connect(im->cli, &im->sender.q);
+    code = cli_connect_bucket(im->cli, &im->sender.q);
     if (code != CLI_OK)
         return code;
+    im->sender.bucket = im->cli->bucket;
+    im->sender.life = im->cli->life;
     code = greet(im);
     if (code == CLI_OK)
         code = run_with_rejects(im);

@@ -3,13 +3,19 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "client/command/text.h"
 #include "client/import/json_text.h"
+#include "client/quoit.h"
 #include "proto/err.h"
 
 /* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */
 #define JSON_FLAGS (JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)
+
+/* The earliest moment that is believed, in 1973. A smaller number is a count of seconds or a time
+ * to live; taken as a moment, it would delete the key. */
+#define MOMENT_MS_MIN 1e11
 
 struct member {
     const json_t *value; /* NULL: there is none */
@@ -158,12 +164,30 @@ static int take_exported(const struct member *object, const char *value_name, st
     return r < 0 ? r : r == 0 ? missing("no value", ret_why) : 0;
 }
 
+/* A string of digits counts as a number: some programs write 64-bit integers so. */
+static int take_moment(const json_t *member, uint64_t *ret, const char **ret_why)
+{
+    const char *digits = json_string_value(member);
+    double ms = json_number_value(member);
+
+    if (!member || json_is_null(member))
+        return 0;
+    if (digits && *digits && strspn(digits, "0123456789") == json_string_length(member))
+        ms = strtod(digits, NULL);
+    if (!(ms >= MOMENT_MS_MIN && ms <= (double)QUOIT_EXPIRES_MS_MAX) || ms != (double)(uint64_t)ms)
+        return missing("expires_ms is not whole milliseconds since 1970, like 1800000000000",
+                       ret_why);
+    *ret = (uint64_t)ms;
+    return 0;
+}
+
 int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
                 struct line_record *ret, const char **ret_why)
 {
     json_t *value = json_loadb(text.len ? (const char *)text.data : "", text.len, JSON_FLAGS, NULL);
     struct member object = {.value = value, .text = text};
     size_t key_len = 0, sort_len = 0;
+    uint64_t expires_ms = 0;
     int r;
 
     scratch->len = 0;
@@ -176,9 +200,12 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
         r = take_named(&object, names, scratch, &key_len, ret_why);
     else
         r = take_exported(&object, names->value, scratch, &key_len, &sort_len, ret_why);
+    if (r == 0 && !names->key)
+        r = take_moment(json_object_get(value, "expires_ms"), &expires_ms, ret_why);
     json_decref(value);
     if (r < 0)
         return r;
+    ret->expires_ms = expires_ms;
     ret->key = slice_of(scratch->data, key_len);
     ret->sort_key = slice_of(scratch->data + key_len, sort_len);
     ret->value = slice_of(scratch->data + key_len + sort_len, scratch->len - key_len - sort_len);

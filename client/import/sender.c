@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
+#include "client/command/cli.h"
 #include "client/command/progress.h"
 #include "client/command/text.h"
-#include "client/quoit.h"
 #include "proto/err.h"
 
 #define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */
@@ -18,13 +18,15 @@ struct flight {
     uint64_t line, start_ns, hash;
     struct buf bytes; /* key, sort key, value, source: for putting it again, and for --rejects */
     size_t key_len, sort_key_len, value_len;
-    bool maybe_stored; /* an attempt had an unknown outcome */
+    uint64_t expires_ms; /* the record's own moment, or 0 */
+    bool maybe_stored;   /* an attempt had an unknown outcome */
 };
 
 int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
                 struct mistakes *mistakes)
 {
     *s = (struct sender){.mistakes = mistakes,
+                         .life.size = sizeof(s->life),
                          .timeout_ns = timeout_ms * 1000000ull,
                          .in_flight = in_flight,
                          .window = in_flight,
@@ -183,7 +185,7 @@ static bool may_succeed_later(struct sender *s, const struct flight *f, int code
 {
     if (code == -QUOIT_ERR_NO_SPACE)
         return all_are_full(s, f->line);
-    return err_retryable(code) || code == -QUOIT_ERR_UNKNOWN_OUTCOME;
+    return err_retryable(code) || cli_fails_every_key(code) || code == -QUOIT_ERR_UNKNOWN_OUTCOME;
 }
 
 static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx);
@@ -192,16 +194,19 @@ static int put(struct sender *s, struct flight *f)
 {
     const uint8_t *bytes = f->bytes.data;
     size_t value_at = f->key_len + f->sort_key_len;
-    struct quoit_options options = {
-        .flags = QUOIT_REPEAT, .sort_key = bytes + f->key_len, .sort_key_len = f->sort_key_len};
+    struct quoit_options options = {.flags = QUOIT_REPEAT,
+                                    .bucket = s->bucket,
+                                    .sort_key = bytes + f->key_len,
+                                    .sort_key_len = f->sort_key_len};
+    struct quoit_life own = {.size = sizeof(own), .expires_ms = f->expires_ms};
 
-    return quoit_put_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len, &options,
-                           on_outcome, f);
+    return quoit_put_timed_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len,
+                                 f->expires_ms ? &own : &s->life, &options, on_outcome, f);
 }
 
 static bool put_again(struct sender *s, struct flight *f, int code)
 {
-    if (s->stopped || code == -QUOIT_ERR_UNREACHABLE || code == -QUOIT_ERR_NO_SPACE)
+    if (s->stopped || cli_fails_every_key(code) || code == -QUOIT_ERR_NO_SPACE)
         return false;
     if (code != -QUOIT_ERR_NO_QUORUM)
         window_halve(s, f);
@@ -250,6 +255,18 @@ static void count_stored(struct sender *s, const struct flight *f)
     histogram_add(s->latency, s->stored_ns - f->start_ns);
 }
 
+/* Counts the stored records whose life may surprise. The write's version has the node's time. */
+static void count_life(struct sender *s, const struct flight *f, const struct quoit_result *r)
+{
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
+
+    quoit_expiry(s->q, &expiry);
+    if (f->expires_ms)
+        s->n_expired += f->expires_ms <= r->version.hlc >> 16;
+    else if (!s->life.ttl_ms)
+        s->n_bucket_ttl += expiry.expires_ms > 0;
+}
+
 static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
     struct flight *f = ctx;
@@ -259,6 +276,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
     f->maybe_stored = f->maybe_stored || r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
     if (r->code == 0) {
         count_stored(s, f);
+        count_life(s, f, r);
         window_widen(s);
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
         count_mistake(s, f, r->text);
@@ -340,6 +358,7 @@ static int fill(struct flight *f, const struct line_record *record, struct slice
     f->key_len = record->key.len;
     f->sort_key_len = record->sort_key.len;
     f->value_len = record->value.len;
+    f->expires_ms = record->expires_ms;
     f->maybe_stored = false;
     return 0;
 }

@@ -20,6 +20,9 @@
  * record that a full node refuses is an ordinary mistake, because other nodes may have room; if
  * none has, the sender stops as well.
  *
+ * A record with a moment of expiry is stored with exactly that moment, also if it has passed. Other
+ * records get `life`.
+ *
  * Memory: the library's limits on bytes and requests bound the records under way; SENDER_HELD_MAX
  * and SENDER_HELD_BYTES_MAX bound the held ones.
  */
@@ -29,16 +32,18 @@
 #include "client/command/histogram.h"
 #include "client/command/lines.h"
 #include "client/import/mistakes.h"
+#include "client/quoit.h"
 
 #define SENDER_HELD_MAX 16384u
 #define SENDER_HELD_BYTES_MAX (16u << 20)
 
-struct quoit;
 struct flight;
 
 struct sender {
     struct quoit *q;
     struct mistakes *mistakes;
+    uint32_t bucket;        /* id; 0: the default */
+    struct quoit_life life; /* of records without a moment */
     uint64_t timeout_ns;
     struct flight *flights, *free;
     struct flight *ready;    /* to be put as soon as the library takes them */
@@ -51,6 +56,8 @@ struct sender {
     /* When the window was last halved; puts stored since it last changed. */
     uint64_t eased_ns, n_in_time;
     uint64_t stored, stored_bytes; /* records, and bytes of keys and values */
+    uint64_t n_expired;            /* stored records whose own moment had passed */
+    uint64_t n_bucket_ttl;         /* stored records that got their bucket's time to live */
     uint64_t stored_ns;            /* when the last record was stored */
     uint64_t full_ns;          /* first refusal for lack of space since the last success; 0: none */
     struct histogram *latency; /* nanoseconds */

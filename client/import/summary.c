@@ -64,12 +64,31 @@ static void report_stop(const struct summary *s)
            sender->n_left_unknown > 0 ? "Some lines after it may be stored, too. " : "", from);
 }
 
+/* Records that will vanish although neither the file nor --ttl says so are told of with -q too. */
+static void report_lives(const struct summary *s)
+{
+    char count[32];
+
+    text_show_count(s->sender->n_expired, count, sizeof(count));
+    if (s->sender->n_expired > 0 && !s->cli->quiet)
+        report("import: %s record%s had expired already; such a record deletes its key.", count,
+               text_plural(s->sender->n_expired));
+    text_show_count(s->sender->n_bucket_ttl, count, sizeof(count));
+    if (s->sender->n_bucket_ttl > 0)
+        report(
+            "import: %s record%s without a moment got the bucket's time to live, and will expire. "
+            "To keep such records for ever, import again with --ttl never.",
+            count, text_plural(s->sender->n_bucket_ttl));
+}
+
 static int summary_json(const struct summary *s)
 {
     json_t *o = json_object();
 
     json_object_set_new(o, "records", json_integer((json_int_t)s->sender->stored));
     json_object_set_new(o, "bytes", json_integer((json_int_t)s->sender->stored_bytes));
+    cli_json_int(o, "records_expired", s->sender->n_expired);
+    cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
     json_object_set_new(o, "seconds", json_real(s->seconds));
     json_object_set_new(o, "ops_per_s", json_real((double)s->sender->stored / s->seconds));
     json_object_set_new(
@@ -118,6 +137,7 @@ int summary_print(const struct summary *s)
         summary_json(s);
     if (!s->cli->quiet)
         summary_line(s);
+    report_lives(s);
     if (mistakes_all(s->mistakes) > 0) {
         report_mistakes(s);
         report_end(s);

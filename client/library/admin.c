@@ -11,7 +11,9 @@
 #include "client/library/status.h"
 
 static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GROW == STEP_GROW &&
-                  (int)QUOIT_JOB_SLOTS == JOB_SLOTS && (int)QUOIT_JOB_CANCELLING == JOB_CANCELLING,
+                  (int)QUOIT_JOB_SLOTS == JOB_SLOTS &&
+                  (int)QUOIT_JOB_CANCELLING == JOB_CANCELLING &&
+                  (int)QUOIT_BUCKET_DROP == BUCKET_DROP && (int)QUOIT_BUCKET_LWW == BUCKET_LWW,
               "kinds, orders and states");
 
 /* ---- asking ------------------------------------------------------------------------------ */
@@ -229,6 +231,24 @@ int admin_fill_upgrade(const struct wire_upgrade_result *from, struct arena *are
                                        .most = from->nodes[i].most};
         memcpy(nodes[i].id, from->nodes[i].id.b, WIRE_ID_BYTES);
     }
+    if (!ok)
+        return -ERR_NO_MEMORY;
+    sized_write(theirs, &ours, sizeof(ours));
+    return 0;
+}
+
+/* ---- buckets ----------------------------------------------------------------------------- */
+
+int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *arena,
+                       struct quoit_buckets *theirs)
+{
+    struct quoit_bucket *buckets = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*buckets));
+    struct quoit_buckets ours = {
+        .epoch = from->epoch, .buckets = buckets, .n_buckets = from->n_buckets};
+    bool ok = buckets != NULL;
+
+    for (size_t i = 0; ok && i < from->n_buckets; i++)
+        buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
     if (!ok)
         return -ERR_NO_MEMORY;
     sized_write(theirs, &ours, sizeof(ours));

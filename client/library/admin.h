@@ -1,4 +1,4 @@
-/* admin: converts plans, jobs and levels between the structs of quoit.h and those of the wire. */
+/* admin: converts plans, jobs, levels and buckets between the structs of quoit.h and the wire's. */
 #ifndef QUOIT_CLIENT_ADMIN_H
 #define QUOIT_CLIENT_ADMIN_H
 
@@ -23,9 +23,11 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
                     const struct quoit_plan **ret);
 int admin_fill_jobs(const struct wire_job_result *from, struct arena *arena,
                     const struct quoit_jobs **ret);
-/* Fills the program's struct up to its `size` field; the nodes live in the arena. 0, or
+/* Fills the program's struct up to its `size` field; its list lives in the arena. 0, or
  * -ERR_NO_MEMORY with nothing written. */
 int admin_fill_upgrade(const struct wire_upgrade_result *from, struct arena *arena,
                        struct quoit_upgrade *theirs);
+int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *arena,
+                       struct quoit_buckets *theirs);
 
 #endif

@@ -3,8 +3,6 @@
  * A blocking call is an asynchronous request, and turns of the edge until the request has ended.
  * Its callback copies the result into the handle, so that the result outlives the turn.
  */
-#include <stdlib.h>
-
 #include "client/library/handle.h"
 
 /* A larger buffer of a blocking result is not reused. */
@@ -28,7 +26,7 @@ static const void *keep(struct quoit *q, const void *data, size_t len)
 static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoit_result *out)
 {
     size_t total = r->value_len + r->cursor_len, i;
-    struct quoit_record *grown, *to;
+    struct quoit_record *to;
 
     for (i = 0; i < r->n_records; i++)
         total += r->records[i].key_len + r->records[i].sort_key_len + r->records[i].value_len;
@@ -37,13 +35,9 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
     q->kept.len = 0;
     if (buf_reserve(&q->kept, total) < 0)
         return -ERR_NO_MEMORY;
-    if (r->n_records > q->kept_records_cap) {
-        grown = realloc(q->kept_records, r->n_records * sizeof(*grown));
-        if (!grown)
-            return -ERR_NO_MEMORY;
-        q->kept_records = grown;
-        q->kept_records_cap = r->n_records;
-    }
+    if (handle_reserve_records(&q->kept_records, &q->kept_moments, &q->kept_records_cap,
+                               r->n_records) < 0)
+        return -ERR_NO_MEMORY;
     out->value = keep(q, r->value, r->value_len);
     out->cursor = keep(q, r->cursor, r->cursor_len);
     for (i = 0; i < r->n_records; i++) {
@@ -52,8 +46,11 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
         to->key = keep(q, to->key, to->key_len);
         to->sort_key = keep(q, to->sort_key, to->sort_key_len);
         to->value = keep(q, to->value, to->value_len);
+        q->kept_moments[i] = q->moments[i];
     }
     out->records = r->n_records ? q->kept_records : NULL;
+    q->kept_expiry = q->expiry;
+    q->kept_expiry.records_expires_ms = r->n_records ? q->kept_moments : NULL;
     return 0;
 }
 
@@ -72,6 +69,7 @@ static void on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
     struct quoit_result *out = &w->result;
 
     *out = *r;
+    q->kept_expiry = (struct quoit_expiry){0};
     if (r->status)
         keep_arena(&q->status, &q->kept_status);
     if (r->plan)
@@ -94,6 +92,13 @@ static void on_upgraded(struct quoit *q, const struct quoit_result *r, void *ctx
 {
     if (r->code == 0)
         keep_arena(&q->upgrade, &q->kept_upgrade);
+    on_waited(q, r, ctx);
+}
+
+static void on_buckets(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    if (r->code == 0)
+        keep_arena(&q->buckets, &q->kept_buckets);
     on_waited(q, r, ctx);
 }
 
@@ -124,9 +129,17 @@ int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quo
 int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
               const struct quoit_options *options, struct quoit_result *ret)
 {
+    return quoit_put_timed(q, key, key_len, value, value_len, NULL, options, ret);
+}
+
+int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, const void *value,
+                    size_t value_len, const struct quoit_life *life,
+                    const struct quoit_options *options, struct quoit_result *ret)
+{
     struct waiting w = {0};
     int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_put_async(q, key, key_len, value, value_len, options, on_waited, &w);
+                       : quoit_put_timed_async(q, key, key_len, value, value_len, life, options,
+                                               on_waited, &w);
 
     return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), value_len, ret)
                  : wait_for(q, &w, ret);
@@ -208,4 +221,57 @@ int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
                        : quoit_upgrade_async(q, level, told, options, on_upgraded, &w);
 
     return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_buckets(struct quoit *q, enum quoit_bucket_order order, const struct quoit_bucket *bucket,
+                  struct quoit_buckets *told, const struct quoit_options *options,
+                  struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_buckets_async(q, order, bucket, told, options, on_buckets, &w);
+
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+/* The id of a bucket if no node need be asked, else 0. A ring that is known to be old does not
+ * count: its bucket may have been dropped, and the name given to another. */
+static uint32_t known_bucket_id(const struct session *s, const char *name)
+{
+    const struct wire_ring *ring = s->route ? route_ring(s->route) : NULL;
+    int at;
+
+    if (!strcmp(name, BUCKET_DEFAULT_NAME))
+        return BUCKET_DEFAULT;
+    if (!ring || ring->epoch < s->epoch_seen)
+        return 0;
+    at = wire_ring_find_bucket(ring, slice_str(name));
+    return at < 0 ? 0 : ring->buckets[at];
+}
+
+int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
+                    const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct quoit_bucket wanted = {.name = name ? name : ""};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    uint32_t id = q->in_turn ? 0 : known_bucket_id(&q->session, wanted.name);
+    int r;
+
+    if (id) {
+        *ret_id = id;
+        q->kept_expiry = (struct quoit_expiry){0};
+        if (ret)
+            *ret = (struct quoit_result){.text = "", .node = "", .name = "", .software = ""};
+        return 0;
+    }
+    r = quoit_buckets(q, QUOIT_BUCKET_FIND, &wanted, &told, options, ret);
+    if (r < 0)
+        return r;
+    for (size_t i = 0; i < told.n_buckets; i++) {
+        if (!strcmp(told.buckets[i].name, wanted.name)) {
+            *ret_id = told.buckets[i].id;
+            return 0;
+        }
+    }
+    return handle_refuse(q, -ERR_UNKNOWN_BUCKET, 0, 0, ret);
 }

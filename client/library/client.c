@@ -28,6 +28,9 @@ static_assert(QUOIT_KEY_BYTES_MAX == LIMIT_KEY_BYTES, "limit");
 static_assert(QUOIT_VALUE_BYTES_MAX == LIMIT_VALUE_BYTES, "limit");
 static_assert(QUOIT_TIMEOUT_MS_MAX == LIMIT_DEADLINE_MAX_MS, "limit");
 static_assert(QUOIT_ENDPOINTS_MAX == POOL_ENDPOINTS_MAX, "limit");
+static_assert(QUOIT_BUCKET_DEFAULT == BUCKET_DEFAULT, "id");
+static_assert(QUOIT_TTL_MS_MAX == LIMIT_TTL_MS && QUOIT_EXPIRES_MS_MAX == LIMIT_EXPIRES_MS,
+              "limit");
 /* NOLINTEND(misc-redundant-expression) */
 static_assert((int)QUOIT_ONE == LEVEL_ONE && (int)QUOIT_QUORUM == LEVEL_QUORUM &&
                   (int)QUOIT_ALL == LEVEL_ALL,
@@ -160,10 +163,12 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
     arena_init(&q->plan, ADMIN_ARENA_BYTES);
     arena_init(&q->jobs, ADMIN_ARENA_BYTES);
     arena_init(&q->upgrade, ADMIN_ARENA_BYTES);
+    arena_init(&q->buckets, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_status, STATUS_ARENA_BYTES);
     arena_init(&q->kept_plan, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_jobs, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_upgrade, ADMIN_ARENA_BYTES);
+    arena_init(&q->kept_buckets, ADMIN_ARENA_BYTES);
     arena_init(&q->kept_many, 0);
     ignore_sigpipe();
     r = handle_open(q, config);
@@ -203,13 +208,17 @@ void quoit_free(struct quoit *q)
     arena_deinit(&q->plan);
     arena_deinit(&q->jobs);
     arena_deinit(&q->upgrade);
+    arena_deinit(&q->buckets);
     arena_deinit(&q->kept_status);
     arena_deinit(&q->kept_plan);
     arena_deinit(&q->kept_jobs);
     arena_deinit(&q->kept_upgrade);
+    arena_deinit(&q->kept_buckets);
     arena_deinit(&q->kept_many);
     free(q->kept_records);
+    free(q->kept_moments);
     free(q->records);
+    free(q->moments);
     free(q->client);
     free(q);
 }
@@ -285,20 +294,32 @@ static struct quoit_version version_out(struct version v)
     return (struct quoit_version){.hlc = v.hlc, .actor = v.actor};
 }
 
+int handle_reserve_records(struct quoit_record **records, uint64_t **moments, size_t *cap, size_t n)
+{
+    void *grown;
+
+    if (n <= *cap)
+        return 0;
+    grown = realloc(*records, n * sizeof(**records));
+    if (!grown)
+        return -ERR_NO_MEMORY;
+    *records = grown;
+    grown = realloc(*moments, n * sizeof(**moments));
+    if (!grown)
+        return -ERR_NO_MEMORY;
+    *moments = grown;
+    *cap = n;
+    return 0;
+}
+
 static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
                         struct quoit_result *out)
 {
     const struct wire_record *from;
-    struct quoit_record *grown;
     size_t i;
 
-    if (scan->n_records > q->records_cap) {
-        grown = realloc(q->records, scan->n_records * sizeof(*grown));
-        if (!grown)
-            return -ERR_NO_MEMORY;
-        q->records = grown;
-        q->records_cap = scan->n_records;
-    }
+    if (handle_reserve_records(&q->records, &q->moments, &q->records_cap, scan->n_records) < 0)
+        return -ERR_NO_MEMORY;
     for (i = 0; i < scan->n_records; i++) {
         from = &scan->records[i];
         q->records[i] = (struct quoit_record){.key = from->key.partition.data,
@@ -308,7 +329,9 @@ static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
                                               .value = from->state.value.data,
                                               .value_len = from->state.value.len,
                                               .version = version_out(from->state.version)};
+        q->moments[i] = from->state.expires_ms;
     }
+    q->expiry.records_expires_ms = q->moments;
     out->records = q->records;
     out->n_records = scan->n_records;
     out->cursor = scan->cursor.data;
@@ -326,10 +349,13 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->value_len = res->u.get.value.len;
         out->version = version_out(res->u.get.version);
         out->replicas = res->u.get.replicas;
+        q->expiry.expires_ms = res->u.get.expires_ms;
+        q->expiry.ttl_ms = res->u.get.ttl_ms;
         return res->u.get.found ? 0 : QUOIT_NOT_FOUND;
     case RESULT_WRITE:
         out->version = version_out(res->u.write.version);
         out->replicas = res->u.write.replicas;
+        q->expiry.expires_ms = res->u.write.expires_ms;
         return 0;
     case RESULT_PING:
         memcpy(out->node_id, res->u.ping.node_id.b, WIRE_ID_BYTES);
@@ -357,6 +383,11 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
             return 0;
         arena_reset(&q->upgrade, ADMIN_ARENA_BYTES);
         return admin_fill_upgrade(res->u.upgrade, &q->upgrade, done->told);
+    case RESULT_BUCKET:
+        if (!done->told)
+            return 0;
+        arena_reset(&q->buckets, ADMIN_ARENA_BYTES);
+        return admin_fill_buckets(&res->u.bucket, &q->buckets, done->told);
     default: /* no function of the library asks for it */
         return -ERR_INTERNAL;
     }
@@ -376,6 +407,7 @@ static void on_done(void *ctx, const struct session_done *done)
 
     if (!done->callback)
         return;
+    q->expiry = (struct quoit_expiry){0};
     if (out.code == 0)
         out.code = fill_success(q, done, &out);
     if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
@@ -384,6 +416,14 @@ static void on_done(void *ctx, const struct session_done *done)
         out.text = done->text.len ? handle_copy_text(q->text, sizeof(q->text), done->text)
                                   : err_text(out.code);
     done->callback(q, &out, done->ctx);
+}
+
+int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
+{
+    if (!ret || !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    sized_write(ret, q->in_turn ? &q->expiry : &q->kept_expiry, sizeof(q->expiry));
+    return 0;
 }
 
 /* ---- asynchronous ------------------------------------------------------------------------ */
@@ -395,7 +435,7 @@ static int wrong(struct quoit *q, const char *why)
     return -ERR_BAD_REQUEST;
 }
 
-int handle_refuse(const struct quoit *q, int code, size_t key_len, size_t value_len,
+int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
                   struct quoit_result *ret)
 {
     struct quoit_result out = {
@@ -410,6 +450,8 @@ int handle_refuse(const struct quoit *q, int code, size_t key_len, size_t value_
         out.limit = LIMIT_VALUE_BYTES;
         out.actual = value_len;
     }
+    if (!q->in_turn)
+        q->kept_expiry = (struct quoit_expiry){0};
     if (ret)
         *ret = out;
     return code;
@@ -425,6 +467,25 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
     if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST))
         return WIRE_MALFORMED "options: unknown flags";
+    return NULL;
+}
+
+const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *ret)
+{
+    struct quoit_life life = {0};
+
+    if (theirs && !sized_valid(theirs))
+        return WIRE_MALFORMED "the size of struct quoit_life was not set";
+    if (theirs && !sized_read(&life, sizeof(life), theirs))
+        return WIRE_MALFORMED "life: a field is set that this version of libquoit does not know";
+    if ((life.ttl_ms > 0) + (life.expires_ms > 0) + life.forever > 1)
+        return WIRE_MALFORMED "life: more than one of ttl_ms, expires_ms and forever is set";
+    if (life.ttl_ms > LIMIT_TTL_MS)
+        return WIRE_MALFORMED "life: ttl_ms is more than 100 years";
+    if (life.expires_ms > LIMIT_EXPIRES_MS)
+        return WIRE_MALFORMED "life: expires_ms is not below 2^48";
+    *ret = (struct wire_life){
+        .ttl_ms = life.ttl_ms, .expires_ms = life.expires_ms, .forever = life.forever};
     return NULL;
 }
 
@@ -463,10 +524,18 @@ int quoit_put_async(struct quoit *q, const void *key, size_t key_len, const void
                     size_t value_len, const struct quoit_options *options, quoit_callback callback,
                     void *ctx)
 {
+    return quoit_put_timed_async(q, key, key_len, value, value_len, NULL, options, callback, ctx);
+}
+
+int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, const void *value,
+                          size_t value_len, const struct quoit_life *life,
+                          const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
     struct session_request req = {
         .op = OP_PUT, .key.partition = slice_of(key, key_len), .value = slice_of(value, value_len)};
+    const char *why = handle_read_life(life, &req.life);
 
-    return submit(q, &req, options, callback, ctx);
+    return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
 }
 
 int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
@@ -522,7 +591,8 @@ static bool changes_cluster(const struct wire_request *asked)
 {
     return (asked->op == OP_PLAN && asked->u.plan.commit_epoch) ||
            (asked->op == OP_JOB && asked->u.job.order != JOB_LOOK) ||
-           (asked->op == OP_UPGRADE && asked->u.upgrade_level);
+           (asked->op == OP_UPGRADE && asked->u.upgrade_level) ||
+           (asked->op == OP_BUCKET && asked->u.bucket.order > BUCKET_FIND);
 }
 
 /* The session keeps the packed request and packs it again with an id and a time-out. `told`: the
@@ -580,6 +650,23 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_upgrade was not set");
+    return submit_admin(q, &req, told, options, callback, ctx);
+}
+
+int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
+                        const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                        const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    struct wire_request req = {.op = OP_BUCKET};
+
+    if (told && !sized_valid(told))
+        return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
+    req.u.bucket = (struct wire_bucket_request){.order = (enum wire_bucket_order)order};
+    if (bucket)
+        req.u.bucket.bucket = (struct bucket){.id = bucket->id,
+                                              .kind = bucket->kind,
+                                              .name = slice_str(bucket->name ? bucket->name : ""),
+                                              .ttl_ms = bucket->ttl_ms};
     return submit_admin(q, &req, told, options, callback, ctx);
 }
 

@@ -20,18 +20,22 @@ struct quoit {
     bool session_ready, in_turn;
     const char *wrong;            /* why the library itself refused the last request; static */
     struct quoit_record *records; /* of the page handed to a callback */
+    uint64_t *moments;            /* of these records */
     size_t records_cap;
+    /* Of the result handed to a callback, and of the last blocking one. */
+    struct quoit_expiry expiry, kept_expiry;
     char text[SESSION_TEXT_BYTES];
     char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
     struct buf kept; /* bytes of the last blocking result */
     struct quoit_record *kept_records;
+    uint64_t *kept_moments;
     size_t kept_records_cap;
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
     /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
-    struct arena status, plan, jobs, upgrade;
-    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade;
+    struct arena status, plan, jobs, upgrade, buckets;
+    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade, kept_buckets;
     struct arena kept_many; /* results of the last call with many keys */
 };
 
@@ -40,8 +44,13 @@ int handle_turn(struct quoit *q, uint64_t timeout_ms);
 /* Returns why no request can be made with this handle and these options, or NULL. Static. */
 const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o);
 /* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */
-int handle_refuse(const struct quoit *q, int code, size_t key_len, size_t value_len,
+int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
                   struct quoit_result *ret);
+/* Converts a life (may be NULL) for the wire. Returns why it is not valid, or NULL. Static. */
+const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *ret);
+/* Grows a list of records and the list of their moments to at least n. 0 or -ERR_NO_MEMORY. */
+int handle_reserve_records(struct quoit_record **records, uint64_t **moments, size_t *cap,
+                           size_t n);
 /* Copies the bytes as a C string, cut to size - 1. Returns `to`. */
 const char *handle_copy_text(char *to, size_t size, struct slice from);
 

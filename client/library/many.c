@@ -36,10 +36,12 @@ struct call {
     enum wire_op op;
     const struct quoit_record *records;
     size_t n_records;
+    const struct quoit_life *life; /* of puts; may be NULL */
     struct quoit_options options;
     struct arena arena; /* holds parts and results, with their values and texts */
     struct part *parts;
     struct quoit_result *results;
+    uint64_t *expires_ms, *ttl_ms; /* of the results */
     size_t n_in_flight, in_flight_bytes;
     size_t expected_bytes;      /* of the next value that a get brings: the largest of late */
     size_t kept_bytes;          /* of the values in the results */
@@ -156,7 +158,6 @@ static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
     struct call *c = part->call;
     struct quoit_result *result = &c->results[part - c->parts];
 
-    (void)q;
     c->n_in_flight--;
     c->in_flight_bytes -= part->bytes;
     c->is_failing = r->code < 0;
@@ -177,6 +178,10 @@ static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
         c->expected_bytes = r->value_len;
     if (r->value_len > 0)
         keep_value(c, result);
+    if (result->code == 0) {
+        c->expires_ms[part - c->parts] = q->expiry.expires_ms;
+        c->ttl_ms[part - c->parts] = q->expiry.ttl_ms;
+    }
 }
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -197,7 +202,8 @@ static int queue(struct call *c, const struct quoit_record *r, struct part *part
     if (c->op == OP_GET)
         return quoit_get_async(c->q, r->key, r->key_len, &o, on_part, part);
     if (c->op == OP_PUT)
-        return quoit_put_async(c->q, r->key, r->key_len, r->value, r->value_len, &o, on_part, part);
+        return quoit_put_timed_async(c->q, r->key, r->key_len, r->value, r->value_len, c->life, &o,
+                                     on_part, part);
     return quoit_del_async(c->q, r->key, r->key_len, &o, on_part, part);
 }
 
@@ -236,10 +242,14 @@ static int prepare(struct call *c)
 {
     c->parts = arena_alloc(&c->arena, c->n_records * sizeof(*c->parts));
     c->results = arena_alloc(&c->arena, c->n_records * sizeof(*c->results));
-    if (!c->parts || !c->results)
+    c->expires_ms = arena_alloc(&c->arena, c->n_records * sizeof(*c->expires_ms));
+    c->ttl_ms = arena_alloc(&c->arena, c->n_records * sizeof(*c->ttl_ms));
+    if (!c->parts || !c->results || !c->expires_ms || !c->ttl_ms)
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < c->n_records; i++)
+    for (size_t i = 0; i < c->n_records; i++) {
         c->parts[i] = (struct part){.call = c, .sent_as = i};
+        c->expires_ms[i] = c->ttl_ms[i] = 0;
+    }
     return c->op == OP_PUT && c->n_records > 1 ? keep_last_of_each_key(c) : 0;
 }
 
@@ -256,8 +266,10 @@ static int run(struct call *c)
     while (c->n_in_flight > 0)
         handle_turn(c->q, HANDLE_POLL_MS_MAX);
     for (size_t i = 0; i < c->n_records; i++) {
-        if (c->parts[i].sent_as != i)
+        if (c->parts[i].sent_as != i) {
             c->results[i] = c->results[c->parts[i].sent_as];
+            c->expires_ms[i] = c->expires_ms[c->parts[i].sent_as];
+        }
         n_failed += c->results[i].code < 0;
     }
     return n_failed;
@@ -266,19 +278,23 @@ static int run(struct call *c)
 /* Returns what is wrong with the call as a whole, or NULL. */
 static const char *why_wrong(const struct call *c)
 {
+    struct wire_life life;
+    const char *why = handle_read_life(c->life, &life);
+
     if (c->q->in_turn)
         return HANDLE_IN_CALLBACK;
     if (c->n_records > QUOIT_MANY_MAX)
         return WIRE_MALFORMED "more than QUOIT_MANY_MAX records";
     if (c->options.sort_key_len > 0)
         return WIRE_MALFORMED "options: with many keys, each record has its own sort key";
-    return handle_why_wrong(c->q, &c->options);
+    return why ? why : handle_why_wrong(c->q, &c->options);
 }
 
 static int call_many(struct quoit *q, enum wire_op op, const struct quoit_record *records,
-                     size_t n_records, const struct quoit_options *options, struct quoit_many *ret)
+                     size_t n_records, const struct quoit_life *life,
+                     const struct quoit_options *options, struct quoit_many *ret)
 {
-    struct call c = {.q = q, .op = op, .records = records, .n_records = n_records};
+    struct call c = {.q = q, .op = op, .records = records, .n_records = n_records, .life = life};
     struct quoit_many told = {0};
     int r;
 
@@ -291,7 +307,11 @@ static int call_many(struct quoit *q, enum wire_op op, const struct quoit_record
     r = told.text ? -ERR_BAD_REQUEST : prepare(&c);
     if (r == 0) {
         r = run(&c);
-        told = (struct quoit_many){.results = c.results, .n_results = n_records, .text = ""};
+        told = (struct quoit_many){.results = c.results,
+                                   .n_results = n_records,
+                                   .text = "",
+                                   .expires_ms = c.expires_ms,
+                                   .ttl_ms = c.ttl_ms};
         /* Only now: the records may point into the results of the call before. */
         arena_deinit(&q->kept_many);
         q->kept_many = c.arena;
@@ -307,17 +327,24 @@ static int call_many(struct quoit *q, enum wire_op op, const struct quoit_record
 int quoit_get_many(struct quoit *q, const struct quoit_record *records, size_t n_records,
                    const struct quoit_options *options, struct quoit_many *ret)
 {
-    return call_many(q, OP_GET, records, n_records, options, ret);
+    return call_many(q, OP_GET, records, n_records, NULL, options, ret);
 }
 
 int quoit_put_many(struct quoit *q, const struct quoit_record *records, size_t n_records,
                    const struct quoit_options *options, struct quoit_many *ret)
 {
-    return call_many(q, OP_PUT, records, n_records, options, ret);
+    return call_many(q, OP_PUT, records, n_records, NULL, options, ret);
+}
+
+int quoit_put_many_timed(struct quoit *q, const struct quoit_record *records, size_t n_records,
+                         const struct quoit_life *life, const struct quoit_options *options,
+                         struct quoit_many *ret)
+{
+    return call_many(q, OP_PUT, records, n_records, life, options, ret);
 }
 
 int quoit_del_many(struct quoit *q, const struct quoit_record *records, size_t n_records,
                    const struct quoit_options *options, struct quoit_many *ret)
 {
-    return call_many(q, OP_DELETE, records, n_records, options, ret);
+    return call_many(q, OP_DELETE, records, n_records, NULL, options, ret);
 }

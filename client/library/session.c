@@ -1,5 +1,5 @@
 /* session: see session.h. This file has the life of a request; session_choose.c chooses its
- * connection, and session_answer.c handles replies. */
+ * connection, session_pack.c makes its frame, and session_answer.c handles replies. */
 #include "client/library/session.h"
 
 #include <assert.h>
@@ -189,20 +189,12 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
     slot_free(s, r);
 }
 
-/* The hlc that a write must exceed: the highest that this handle has seen, or that lost attempts of
- * `r` may get. The latter is left out if a record dated in the future was in their way: no node
- * adopts such a time, and every write is stamped above that record anyway. */
-static uint64_t hlc_after(const struct session *s, const struct session_slot *r)
-{
-    return r->above > s->hlc && !r->needs ? r->above : s->hlc;
-}
-
 void slot_fail(struct session *s, struct session_slot *r, int code, const char *text)
 {
     if (r->lost && slot_is_write(r)) {
         code = ERR_UNKNOWN_OUTCOME;
         if (slot_may_repeat(r)) /* the `until` of its lost attempts has passed */
-            s->hlc = hlc_after(s, r);
+            s->hlc = slot_hlc_after(s, r);
     }
     r->code = code;
     if (text != r->text)
@@ -223,7 +215,7 @@ static void slot_expire(struct session *s, struct session_slot *r)
 
     if (sent && slot_is_write(r))
         slot_doubt(r, r->deadline_ms);
-    s->hlc = hlc_after(s, r); /* later writes of this handle win over the lost attempts */
+    s->hlc = slot_hlc_after(s, r); /* later writes of this handle win over the lost attempts */
     if (sent && slot_is_write(r)) {
         slot_fail(s, r, ERR_UNKNOWN_OUTCOME, "no answer in time");
     } else if (r->code) { /* the last refusal says more than the clock */
@@ -348,6 +340,7 @@ static int slot_fill(struct session_slot *r, const struct session_request *req)
     r->scan_partition = req->scan.partition;
     r->scan_n_partitions = req->scan.n_partitions;
     r->scan_page_bytes = req->scan.page_bytes;
+    r->life = req->life;
     r->with_ring = req->with_ring;
     r->change = req->change;
     r->flags = req->flags;
@@ -453,110 +446,6 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
 }
 
 /* ---- sending ----------------------------------------------------------------------------- */
-
-int session_hello(struct session *s, uint32_t conn, struct buf *out)
-{
-    struct wire_request req = {.id = SESSION_HELLO_ID, .op = OP_HELLO, .hlc = s->hlc};
-    uint32_t n_workers = pool_target_of(&s->pool, conn)->n_workers, lane = conn % s->pool.lanes;
-
-    req.u.hello.protocol = WIRE_PROTOCOL;
-    req.u.hello.client = slice_str(s->config.client);
-    /* each lane asks for its own worker; a number that the node lacks means any worker */
-    if (s->pool.lanes > 1)
-        req.u.hello.worker = 1 + (n_workers ? lane % n_workers : lane);
-    return wire_request_pack(&req, out);
-}
-
-/* Sets the latest time at which the node may stamp this attempt of a write: until_ms on our clock,
- * `until` on the node's. The node's clock is estimated from its last reply; the reply's travel time
- * makes the estimate a little early. */
-static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_ms)
-{
-    const struct pool_conn *c = pool_conn(&s->pool, r->conn);
-    uint64_t ms = slot_share_ms(r);
-
-    if (ms > SESSION_STAMP_MS)
-        ms = SESSION_STAMP_MS;
-    ms += r->held / SESSION_STAMP_BYTES_PER_MS;
-    r->until_ms = r->deadline_ms;
-    if (slot_may_repeat(r) && !r->late && now_ms + ms < r->deadline_ms)
-        r->until_ms = now_ms + ms;
-    r->until = c->now ? c->now + version_hlc_from_ms(r->until_ms - c->now_ms) : 0;
-    if (r->until >= r->needs)
-        r->needs = 0; /* the clock has caught up with that record */
-    else if (r->until)
-        r->until = r->needs;
-}
-
-uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
-{
-    uint64_t left = r->deadline_ms > now_ms ? r->deadline_ms - now_ms : 1;
-
-    left -= left / 16 < 50 ? left / 16 : 50;
-    return (uint32_t)left;
-}
-
-/* An admin request was packed on submit, to keep a list of any length in one buffer. This unpacks
- * it and packs it again with the header of `req`. */
-static int pack_admin(const struct session_slot *r, struct wire_request *req, struct buf *out)
-{
-    struct slice kept = slot_rest(r);
-    struct wire_request asked;
-    struct arena arena;
-    int e;
-
-    arena_init(&arena, WIRE_ARENA_BUDGET(kept.len));
-    e = wire_request_unpack(kept, &arena, &asked);
-    if (e == 0) {
-        req->u = asked.u;
-        e = wire_request_pack(req, out);
-    }
-    arena_deinit(&arena);
-    return e;
-}
-
-int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out)
-{
-    struct session_slot *r = &s->slots[slot];
-    struct wire_request req = {
-        .id = (uint64_t)r->generation << 32 | slot,
-        .deadline_ms = slot_told_ms(r, now_ms),
-        .ring_epoch = s->route ? route_ring(s->route)->epoch : 0,
-        .hlc = hlc_after(s, r),
-        .op = (enum wire_op)r->op,
-        .level = (enum wire_level)r->level,
-        .key = slot_key(r),
-    };
-    int e;
-
-    if (slot_is_write(r)) {
-        slot_bound(s, r, now_ms);
-        req.until = r->until;
-    }
-    if (r->op == OP_PUT)
-        req.value = slot_rest(r);
-    if (r->op == OP_SCAN)
-        req.u.scan = (struct wire_scan_request){.partition = r->scan_partition,
-                                                .n_partitions = r->scan_n_partitions,
-                                                .cursor = slot_rest(r),
-                                                .page_bytes = r->scan_page_bytes};
-    if (r->op == OP_STATUS)
-        req.u.status.ring = r->with_ring;
-    if (op_table[r->op].handler == OP_BY_ADMIN)
-        e = pack_admin(r, &req, out);
-    else
-        e = wire_request_pack(&req, out);
-    if (e < 0) {
-        slot_fail(s, r, -e, "");
-        return e;
-    }
-    r->attempts++;
-    r->sent_ms = now_ms;
-    r->attempt_ms = now_ms + slot_share_ms(r);
-    slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
-    slot_wake_at(s, r->attempt_ms);
-    return 0;
-}
 
 void session_block(struct session *s, uint32_t conn, bool blocked)
 {

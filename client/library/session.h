@@ -78,6 +78,9 @@
 #define SESSION_RING_PAUSE_MS 100u    /* between fetches of the ring */
 #define SESSION_RING_TIMEOUT_MS 2000u
 #define SESSION_TEXT_BYTES 256u /* text of a refusal; a longer one is cut */
+#define SESSION_TOO_OLD                                                                            \
+    "the node runs an older quoitd, which has no buckets and no expiry: upgrade every node, then " \
+    "run `quoit admin upgrade 2`"
 #define SESSION_WAIT_FOREVER UINT64_MAX
 #define SESSION_HELLO_ID UINT64_MAX /* no slot has it */
 
@@ -99,14 +102,15 @@ struct session_request {
     enum wire_op op; /* any but HELLO */
     enum wire_level level;
     struct key key;
-    struct slice value; /* PUT; PLAN, JOB, UPGRADE: the request, packed, without its header */
+    struct slice value;    /* PUT; an OP_BY_ADMIN: the request, packed, without its header */
+    struct wire_life life; /* PUT */
     struct wire_scan_request scan;
     bool with_ring; /* STATUS */
-    bool change;    /* PLAN, JOB, UPGRADE: it may change the cluster, so it is a write */
+    bool change;    /* an OP_BY_ADMIN: it may change the cluster, so it is a write */
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
     void *ctx;
-    void *told; /* UPGRADE: the program's result struct, or NULL; only passed through */
+    void *told; /* UPGRADE, BUCKET: the program's result struct, or NULL; only passed through */
 };
 
 /* A finished request. Everything is borrowed until the next call of the session. */
@@ -117,7 +121,7 @@ struct session_done {
     uint64_t limit, actual;
     const char *address; /* of the last node tried; "" if there was none */
     uint32_t attempts;
-    bool change;                          /* PLAN, JOB, UPGRADE: may have changed the cluster */
+    bool change;                          /* an OP_BY_ADMIN: may have changed the cluster */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
     void *ctx, *told;

@@ -211,6 +211,13 @@ static bool needs_more(const struct session_slot *r, const struct wire_error *e)
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 
+/* True for the operations that a node of 0.1.0 does not know. */
+static bool needs_buckets(const struct session_slot *r)
+{
+    return r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
+           (r->op == OP_SCAN && r->bucket > BUCKET_DEFAULT);
+}
+
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                            const struct wire_error *e)
 {
@@ -247,7 +254,8 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if (e->code == ERR_NOT_READY)
         pool_unready(&s->pool, r->conn, now_ms);
     if (repeats < 0) {
-        slot_fail(s, r, e->code, r->text);
+        slot_fail(s, r, e->code,
+                  e->code == ERR_UNSUPPORTED && needs_buckets(r) ? SESSION_TOO_OLD : r->text);
         return;
     }
     bool other = session_has_other(s, r, now_ms);
@@ -294,6 +302,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     if (r->op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
         pool_unready(&s->pool, r->conn, now_ms);
+    if (r->op == OP_BUCKET && res->u.bucket.epoch > s->epoch_seen)
+        s->epoch_seen = res->u.bucket.epoch;
     if (internal) {
         s->ring_fetching = false;
         slot_free(s, r);

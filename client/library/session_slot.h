@@ -24,7 +24,7 @@ struct session_slot {
     bool delayed; /* WAIT: stays until attempt_ms, even if a connection comes up */
     bool has_token;
     bool with_ring;
-    bool change; /* PLAN, JOB, UPGRADE: it may change the cluster */
+    bool change; /* an OP_BY_ADMIN: it may change the cluster */
     bool wide;   /* has waited too long for a connection: try all nodes */
     uint32_t flags, lane;
     uint32_t attempts, no_quorum;
@@ -41,6 +41,7 @@ struct session_slot {
     struct buf bytes;    /* partition key, sort key, value or cursor; or a packed request */
     uint32_t bucket, partition_len, sort_len;
     uint32_t scan_partition, scan_n_partitions, scan_page_bytes;
+    struct wire_life life; /* put */
     size_t held;
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
@@ -96,6 +97,14 @@ static inline struct slice slot_rest(const struct session_slot *r)
     size_t at = (size_t)r->partition_len + r->sort_len;
 
     return slice_of(r->bytes.data ? r->bytes.data + at : NULL, r->bytes.len - at);
+}
+
+/* The hlc that a write must exceed: the highest that this handle has seen, or that lost attempts of
+ * `r` may get. The latter is left out if a record dated in the future was in their way: no node
+ * adopts such a time, and every write is stamped above that record anyway. */
+static inline uint64_t slot_hlc_after(const struct session *s, const struct session_slot *r)
+{
+    return r->above > s->hlc && !r->needs ? r->above : s->hlc;
 }
 
 /* ---- session.c: the life of a request ---- */

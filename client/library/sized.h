@@ -37,4 +37,19 @@ static inline void sized_write(void *theirs, const void *ours, size_t ours_bytes
     memset((char *)theirs + both, 0, n - both);
 }
 
+/* Copies the program's struct to ours; fields that it lacks are zero. False if it sets a field that
+ * the library does not know. `theirs` must have passed sized_valid. */
+static inline bool sized_read(void *ours, size_t ours_bytes, const void *theirs)
+{
+    size_t n = sized_bytes(theirs), both = n < ours_bytes ? n : ours_bytes;
+
+    memset(ours, 0, ours_bytes);
+    memcpy(ours, theirs, both);
+    for (size_t i = both; i < n; i++) {
+        if (((const char *)theirs)[i])
+            return false;
+    }
+    return true;
+}
+
 #endif

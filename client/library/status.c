@@ -14,6 +14,14 @@ const char *status_text(struct arena *arena, struct slice from, bool *ok)
     return text;
 }
 
+struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok)
+{
+    return (struct quoit_bucket){.id = from->id,
+                                 .kind = from->kind,
+                                 .name = status_text(arena, from->name, ok),
+                                 .ttl_ms = from->ttl_ms};
+}
+
 static void fill_load(const struct wire_load *from, struct quoit_member *to)
 {
     to->has_load = from->number > 0;
@@ -110,6 +118,23 @@ static int fill_partitions(const struct wire_status_result *from, struct arena *
     return 0;
 }
 
+static int fill_buckets(const struct wire_status_result *from, struct arena *arena,
+                        struct quoit_status *to)
+{
+    struct quoit_bucket_status *list = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*list));
+    bool ok = list != NULL;
+
+    for (size_t i = 0; ok && i < from->n_buckets; i++)
+        list[i] = (struct quoit_bucket_status){
+            .bucket = status_bucket(arena, &from->buckets[i].bucket, &ok),
+            .n_records = from->buckets[i].n_records,
+            .n_bytes = from->buckets[i].n_bytes};
+    to->buckets = list;
+    to->n_buckets = from->n_buckets;
+    to->n_counted = from->n_counted;
+    return ok ? 0 : -ERR_NO_MEMORY;
+}
+
 static void fill_numbers(const struct wire_status_result *from, struct quoit_status *to)
 {
     *to = (struct quoit_status){.verdict = (enum quoit_verdict)from->verdict,
@@ -155,7 +180,8 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->members = members;
     to->problems = problems;
     to->candidates = candidates;
-    if (!ok || (from->ring && fill_partitions(from, arena, to) < 0))
+    if (!ok || fill_buckets(from, arena, to) < 0 ||
+        (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;
     return 0;

@@ -13,9 +13,11 @@ bool batch_goes_on(const struct batch *b)
     return !b->gave_up && !interrupted() && !ferror(stdout);
 }
 
-static void tell(struct batch *b, size_t i, const struct quoit_result *r)
+static void tell(struct batch *b, size_t i, const struct quoit_result *r,
+                 const struct quoit_expiry *expiry)
 {
-    outcomes_key(b->outcomes, b->places[i], slice_of(b->records[i].key, b->records[i].key_len), r);
+    outcomes_key(b->outcomes, b->places[i], slice_of(b->records[i].key, b->records[i].key_len), r,
+                 expiry);
 }
 
 static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
@@ -25,7 +27,8 @@ static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
     if (b->outcomes->op == MANY_GET)
         return quoit_get_many(b->q, &b->records[from], n, &options, ret);
     if (b->outcomes->op == MANY_PUT)
-        return quoit_put_many(b->q, &b->records[from], n, &options, ret);
+        return quoit_put_many_timed(b->q, &b->records[from], n, &b->outcomes->cli->life, &options,
+                                    ret);
     return quoit_del_many(b->q, &b->records[from], n, &options, ret);
 }
 
@@ -38,7 +41,7 @@ static void judge(struct batch *b, const struct quoit_many *many, uint64_t took_
 
         succeeded |= r->code >= 0;
         was_sent |= r->attempts > 0 || r->code == -QUOIT_ERR_DEADLINE;
-        b->gave_up |= r->code == -QUOIT_ERR_UNREACHABLE;
+        b->gave_up |= cli_fails_every_key(r->code);
     }
     if (succeeded) {
         b->n_failing = b->failing_ns = 0;
@@ -63,11 +66,13 @@ static size_t send_some(struct batch *b, size_t from, size_t n)
         judge(b, &many, clock_ns() - start_ns);
     for (size_t i = 0; i < n; i++) {
         const struct quoit_result *result = r < 0 ? &refusal : &many.results[i];
+        struct quoit_expiry expiry = {.expires_ms = r < 0 ? 0 : many.expires_ms[i],
+                                      .ttl_ms = r < 0 ? 0 : many.ttl_ms[i]};
 
         if (i > 0 && b->outcomes->op == MANY_GET && result->code == -QUOIT_ERR_FULL &&
             result->attempts == 0)
             return i;
-        tell(b, from + i, result);
+        tell(b, from + i, result, &expiry);
     }
     return n;
 }
@@ -104,7 +109,7 @@ void batch_add(struct batch *b, uint64_t place, const struct line_record *record
 
         batch_send(b);
         if (!b->has_left_out)
-            outcomes_key(b->outcomes, place, record->key, &lack);
+            outcomes_key(b->outcomes, place, record->key, &lack, &(struct quoit_expiry){0});
         return;
     }
     buf_append_slice(&b->bytes, record->key);

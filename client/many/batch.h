@@ -1,8 +1,8 @@
 /* batch: collects records and hands them to the library, up to BATCH_RECORDS_MAX in one call.
  * Outcomes are told in the order in which the records were added.
  *
- * A batch *gives up* when no node can be reached, or when the cluster has failed every key of two
- * calls or more, for a whole time-out.
+ * A batch *gives up* when no node can be reached, when the bucket is gone or --ttl is refused, or
+ * when the cluster has failed every key of two calls or more, for a whole time-out.
  * Otherwise a long list would take one time-out for every few hundred keys.
  */
 #ifndef QUOIT_CLIENT_BATCH_H

@@ -121,7 +121,7 @@ int cmd_many(struct cli *cli, bool from_input)
         return CLI_ERROR;
     }
     b->outcomes = &outcomes;
-    code = cli_connect(cli, &b->q);
+    code = cli_connect_bucket(cli, &b->q);
     if (code == CLI_OK) {
         interrupt_catch();
         code = from_input ? run_input(cli, b) : run_arguments(cli, b);

@@ -54,21 +54,22 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
         cli_json_bytes(object, "key", key);
         print_json(o, failure_json(object, r->code, r->text));
     }
-    if (r->code == -QUOIT_ERR_UNREACHABLE) {
-        is_named = !o->said_unreachable;
-        o->said_unreachable = true;
+    if (cli_fails_every_key(r->code)) {
+        is_named = !o->said_common_reason;
+        o->said_common_reason = true;
     }
     if (is_named)
         report_result(o->cli, o->cli->verb->name, key, r);
 }
 
-static void not_found(struct outcomes *o, struct slice key, const struct quoit_result *r)
+static void not_found(struct outcomes *o, struct slice key, const struct quoit_result *r,
+                      const struct quoit_expiry *e)
 {
     char shown[200];
 
     o->n_not_found++;
     if (cli_is_json(o->cli)) {
-        print_json(o, kv_view_get_json(key, r));
+        print_json(o, kv_view_get_json(key, r, e));
     } else if (!o->cli->quiet && o->n_not_found <= OUTCOMES_NAMED_MAX) {
         text_show(key, shown, sizeof(shown));
         report("get %s: not found", shown);
@@ -87,14 +88,16 @@ static void print_line(struct outcomes *o, struct slice key, const struct quoit_
     o->output_lost |= e < 0 || cli_write(o->cli, buf_slice(&o->line)) < 0;
 }
 
-static void done(struct outcomes *o, struct slice key, const struct quoit_result *r)
+static void done(struct outcomes *o, struct slice key, const struct quoit_result *r,
+                 const struct quoit_expiry *e)
 {
     if (cli_is_json(o->cli)) {
-        print_json(o, o->op == MANY_GET ? kv_view_get_json(key, r) : kv_view_write_json(key, r));
+        print_json(o,
+                   o->op == MANY_GET ? kv_view_get_json(key, r, e) : kv_view_write_json(key, r, e));
     } else if (o->cli->output == OUTPUT_TABLE) {
         if (o->n_done > 0)
             putchar('\n');
-        kv_view_table(key, r);
+        kv_view_table(key, r, e);
     } else if (o->op == MANY_GET) {
         print_line(o, key, r);
     }
@@ -102,15 +105,15 @@ static void done(struct outcomes *o, struct slice key, const struct quoit_result
 }
 
 void outcomes_key(struct outcomes *o, uint64_t place, struct slice key,
-                  const struct quoit_result *r)
+                  const struct quoit_result *r, const struct quoit_expiry *expiry)
 {
     o->last_place = place;
     if (r->code < 0)
         failed(o, key, r);
     else if (r->code == QUOIT_NOT_FOUND)
-        not_found(o, key, r);
+        not_found(o, key, r, expiry);
     else
-        done(o, key, r);
+        done(o, key, r, expiry);
 }
 
 void outcomes_mistake(struct outcomes *o, uint64_t line, const char *why)

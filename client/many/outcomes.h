@@ -28,7 +28,7 @@ struct outcomes {
     uint64_t last_place;          /* of the last outcome; 0: none */
     uint64_t first_bad_place;     /* of the first outcome that is a failure or unknown; 0: none */
     int failed_exit;              /* exit code of the first failure */
-    bool said_unreachable;        /* one such message stands for all keys */
+    bool said_common_reason;      /* one such message stands for all keys */
     bool output_lost;             /* a result could not be printed */
     struct buf line;
 };
@@ -36,7 +36,7 @@ struct outcomes {
 void outcomes_deinit(struct outcomes *o);
 
 void outcomes_key(struct outcomes *o, uint64_t place, struct slice key,
-                  const struct quoit_result *r);
+                  const struct quoit_result *r, const struct quoit_expiry *expiry);
 /* Counts a line that could not be read. */
 void outcomes_mistake(struct outcomes *o, uint64_t line, const char *why);
 /* Prints the summary. is_early: keys behind the last outcome were left out. Returns the exit

@@ -1,0 +1,13 @@
+/* life: a time to live as people write it, and as it is shown to them. Pure. */
+#ifndef QUOIT_CLIENT_LIFE_H
+#define QUOIT_CLIENT_LIFE_H
+
+#include "client/quoit.h"
+
+/* Reads the value of --ttl: a time with its unit, or "never". Returns what is wrong with it, as a
+ * static sentence, or NULL. */
+const char *life_parse(const char *text, struct quoit_life *ret);
+/* "1,500 ms", "9 min 58 s", "30 d"; "never" for 0. */
+void life_show(uint64_t ttl_ms, char *ret, size_t size);
+
+#endif

@@ -1,0 +1,117 @@
+/* session_pack: makes the frame of each attempt of a request, and of a connection's Hello. */
+#include "client/library/session_slot.h"
+
+int session_hello(struct session *s, uint32_t conn, struct buf *out)
+{
+    struct wire_request req = {.id = SESSION_HELLO_ID, .op = OP_HELLO, .hlc = s->hlc};
+    uint32_t n_workers = pool_target_of(&s->pool, conn)->n_workers, lane = conn % s->pool.lanes;
+
+    req.u.hello.protocol = WIRE_PROTOCOL;
+    req.u.hello.client = slice_str(s->config.client);
+    /* each lane asks for its own worker; a number that the node lacks means any worker */
+    if (s->pool.lanes > 1)
+        req.u.hello.worker = 1 + (n_workers ? lane % n_workers : lane);
+    return wire_request_pack(&req, out);
+}
+
+/* Sets the latest time at which the node may stamp this attempt of a write: until_ms on our clock,
+ * `until` on the node's. The node's clock is estimated from its last reply; the reply's travel time
+ * makes the estimate a little early. */
+static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_ms)
+{
+    const struct pool_conn *c = pool_conn(&s->pool, r->conn);
+    uint64_t ms = slot_share_ms(r);
+
+    if (ms > SESSION_STAMP_MS)
+        ms = SESSION_STAMP_MS;
+    ms += r->held / SESSION_STAMP_BYTES_PER_MS;
+    r->until_ms = r->deadline_ms;
+    if (slot_may_repeat(r) && !r->late && now_ms + ms < r->deadline_ms)
+        r->until_ms = now_ms + ms;
+    r->until = c->now ? c->now + version_hlc_from_ms(r->until_ms - c->now_ms) : 0;
+    if (r->until >= r->needs)
+        r->needs = 0; /* the clock has caught up with that record */
+    else if (r->until)
+        r->until = r->needs;
+}
+
+uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
+{
+    uint64_t left = r->deadline_ms > now_ms ? r->deadline_ms - now_ms : 1;
+
+    left -= left / 16 < 50 ? left / 16 : 50;
+    return (uint32_t)left;
+}
+
+/* An admin request was packed on submit, to keep a list of any length in one buffer. This unpacks
+ * it and packs it again with the header of `req`. */
+static int pack_admin(const struct session_slot *r, struct wire_request *req, struct buf *out)
+{
+    struct slice kept = slot_rest(r);
+    struct wire_request asked;
+    struct arena arena;
+    int e;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(kept.len));
+    e = wire_request_unpack(kept, &arena, &asked);
+    if (e == 0) {
+        req->u = asked.u;
+        e = wire_request_pack(req, out);
+    }
+    arena_deinit(&arena);
+    return e;
+}
+
+/* A node that lacks a bucket answers NOT_YET only if the request's epoch is newer than its ring. The
+ * id may come from any reply, so such a request carries the newest epoch that the handle has seen. */
+static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
+{
+    if (r->bucket > BUCKET_DEFAULT || r->op == OP_BUCKET)
+        return s->epoch_seen;
+    return s->route ? route_ring(s->route)->epoch : 0;
+}
+
+int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out)
+{
+    struct session_slot *r = &s->slots[slot];
+    struct wire_request req = {
+        .id = (uint64_t)r->generation << 32 | slot,
+        .deadline_ms = slot_told_ms(r, now_ms),
+        .ring_epoch = epoch_to_send(s, r),
+        .hlc = slot_hlc_after(s, r),
+        .op = (enum wire_op)r->op,
+        .level = (enum wire_level)r->level,
+        .key = slot_key(r),
+    };
+    int e;
+
+    if (slot_is_write(r)) {
+        slot_bound(s, r, now_ms);
+        req.until = r->until;
+    }
+    if (r->op == OP_PUT) {
+        req.value = slot_rest(r);
+        req.u.life = r->life;
+    }
+    if (r->op == OP_SCAN)
+        req.u.scan = (struct wire_scan_request){.partition = r->scan_partition,
+                                                .n_partitions = r->scan_n_partitions,
+                                                .cursor = slot_rest(r),
+                                                .page_bytes = r->scan_page_bytes};
+    if (r->op == OP_STATUS)
+        req.u.status.ring = r->with_ring;
+    if (op_table[r->op].handler == OP_BY_ADMIN)
+        e = pack_admin(r, &req, out);
+    else
+        e = wire_request_pack(&req, out);
+    if (e < 0) {
+        slot_fail(s, r, -e, "");
+        return e;
+    }
+    r->attempts++;
+    r->sent_ms = now_ms;
+    r->attempt_ms = now_ms + slot_share_ms(r);
+    slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
+    slot_wake_at(s, r->attempt_ms);
+    return 0;
+}
