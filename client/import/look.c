@@ -10,6 +10,7 @@
 #include "proto/err.h"
 
 #define LOOK_LINES 10u /* enough to detect a table's columns, and the line ends */
+#define MOMENT_NAME "\"expires_ms\""
 
 __attribute__((format(printf, 2, 3))) static void note(struct look *l, const char *format, ...)
 {
@@ -264,6 +265,10 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         note_export(l, &t, had_mark, by_at);
     else if (l->format.kind != FORMAT_JSON)
         note_columns(l, &t, wish->columns.no_header);
+    else if (l->format.names.key && text.len > 0 &&
+             memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
+        note(l, "with --key the member expires_ms sets no moment of expiry; without --key, as in "
+                "an export, it does");
     return 0;
 }
 

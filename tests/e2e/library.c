@@ -552,6 +552,120 @@ static void many_keys_are_refused_as_a_whole(const char *dead)
     quoit_free(q);
 }
 
+static struct quoit_expiry expiry_of(const struct quoit *q)
+{
+    struct quoit_expiry e = {.size = sizeof(e)};
+
+    CHECK(quoit_expiry(q, &e) == 0);
+    return e;
+}
+
+static void note_moment(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    CHECK(r->code == 0);
+    *(uint64_t *)ctx = expiry_of(q).expires_ms;
+}
+
+#define MOMENT_MS 4000000000123ull /* in 2096 */
+
+static void each_result_has_its_own_moment(const char *endpoint)
+{
+    struct quoit *q = open_handle(endpoint, false, 100);
+    struct quoit_life minute = {.size = sizeof(minute), .ttl_ms = 60000};
+    struct quoit_life fixed = {.size = sizeof(fixed), .expires_ms = MOMENT_MS};
+    struct quoit_record records[] = {{.key = "t:1", .key_len = 3},
+                                     {.key = "t:2", .key_len = 3},
+                                     {.key = "t:none", .key_len = 6}};
+    struct quoit_many many = {.size = sizeof(many)};
+    uint64_t written, in_callback = 0;
+
+    CHECK(quoit_put_timed(q, "t:1", 3, "v", 1, &minute, NULL, NULL) == 0);
+    written = expiry_of(q).expires_ms;
+    CHECK(quoit_get(q, "t:1", 3, NULL, NULL) == 0);
+    CHECK(quoit_put_timed_async(q, "t:2", 3, "v", 1, &fixed, NULL, note_moment, &in_callback) == 0);
+    CHECK(quoit_poll(q, -1) == 1 && in_callback == MOMENT_MS);
+    CHECK(written > 0 && expiry_of(q).expires_ms == written); /* still that of the get */
+    CHECK(expiry_of(q).ttl_ms > 0 && expiry_of(q).ttl_ms <= 60000);
+    CHECK(quoit_get(q, "", 0, NULL, NULL) < 0 && expiry_of(q).expires_ms == 0);
+
+    CHECK(quoit_get_many(q, records, 3, NULL, &many) == 0);
+    CHECK(many.expires_ms[0] == written && many.expires_ms[1] == MOMENT_MS);
+    CHECK(many.ttl_ms[0] > 0 && many.expires_ms[2] == 0 && many.ttl_ms[2] == 0);
+    records[1] = records[0];
+    CHECK(quoit_put_many_timed(q, records, 2, &fixed, NULL, &many) == 0);
+    CHECK(many.expires_ms[0] == MOMENT_MS && many.expires_ms[1] == MOMENT_MS);
+    fixed.expires_ms = 1;
+    CHECK(quoit_put_timed(q, "t:1", 3, "v", 1, &fixed, NULL, NULL) == 0);
+    CHECK(quoit_get(q, "t:1", 3, NULL, NULL) == QUOIT_NOT_FOUND);
+    CHECK(quoit_del(q, "t:2", 3, NULL, NULL) == 0);
+    quoit_free(q);
+}
+
+static void wrong_lives_and_names_are_not_sent(const char *dead)
+{
+    struct quoit *q = open_handle(dead, false, 100);
+    const struct quoit_life wrong[] = {
+        {.ttl_ms = 1},
+        {.size = sizeof(wrong[0]), .ttl_ms = 1, .forever = true},
+        {.size = sizeof(wrong[0]), .ttl_ms = QUOIT_TTL_MS_MAX + 1},
+        {.size = sizeof(wrong[0]), .expires_ms = QUOIT_EXPIRES_MS_MAX + 1}};
+    struct {
+        struct quoit_life life;
+        uint64_t later;
+    } newer = {.life.size = sizeof(newer), .later = 1};
+    struct quoit_result r;
+    uint32_t id = 0;
+
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        CHECK(quoit_put_timed(q, "k", 1, "v", 1, &wrong[i], NULL, &r) == -QUOIT_ERR_BAD_REQUEST);
+        CHECK(strstr(r.text, "life"));
+        CHECK(quoit_put_many_timed(q, numbered_records(), 1, &wrong[i], NULL, NULL) ==
+              -QUOIT_ERR_BAD_REQUEST);
+    }
+    CHECK(quoit_put_timed(q, "k", 1, "v", 1, &newer.life, NULL, &r) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_expiry(q, &(struct quoit_expiry){0}) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_bucket_id(q, "a b", &id, NULL, &r) == -QUOIT_ERR_BAD_REQUEST && id == 0);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, NULL, NULL, NULL, &r) == -QUOIT_ERR_BAD_REQUEST);
+    CHECK(quoit_bucket_id(q, "default", &id, NULL, &r) == 0 && id == QUOIT_BUCKET_DEFAULT);
+    quoit_free(q);
+}
+
+/* The handle is direct, so it keeps the ring that it has fetched, with the dropped bucket. */
+static void a_name_leads_to_the_bucket_that_has_it_now(const char *endpoint)
+{
+    struct quoit *q = open_handle(endpoint, true, 100);
+    struct quoit_bucket bucket = {.name = "lib", .ttl_ms = 60000};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_options o = {0};
+    struct quoit_place place;
+    struct quoit_result r;
+    uint64_t written;
+
+    CHECK(quoit_bucket_id(q, "lib", &o.bucket, NULL, &r) == -QUOIT_ERR_UNKNOWN_BUCKET);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_CREATE, &bucket, &told, NULL, &r) == 0);
+    CHECK(told.n_buckets == 2 && told.buckets[1].ttl_ms == 60000);
+    CHECK(quoit_ring(q, NULL, &r) == 0);
+    CHECK(quoit_bucket_id(q, "lib", &o.bucket, NULL, &r) == 0 && r.attempts == 0);
+    CHECK(quoit_put(q, "k", 1, "v", 1, &o, &r) == 0);
+    written = expiry_of(q).expires_ms;
+    CHECK(written > 0 && quoit_locate(q, "k", 1, &o, &place) == 0);
+    CHECK(quoit_scan(q, place.partition, NULL, 0, 0, &o, &r) == 0 && r.n_records == 1);
+    CHECK(expiry_of(q).records_expires_ms[0] == written);
+
+    bucket.id = o.bucket;
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, &bucket, &told, NULL, &r) == 0);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_CREATE, &(struct quoit_bucket){.name = "lib"}, NULL, NULL,
+                        &r) == 0);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, &bucket, &told, NULL, &r) == 0);
+    CHECK(told.n_buckets == 2); /* the old id does not name the new bucket */
+    CHECK(quoit_get(q, "k", 1, &o, &r) == -QUOIT_ERR_UNKNOWN_BUCKET);
+    CHECK(quoit_bucket_id(q, "lib", &o.bucket, NULL, &r) == 0 && o.bucket > bucket.id);
+    CHECK(quoit_get(q, "k", 1, &o, &r) == QUOIT_NOT_FOUND);
+    bucket.id = 0;
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, &bucket, NULL, NULL, &r) == 0);
+    quoit_free(q);
+}
+
 /* Also after dlclose: a thread of it may wait for the resolver. */
 static void stays_loaded(void)
 {
@@ -589,6 +703,9 @@ int main(int argc, char **argv)
     many_puts_keep_the_last_of_each_key(argv[1]);
     many_values_are_bounded_but_the_first_comes(argv[1]);
     many_keys_are_refused_as_a_whole(argv[2]);
+    each_result_has_its_own_moment(argv[1]);
+    wrong_lives_and_names_are_not_sent(argv[2]);
+    a_name_leads_to_the_bucket_that_has_it_now(argv[1]);
     forked(argv[1]);
     forked_in_a_call(argv[1]);
     return 0;

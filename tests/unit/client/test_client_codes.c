@@ -54,7 +54,7 @@ static void outcomes_that_are_no_errors_have_theirs(void **state)
 /* Programs also pass the numbers of the enum as they stand there. */
 static void the_sign_matters_only_for_one(void **state)
 {
-    for (int code = 2; code <= QUOIT_ERR_LEVEL; code++)
+    for (int code = 2; code <= QUOIT_ERR_LEVEL_LOW; code++)
         assert_string_equal(quoit_error_name(code), quoit_error_name(-code));
 }
 

@@ -16,7 +16,8 @@
 #define AHEAD_MS 5000000u /* the nodes' clocks, of the client's */
 
 struct sent {
-    uint64_t id, hlc, until;
+    uint64_t id, hlc, until, ring_epoch;
+    struct wire_life life;
     uint32_t conn, deadline_ms;
     char key[16];
     enum wire_op op;
@@ -101,6 +102,9 @@ static void note_send(struct story *t, const struct session_action *a)
     sent->deadline_ms = req.deadline_ms;
     sent->hlc = req.hlc;
     sent->until = req.until;
+    sent->ring_epoch = req.ring_epoch;
+    if (req.op == OP_PUT)
+        sent->life = req.u.life;
     note(t, "send %c %s", letter(t, a->conn), sent->key);
     buf_deinit(&out);
 }
@@ -1192,6 +1196,66 @@ static void test_a_refusal_connects_to_the_others(void **state)
     }
 }
 
+static void test_a_read_that_one_node_cannot_judge_goes_to_another(void **state)
+{
+    static const int codes[] = {ERR_CLOCK, ERR_NOT_YET};
+    static const struct session_request reads[] = {
+        {.op = OP_GET, .key = {.bucket = 2, .partition = {(const uint8_t *)"k", 1}}},
+        {.op = OP_SCAN, .key.bucket = 2, .scan.n_partitions = 2}};
+    struct story t;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(codes) * ARRAY_LEN(reads); i++) {
+        struct session_request req = reads[i / ARRAY_LEN(codes)];
+
+        begin(&t, "ab", true, 16);
+        req.timeout_ms = 3000;
+        assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+        EXPECT(&t, "connect b");
+        up(&t, 'b');
+        EXPECT(&t, req.op == OP_GET ? "send b k" : "send b ");
+        answer_sent(&t, &t.sent[0], codes[i % ARRAY_LEN(codes)]);
+        EXPECT(&t, "connect a");
+        up(&t, 'a');
+        at(&t, t.now + SESSION_BACKOFF_MAX_MS);
+        EXPECT(&t, req.op == OP_GET ? "send a k" : "send a ");
+        end(&t);
+    }
+}
+
+static void test_each_attempt_has_its_life_and_the_epoch_of_its_bucket(void **state)
+{
+    struct session_request req = {.op = OP_PUT,
+                                  .key = {.bucket = 2, .partition = slice_str("k")},
+                                  .life.ttl_ms = 600,
+                                  .timeout_ms = 3000,
+                                  .ctx = (void *)(uintptr_t) "k"};
+    struct wire_response res = {.type = RESULT_GET, .ring_epoch = 9};
+    struct story t;
+
+    (void)state;
+    begin(&t, "a", true, 16); /* it never has a ring */
+    get(&t, "first");
+    run(&t);
+    up(&t, 'a');
+    run(&t);
+    res.id = sent_of(&t, "first")->id;
+    deliver(&t, 0, &res);
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    run(&t);
+    answer(&t, "k", ERR_NOT_YET);
+    at(&t, t.now + SESSION_BACKOFF_MAX_MS);
+    forget(&t);
+    EXPECT(&t, "send a k");
+    assert_int_equal(sent_of(&t, "k")->ring_epoch, 9);
+    assert_int_equal(sent_of(&t, "k")->life.ttl_ms, 600);
+    answer(&t, "k", 0);
+    put(&t, "plain"); /* takes the same slot */
+    run(&t);
+    assert_false(wire_life_is_set(&sent_of(&t, "plain")->life));
+    end(&t);
+}
+
 /* Two nodes that wait to be added passed a request to and fro until its time was up. */
 static void test_nodes_that_wait_to_be_added_do_not_hide_the_one_that_serves(void **state)
 {
@@ -2188,6 +2252,8 @@ int main(void)
         cmocka_unit_test(
             test_the_only_node_that_shuts_down_is_asked_again_when_it_is_back_or_later),
         cmocka_unit_test(test_a_refusal_connects_to_the_others),
+        cmocka_unit_test(test_a_read_that_one_node_cannot_judge_goes_to_another),
+        cmocka_unit_test(test_each_attempt_has_its_life_and_the_epoch_of_its_bucket),
         cmocka_unit_test(test_nodes_that_wait_to_be_added_do_not_hide_the_one_that_serves),
         cmocka_unit_test(test_final_refusals_end_the_request),
         cmocka_unit_test(test_no_quorum_is_tried_a_few_times_then_reported),

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/command/life.h"
 #include "client/command/lines.h"
 #include "client/command/opt.h"
 #include "client/command/text.h"
@@ -416,6 +417,7 @@ static void round_trip(line_writer write, line_reader read, bool sort_keys)
         in.key = random_bytes(key, 40);
         in.value = random_bytes(value, 150);
         in.sort_key = sort_keys && random_below(2) ? random_bytes(sort, 40) : slice_of(NULL, 0);
+        in.expires_ms = sort_keys && random_below(2) ? QUOIT_EXPIRES_MS_MAX - (uint64_t)i : 0;
         line.len = 0;
         assert_int_equal(write(&in, &line), 0);
         assert_int_equal(line.data[line.len - 1], '\n');
@@ -425,6 +427,7 @@ static void round_trip(line_writer write, line_reader read, bool sort_keys)
         assert_true(slice_equal(in.key, out.key));
         assert_true(slice_equal(in.sort_key, out.sort_key));
         assert_true(slice_equal(in.value, out.value));
+        assert_int_equal(in.expires_ms, out.expires_ms);
     }
     buf_deinit(&line);
     buf_deinit(&scratch);
@@ -493,6 +496,74 @@ static void test_json_keeps_nul_and_unicode_escapes(void **state)
     buf_deinit(&scratch);
 }
 
+static void test_a_moment_is_whole_milliseconds_since_1970(void **state)
+{
+    static const struct {
+        const char *text;
+        int code;
+        uint64_t ms;
+    } cases[] = {{"1800000000001", 0, 1800000000001},
+                 {"\"1800000000001\"", 0, 1800000000001},
+                 {"1.8e12", 0, 1800000000000},
+                 {"1800000000001.0", 0, 1800000000001},
+                 {"null", 0, 0},
+                 {"0", -ERR_BAD_REQUEST},
+                 {"-1", -ERR_BAD_REQUEST},
+                 {"1800000000", -ERR_BAD_REQUEST},       /* seconds */
+                 {"1800000000000000", -ERR_BAD_REQUEST}, /* microseconds */
+                 {"1800000000000.5", -ERR_BAD_REQUEST},
+                 {"\"2027-01-15\"", -ERR_BAD_REQUEST},
+                 {"\"\"", -ERR_BAD_REQUEST},
+                 {"true", -ERR_BAD_REQUEST}};
+    struct buf scratch = {0};
+    const char *why;
+    char line[128];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct line_record out = {0};
+
+        snprintf(line, sizeof(line), "{\"key\":\"k\",\"value\":\"v\",\"expires_ms\":%s}",
+                 cases[i].text);
+        assert_int_equal(read_json(slice_str(line), &scratch, &out, &why), cases[i].code);
+        assert_int_equal(out.expires_ms, cases[i].ms);
+    }
+    buf_deinit(&scratch);
+}
+
+static void test_a_time_to_live_has_a_unit_or_is_never(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t ms;
+        const char *shown;
+    } good[] = {{"1ms", 1, "1 ms"},           {"1.5s", 1500, "1,500 ms"},
+                {"90s", 90000, "1 min 30 s"}, {"10m", 600000, "10 min"},
+                {"12h", 43200000, "12 h"},    {"36525d", QUOIT_TTL_MS_MAX, "36525 d"},
+                {"never", 0, "never"}};
+    static const char *const bad[][2] = {
+        {"0", "at least 1ms"},  {"0s", "at least 1ms"},  {"0.1ms", "at least 1ms"},
+        {"-1", "at least 1ms"}, {"-5m", "at least 1ms"}, {"60", "needs a unit"},
+        {"", "one number"},     {"1h30m", "one number"}, {"1M", "one number"},
+        {"1w", "one number"},   {"infs", "one number"},  {"36526d", "100 years"}};
+    struct quoit_life life;
+    char shown[64];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(good); i++) {
+        assert_null(life_parse(good[i].text, &life));
+        assert_int_equal(life.ttl_ms, good[i].ms);
+        assert_int_equal(life.forever, good[i].ms == 0);
+        life_show(life.ttl_ms, shown, sizeof(shown));
+        assert_string_equal(shown, good[i].shown);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+        const char *why = life_parse(bad[i][0], &life);
+
+        assert_true(why && strstr(why, bad[i][1]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -516,6 +587,8 @@ int main(void)
         cmocka_unit_test(test_any_bytes_survive_json_lines),
         cmocka_unit_test(test_bad_lines_say_what_is_wrong),
         cmocka_unit_test(test_json_keeps_nul_and_unicode_escapes),
+        cmocka_unit_test(test_a_moment_is_whole_milliseconds_since_1970),
+        cmocka_unit_test(test_a_time_to_live_has_a_unit_or_is_never),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

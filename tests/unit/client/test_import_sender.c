@@ -5,26 +5,31 @@
 #include "client/import/sender.h"
 #include "client/quoit.h"
 
+#define NOW_MS 1800000000000u /* of the nodes */
+
 /* ---- a library that answers when it is told to ----------------------------------------------- */
 
 static struct {
     void *ctx; /* NULL: it has its answer */
     quoit_callback callback;
-    char text[32];
+    struct quoit_life life;
+    uint32_t bucket;
 } asked[64];
 static size_t n_asked;
-static char said[1024]; /* the puts, as "a=1 b=2 " */
-static int next_code;   /* what quoit_poll answers to the oldest put */
+static char said[1024];          /* the puts, as "a=1 b=2 " */
+static uint64_t next_expires_ms; /* the moment in the next answer */
+static int next_code;            /* what quoit_poll answers to the oldest put */
 
-int quoit_put_async(struct quoit *q, const void *key, size_t key_len, const void *value,
-                    size_t value_len, const struct quoit_options *options, quoit_callback callback,
-                    void *ctx)
+int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, const void *value,
+                          size_t value_len, const struct quoit_life *life,
+                          const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
     (void)q;
-    (void)options;
     assert_true(n_asked < ARRAY_LEN(asked));
     asked[n_asked].ctx = ctx;
     asked[n_asked].callback = callback;
+    asked[n_asked].life = *life;
+    asked[n_asked].bucket = options->bucket;
     n_asked++;
     test_note(said, sizeof(said), "%.*s=%.*s ", (int)key_len, (const char *)key, (int)value_len,
               (const char *)value);
@@ -33,7 +38,10 @@ int quoit_put_async(struct quoit *q, const void *key, size_t key_len, const void
 
 static void answer(size_t i, int code)
 {
-    struct quoit_result r = {.code = code, .text = "as the test wants", .node = ""};
+    struct quoit_result r = {.code = code,
+                             .text = "as the test wants",
+                             .node = "",
+                             .version.hlc = (uint64_t)NOW_MS << 16};
     void *ctx = asked[i].ctx;
 
     assert_non_null(ctx);
@@ -53,6 +61,13 @@ int quoit_poll(struct quoit *q, int timeout_ms)
     return 0;
 }
 
+int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
+{
+    (void)q;
+    ret->expires_ms = next_expires_ms;
+    return 0;
+}
+
 const char *quoit_error_text(int code)
 {
     (void)code;
@@ -69,6 +84,7 @@ static void begin(uint64_t in_flight, uint32_t timeout_ms)
     n_asked = 0;
     said[0] = '\0';
     next_code = 0;
+    next_expires_ms = 0;
     assert_int_equal(mistakes_init(&mistakes, 10), 0);
     assert_int_equal(sender_init(&sender, in_flight, timeout_ms, &mistakes), 0);
 }
@@ -158,6 +174,48 @@ static void test_the_first_line_that_was_left_is_known(void **state)
     end();
 }
 
+static void add_with_moment(uint64_t line, const char *key, uint64_t expires_ms)
+{
+    struct line_record r = {.key = slice_str(key), .expires_ms = expires_ms};
+
+    sender_add(&sender, line, &r, slice_of(NULL, 0));
+}
+
+static void test_a_moment_of_the_record_goes_before_the_life_of_the_import(void **state)
+{
+    (void)state;
+    begin(8, 5000);
+    sender.bucket = 7;
+    sender.life.ttl_ms = 1000;
+    next_expires_ms = NOW_MS + 1000;
+    add_with_moment(1, "past", NOW_MS);
+    add_with_moment(2, "future", NOW_MS + 1);
+    add(3, "none", "v");
+    sender_finish(&sender);
+    assert_int_equal(asked[0].life.expires_ms, NOW_MS);
+    assert_int_equal(asked[0].life.ttl_ms, 0);
+    assert_int_equal(asked[2].life.expires_ms, 0);
+    assert_int_equal(asked[2].life.ttl_ms, 1000);
+    assert_int_equal(asked[2].bucket, 7);
+    assert_int_equal(sender.n_expired, 1);
+    assert_int_equal(sender.n_bucket_ttl, 0);
+    end();
+}
+
+static void test_a_dropped_bucket_stops_the_import(void **state)
+{
+    (void)state;
+    begin(8, 5000);
+    add(1, "a", "1");
+    answer(0, -QUOIT_ERR_UNKNOWN_BUCKET);
+    add(2, "b", "1");
+    sender_finish(&sender);
+    assert_string_equal(said, "a=1 ");
+    assert_true(sender.stopped);
+    assert_int_equal(sender.first_left, 1);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +223,8 @@ int main(void)
         cmocka_unit_test(test_no_more_are_under_way_than_may_be),
         cmocka_unit_test(test_what_may_be_stored_is_never_called_refused),
         cmocka_unit_test(test_the_first_line_that_was_left_is_known),
+        cmocka_unit_test(test_a_moment_of_the_record_goes_before_the_life_of_the_import),
+        cmocka_unit_test(test_a_dropped_bucket_stops_the_import),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
