@@ -14,7 +14,8 @@
 #include "client/command/status_json.h"
 #include "client/command/text.h"
 
-#define NAME_COLUMNS 11 /* longer names are cut */
+#define COUNT_TIMEOUT_MS 1500u /* a node counts for one second at most */
+#define NAME_COLUMNS 11        /* longer names are cut */
 #define ZONE_COLUMNS 6
 #define ID_DIGITS 6
 
@@ -452,6 +453,21 @@ static int show(struct cli *cli, struct quoit *q, const struct quoit_status *s)
     return code;
 }
 
+/* Returns a status whose buckets have counts, or else `s`. Counting is a request of its own, because
+ * it waits for every worker of the node, and a status is needed most when one of them hangs. */
+static const struct quoit_status *with_counts(const struct cli *cli, struct quoit *q,
+                                              const struct quoit_status *s)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST, .timeout_ms = COUNT_TIMEOUT_MS};
+    struct quoit_result r;
+
+    if (s->partitions || s->n_buckets == 0)
+        return s;
+    if (cli->config.timeout_ms / 2 < COUNT_TIMEOUT_MS)
+        options.timeout_ms = cli->config.timeout_ms / 2 + 1;
+    return quoit_status(q, true, &options, &r) == 0 ? r.status : s;
+}
+
 int cmd_admin_status(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
@@ -465,11 +481,10 @@ int cmd_admin_status(struct cli *cli)
     code = cli_connect(cli, &q);
     if (code != CLI_OK)
         return code;
-    /* The counts of buckets come with the partitions. */
-    if (quoit_status(q, json, &options, &r) < 0)
+    if (quoit_status(q, cli->opt.of[OPT_VNODES] != NULL, &options, &r) < 0)
         code = report_result(cli, "admin status", slice_of(NULL, 0), &r);
     else
-        code = show(cli, q, r.status);
+        code = show(cli, q, json ? with_counts(cli, q, r.status) : r.status);
     quoit_free(q);
     return code;
 }

@@ -87,8 +87,10 @@ static int summary_json(const struct summary *s)
 
     json_object_set_new(o, "records", json_integer((json_int_t)s->sender->stored));
     json_object_set_new(o, "bytes", json_integer((json_int_t)s->sender->stored_bytes));
-    cli_json_int(o, "records_expired", s->sender->n_expired);
-    cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
+    if (s->sender->n_expired > 0)
+        cli_json_int(o, "records_expired", s->sender->n_expired);
+    if (s->sender->n_bucket_ttl > 0)
+        cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
     json_object_set_new(o, "seconds", json_real(s->seconds));
     json_object_set_new(o, "ops_per_s", json_real((double)s->sender->stored / s->seconds));
     json_object_set_new(
