@@ -453,8 +453,8 @@ static int show(struct cli *cli, struct quoit *q, const struct quoit_status *s)
     return code;
 }
 
-/* Returns a status whose buckets have counts, or else `s`. Counting is a request of its own, because
- * it waits for every worker of the node, and a status is needed most when one of them hangs. */
+/* Returns a status whose buckets have counts, or else `s`. Counting is a request of its own: it
+ * waits for every worker of the node, and a status is needed most when one of them hangs. */
 static const struct quoit_status *with_counts(const struct cli *cli, struct quoit *q,
                                               const struct quoit_status *s)
 {

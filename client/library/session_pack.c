@@ -62,8 +62,8 @@ static int pack_admin(const struct session_slot *r, struct wire_request *req, st
     return e;
 }
 
-/* A node that lacks a bucket answers NOT_YET only if the request's epoch is newer than its ring. The
- * id may come from any reply, so such a request carries the newest epoch that the handle has seen. */
+/* A node that lacks a bucket answers NOT_YET only if the request's epoch is newer than its ring.
+ * The id may come from any reply, so such a request carries the newest epoch of all replies. */
 static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
 {
     if (r->bucket > BUCKET_DEFAULT || r->op == OP_BUCKET)

@@ -26,7 +26,7 @@ QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-buckets-")
 pb = load_schemas(ROOT / "proto", Path(SCRATCH.name))
 OK, ERROR, USAGE, NOT_FOUND, UNKNOWN, REFUSED, PARTIAL = 0, 1, 2, 3, 6, 9, 10
-LEVEL_LOW_CODE = 37  # on the wire
+IO_CODE, LEVEL_LOW_CODE = 24, 37  # on the wire
 HOUR_MS = 3600 * 1000
 CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
 
@@ -283,6 +283,22 @@ def older_clusters_say_what_to_do(*_):
             equal(said.count("admin upgrade 2"), 1, said)
 
 
+def counts_are_scaled_to_the_cluster_and_may_be_missing(*_):
+    def status(request):
+        if request.ring and not n_counted:
+            return pb.Error(code=IO_CODE, text=b"counting failed")
+        answer = pb.StatusResult(verdict=1, text=b"fine", node_id=bytes(16), cluster_id=bytes(16),
+                                 epoch=1, n_partitions=64, n_replicas=1, n_by_live=[0, 64],
+                                 n_counted=n_counted * request.ring)
+        answer.buckets.add(bucket={"id": 1, "name": b"default"}, n_records=100 * request.ring)
+        return answer
+
+    for n_counted, expected in (48, (133, True)), (0, (None, False)):
+        with FakeNode(pb, {"status": status}) as node:
+            listed = told(node, "admin", "status")["buckets"]
+        equal([(b["records"], b["estimated"]) for b in listed], [expected])
+
+
 def an_order_without_an_answer_is_not_sent_again(*_):
     with FakeNode(pb, {"bucket": lambda _: CUT}) as node:
         has(quoit(node, "admin", "bucket", "create", "b", ok=UNKNOWN).stderr, "safe to run")
@@ -308,6 +324,7 @@ TESTS = [buckets_are_separate_name_spaces, a_value_is_gone_after_its_time,
          an_unknown_bucket_is_said_once_with_what_to_do,
          wrong_lines_are_refused_before_anything_is_sent,
          a_yes_drops_only_the_bucket_that_was_asked_about, older_clusters_say_what_to_do,
+         counts_are_scaled_to_the_cluster_and_may_be_missing,
          an_order_without_an_answer_is_not_sent_again,
          everything_works_with_a_dead_node_and_it_learns_afterwards]
 
