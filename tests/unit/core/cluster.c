@@ -158,7 +158,7 @@ static bool give_to_store(struct cluster *c, uint32_t node, const struct effect 
     if (e->type == EFFECT_STORE)
         assert_int_equal(s->ops->submit(s, 0, &e->u.store, 1, &lsn), 0);
     if (e->type == EFFECT_PURGE) {
-        assert_int_equal(s->ops->purge(s, 0, e->u.purge.cookie, e->u.purge.range, e->u.purge.floor),
+        assert_int_equal(s->ops->purge(s, 0, e->u.purge.cookie, e->u.purge.range, &e->u.purge.what),
                          0);
         c->n_purges++;
     }

@@ -23,7 +23,7 @@ static enum cluster_fate fate(struct cluster *c, uint32_t from, uint32_t to,
 
     if (msg->type == PEER_PURGE) {
         r->n_asked[msg->u.purge.step]++;
-        r->floor = msg->u.purge.floor;
+        r->floor = msg->u.purge.floor.hlc;
         if (r->on_question)
             r->on_question(r, msg->u.purge.step);
     }
@@ -134,18 +134,18 @@ uint32_t round_n_abandoned(struct round *r)
 
 uint64_t round_opened(struct round *r, uint32_t slot)
 {
-    uint64_t opened, closed;
+    struct purge_floor opened, closed;
 
     worker_floors(r->c->workers[round_node(r, slot)], r->p, &opened, &closed);
-    return opened;
+    return opened.hlc;
 }
 
 uint64_t round_closed(struct round *r, uint32_t slot)
 {
-    uint64_t opened, closed;
+    struct purge_floor opened, closed;
 
     worker_floors(r->c->workers[round_node(r, slot)], r->p, &opened, &closed);
-    return closed;
+    return closed.hlc;
 }
 
 uint64_t round_pulled(struct round *r, uint32_t slot)
@@ -195,7 +195,7 @@ int round_ask(struct round *r, uint32_t slot, enum wire_purge_step step, uint64_
     struct wire_peer msg = {.type = PEER_PURGE};
 
     msg.u.purge.step = step;
-    msg.u.purge.floor = floor;
+    msg.u.purge.floor.hlc = floor;
     cluster_ask(r->c, r->p, slot, &msg);
     assert_int_equal(r->c->hand.type, PEER_PURGE_REPLY);
     return r->c->hand.error;

@@ -382,17 +382,17 @@ static void test_merge_of_answers(void **state)
 
 static void test_a_floor_deletes_what_lies_below(void **state)
 {
-    struct quorum_answer a[2] = {value_of(5), {.answered = true, .absent = true, .floor = 5}};
+    struct quorum_answer a[2] = {value_of(5), {.answered = true, .absent = true, .floor.hlc = 5}};
     struct quorum_view v = quorum_merge(a, 2);
 
     assert_true(v.dead);
-    assert_int_equal(v.floor, 5);
-    a[1].floor = 4;
+    assert_int_equal(v.floor.hlc, 5);
+    a[1].floor.hlc = 4;
     v = quorum_merge(a, 2);
     assert_false(v.dead);
     assert_false(v.agree);
     a[0].deleted = true; /* a tombstone at or below the floor is held by the absence itself */
-    a[1].floor = 5;
+    a[1].floor.hlc = 5;
     assert_true(quorum_holds(&a[1], &a[0]));
     assert_true(quorum_merge(a, 2).agree);
 }
@@ -468,7 +468,7 @@ static void test_what_a_majority_holds_does_not_depend_on_silent_slots(void **st
 static void test_a_live_state_below_a_floor_is_held_by_nobody(void **state)
 {
     struct quorum_answer a[3] = {
-        value_of(7), value_of(5), {.answered = true, .absent = true, .floor = 5}};
+        value_of(7), value_of(5), {.answered = true, .absent = true, .floor.hlc = 5}};
     struct quorum_held held;
 
     assert_false(quorum_held(a, 3, 3, 2, &held));

@@ -282,7 +282,7 @@ static void an_answer_of_which_nothing_is_taken_is_no_load(void **state)
                              (struct slice){0}, true);
     cluster_write_record(c, e.slots[1].node, cluster_key_in(c, 0, 2 * N_KEYS, text), 0,
                          slice_str("v"), false);
-    purge.u.purge.floor = version_hlc_from_ms(c->wall_ms - 30000);
+    purge.u.purge.floor.hlc = version_hlc_from_ms(c->wall_ms - 30000);
     purge.u.purge.step = PURGE_OPEN;
     cluster_ask(c, 0, 0, &purge);
     purge.u.purge.step = PURGE_CLOSE;
@@ -366,10 +366,10 @@ static void purge_floors_move_along(void **state)
     struct scene s = scene_new();
     struct cluster *c = s.c;
     struct wire_peer purge = {.type = PEER_PURGE};
-    uint64_t opened, closed;
+    struct purge_floor opened, closed;
 
     purge.u.purge.step = PURGE_OPEN;
-    purge.u.purge.floor = version_hlc_from_ms(1);
+    purge.u.purge.floor.hlc = version_hlc_from_ms(1);
     cluster_ask(c, 0, s.slot, &purge);
     assert_int_equal(c->hand.error, 0);
     begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);
@@ -377,7 +377,7 @@ static void purge_floors_move_along(void **state)
     await_phase(c, s.to, FILL_CAUGHT_UP);
     cluster_restart(c, s.to); /* they are on disk */
     worker_floors(c->workers[s.to], 0, &opened, &closed);
-    assert_true(opened == version_hlc_from_ms(1));
+    assert_true(opened.hlc == version_hlc_from_ms(1));
     cluster_free(c);
 }
 
@@ -391,7 +391,7 @@ static void a_tombstone_does_not_outlive_its_floor_by_moving(void **state)
     struct key key = cluster_key_in(c, 0, 2 * N_KEYS, text);
 
     cluster_write_record(c, s.from, key, 60000, (struct slice){0}, true);
-    purge.u.purge.floor = version_hlc_from_ms(c->wall_ms - 30000);
+    purge.u.purge.floor.hlc = version_hlc_from_ms(c->wall_ms - 30000);
     purge.u.purge.step = PURGE_OPEN;
     cluster_ask(c, 0, s.slot, &purge);
     begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);

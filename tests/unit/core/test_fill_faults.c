@@ -326,7 +326,7 @@ static void no_floor_is_agreed_upon_while_a_slot_moves(void **state)
     cluster_publish_all(c);
     cluster_ask(c, 0, s.slot, &compare);
     assert_int_equal(c->hand.error, 0);
-    purge.u.purge.floor = version_hlc_from_ms(1);
+    purge.u.purge.floor.hlc = version_hlc_from_ms(1);
     for (uint32_t slot = 0; slot < 2; slot++)
         for (enum wire_purge_step step = PURGE_OPEN; step <= PURGE_FREEZE; step++) {
             purge.u.purge.step = step;

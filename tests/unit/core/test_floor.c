@@ -154,7 +154,7 @@ static void a_closed_floor_stands_for_a_tombstone(void **state)
 
 static size_t scan(struct round *r)
 {
-    struct wire_request req = {.op = OP_SCAN, .level = LEVEL_QUORUM};
+    struct wire_request req = {.op = OP_SCAN, .key.bucket = BUCKET_DEFAULT, .level = LEVEL_QUORUM};
 
     req.u.scan.partition = r->p;
     req.u.scan.n_partitions = r->c->options.n_partitions;
@@ -199,10 +199,10 @@ static void a_floor_is_open_once_that_is_on_disk(void **state)
     node = round_node(&r, 1);
     r.c->hung[node] = true;
     msg.u.purge.step = PURGE_OPEN;
-    msg.u.purge.floor = round_hlc(&r, AGE_MS);
+    msg.u.purge.floor.hlc = round_hlc(&r, AGE_MS);
     cluster_ask(r.c, r.p, 1, &msg);
     assert_int_equal(r.c->hand.type, 0);
-    assert_true(round_opened(&r, 1) == msg.u.purge.floor); /* it refuses already */
+    assert_true(round_opened(&r, 1) == msg.u.purge.floor.hlc); /* it refuses already */
     cluster_sync(r.c, node);
     assert_int_equal(r.c->hand.type, PEER_PURGE_REPLY);
     assert_int_equal(r.c->hand.error, 0);
@@ -374,7 +374,7 @@ static void leaves_lie_in_the_partition(void **state)
     assert_int_equal(round_ask(&r, 1, PURGE_LIST, round_hlc(&r, AGE_MS)), 0);
     assert_int_equal(r.c->hand.u.purge_reply.n_digests, n_leaves);
     msg.u.purge.step = PURGE_LIST;
-    msg.u.purge.floor = round_hlc(&r, AGE_MS);
+    msg.u.purge.floor.hlc = round_hlc(&r, AGE_MS);
     msg.u.purge.leaves = leaves;
     msg.u.purge.n_leaves = 2;
     cluster_ask(r.c, r.p, 1, &msg);

@@ -29,27 +29,27 @@ static void facts_are_named_by_partition(void **state)
 
 static void facts_are_read_as_they_were_written(void **state)
 {
-    struct floor_fact fact = {.partition = 3, .incarnation = 9, .opened = 1, .closed = 2};
+    struct floor_fact fact = {.partition = 3, .incarnation = 9, .opened.hlc = 1, .closed.hlc = 2};
     char name[STORE_META_NAME_MAX + 1];
-    uint8_t bytes[FLOOR_FACT_BYTES];
+    uint8_t bytes[FLOOR_FACT_BYTES_MAX];
     struct cluster *c = cluster_new(NULL);
     struct store *s = c->stores[0];
 
     assert_int_equal(floor_fact_read(s, 0, &fact), 0);
-    assert_true(fact.opened == 1 && fact.closed == 2);
+    assert_true(fact.opened.hlc == 1 && fact.closed.hlc == 2);
     floor_fact_pack(&(struct floor_fact){.incarnation = 9,
-                                         .opened = 0x0102030405060708u,
-                                         .closed = 0xfffefdfcfbfaf9f8u,
+                                         .opened.hlc = 0x0102030405060708u,
+                                         .closed.hlc = 0xfffefdfcfbfaf9f8u,
                                          .sealed_for = 0x1112131415161718u},
                     bytes);
     assert_memory_equal(bytes,
                         "\0\0\0\0\0\0\0\11\1\2\3\4\5\6\7\10"
                         "\377\376\375\374\373\372\371\370\21\22\23\24\25\26\27\30",
                         32);
-    put_fact(s, floor_fact_name(3, name), slice_of(bytes, sizeof(bytes)));
+    put_fact(s, floor_fact_name(3, name), slice_of(bytes, FLOOR_FACT_BYTES));
     fact = (struct floor_fact){.partition = 3, .incarnation = 9};
     assert_int_equal(floor_fact_read(s, 0, &fact), 1);
-    assert_true(fact.opened == 0x0102030405060708u && fact.closed == 0xfffefdfcfbfaf9f8u);
+    assert_true(fact.opened.hlc == 0x0102030405060708u && fact.closed.hlc == 0xfffefdfcfbfaf9f8u);
     assert_true(fact.sealed_for == 0x1112131415161718u);
     fact.incarnation = 8; /* what was promised for another residence is nothing */
     assert_int_equal(floor_fact_read(s, 0, &fact), 0);
@@ -61,14 +61,14 @@ static void a_fact_of_another_length_is_corrupt(void **state)
     struct cluster *c = cluster_new(NULL);
     struct floor_facts facts;
     char name[STORE_META_NAME_MAX + 1];
-    uint8_t bytes[FLOOR_FACT_BYTES + 1] = {0};
+    uint8_t bytes[FLOOR_FACT_BYTES_MAX + 1] = {0};
     struct ring_entry entry;
     struct floor_fact fact = {.partition = 3};
 
     ring_lookup(c->ring, 3, &entry);
     fact.incarnation = entry.slots[ring_entry_slot(&entry, 0)].incarnation;
-    for (size_t len = 0; len <= FLOOR_FACT_BYTES + 1; len++) {
-        bool right = len == FLOOR_FACT_BYTES;
+    for (size_t len = 0; len <= FLOOR_FACT_BYTES_MAX + 1; len++) {
+        bool right = len == 32 || len == 48;
 
         floor_fact_pack(&(struct floor_fact){.incarnation = fact.incarnation}, bytes);
         put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, len));
@@ -86,7 +86,7 @@ static void facts_of_own_slots_are_read(void **state)
     struct cluster *c = cluster_new(NULL);
     struct floor_facts facts;
     char name[STORE_META_NAME_MAX + 1];
-    uint8_t bytes[FLOOR_FACT_BYTES];
+    uint8_t bytes[FLOOR_FACT_BYTES_MAX];
     uint32_t n_first;
 
     for (uint32_t p = 0; p < 64; p++) {
@@ -95,16 +95,16 @@ static void facts_of_own_slots_are_read(void **state)
         ring_lookup(c->ring, p, &entry);
         floor_fact_pack(
             &(struct floor_fact){.incarnation = entry.slots[ring_entry_slot(&entry, 0)].incarnation,
-                                 .opened = p + 1,
-                                 .closed = p},
+                                 .opened.hlc = p + 1,
+                                 .closed.hlc = p},
             bytes);
-        put_fact(c->stores[0], floor_fact_name(p, name), slice_of(bytes, sizeof(bytes)));
+        put_fact(c->stores[0], floor_fact_name(p, name), slice_of(bytes, FLOOR_FACT_BYTES));
     }
     assert_int_equal(floor_facts_read(c->stores[0], 0, c->ring, NULL, 0, 0, 1, &facts), 0);
     assert_int_equal(facts.n, 64);
     for (uint32_t p = 0; p < 64; p++)
-        assert_true(facts.list[p].partition == p && facts.list[p].opened == p + 1 &&
-                    facts.list[p].closed == p);
+        assert_true(facts.list[p].partition == p && facts.list[p].opened.hlc == p + 1 &&
+                    facts.list[p].closed.hlc == p);
     floor_facts_free(&facts);
     assert_int_equal(floor_facts_read(c->stores[0], 0, c->ring, NULL, 0, 0, 3, &facts), 0);
     n_first = (uint32_t)facts.n;
@@ -121,7 +121,7 @@ static void facts_of_own_slots_are_read(void **state)
     assert_int_equal(facts.n, 63); /* there is one of an earlier stay */
     floor_facts_free(&facts);
     floor_fact_pack(&(struct floor_fact){.incarnation = 1000}, bytes);
-    put_fact(c->stores[0], floor_fact_name(5, name), slice_of(bytes, sizeof(bytes)));
+    put_fact(c->stores[0], floor_fact_name(5, name), slice_of(bytes, FLOOR_FACT_BYTES));
     assert_int_equal(floor_facts_read(c->stores[0], 0, c->ring, NULL, 0, 0, 1, &facts), 0);
     assert_int_equal(facts.n, 64);
     assert_int_equal(facts.list[5].incarnation, 1000);

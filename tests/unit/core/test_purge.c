@@ -388,7 +388,7 @@ static void a_floor_goes_by_the_driver_s_own_clock(void **state)
     cluster_step(r.c, 0, &e);
     round_make(&r);
     assert_int_equal(round_n_closed(&r), 1);
-    assert_true(floor_of(r.c->workers[0], r.p)->opened <= version_hlc_from_ms(r.c->wall_ms));
+    assert_true(floor_of(r.c->workers[0], r.p)->opened.hlc <= version_hlc_from_ms(r.c->wall_ms));
     round_deinit(&r);
 }
 

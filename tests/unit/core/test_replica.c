@@ -593,7 +593,8 @@ static size_t keys_of_partition(struct story *s, char (*keys)[16], size_t n)
 
 static void ask_scan(struct story *s, uint32_t partition, struct slice cursor)
 {
-    struct wire_request r = {.op = OP_SCAN, .id = 7, .level = LEVEL_QUORUM};
+    struct wire_request r = {
+        .op = OP_SCAN, .key.bucket = BUCKET_DEFAULT, .id = 7, .level = LEVEL_QUORUM};
     struct event e = {.type = EVENT_REQUEST, .u.request.request = &r};
 
     r.u.scan =
@@ -635,7 +636,8 @@ static void test_scan_merges_pages_up_to_where_one_breaks_off(void **state)
     char keys[5][16];
     struct wire_record ours[4], theirs[3];
     struct store_page page = {.items = ours, .n = 4};
-    struct wire_request r = {.op = OP_SCAN, .id = 7, .level = LEVEL_QUORUM};
+    struct wire_request r = {
+        .op = OP_SCAN, .key.bucket = BUCKET_DEFAULT, .id = 7, .level = LEVEL_QUORUM};
     struct event e = {.type = EVENT_REQUEST};
     struct wire_peer m;
     const struct wire_response *res;

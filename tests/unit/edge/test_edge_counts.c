@@ -19,7 +19,7 @@ static struct {
 } store_says;
 
 static int told_info(struct store *s, uint32_t queue, struct store_range range,
-                     struct store_info *ret)
+                     struct store_info *ret, struct store_buckets *buckets)
 {
     uint32_t partition = token_partition(range.first, N_PARTITIONS);
 
@@ -44,7 +44,7 @@ static int told_leaves(struct store *s, uint32_t queue, struct store_range range
     return 0;
 }
 
-static const struct store_ops told_ops = {.vnode_info = told_info, .leaves = told_leaves};
+static const struct store_ops told_ops = {.bucket_info = told_info, .leaves = told_leaves};
 
 struct rig {
     struct worker_loop workers[2];
@@ -180,9 +180,10 @@ static struct letter *next_at_control(struct rig *r)
 static uint32_t n_counted(const struct rig *r, const struct letter *letter)
 {
     struct wire_status_result told = {0};
+    struct wire_bucket_status bucket = {0};
     uint32_t n = 0;
 
-    counts_of(letter, r->ring, &told);
+    counts_of(letter, r->ring, &bucket, &told);
     for (uint32_t p = 0; told.vnode_records && p < N_PARTITIONS; p++) {
         bool counted = told.vnode_records[p] > 0;
 
@@ -268,6 +269,7 @@ static void counts_of_another_ring_are_not_taken(void **state)
     struct rig *r = rig_new();
     struct wire_ring newer = r->wire;
     struct wire_status_result told = {0};
+    struct wire_bucket_status bucket = {0};
     struct letter *letter;
     struct ring *ring;
 
@@ -277,7 +279,7 @@ static void counts_of_another_ring_are_not_taken(void **state)
     r->workers[0].ring = ring; /* published meanwhile, and not everywhere */
     letter = next_at_control(r);
     assert_int_equal(n_counted(r, letter), N_PARTITIONS / 2);
-    counts_of(letter, ring, &told);
+    counts_of(letter, ring, &bucket, &told);
     assert_null(told.vnode_records);
     letter_free(letter);
     ring_unref(ring);
