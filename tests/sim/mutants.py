@@ -10,11 +10,11 @@ a failure: the list has to follow the code.
     mutants.py SOURCE_ROOT BUILD_ROOT [NAME ...]      prints TAP
     mutants.py --texts SOURCE_ROOT                    only that: builds and runs nothing
 
-A mutant must be caught within SEEDS runs of sim, those of PURGE_MUTANTS with --purge, those
-of MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry; those of
-UNIT_MUTANTS by a unit test; those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
-register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
-within JOB_SEEDS runs of jobs.
+A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
+MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry. Those of UNIT_MUTANTS must be
+caught by a unit test, and those of EXPIRY_STORY_MUTANTS by the test that they name. Those of
+membership (GOSSIP_MUTANTS) by `gossip --check`; those of the register (REGISTER_MUTANTS) within
+REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS) within JOB_SEEDS runs of jobs.
 """
 
 import concurrent.futures
@@ -25,6 +25,8 @@ import shlex
 import subprocess
 import sys
 import tempfile
+
+from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -246,87 +248,6 @@ UNIT_MUTANTS = [
      "epoch == read->epoch + 1 && !p->is_misled &&", "epoch == read->epoch + 1 &&"),
 ]
 
-# In the order in which docs/buckets.md and core/upkeep/floor.h give the rules.
-EXPIRY_MUTANTS = [
-    # the record carries its moment
-    ("a put loses its moment on the way to a slot", "proto",
-     "return msg->u.put.state.expires_ms;", "return 0;"),
-    ("repair loses the moment", "proto",
-     "    ret->expires_ms = state->expires_ms;\n    ret->hollow = state->hollow;\n", ""),
-    ("a put without a time keeps that of an earlier one", "server/core",
-     "    op->ttl_ms = 0;\n    if (req->op == OP_PUT)\n",
-     "    op->ttl_ms *= req->op == OP_PUT;\n"
-     "    if (req->op == OP_PUT && (wire_life_is_set(&req->u.life) || !op->ttl_ms))\n"),
-    ("the time to live of a bucket is ignored", "server/core",
-     "return at < 0 ? 0 : ring->wire.definitions[at].ttl_ms;", "return 0;"),
-    # only the coordinator judges
-    ("a slot says absent by its own clock", "server/core",
-     "    if (state->kind == STATE_NONE) {\n        reply->u.get_reply.found",
-     "    if (state->kind == STATE_NONE || (state->expires_ms && state->expires_ms < w->wall_ms))"
-     " {\n        reply->u.get_reply.found"),
-    ("an expired record is not written back", "server/core",
-     "    else if (view.agree)\n",
-     "    else if (view.agree || (state->expires_ms && state->expires_ms < w->wall_ms))\n"),
-    ("a get shows an expired value", "server/core",
-     "get->found = get->ttl_ms > 0;", "get->found = !state->hollow;"),
-    ("a scan shows an expired value", "server/core", "    return left_ms > 0;", "    return true;"),
-    ("a scan shows other buckets", "server/core",
-     "newest->key.bucket != m->op->key.bucket ||", ""),
-    # by which clock
-    ("expiry goes by a clock that is ahead", "server/core",
-     "*ret_ms = now_ms + (uint64_t)c->agreed_ms;", "*ret_ms = c->wall_ms + c->behind_ms;"),
-    ("expiry is not corrected by the lag of the clock", "server/core",
-     "c->agreed_ms = c->judged_ms + (int64_t)c->behind_ms;", "c->agreed_ms = c->judged_ms;"),
-    ("a clock that was never right judges", "server/core",
-     "c->trust == CLOCK_UNWATCHED || (alone && clock_is_trusted(c))", "true"),
-    ("a node that is alone confirms its own clock", "server/core",
-     "if (right && witnesses != CLOCK_BY_NOBODY) {", "if (right) {"),
-    # the floor alone says what is forgotten
-    ("a purge forgets by the floor's clock, whatever the moment", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
-     "if ((state->version.hlc <= what->closed.hlc && (state->deleted || state->expires_ms)) ||"),
-    ("a purge forgets by the moment, whatever the version", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
-     "if (purge_floor_forgets(what->closed, state) ||\n"
-     "        (state->expires_ms && state->expires_ms <= what->closed.expiry_ms) ||"),
-    ("a purge removes only deletions", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
-     "if ((state->deleted && purge_floor_forgets(what->closed, state)) ||"),
-    # the moment of a floor needs a steady clock
-    ("the moment of a floor rises as early as its clock", "server/core",
-     "clock_is_steady(&w->clock, w->now_ms, w->purge->trust_ms);", "true;"),
-    ("a jump of the clock does not end its trust", "server/core",
-     "return clock_ran_for(c, now_ms, ms) &&", "return clock_is_trusted(c) &&"),
-    ("a clock that nobody confirms is steady", "server/core",
-     "(c->is_by_most && now_ms - c->by_most_ms >= ms)", "true"),
-    # closing needs all slots, opening does not
-    ("a floor is closed while a slot is away", "server/core",
-     "if (r->error || r->opens_only || !purge_round_holds(w, r)) {",
-     "if (r->error || !purge_round_holds(w, r)) {"),
-    ("no floor is opened while a slot is away", "server/core",
-     "if (r->opens_only && !purge_next_floor(w, r->partition).expiry_ms)", "if (r->opens_only)"),
-    ("the opened floor removes the header too", "storage",
-     "        return FATE_HOLLOW;", "        return FATE_REMOVED;"),
-    ("the opened floor leaves the value", "storage",
-     "        return FATE_HOLLOW;", "        return FATE_STAYS;"),
-    ("a hollow record is judged by the clock", "server/core",
-     "if (!get_is_gone(op, state) && !expiry_left_ms(", "if (!expiry_left_ms("),
-    ("a full slot is not sent hollow records", "server/core",
-     "(state_is_gone(&r->state) || !job->deletions)", "(r->state.deleted || !job->deletions)"),
-    ("a full store refuses hollow records", "storage",
-     "m->full && !state_is_gone(state)", "m->full && !state->deleted"),
-    ("a hollow record has another digest", "storage",
-     "    if (state->hollow)\n        memcpy(bytes + 8,", "    if (false)\n        memcpy(bytes + 8,"),
-    # rounds
-    ("expired records begin no round", "server/core",
-     "if (info->n_expiring == 0 || info->first_end_ms > expiry_ms)", "if (true)"),
-    # dropped buckets
-    ("a slot answers for a dropped bucket from what is left", "server/core",
-     "return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);",
-     "return false;"),
-    ("the records of a dropped bucket stay", "server/core",
-     "if (!f || f->purge || w->floors->n_dropped == 0)", "if (true)"),
-]
 UNIT_TESTS = ["test_coordinator", "test_replica", "test_core_values", "test_purge", "test_floor",
               "test_register", "test_register_voters", "test_fill", "test_antientropy",
               "test_coordinator_ring"]
@@ -604,9 +525,9 @@ ARGUMENTS["moves"] = ["--moves"] + ARGUMENTS["sim"]
 ARGUMENTS["expiry"] = ["--expiry"] + ARGUMENTS["sim"]
 
 
-def try_unit_tests(source, build, work, folder, old, new):
-    for test in UNIT_TESTS:
-        exe = build_mutant(source, build, work, f"unit/{test}", folder, old, new)
+def try_stories(source, build, work, tests, folder, old, new):
+    for test in tests:
+        exe = build_mutant(source, build, work, test, folder, old, new)
         if isinstance(exe, list):
             return False, exe[0]
         try:
@@ -617,7 +538,7 @@ def try_unit_tests(source, build, work, folder, old, new):
         failed = re.search(r"^\[  FAILED  \] (\w+)$", run.stdout, re.M)
         if run.returncode:
             return True, f"{test}: {failed.group(1) if failed else 'it crashes'}"
-    return False, f"survived {', '.join(UNIT_TESTS)}"
+    return False, f"survived {', '.join(tests)}"
 
 
 def try_mutant(source, build, program, folder, old, new):
@@ -625,7 +546,10 @@ def try_mutant(source, build, program, folder, old, new):
     with tempfile.TemporaryDirectory(prefix="mutant-") as work:
         made = "sim/sim" if program in ("purge", "moves", "expiry") else f"sim/{program}"
         if program == "unit":
-            return try_unit_tests(source, build, work, folder, old, new)
+            tests = [f"unit/{test}" for test in UNIT_TESTS]
+            return try_stories(source, build, work, tests, folder, old, new)
+        if program in EXPIRY_STORY_MUTANTS:
+            return try_stories(source, build, work, [program], folder, old, new)
         exe = build_mutant(source, build, work, made, folder, old, new)
         if isinstance(exe, list):
             return False, exe[0]
@@ -647,6 +571,7 @@ def check_texts(source):
     """Whether each mutant's text occurs once, and each name."""
     every = MUTANTS + PURGE_MUTANTS + UNIT_MUTANTS + GOSSIP_MUTANTS + REGISTER_MUTANTS
     every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS
+    every += [m for mutants in EXPIRY_STORY_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
     failed = 0
@@ -667,6 +592,7 @@ def main():
     every = [("sim",) + m for m in MUTANTS] + [("purge",) + m for m in PURGE_MUTANTS]
     every += [("moves",) + m for m in MOVE_MUTANTS] + [("expiry",) + m for m in EXPIRY_MUTANTS]
     every += [("unit",) + m for m in UNIT_MUTANTS]
+    every += [(test,) + m for test, mutants in EXPIRY_STORY_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]
     every += [("registers",) + m for m in REGISTER_MUTANTS]
     every += [("jobs",) + m for m in JOB_MUTANTS]
