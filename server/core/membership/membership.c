@@ -111,6 +111,7 @@ static void recv_link_down(struct membership *m, uint32_t handle, struct members
 
 static void expect(struct membership *m, const struct wire_member *members, size_t n)
 {
+    m->clock.knows_members = true;
     for (size_t i = 0; i < n; i++)
         table_intern(m, &members[i].id);
 }

@@ -147,5 +147,5 @@ void clock_judge(struct membership *m)
     else if (m->clock.verdict != CLOCK_IS_OFF && n_there == 0 &&
              (n_others == 0 || m->now_ms - m->clock.stepped_ms >= MEMBERSHIP_CLOCK_ALONE_MS))
         decide(m, true, m->clock.verdict == CLOCK_IS_RIGHT ? m->clock.behind_ms : 0,
-               n_others == 0 ? CLOCK_BY_MOST : CLOCK_BY_NOBODY);
+               n_others == 0 && m->clock.knows_members ? CLOCK_BY_MOST : CLOCK_BY_NOBODY);
 }

@@ -93,6 +93,7 @@ struct membership {
         int64_t offset_ms;   /* wall clock less monotonic clock */
         int64_t told_ms;     /* offset_ms as last announced */
         uint64_t stepped_ms; /* when the wall clock last jumped; at first, the start */
+        bool knows_members;  /* before, to know of no other member does not mean to be alone */
         bool changed;        /* to be announced */
     } clock;
     struct {

@@ -127,7 +127,7 @@ bool clock_expiry_ms(const struct clock *c, uint64_t now_ms, bool alone, uint64_
 {
     if (c->is_agreed)
         *ret_ms = now_ms + (uint64_t)c->agreed_ms;
-    else if (c->trust == CLOCK_UNWATCHED || (alone && clock_is_trusted(c)))
+    else if (c->trust == CLOCK_UNWATCHED || (alone && clock_ran_for(c, now_ms, CLOCK_ALONE_MS)))
         *ret_ms = c->wall_ms;
     else
         return false;

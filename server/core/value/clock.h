@@ -61,6 +61,9 @@
  * CLOCK_STALL_MS. With the default time-out both are equal; the other parts are for other nodes. */
 #define CLOCK_STALL_PARTS 5u
 
+/* Time after a start or a step in which other nodes can object to our wall clock. */
+#define CLOCK_ALONE_MS 2000u
+
 /* Who has confirmed a verdict that the wall clock is right. */
 enum clock_witnesses {
     CLOCK_BY_NOBODY = 0, /* no other member is there, or a single one whose clock is ahead */
@@ -116,7 +119,7 @@ void clock_judged(struct clock *c, bool right, int64_t offset_ms, uint64_t behin
 /* Says who has confirmed the verdict that clock_judged has just delivered. */
 void clock_witnessed(struct clock *c, uint64_t now_ms, enum clock_witnesses witnesses);
 /* Sets *ret_ms to the time by which records expire. False: there is none. alone: the request needs
- * no second slot, so a trusted clock without witnesses will do. */
+ * no second slot, so a clock without witnesses will do, once it has run for CLOCK_ALONE_MS. */
 bool clock_expiry_ms(const struct clock *c, uint64_t now_ms, bool alone, uint64_t *ret_ms);
 /* True if the steady rule has held for the last `ms` milliseconds. */
 bool clock_is_steady(const struct clock *c, uint64_t now_ms, uint64_t ms);
