@@ -114,13 +114,14 @@ static uint64_t agreed_behind(const struct membership *m, uint32_t n_said)
     return n_said / 2 < SAID_MAX ? most_ms[n_said / 2] : 0;
 }
 
-/* Judges by the readings of n_said of the n_there members that are there, among n_others. One
- * reading that is ahead does not show which of the two clocks is wrong, so it confirms nothing. */
-static void decide_by_readings(struct membership *m, bool right, uint32_t n_said, uint32_t n_there,
+/* Judges by n_said readings. Of the n_others other members, n_for are there and have not found our
+ * clock ahead. A single reading that is ahead of ours does not show which of the two clocks is
+ * wrong, so it confirms nothing. */
+static void decide_by_readings(struct membership *m, bool right, uint32_t n_said, uint32_t n_for,
                                uint32_t n_others)
 {
     uint64_t behind_ms = agreed_behind(m, n_said);
-    enum clock_witnesses witnesses = 2 * n_there >= n_others ? CLOCK_BY_MOST : CLOCK_BY_SOME;
+    enum clock_witnesses witnesses = 2 * n_for >= n_others ? CLOCK_BY_MOST : CLOCK_BY_SOME;
 
     decide(m, right, behind_ms,
            right && (n_said > 1 || behind_ms == 0) ? witnesses : CLOCK_BY_NOBODY);
@@ -143,7 +144,7 @@ void clock_judge(struct membership *m)
         n_behind += is_fresh(m, n) && n->clock_behind;
     }
     if (n_said > 0 && n_said >= (n_there < MEMBERSHIP_CLOCK_SAID ? n_there : MEMBERSHIP_CLOCK_SAID))
-        decide_by_readings(m, n_behind * 2 <= n_said, n_said, n_there, n_others);
+        decide_by_readings(m, n_behind * 2 <= n_said, n_said, n_there - n_behind, n_others);
     else if (m->clock.verdict != CLOCK_IS_OFF && n_there == 0 &&
              (n_others == 0 || m->now_ms - m->clock.stepped_ms >= MEMBERSHIP_CLOCK_ALONE_MS))
         decide(m, true, m->clock.verdict == CLOCK_IS_RIGHT ? m->clock.behind_ms : 0,

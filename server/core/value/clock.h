@@ -68,7 +68,7 @@
 enum clock_witnesses {
     CLOCK_BY_NOBODY = 0, /* no other member is there, or a single one whose clock is ahead */
     CLOCK_BY_SOME,
-    CLOCK_BY_MOST /* a majority of the members is there; or the node is the only member */
+    CLOCK_BY_MOST /* a majority of the members, this one included, is there and does not object */
 };
 
 struct clock {
