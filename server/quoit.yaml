@@ -75,8 +75,8 @@ data: /var/lib/quoit
 # memory, and may be raised at any start.
 #map-size: 64GiB
 
-# Least time for which a deleted or expired record stays on disk (on a full node only seconds). It is
-# then removed once all replicas agree. Use the same value on all nodes.
+# Least time for which a deleted or expired record stays on disk (on a full node only seconds). It
+# is then removed once all replicas agree. Use the same value on all nodes.
 #purge-age: 10m
 
 # Time for which this node's clock must run without a jump, and agree with the other nodes, before

@@ -14,12 +14,11 @@
  *
  * A node with such a later ring adopts the recovered one only if no number goes backward
  * (ring_next.c). So next_incarnation, the fence versions, the job number and the next bucket id all
- * jump ahead. The
- * incarnations of slots do not: a node that knows of a later holder refuses the ring and keeps its
- * data. In that case recovery ran on the wrong node. It must be repeated on a node that has the
- * later ring, until the other nodes follow. Each repetition makes the numbers jump again, and past
- * those of the last ring that this node refused; otherwise the two sides would be too close to be
- * told apart.
+ * jump ahead. The incarnations of slots do not: a node that knows of a later holder refuses the
+ * ring and keeps its data. In that case recovery ran on the wrong node. It must be repeated on a
+ * node that has the later ring, until the other nodes follow. Each repetition makes the numbers
+ * jump again, and past those of the last ring that this node refused; otherwise the two sides would
+ * be too close to be told apart.
  *
  * The cluster should not stay at one voter. The recovered ring therefore has a job, which ends when
  * the wanted voters vote (rebalancer_drive.c). A job that was already under way serves the same

@@ -4,12 +4,12 @@
  * which one of these pages breaks off, all records of the W slots are known. The reply holds the
  * newest version of each key up to there, and its cursor stands after the last key examined.
  *
- * Tombstones, expired records and the records of other buckets are left out, after the merge.
- * A live record that is absent from another slot's page, and not above
- * that slot's closed purge floor, is a contradiction, handled as in a get. The merged page has the
- * same limits as a slot's page (bytes, records), so it fits a frame whatever the replicas send. A
- * scan writes nothing back: it is for export and comparison, and each key by itself is as fresh as
- * a quorum get that started with the page.
+ * Tombstones, expired records and the records of other buckets are left out, after the merge. A
+ * live record that is absent from another slot's page, and not above that slot's closed purge
+ * floor, is a contradiction, handled as in a get. The merged page has the same limits as a slot's
+ * page (bytes, records), so it fits a frame whatever the replicas send. A scan writes nothing back:
+ * it is for export and comparison, and each key by itself is as fresh as a quorum get that started
+ * with the page.
  */
 #include "server/core/request/expiry.h"
 #include "server/core/value/records.h"

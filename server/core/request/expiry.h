@@ -2,8 +2,8 @@
  * server/core.
  *
  * Only the coordinator judges, after it has merged the slots' records and written the newest one
- * back. A slot always answers with its record, expired or not: if it said "absent" by its own clock,
- * an older value without a moment would win, from a slot that had missed the newer write.
+ * back. A slot always answers with its record, expired or not. If it said "absent" by its own
+ * clock, an older value without a moment would win, from a slot that had missed the newer write.
  */
 #ifndef QUOIT_CORE_EXPIRY_H
 #define QUOIT_CORE_EXPIRY_H

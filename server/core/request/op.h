@@ -87,8 +87,7 @@ struct scan_answer {
     struct blob *blob; /* holds records and their bytes */
     const struct wire_record *records;
     size_t n;
-    struct purge_floor
-        floor; /* closed purge floor: keys absent from the page are deleted up to it */
+    struct purge_floor floor; /* closed: absent keys are deleted or expired up to it */
     bool more;
 };
 

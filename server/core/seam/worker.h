@@ -28,8 +28,8 @@ struct worker;
 #define WORKER_COMPARE_MS 45000u
 /* Minimum age of a tombstone before it is purged: longer than any write is under way (purge.h). */
 #define WORKER_PURGE_AGE_MS 600000u
-/* Time for which a clock must have been steady before it destroys expired values (clock.h): long
- * enough for time synchronisation or an operator to correct it after a start. */
+/* Trust time: a clock must have been steady this long before it destroys expired values (clock.h).
+ * Within it, time synchronisation or an operator can correct the clock after a start. */
 #define WORKER_CLOCK_TRUST_MS 3600000u
 
 struct worker_config {

@@ -5,9 +5,9 @@
  * A fact holds both floors. The facts of one slot reach the disk in the order in which they were
  * made, so each is at least as high as all before it.
  *
- * After a start, tombstones up to each closed floor are purged again: the purge may not have
- * finished, and replaying the log may have brought some back. Zones without tombstones cost
- * nothing.
+ * After a start, what each floor forgets is purged again, and so are dropped buckets: the purge may
+ * not have finished, and replaying the log may have brought records back. Zones without such
+ * records cost nothing.
  *
  * A ring with another number of partitions starts from the stored facts. No such ring is made yet;
  * code that splits partitions must write the facts of the new partitions first.

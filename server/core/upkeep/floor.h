@@ -115,15 +115,15 @@ bool floor_freeze(struct worker *w, uint32_t partition);
  * nothing if `floor` is above the opened floor. */
 void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor);
 
-/* Schedules a purge after a fill: the slot may hold tombstones from before it took over its closed
- * floor, which is durable. */
+/* Schedules a purge after a fill: the slot may hold records that the floors which it took over
+ * forget, or records of dropped buckets. The floors are durable. */
 void floor_purge(struct worker *w, uint32_t partition);
 
 /* Schedules the removal of dropped buckets' records, if the ring has such buckets. It costs next to
  * nothing where there is no such record. */
 void floor_purge_dropped(struct worker *w, uint32_t partition);
 
-/* The partition's tombstones up to a closed floor are still to be removed. */
+/* True if records that the partition's floors forget are still to be removed or hollowed. */
 bool floor_is_purging(const struct worker *w, uint32_t partition);
 
 /* Call when a merge has finished: the closing of a floor may have waited for it. */

@@ -1,17 +1,18 @@
-/* purge: rounds in which the slots of a partition agree to remove tombstones.
+/* purge: rounds in which the slots of a partition agree to remove tombstones and expired
+ * records.
  *
  * A tombstone may go when no older value of its key can come back: every slot of the partition
  * holds it (or something newer), and refuses everything older from then on. A round makes sure of
  * both. Any one owner could drive it; the node of the primary slot does.
  *
- *   INFO     count tombstones: are they worth a round?
+ *   INFO     count tombstones and expired records: are they worth a round?
  *   OPEN     every slot refuses pushed records at or below the floor, which is now minus an age
  *   LIST     every slot sends the digests of its leaves
  *   DETAIL   leaves that differ are listed again without the records above the floor, which may go
  *            on changing
  *   FREEZE   every slot drops its own requests, and says whether a record at or below the floor has
  *            entered since its list
- *   CLOSE    all equal, all frozen, nothing entered: tombstones up to the floor may go
+ *   CLOSE    all equal, all frozen, nothing entered: what the floor forgets may go
  *
  * A round is bound to the slots, incarnations and fence version with which it began. It is
  * abandoned if a ring changes the partition's entry, or a slot is down or does not reply. That
@@ -23,11 +24,11 @@
  * again for the leaves that differed. An agreement on a leaf holds as long as nothing at or below
  * the floor enters, whatever is written above it.
  *
- * The age only keeps floors out of the way of writes in flight. Safety depends neither on it nor on
- * any clock being right. So the age is much shorter where a node has no space for puts: a small
- * record's tombstone is nearly as large as the record, and a user who deletes to make space wants
- * that space soon. A write in flight for longer than the age is refused by the floor and stamped
- * anew.
+ * The age only keeps floors out of the way of writes in flight. For tombstones, safety depends
+ * neither on it nor on any clock being right. So the age is much shorter where a node has no space
+ * for puts: a small record's tombstone is nearly as large as the record, and a user who deletes to
+ * make space wants that space soon. A write in flight for longer than the age is refused by the
+ * floor and stamped anew.
  *
  * Expired records go in the same rounds, by the floor's moment. That moment destroys values, so it
  * does depend on a clock: the driver sets it, to the floor's own time, only if its clock is steady
@@ -48,7 +49,8 @@
 #include "server/core/seam/core.h"
 
 /* A round reads the whole zone to find its tombstones. So it waits until one record in PURGE_SHARE
- * is a tombstone, or for PURGE_PERIODS_MAX turns: a day by default. */
+ * is a tombstone, or for PURGE_PERIODS_MAX turns: a day by default, six hours where records
+ * expire. The same holds for expired records. */
 #define PURGE_SHARE STORE_PURGE_SHARE
 #define PURGE_PERIODS_MAX 144u
 /* Turns per age of a partition with expiring records. They expire without any write, so only a turn
@@ -153,7 +155,7 @@ void purge_go_on(struct worker *w, struct effects *out);
 
 /* Changes the stage. Asserts that the table in purge.c allows the move. */
 void purge_round_move(struct purge_round *r, enum purge_stage to);
-/* Begins the step OPEN. The caller has set `drives`, `entry` and `partition`. */
+/* Begins the step OPEN. The caller has set `drives`, `opens_only`, `entry` and `partition`. */
 void purge_round_open(struct worker *w, struct purge_round *r);
 void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *out);
 void purge_round_end(struct worker *w, struct purge_round *r, bool closed);

@@ -1,12 +1,13 @@
 /* purge_turns: which partition has its purge round next, and when. See purge.h.
  *
- * Each partition has one turn per age. At its turn the driver counts its tombstones and expired
- * records, and begins a round if they are worth it. The other nodes check whether their last purge left tombstones
- * behind. Turns are spread at random over the age, so they rarely need pacing. Turns that come late
- * or together wait for one of the PURGE_ROUNDS entries, and for a pause after each other.
+ * Each partition has one turn per age, or PURGE_EXPIRING_TURNS if it has records with a moment. At
+ * its turn the driver counts its tombstones and expired records, and begins a round if they are
+ * worth it. The other nodes check whether their last purge left such records behind. Turns are
+ * spread at random over the age, so they rarely need pacing. Turns that come late or together wait
+ * for one of the PURGE_ROUNDS entries, and for a pause after each other.
  *
  * When a node is full, all its partitions have their turn at once, and again every few seconds,
- * until none has tombstones that are worth a round.
+ * until none has tombstones or expired records that are worth a round.
  */
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -17,7 +18,8 @@
 /* ---- the next ------------------------------------------------------------------------------ */
 
 /* True if we drive the partition's rounds, our clock is not off, and no slot is being filled or
- * moved. The driver is the first slot that is up, from the primary on. */
+ * moved. The driver is the first slot that is up, from the primary on. While a slot is away, a
+ * round can only open, and is made only if its floor has a moment. */
 static bool may_begin(const struct worker *w, struct purge_round *r)
 {
     const struct ring_entry *entry = &r->entry;

@@ -16,8 +16,8 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
 #define BUCKETS_TO_CHANGE 1
 
 /* Compares the ring with an order other than LIST. 0: the ring is as ordered. BUCKETS_TO_CHANGE:
- * buckets_change will make it so. -ERR_UNKNOWN_BUCKET, -ERR_LEVEL_LOW, or -ERR_REFUSED with a static
- * sentence in *ret_why. */
+ * buckets_change will make it so. -ERR_UNKNOWN_BUCKET, -ERR_LEVEL_LOW, or -ERR_REFUSED with a
+ * static sentence in *ret_why. */
 int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
                   const char **ret_why);
 /* Carries out an order that was judged BUCKETS_TO_CHANGE, with arrays in the arena; the name is

@@ -30,7 +30,7 @@
  *           last verdict in which other nodes found our wall clock right, lag included. So it goes
  *           on evenly while the wall clock is wrong. Without such a verdict there is no such time.
  *   steady  Values are destroyed only by a wall clock that has run without a step, and has been
- *           right by a majority of the members, for a long time since the start (purge.h).
+ *           right by a majority of the members, for the trust time since the start (purge.h).
  *
  * Going back in time loses no write. A stamp may be lower than a stored record of the same key, as
  * can happen on any node whose clock is behind. The replicas report that, and the write is stamped

@@ -7,9 +7,9 @@
  * it.
  *
  * These may change: members, addresses, voters, primaries, slot states, steps, n_slots, n_replicas
- * and buckets (buckets.h). Partitions may be split; each part is then compared with the partition that it came
- * from. A new incarnation need not be at or above the held ring's next_incarnation: a number may be
- * assigned in one ring and appear in a slot only in a later one.
+ * and buckets (buckets.h). Partitions may be split; each part is then compared with the partition
+ * that it came from. A new incarnation need not be at or above the held ring's next_incarnation: a
+ * number may be assigned in one ring and appear in a slot only in a later one.
  *
  * A slot must not return to a former holder: that node lacks the writes made since, and the later
  * holder would delete its copy. Such a ring results from a recovery (register_recover.c) on a node

@@ -36,7 +36,8 @@ void counts_ask(struct worker_loop *wl, struct letter *letter);
 void counts_take(struct worker_loop *wl, struct letter *letter);
 
 /* Control: points the vnode_* arrays of *ret (n_partitions numbers each) into the letter, and sets
- * n_counted and the counts of `buckets`, one for each of the ring's. Leaves all that unset if the letter has no counts for this ring. */
+ * n_counted and the counts of `buckets`, one for each of the ring's. Leaves all that unset if the
+ * letter has no counts for this ring. */
 void counts_of(const struct letter *letter, const struct ring *ring,
                struct wire_bucket_status *buckets, struct wire_status_result *ret);
 

@@ -12,7 +12,8 @@ struct worker_loop;
  * far below this, and the status of a large ring costs control a millisecond. */
 #define QUESTIONS_MAX 64u
 
-/* Whether control answers the operation: by op_table.h, and OP_RING while the worker has none. */
+/* Whether control answers the request: by op_table.h, OP_RING while the worker has no ring, and a
+ * put that the cluster's level does not allow. */
 bool question_is(const struct worker_loop *wl, const struct wire_request *req);
 /* Forwards a client's request to control; body is the packed request. */
 void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_request *req,
