@@ -4,6 +4,7 @@
  * and each of those steps has a list of its own.
  */
 #include "tests/unit/core/cluster.h"
+#include "server/core/value/buckets.h"
 #include "server/core/value/floor_facts.h"
 
 #include <stdio.h>
@@ -61,12 +62,15 @@ static void reply(struct cluster *c, const struct wire_response *res)
         a->found = res->u.get.found;
         a->version = res->u.get.version;
         a->replicas = res->u.get.replicas;
+        a->expires_ms = res->u.get.expires_ms;
+        a->ttl_ms = res->u.get.ttl_ms;
         assert_true(res->u.get.value.len < sizeof(a->value));
         if (res->u.get.value.len)
             memcpy(a->value, res->u.get.value.data, res->u.get.value.len);
     } else if (res->type == RESULT_WRITE) {
         a->version = res->u.write.version;
         a->replicas = res->u.write.replicas;
+        a->expires_ms = res->u.write.expires_ms;
     } else if (res->type == RESULT_SCAN) {
         a->n_records = res->u.scan.n_records;
     }
@@ -396,6 +400,31 @@ void cluster_make_ring(struct cluster *c, uint64_t epoch)
     cluster_set_ring(c, &wire);
 }
 
+void cluster_set_level(struct cluster *c, uint32_t level)
+{
+    struct wire_ring wire = *ring_wire(c->ring);
+
+    wire.epoch++;
+    wire.level = level;
+    cluster_set_ring(c, &wire);
+}
+
+uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
+                              uint64_t ttl_ms)
+{
+    struct wire_bucket_request request = {order, {.name = slice_str(name), .ttl_ms = ttl_ms}};
+    struct wire_ring wire = *ring_wire(c->ring);
+    const char *why;
+    uint32_t id;
+
+    arena_reset(&c->ring_arena, WIRE_ARENA_BUDGET_RING);
+    assert_int_equal(buckets_judge(&wire, &request, &why), BUCKETS_TO_CHANGE);
+    assert_int_equal(buckets_change(&wire, &request, &c->ring_arena, &id), 0);
+    wire.epoch++;
+    cluster_set_ring(c, &wire);
+    return id;
+}
+
 static void *copy_of(const void *from, size_t bytes)
 {
     void *copy = malloc(bytes);
@@ -485,6 +514,14 @@ void cluster_judge_clock(struct cluster *c, uint32_t node, bool right)
     cluster_step(c, node, &e);
 }
 
+void cluster_confirm_clock(struct cluster *c, uint32_t node, enum clock_witnesses witnesses)
+{
+    struct event e = {.type = EVENT_CLOCK, .u.clock = {.right = true, .witnesses = witnesses}};
+
+    e.u.clock.offset_ms = (int64_t)(c->wall_ms - c->now_ms);
+    cluster_step(c, node, &e);
+}
+
 static void start_worker(struct cluster *c, uint32_t node)
 {
     struct worker_config config = {.node = node,
@@ -494,6 +531,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .compare_ms = CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
                                    .purge_age_ms = c->options.purge_age_ms,
+                                   .clock_trust_ms = c->options.clock_trust_ms,
                                    .name = slice_str("n"),
                                    .software = slice_str("quoitd test")};
 
@@ -588,22 +626,28 @@ struct key cluster_key_in(struct cluster *c, uint32_t partition, uint32_t number
     }
 }
 
-void cluster_write_record(struct cluster *c, uint32_t node, struct key key, uint64_t age_ms,
-                          struct slice value, bool deleted)
+void cluster_write_state(struct cluster *c, uint32_t node, struct key key, struct state state)
 {
     struct store_op op = {.type = STORE_OP_MERGE, .token = ring_token(c->ring, &key), .key = key};
     struct store *s = c->stores[node];
     struct store_done done;
     uint64_t lsn;
 
-    op.state = (struct state){.kind = STATE_LWW,
-                              .deleted = deleted,
-                              .version = {version_hlc_from_ms(c->wall_ms - age_ms), 1},
-                              .value = deleted ? (struct slice){0} : value};
+    op.state = state;
     assert_int_equal(s->ops->submit(s, 0, &op, 1, &lsn), 0);
     store_mem_sync(s, UINT64_MAX);
     while (s->ops->reap(s, 0, &done, 1) == 1)
         ;
+}
+
+void cluster_write_record(struct cluster *c, uint32_t node, struct key key, uint64_t age_ms,
+                          struct slice value, bool deleted)
+{
+    cluster_write_state(c, node, key,
+                        (struct state){.kind = STATE_LWW,
+                                       .deleted = deleted,
+                                       .version = {version_hlc_from_ms(c->wall_ms - age_ms), 1},
+                                       .value = deleted ? (struct slice){0} : value});
 }
 
 void cluster_write_key(struct cluster *c, uint32_t node, uint32_t number, uint64_t age_ms,

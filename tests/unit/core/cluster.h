@@ -49,12 +49,13 @@ struct cluster_answer {
     struct version version;
     uint32_t replicas;
     size_t n_records;
+    uint64_t expires_ms, ttl_ms;
 };
 
 struct cluster_options {
     uint32_t n_partitions; /* 0: 64 */
     uint32_t replicas;     /* 0: 3 */
-    uint32_t purge_age_ms;
+    uint32_t purge_age_ms, clock_trust_ms;
     uint32_t load_bytes; /* as in worker_config */
 };
 
@@ -101,6 +102,11 @@ void cluster_make_ring(struct cluster *c, uint64_t epoch);
 /* The next epoch in c->ring: another state and incarnation of one slot, under another fence. */
 void cluster_change_slot(struct cluster *c, uint32_t partition, uint32_t slot,
                          enum wire_slot_state state, uint64_t incarnation, uint32_t fence);
+/* The next epoch in c->ring, at that level. */
+void cluster_set_level(struct cluster *c, uint32_t level);
+/* The next epoch in c->ring, with the order carried out. Returns the bucket's id. */
+uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
+                              uint64_t ttl_ms);
 /* Any other, as c->ring. */
 void cluster_set_ring(struct cluster *c, const struct wire_ring *wire);
 /* c->ring, with the facts of slots that are new in it. */
@@ -112,6 +118,8 @@ void cluster_tell_links(struct cluster *c, uint32_t node, bool up);
 /* The worker is freed, as by a kill; another one over the same store takes its place. */
 void cluster_restart(struct cluster *c, uint32_t node);
 void cluster_judge_clock(struct cluster *c, uint32_t node, bool right);
+/* The clock is right, say these. */
+void cluster_confirm_clock(struct cluster *c, uint32_t node, enum clock_witnesses witnesses);
 
 /* ---- time and messages ---- */
 
@@ -140,6 +148,8 @@ void cluster_await_answer(struct cluster *c);
 struct key cluster_key(uint32_t number, char text[32]);
 /* The number-th key that lies in the partition. */
 struct key cluster_key_in(struct cluster *c, uint32_t partition, uint32_t number, char text[32]);
+/* Straight into the store. */
+void cluster_write_state(struct cluster *c, uint32_t node, struct key key, struct state state);
 /* Straight into the store: age_ms ago, by the clock of the cluster. */
 void cluster_write_record(struct cluster *c, uint32_t node, struct key key, uint64_t age_ms,
                           struct slice value, bool deleted);

@@ -48,7 +48,8 @@ static void look_up(struct round *r)
 
 void round_init(struct round *r, uint32_t replicas)
 {
-    struct cluster_options options = {.replicas = replicas, .purge_age_ms = AGE_MS};
+    struct cluster_options options = {
+        .replicas = replicas, .purge_age_ms = AGE_MS, .clock_trust_ms = TRUST_MS};
 
     *r = (struct round){.c = cluster_new(&options)};
     r->c->fate = fate;
@@ -106,7 +107,9 @@ enum held round_held(struct round *r, uint32_t slot, uint32_t number)
     char text[32];
     struct state state = cluster_state(r->c, round_node(r, slot), round_key(r, number, text));
 
-    return state.kind == STATE_NONE ? NOTHING : state.deleted ? TOMBSTONE : VALUE;
+    if (state.kind == STATE_NONE)
+        return NOTHING;
+    return state.deleted ? TOMBSTONE : state.hollow ? HOLLOW : VALUE;
 }
 
 void round_assert_all(struct round *r, uint32_t number, enum held held)

@@ -10,7 +10,8 @@
 #include "tests/unit/core/cluster.h"
 
 #define N_NODES CLUSTER_NODES
-#define AGE_MS 10000u /* tombstones younger than this stay */
+#define AGE_MS 10000u   /* tombstones younger than this stay */
+#define TRUST_MS 15000u /* a clock that was steady for less sets no moment */
 #define OLD_MS 60000u
 #define ALL UINT32_MAX
 
@@ -39,6 +40,7 @@ struct round {
 enum held {
     NOTHING,
     TOMBSTONE,
+    HOLLOW,
     VALUE
 };
 

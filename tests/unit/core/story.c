@@ -1,6 +1,7 @@
 /* story: see story.h. */
 #include "tests/unit/core/story.h"
 #include "server/core/seam/id.h"
+#include "server/core/value/buckets.h"
 #include "storage/merge.h"
 #include "tests/unit/test.h"
 
@@ -24,6 +25,8 @@ static const char *value_text(const struct state *state)
 
     if (state->deleted)
         return "deleted";
+    if (state->hollow)
+        return "hollow";
     snprintf(text, sizeof text, "\"%.*s\"", (int)(state->value.len < 64 ? state->value.len : 64),
              (const char *)state->value.data);
     return text;
@@ -33,6 +36,8 @@ static void note_reply(struct story *s, const struct wire_response *r)
 {
     const struct wire_get_result *get = &r->u.get;
 
+    s->told_expires_ms = r->type == RESULT_WRITE ? r->u.write.expires_ms : get->expires_ms;
+    s->told_ttl_ms = get->ttl_ms;
     s->got = r->error.limit;
     s->needs = r->error.actual;
     snprintf(s->why, sizeof(s->why), "%.*s", (int)r->error.text.len,
@@ -76,6 +81,7 @@ static void note_send(struct story *s, const struct addr *to, const struct wire_
         note(s, "send n%u put %s %s%s", to->node, m->u.put.first_hand ? "first" : "state",
              value_text(&m->u.put.state), m->u.put.needed ? " needed" : "");
         s->last_version = m->u.put.state.version;
+        s->moment = m->u.put.state.expires_ms;
     } else if (m->type == PEER_GET) {
         note(s, "send n%u get %s", to->node, m->u.get.brief ? "brief" : "full");
     } else if (m->type == PEER_MISSED) {
@@ -103,6 +109,7 @@ static bool note_store(struct story *s, const struct store_op *op)
         return false;
     }
     s->last_version = op->state.version;
+    s->moment = op->state.expires_ms;
     note(s, op->heal ? "store heal %u" : "store put %u", s->n_stores);
     return false;
 }
@@ -132,11 +139,13 @@ static bool note_effect(struct story *s, const struct effect *e)
     case EFFECT_INFO:
         note(s, "info");
         break;
-    case EFFECT_PURGE:
+    case EFFECT_PURGE: /* of dropped buckets; it never ends */
+        assert_true(e->u.purge.what.dropped.n > 0 && e->u.purge.what.opened.hlc == 0);
+        break;
     case EFFECT_WIPE:
     case EFFECT_FILLING:
     case EFFECT_LOAD:
-        fail_msg("no story purges, or fills a slot");
+        fail_msg("no story wipes or fills a slot");
         break;
     case EFFECT_STORE:
         return note_store(s, &e->u.store);
@@ -184,22 +193,22 @@ void story_expect_(struct story *s, const char *text, const char *file, int line
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-static void make_ring(struct story *s, uint32_t n_nodes, uint32_t replicas,
-                      const char *const zones[])
+static void make_ring(struct story *s, const struct story_options *o)
 {
     static const char *names[] = {"n0", "n1", "n2", "n3", "n4"};
     struct wire_member members[5] = {0};
-    struct ring_form_input in = {.members = members, .n_members = n_nodes, .replicas = replicas};
+    struct ring_form_input in = {
+        .members = members, .n_members = o->n_nodes, .replicas = o->replicas, .level = o->level};
     struct wire_ring wire;
 
-    for (uint32_t i = 0; i < n_nodes; i++) {
+    for (uint32_t i = 0; i < o->n_nodes; i++) {
         members[i].id.b[0] = (uint8_t)(i + 1);
         members[i].name = slice_str(names[i]);
         members[i].client_address = slice_str("127.0.0.1:1");
         members[i].peer_address = slice_str("127.0.0.1:2");
         members[i].weight = 1;
-        if (zones[i])
-            members[i].zone = slice_str(zones[i]);
+        if (o->zones[i])
+            members[i].zone = slice_str(o->zones[i]);
     }
     in.cluster_id.b[0] = 7;
     arena_init(&s->arena, WIRE_ARENA_BUDGET_RING);
@@ -219,7 +228,8 @@ void story_start(struct story *s, const struct story_options *given)
     s->now_ms = 1000;
     s->wall_ms = 1700000000000;
     s->quiet_clock = true;
-    make_ring(s, o.n_nodes, o.replicas, o.zones);
+    s->bucket = BUCKET_DEFAULT;
+    make_ring(s, &o);
     config.node_id.b[0] = 1;
     config.n_workers = o.n_workers ? o.n_workers : 1;
     config.clock_bound_ms = o.clock_bound_ms;
@@ -286,6 +296,32 @@ void story_judge_clock(struct story *s, bool right, uint64_t behind_ms)
     story_step(s, &e);
 }
 
+void story_confirm_clock(struct story *s, enum clock_witnesses witnesses)
+{
+    struct event e = {.type = EVENT_CLOCK, .u.clock = {.right = true, .witnesses = witnesses}};
+
+    e.u.clock.offset_ms = (int64_t)(s->wall_ms - s->now_ms);
+    story_step(s, &e);
+}
+
+uint32_t story_order_bucket(struct story *s, enum wire_bucket_order order, const char *name,
+                            uint64_t ttl_ms)
+{
+    struct wire_bucket_request request = {order, {.name = slice_str(name), .ttl_ms = ttl_ms}};
+    struct ring *old = s->ring;
+    struct wire_ring wire = *ring_wire(old);
+    struct event e = {.type = EVENT_RING};
+    uint32_t id;
+
+    assert_int_equal(buckets_change(&wire, &request, &s->arena, &id), 0);
+    wire.epoch++;
+    assert_int_equal(ring_new(&wire, NULL, NULL, &s->ring), 0);
+    ring_unref(old);
+    e.u.ring.ring = s->ring;
+    story_step(s, &e);
+    return id;
+}
+
 static void request(struct story *s, struct wire_request *r, enum wire_op op, uint64_t id,
                     enum wire_level level)
 {
@@ -297,7 +333,9 @@ static void request(struct story *s, struct wire_request *r, enum wire_op op, ui
     r->deadline_ms = s->deadline_ms ? s->deadline_ms : 1000;
     r->hlc = s->seen;
     r->until = s->until;
+    r->ring_epoch = s->ring_epoch;
     r->key = story_key;
+    r->key.bucket = s->bucket;
     e.u.request.conn = 1;
     e.u.request.request = r;
     e.u.request.waited_ms = s->waited_ms;
@@ -306,7 +344,7 @@ static void request(struct story *s, struct wire_request *r, enum wire_op op, ui
 
 void story_put(struct story *s, uint64_t id, enum wire_level level, const char *value)
 {
-    struct wire_request r = {.value = slice_str(value)};
+    struct wire_request r = {.value = slice_str(value), .u.life = s->life};
 
     request(s, &r, OP_PUT, id, level);
 }
@@ -399,6 +437,8 @@ void story_answer_get(struct story *s, uint32_t node, int error, const struct st
         m.u.get_reply.state = *state;
         if (brief)
             m.u.get_reply.state.value = (struct slice){0};
+    } else {
+        m.u.get_reply.floor = s->floor;
     }
     answer(s, node, &m);
 }

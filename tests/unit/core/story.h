@@ -31,10 +31,16 @@ struct story {
     struct arena arena;
     struct effects effects;
     uint64_t now_ms, wall_ms;
-    uint64_t waited_ms;   /* of client requests, on this node */
-    uint64_t until;       /* of puts and deletes */
-    uint64_t seen;        /* of client requests: their hlc */
-    uint32_t deadline_ms; /* of client requests; 0: a second */
+    uint64_t waited_ms;                    /* of client requests, on this node */
+    uint64_t until;                        /* of puts and deletes */
+    uint64_t seen;                         /* of client requests: their hlc */
+    uint64_t ring_epoch;                   /* of client requests */
+    uint32_t bucket;                       /* of client requests */
+    struct wire_life life;                 /* of puts */
+    uint64_t moment;                       /* of the last put sent or stored */
+    uint64_t told_expires_ms, told_ttl_ms; /* of the last reply */
+    struct purge_floor floor;              /* said with each answer "absent" */
+    uint32_t deadline_ms;                  /* of client requests; 0: a second */
     char lines[1 << 14];
     struct story_sent sent[STORY_SENT_MAX];
     uint32_t n_sent;
@@ -55,6 +61,7 @@ struct story_options {
     uint32_t n_workers;
     uint64_t clock_bound_ms;
     uint32_t ops_max;
+    uint32_t level; /* of the cluster; default 1 */
     bool no_ring;
     bool no_links;        /* yet: story_up makes them */
     const char *zones[5]; /* of the nodes; NULL: none */
@@ -71,6 +78,11 @@ void story_down(struct story *s, uint32_t node);
 void story_seen(struct story *s, uint32_t node, enum wire_member_state state);
 void story_pass(struct story *s, uint64_t ms); /* time goes by, with a tick at the end */
 void story_judge_clock(struct story *s, bool right, uint64_t behind_ms);
+/* The clock is right, say these. */
+void story_confirm_clock(struct story *s, enum clock_witnesses witnesses);
+/* Publishes the next ring, with the order carried out. Returns the bucket's id. */
+uint32_t story_order_bucket(struct story *s, enum wire_bucket_order order, const char *name,
+                            uint64_t ttl_ms);
 
 /* A key whose partition has slot i on node i (with 3 nodes and 3 replicas), primary anywhere. */
 extern const struct key story_key;

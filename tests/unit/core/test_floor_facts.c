@@ -56,6 +56,32 @@ static void facts_are_read_as_they_were_written(void **state)
     cluster_free(c);
 }
 
+/* A cluster of level 1 has no moment, so the version before reads its facts. */
+static void only_a_moment_makes_a_fact_longer(void **state)
+{
+    struct floor_fact fact = {.incarnation = 9, .opened.hlc = 7, .closed.hlc = 6, .sealed_for = 5};
+    struct floor_fact read = {.partition = 3, .incarnation = 9};
+    char name[STORE_META_NAME_MAX + 1];
+    uint8_t shorter[FLOOR_FACT_BYTES_MAX], bytes[FLOOR_FACT_BYTES_MAX];
+    struct cluster *c = cluster_new(NULL);
+
+    assert_int_equal(floor_fact_pack(&fact, shorter), 32);
+    fact.opened.expiry_ms = 0x0403;
+    assert_int_equal(floor_fact_pack(&fact, bytes), 48);
+    fact.closed.expiry_ms = 0x0201;
+    assert_int_equal(floor_fact_pack(&fact, bytes), 48);
+    assert_memory_equal(bytes, shorter, 32);
+    assert_memory_equal(bytes + 32, "\0\0\0\0\0\0\4\3\0\0\0\0\0\0\2\1", 16);
+    put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, 48));
+    assert_int_equal(floor_fact_read(c->stores[0], 0, &read), 1);
+    assert_true(read.opened.hlc == 7 && read.closed.hlc == 6 && read.sealed_for == 5);
+    assert_true(read.opened.expiry_ms == 0x0403 && read.closed.expiry_ms == 0x0201);
+    put_fact(c->stores[0], floor_fact_name(3, name), slice_of(shorter, 32));
+    assert_int_equal(floor_fact_read(c->stores[0], 0, &read), 1);
+    assert_true(read.opened.expiry_ms == 0 && read.closed.expiry_ms == 0);
+    cluster_free(c);
+}
+
 static void a_fact_of_another_length_is_corrupt(void **state)
 {
     struct cluster *c = cluster_new(NULL);
@@ -134,6 +160,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(facts_are_named_by_partition),
         cmocka_unit_test(facts_are_read_as_they_were_written),
+        cmocka_unit_test(only_a_moment_makes_a_fact_longer),
         cmocka_unit_test(a_fact_of_another_length_is_corrupt),
         cmocka_unit_test(facts_of_own_slots_are_read),
     };

@@ -23,12 +23,14 @@ struct rig {
     uint64_t now_ms, began_ms;
     int64_t error_ms; /* of our clock */
     int64_t others_error_ms[OTHERS_MAX];
-    uint64_t delay_ms; /* of an answer */
+    bool is_away[OTHERS_MAX]; /* answers nothing */
+    uint64_t delay_ms;        /* of an answer */
     struct answer answers[ANSWERS_MAX];
     uint32_t n_answers;
     uint32_t n_judged; /* since it was cleared */
     bool right, watched;
     uint64_t behind_ms;
+    enum clock_witnesses witnesses;
     int64_t offset_ms; /* as judged */
 };
 
@@ -56,6 +58,7 @@ static void collect(struct rig *rig, const struct membership_effects *fx)
             rig->n_judged++;
             rig->right = e->clock.right;
             rig->behind_ms = e->clock.behind_ms;
+            rig->witnesses = e->clock.witnesses;
             rig->offset_ms = e->clock.offset_ms;
         } else if (e->type == MEMBERSHIP_SEND && e->gossip.kind == GOSSIP_PING) {
             assert_true(rig->n_answers < ANSWERS_MAX);
@@ -84,6 +87,8 @@ static void answer(struct rig *rig, struct answer a)
     int64_t error_ms = rig->others_error_ms[a.from];
     struct wire_gossip ack = {.kind = GOSSIP_ACK, .number = a.number};
 
+    if (rig->is_away[a.from])
+        return;
     if (error_ms != SILENT)
         ack.wall_ms = (uint64_t)((int64_t)true_ms(rig) + error_ms);
     feed(rig, (struct membership_event){.type = MEMBERSHIP_MESSAGE,
@@ -125,8 +130,8 @@ static void link_all(struct rig *rig, uint32_t n)
              (struct membership_event){.type = MEMBERSHIP_LINK_UP, .u.link = {i, id_of(i), 1}});
 }
 
-/* A node that is watched, among n others, who are not there yet. */
-static void set_up(struct rig *rig, uint32_t n)
+/* A node that is watched, and has not been told of any member. */
+static void start(struct rig *rig)
 {
     struct membership_config config = {
         .profile = {.member = {.id = id_of(0), .name = slice_str("self")},
@@ -139,6 +144,12 @@ static void set_up(struct rig *rig, uint32_t n)
     *rig = (struct rig){.now_ms = config.now_ms, .began_ms = config.now_ms, .watched = true};
     rig->m = membership_new(&config);
     assert_non_null(rig->m);
+}
+
+/* The same among n others, who are not there yet. */
+static void set_up(struct rig *rig, uint32_t n)
+{
+    start(rig);
     expect(rig, n);
 }
 
@@ -406,6 +417,86 @@ static void nothing_is_said_where_nobody_asks(void **state)
     tear_down(&rig);
 }
 
+/* ---- witnesses ----------------------------------------------------------------------------- */
+
+/* Who confirms our clock, if n_there of the others are there, and the first n_off of those are off
+ * by error_ms. */
+static enum clock_witnesses witnesses_of(uint32_t n_others, uint32_t n_there, uint32_t n_off,
+                                         int64_t error_ms)
+{
+    struct rig rig;
+
+    set_up(&rig, n_others);
+    for (uint32_t i = 1; i <= n_off; i++)
+        rig.others_error_ms[i] = error_ms;
+    link_all(&rig, n_there);
+    for (uint32_t i = n_there + 1; i <= n_others; i++)
+        rig.is_away[i] = true;
+    pass(&rig, 20000);
+    assert_true(rig.n_judged > 0);
+    tear_down(&rig);
+    return rig.witnesses;
+}
+
+static void a_majority_of_the_members_confirms_a_clock(void **state)
+{
+    assert_int_equal(witnesses_of(0, 0, 0, 0), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(1, 1, 0, 0), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(2, 1, 0, 0), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(4, 2, 0, 0), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(3, 1, 0, 0), CLOCK_BY_SOME);
+    assert_int_equal(witnesses_of(4, 1, 0, 0), CLOCK_BY_SOME);
+    assert_int_equal(witnesses_of(2, 0, 0, 0), CLOCK_BY_NOBODY);
+}
+
+static void one_wrong_clock_of_three_takes_no_witness_away(void **state)
+{
+    assert_int_equal(witnesses_of(2, 2, 1, HOUR_MS), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(2, 2, 1, -HOUR_MS), CLOCK_BY_MOST);
+    assert_int_equal(witnesses_of(2, 2, 2, -HOUR_MS), CLOCK_BY_NOBODY); /* ours is the one */
+}
+
+static void one_against_one_confirms_nothing(void **state)
+{
+    assert_int_equal(witnesses_of(1, 1, 1, HOUR_MS), CLOCK_BY_NOBODY);
+    assert_int_equal(witnesses_of(1, 1, 1, -HOUR_MS), CLOCK_BY_NOBODY);
+    assert_int_equal(witnesses_of(2, 1, 1, HOUR_MS), CLOCK_BY_NOBODY);
+}
+
+/* Of five, two are away, and two of the rest may be ahead together. */
+static void who_objects_is_no_part_of_the_majority(void **state)
+{
+    assert_int_equal(witnesses_of(4, 2, 1, -HOUR_MS), CLOCK_BY_SOME);
+    assert_int_equal(witnesses_of(4, 3, 1, -HOUR_MS), CLOCK_BY_MOST);
+}
+
+/* The edge tells the load first. */
+static void who_knows_no_members_yet_is_not_the_only_one(void **state)
+{
+    struct rig rig;
+
+    start(&rig);
+    rig.error_ms = HOUR_MS;
+    feed(&rig, (struct membership_event){.type = MEMBERSHIP_LOAD});
+    assert_int_equal(rig.witnesses, CLOCK_BY_NOBODY);
+    expect(&rig, 0);
+    assert_int_equal(rig.witnesses, CLOCK_BY_MOST);
+    tear_down(&rig);
+}
+
+static void the_loss_of_witnesses_is_told(void **state)
+{
+    struct rig rig;
+
+    begin(&rig, 2);
+    assert_int_equal(rig.witnesses, CLOCK_BY_MOST);
+    rig.is_away[1] = rig.is_away[2] = true;
+    pass(&rig, 60000);
+    assert_true(rig.right);
+    assert_int_equal(rig.witnesses, CLOCK_BY_NOBODY);
+    tear_down(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -424,6 +515,12 @@ int main(void)
         cmocka_unit_test(the_only_member_is_right_at_once),
         cmocka_unit_test(who_does_not_say_is_taken_to_agree),
         cmocka_unit_test(nothing_is_said_where_nobody_asks),
+        cmocka_unit_test(a_majority_of_the_members_confirms_a_clock),
+        cmocka_unit_test(one_wrong_clock_of_three_takes_no_witness_away),
+        cmocka_unit_test(one_against_one_confirms_nothing),
+        cmocka_unit_test(who_objects_is_no_part_of_the_majority),
+        cmocka_unit_test(who_knows_no_members_yet_is_not_the_only_one),
+        cmocka_unit_test(the_loss_of_witnesses_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

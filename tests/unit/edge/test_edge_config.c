@@ -109,7 +109,7 @@ static void every_option_is_taken_from_the_file(void **state)
                   "zone: east\nweight: 3\nworkers: 4\nmap-size: 8MiB\n"
                   "log-level: warn\nlog-format: json\nhttp-listen: off\ninsecure: true\n"
                   "idle-timeout: 2s\nframe-timeout: 300ms\nstall-timeout: 1m\n"
-                  "stop-timeout: 1s\nmax-connections: 17\npurge-age: 20m\n");
+                  "stop-timeout: 1s\nmax-connections: 17\npurge-age: 20m\nclock-trust: 2h\n");
     assert_int_equal(load("--config", path, NULL), CONFIG_GO);
     unlink(path);
     assert_string_equal(c.data, "f");
@@ -134,6 +134,17 @@ static void every_option_is_taken_from_the_file(void **state)
     assert_int_equal(c.stop_ms, 1000);
     assert_int_equal(c.connections_max, 17);
     assert_int_equal(c.purge_age_ms, 1200000);
+    assert_int_equal(c.clock_trust_ms, 7200000);
+}
+
+static void a_clock_is_trusted_after_an_hour_unless_told_otherwise(void **state)
+{
+    assert_int_equal(load("--data", "d", NULL), CONFIG_GO);
+    assert_int_equal(c.clock_trust_ms, 3600000);
+    assert_int_equal(load("--data", "d", "--clock-trust", "250ms", NULL), CONFIG_GO);
+    assert_int_equal(c.clock_trust_ms, 250);
+    refused_file("data: d\nclock-trust: 0s\n",
+                 "2:1: clock-trust: \"0s\": a time such as 250ms, 10s or 5m is needed");
 }
 
 static void join_is_taken_from_the_file_too(void **state)
@@ -477,6 +488,7 @@ int main(void)
         cmocka_unit_test(data_is_needed),
         cmocka_unit_test(every_option_is_taken_from_the_command_line),
         cmocka_unit_test(every_option_is_taken_from_the_file),
+        cmocka_unit_test(a_clock_is_trusted_after_an_hour_unless_told_otherwise),
         cmocka_unit_test(join_is_taken_from_the_file_too),
         cmocka_unit_test(lists_of_addresses_may_be_sequences),
         cmocka_unit_test(other_shapes_are_told_apart),

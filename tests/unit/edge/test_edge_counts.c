@@ -2,6 +2,7 @@
  * a store that says what it is told to. */
 #include "tests/unit/test.h"
 
+#include "proto/level.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
@@ -16,6 +17,7 @@ static struct {
     uint32_t queue[N_PARTITIONS]; /* 1 + who asked, by partition */
     unsigned slow_ms;             /* for each partition */
     int error;
+    struct store_buckets buckets; /* of all partitions together */
 } store_says;
 
 static int told_info(struct store *s, uint32_t queue, struct store_range range,
@@ -29,7 +31,10 @@ static int told_info(struct store *s, uint32_t queue, struct store_range range,
     store_says.n_asked++;
     store_says.queue[partition] = 1 + queue;
     uv_sleep(store_says.slow_ms);
-    *ret = (struct store_info){.n_records = 100 + partition, .n_tombstones = partition};
+    *ret = (struct store_info){
+        .n_records = 100 + partition, .n_tombstones = partition, .n_bytes = 1000};
+    if (buckets)
+        *buckets = store_says.buckets;
     return store_says.error;
 }
 
@@ -215,6 +220,60 @@ static void each_partition_is_counted_by_its_worker(void **state)
     rig_free(r);
 }
 
+/* Counts under a ring with the buckets 1, 3 and 4; 2 is dropped. Returns the partitions counted. */
+static uint32_t count_buckets(struct rig *r, struct wire_bucket_status buckets[3])
+{
+    const struct bucket definitions[] = {{.id = 1, .name = slice_str("default")},
+                                         {.id = 3, .name = slice_str("a")},
+                                         {.id = 4, .name = slice_str("b")}};
+    const uint32_t ids[] = {1, 3, 4}, dropped[] = {2, 2};
+    struct wire_status_result told = {0};
+    struct wire_ring wire = r->wire;
+    struct letter *letter;
+
+    wire.level = LEVEL_BUCKETS;
+    wire.buckets = ids;
+    wire.definitions = definitions;
+    wire.n_buckets = 3;
+    wire.next_bucket = 5;
+    wire.dropped = (struct bucket_ids){dropped, 1};
+    ring_unref(r->ring);
+    assert_int_equal(ring_new(&wire, NULL, NULL, &r->ring), 0);
+    r->workers[0].ring = r->workers[1].ring = r->ring;
+    ask(r, 5);
+    letter = next_at_control(r);
+    counts_of(letter, r->ring, buckets, &told);
+    assert_non_null(told.vnode_records);
+    letter_free(letter);
+    return told.n_counted;
+}
+
+static void the_default_bucket_has_what_no_other_has(void **state)
+{
+    struct wire_bucket_status buckets[3] = {0};
+    struct rig *r = rig_new();
+
+    store_says.buckets =
+        (struct store_buckets){.n = 2, .list = {{2, 10, 1, 100}, {4, 50, 20, 700}}};
+    assert_int_equal(count_buckets(r, buckets), N_PARTITIONS);
+    assert_int_equal(buckets[0].n_records, N_PARTITIONS * 100 - 9 - 30);
+    assert_int_equal(buckets[0].n_bytes, N_PARTITIONS * 1000 - 100 - 700);
+    assert_true(buckets[1].n_records == 0 && buckets[1].n_bytes == 0);
+    assert_true(buckets[2].n_records == 30 && buckets[2].n_bytes == 700);
+    rig_free(r);
+}
+
+static void a_partial_list_of_buckets_is_not_told(void **state)
+{
+    struct wire_bucket_status buckets[3] = {0};
+    struct rig *r = rig_new();
+
+    store_says.buckets = (struct store_buckets){.n = 1, .is_partial = true, .list = {{4, 5, 0, 7}}};
+    assert_int_equal(count_buckets(r, buckets), 0);
+    assert_true(buckets[0].n_records == 0 && buckets[2].n_records == 0);
+    rig_free(r);
+}
+
 static void what_cannot_be_counted_is_not_told(void **state)
 {
     struct rig *r = rig_new();
@@ -304,6 +363,8 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_partition_is_counted_by_its_worker),
+        cmocka_unit_test(the_default_bucket_has_what_no_other_has),
+        cmocka_unit_test(a_partial_list_of_buckets_is_not_told),
         cmocka_unit_test(what_cannot_be_counted_is_not_told),
         cmocka_unit_test(a_slow_store_is_not_waited_for),
         cmocka_unit_test(more_questions_than_wait_go_on_without),
