@@ -174,6 +174,7 @@ static void feed(struct membership_driver *d, struct membership_event *event)
 
     if (!d->core || d->stopped)
         return;
+    loop_catch_up(&d->control->loop); /* records expire by the difference of the two clocks */
     event->now_ms = loop_now_ms(&d->control->loop);
     event->wall_ms = loop_wall_ms(&d->control->loop);
     do {
