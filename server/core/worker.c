@@ -287,9 +287,12 @@ static void recv_seen(struct worker *w, uint32_t node, enum wire_member_state st
     node_changed(w, node, out);
 }
 
-static void recv_full(struct worker *w, uint32_t node, bool full)
+static void recv_full(struct worker *w, uint32_t node, bool full, bool clock_off)
 {
-    if (node >= WORKER_NODES_MAX || w->nodes[node].full == full)
+    if (node >= WORKER_NODES_MAX)
+        return;
+    w->nodes[node].clock_off = clock_off;
+    if (w->nodes[node].full == full)
         return;
     w->nodes[node].full = full;
     purge_room_changed(w);
@@ -422,7 +425,7 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         recv_seen(w, in->u.node_seen.node, in->u.node_seen.state, out);
         break;
     case EVENT_NODE_FULL:
-        recv_full(w, in->u.node_full.node, in->u.node_full.full);
+        recv_full(w, in->u.node_full.node, in->u.node_full.full, in->u.node_full.clock_off);
         break;
     case EVENT_CLOCK:
         clock_judged(&w->clock, in->u.clock.right, in->u.clock.offset_ms, in->u.clock.behind_ms);

@@ -68,6 +68,7 @@ struct node_state {
     bool met;              /* there has been a link since this node started */
     bool gone;             /* membership says down or stopped, whatever the link says */
     bool full;             /* it refuses puts for lack of space */
+    bool clock_off;        /* its clock is off: it drives no purge round */
     bool missed;           /* puts that this worker coordinates may not have reached it */
     bool suspect;          /* asked last */
     bool near;             /* in our zone, by the ring */

@@ -65,7 +65,7 @@ enum event_type {
     EVENT_NODE_UP,   /* a node has its first link up, or its number of workers changed */
     EVENT_NODE_DOWN, /* a node's last link is gone: requests sent to it may be lost */
     EVENT_NODE_SEEN, /* how the cluster sees a node: membership.h */
-    EVENT_NODE_FULL, /* whether a node, this one too, refuses puts for lack of space */
+    EVENT_NODE_FULL, /* whether a node, this one too, lacks space, and whether its clock is off */
     EVENT_CLOCK,     /* our wall clock has been judged: membership.h */
     EVENT_UPROOTED,  /* whether our data directory is gone from its path: refuse writes */
     EVENT_PERMIT,    /* slots that are being filled may go on: fill.h */
@@ -113,7 +113,7 @@ struct event {
         } node_seen;
         struct {
             uint32_t node;
-            bool full;
+            bool full, clock_off;
         } node_full;
         struct {
             bool right;

@@ -3,7 +3,8 @@
  *
  * A tombstone may go when no older value of its key can come back: every slot of the partition
  * holds it (or something newer), and refuses everything older from then on. A round makes sure of
- * both. Any one owner could drive it; the node of the primary slot does.
+ * both. Any one owner could drive it; the node of the primary slot does, or the next one while its
+ * clock is off.
  *
  *   INFO     count tombstones and expired records: are they worth a round?
  *   OPEN     every slot refuses pushed records at or below the floor, which is now minus an age

@@ -17,8 +17,15 @@
 
 /* ---- the next ------------------------------------------------------------------------------ */
 
-/* True if we drive the partition's rounds, our clock is not off, and no slot is being filled or
- * moved. The driver is the first slot that is up, from the primary on. While a slot is away, a
+static bool has_clock_off(const struct worker *w, uint32_t node)
+{
+    if (node == w->node)
+        return clock_is_off(&w->clock, w->wall_ms);
+    return node < WORKER_NODES_MAX && w->nodes[node].clock_off;
+}
+
+/* True if we drive the partition's rounds, and no slot is being filled or moved. The driver is the
+ * first slot that is up and whose clock is not off, from the primary on. While a slot is away, a
  * round can only open, and is made only if its floor has a moment. */
 static bool may_begin(const struct worker *w, struct purge_round *r)
 {
@@ -38,12 +45,12 @@ static bool may_begin(const struct worker *w, struct purge_round *r)
             return false;
         if (!worker_node_up(w, s->node))
             r->opens_only = true;
-        else if (!driver)
+        else if (!driver && !has_clock_off(w, s->node))
             driver = s;
     }
     if (r->opens_only && !purge_next_floor(w, r->partition).expiry_ms)
         return false;
-    return driver && driver->node == w->node && !clock_is_off(&w->clock, w->wall_ms);
+    return driver && driver->node == w->node;
 }
 
 static bool is_under_way(const struct purge *pu, uint32_t partition)

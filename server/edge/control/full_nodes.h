@@ -1,16 +1,16 @@
 /* full_nodes: tells the workers which members refuse puts for lack of room. Tombstones are purged
- * sooner there (server/core/upkeep/purge.h). */
+ * sooner there (server/core/upkeep/purge.h). And whose clock is off: others drive its rounds. */
 #ifndef QUOIT_EDGE_FULL_NODES_H
 #define QUOIT_EDGE_FULL_NODES_H
 
-#include <stdbool.h>
+#include <stdint.h>
 
 #include "proto/limits.h"
 
 struct control;
 
 struct full_nodes {
-    bool told[LIMIT_NODES_MAX]; /* by handle: the workers were told that it is full */
+    uint8_t told[LIMIT_NODES_MAX]; /* by handle: LOAD_NO_SPACE and LOAD_CLOCK, as last told */
 };
 
 /* Call once a second. Tells the workers of the members that have changed. */
