@@ -83,7 +83,8 @@ EXPIRY_STORY_MUTANTS = {
          "return state->expires_ms ? digest_with_moment(key, state) : digest_of(key, state);",
          "return digest_with_moment(key, state);"),
         ("a hollow record has another digest", "storage",
-         "    if (state->hollow)\n        memcpy(bytes + 8,", "    if (false)\n        memcpy(bytes + 8,"),
+         "    if (state->hollow)\n        memcpy(bytes + 8,",
+         "    if (false)\n        memcpy(bytes + 8,"),
     ],
     "unit/test_record": [
         ("a record without a moment has other bytes than before", "storage",

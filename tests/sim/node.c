@@ -310,7 +310,8 @@ void node_item(struct world *w, struct node *n, struct item *item)
     case ITEM_NODE_FULL:
         in.type = EVENT_NODE_FULL;
         in.u.node_full.node = (uint32_t)item->a;
-        in.u.node_full.full = item->b != 0;
+        in.u.node_full.full = item->b & 1;
+        in.u.node_full.clock_off = item->b & 2;
         node_step(w, n, item->worker, &in);
         return;
     case ITEM_PERMIT:

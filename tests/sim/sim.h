@@ -139,7 +139,7 @@ enum item_type {
     ITEM_NODE_UP, /* a = node */
     ITEM_NODE_DOWN,
     ITEM_NODE_SEEN, /* a = node, b = enum wire_member_state */
-    ITEM_NODE_FULL, /* a = node, b = whether it is */
+    ITEM_NODE_FULL, /* a = node; b: bit 0 whether it is, bit 1 whether its clock is off */
     ITEM_PERMIT,    /* a = until when slots may be sealed, monotonic ms */
     ITEM_RING,      /* a = index in world.rings */
     ITEM_READ,      /* read */

@@ -65,12 +65,26 @@ static uint64_t judge(const struct world *w, const struct node *n)
     return (uint64_t)(n->skew_ms < -granted_ms ? -n->skew_ms : 0) << 8 | witnesses << 1 | 1;
 }
 
+/* One worker hears that another node's clock is off, or no longer. It is often wrong, so two nodes
+ * drive the purge rounds of a partition side by side. */
+static void spread_rumour(struct world *w, struct node *n)
+{
+    const struct node *about = &w->nodes[sim_below(w, w->n_nodes)];
+    uint32_t worker = (uint32_t)sim_below(w, n->n_workers);
+    uint64_t flags = (sim_chance(w, 700) ? 2u : 0u) | about->disk.near_full;
+
+    node_tell(w, n, worker, 0,
+              (struct item){.type = ITEM_NODE_FULL, .a = about->index, .b = flags});
+}
+
 static void look(struct world *w, struct node *n)
 {
     struct verdicts *v = &n->verdicts;
     uint64_t verdict = judge(w, n), offset = node_wall_ms(w, n) - node_mono_ms(w, n);
 
     sim_push(w, w->now_us + LOOK_US, (struct item){.type = ITEM_LOOK, .node = (uint16_t)n->index});
+    if (w->enabled[FAULT_BAD_CLOCK] && sim_chance(w, 300))
+        spread_rumour(w, n);
     /* A step may have come and gone between two looks: a worker then waits for a verdict. */
     if (verdict == v->told && offset == v->told_offset && !w->enabled[FAULT_BAD_CLOCK])
         return;
