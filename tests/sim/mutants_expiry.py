@@ -35,10 +35,12 @@ EXPIRY_MUTANTS = [
     ("expiry is not corrected by the lag of the clock", "server/core",
      "c->agreed_ms = c->judged_ms + (int64_t)c->behind_ms;", "c->agreed_ms = c->judged_ms;"),
     ("a clock that was never right judges", "server/core",
-     "c->trust == CLOCK_UNWATCHED || (alone && clock_is_trusted(c))", "true"),
+     "c->trust == CLOCK_UNWATCHED || (alone && clock_ran_for(c, now_ms, CLOCK_ALONE_MS))", "true"),
     ("a node that is alone confirms its own clock", "server/core",
      "if (right && witnesses != CLOCK_BY_NOBODY) {", "if (right) {"),
     # the floor alone says what is forgotten
+    ("the moment of a floor lies above its clock", "server/core",
+     ".expiry_ms = expires ? ms : 0}", ".expiry_ms = expires ? w->wall_ms : 0}"),
     ("a purge forgets by the floor's clock, whatever the moment", "storage",
      "if (purge_floor_forgets(what->closed, state) ||",
      "if ((state->version.hlc <= what->closed.hlc && (state->deleted || state->expires_ms)) ||"),
@@ -105,7 +107,8 @@ EXPIRY_STORY_MUTANTS = {
     ],
     "unit/test_coordinator_expiry": [
         ("a get asks its clock before the floor", "server/core",
-         "(a->absent ? purge_floor_forgets(a->floor, state)", "(a->absent ? false"),
+         "bool is_gone = quorum_is_gone(newest, view->floor);",
+         "bool is_gone = newest->deleted || newest->hollow;"),
         ("a quorum takes only deletions for forgotten", "server/core",
          "    return purge_floor_forgets(floor, &header);",
          "    return a->deleted && purge_floor_forgets(floor, &header);"),

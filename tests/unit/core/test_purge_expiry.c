@@ -4,6 +4,7 @@
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
+#include "server/core/value/tree.h"
 #include "storage/merge.h"
 #include "tests/unit/core/round.h"
 
@@ -473,6 +474,86 @@ static void a_write_back_of_a_forgotten_record_counts_as_held(void **state)
     round_deinit(&r);
 }
 
+/* Of the other slots one has forgotten the record, and one still has it. */
+static void a_damaged_record_that_the_floor_forgets_is_healed(void **state)
+{
+    uint8_t bytes[STORE_CURSOR_BYTES_MAX];
+    struct event e = {.type = EVENT_DAMAGED};
+    struct worker_repair_stats stats;
+    struct round r;
+    struct key key;
+    uint64_t token;
+    char text[32];
+
+    close_without_slot_2(&r);
+    key = round_key(&r, 0, text);
+    token = ring_token(r.c->ring, &key);
+    write_to(&r, 1, 0, expired(&r));
+    assert_int_equal(store_mem_corrupt(r.c->stores[round_node(&r, 1)], token, &key), 0);
+    e.u.damaged.store_key = slice_of(bytes, store_cursor_encode(token, &key, bytes));
+    cluster_step(r.c, round_node(&r, 1), &e);
+    cluster_pass(r.c, LIMIT_DEADLINE_MAX_MS + 2000);
+    assert_int_not_equal(round_held(&r, 2, 0), NOTHING);
+    worker_repair_stats(r.c->workers[round_node(&r, 1)], &stats);
+    assert_int_equal(stats.n_healed, 1);
+    round_deinit(&r);
+}
+
+/* ---- a purge that a crash has undone ------------------------------------------------------- */
+
+/* Record 0 is forgotten by the closed floor of all slots, and slot 1 has it again. */
+static void undo_purge(struct round *r)
+{
+    struct state gone;
+
+    begin(r);
+    gone = expired(r);
+    write_all(r, 0, gone);
+    take_turn(r);
+    round_assert_all(r, 0, NOTHING);
+    write_to(r, 1, 0, gone);
+}
+
+static void a_record_that_came_back_holds_up_no_round(void **state)
+{
+    struct round r;
+
+    undo_purge(&r);
+    write_all(&r, 1, expired(&r));
+    take_turn(&r);
+    assert_int_equal(round_n_closed(&r), 2);
+    round_assert_all(&r, 0, NOTHING);
+    round_assert_all(&r, 1, NOTHING);
+    round_deinit(&r);
+}
+
+/* The number of records that slot 1 sends to whoever pulls all its leaves. */
+static size_t pull_all(struct round *r)
+{
+    uint32_t n_leaves = tree_n_leaves(tree_partition_bits(ring_wire(r->c->ring)->n_partitions));
+    size_t n_records = 0;
+
+    for (uint32_t leaf = 0; leaf < n_leaves; leaf++) {
+        struct wire_peer msg = {.type = PEER_PULL, .u.pull = {.leaves = &leaf, .n_leaves = 1}};
+
+        cluster_ask(r->c, r->p, 1, &msg);
+        assert_int_equal(r->c->hand.error, 0);
+        n_records += r->c->hand.u.pull_reply.n_records;
+    }
+    return n_records;
+}
+
+static void a_record_that_came_back_is_not_sent(void **state)
+{
+    struct round r;
+
+    undo_purge(&r);
+    write_all(&r, 1, timed(&r, HOUR_MS));
+    assert_int_equal(pull_all(&r), 1);
+    assert_int_equal(round_held(&r, 1, 0), VALUE);
+    round_deinit(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -493,6 +574,9 @@ int main(void)
         cmocka_unit_test(a_moment_is_news_although_the_clock_of_the_floor_is_known),
         cmocka_unit_test(readers_go_by_the_floor_and_need_no_clock),
         cmocka_unit_test(a_write_back_of_a_forgotten_record_counts_as_held),
+        cmocka_unit_test(a_damaged_record_that_the_floor_forgets_is_healed),
+        cmocka_unit_test(a_record_that_came_back_holds_up_no_round),
+        cmocka_unit_test(a_record_that_came_back_is_not_sent),
     };
 
     return cmocka_run_group_tests_name("purge_expiry", tests, NULL, NULL);

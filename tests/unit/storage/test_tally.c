@@ -104,6 +104,19 @@ static void only_ranges_with_expiring_records_give_moments(void **state)
     assert_int_equal(info.due_ms, 60);
 }
 
+static void the_first_moment_is_that_of_the_earliest_record(void **state)
+{
+    const uint64_t moments[] = {50, 0, 70, 40, 60}, firsts[] = {50, 50, 50, 40, 40};
+    struct key key = {.bucket = BUCKET_DEFAULT, .partition = slice_str("k")};
+    struct store_info info = {0};
+
+    for (size_t i = 0; i < sizeof moments / sizeof *moments; i++) {
+        tally_add(&info, NULL, &key, &(struct state){.kind = STATE_LWW, .expires_ms = moments[i]});
+        assert_int_equal(info.first_end_ms, firsts[i]);
+    }
+    assert_int_equal(info.n_expiring, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +124,7 @@ int main(void)
         cmocka_unit_test(a_list_that_overflowed_may_have_any_bucket),
         cmocka_unit_test(joined_lists_add_up_in_order),
         cmocka_unit_test(only_ranges_with_expiring_records_give_moments),
+        cmocka_unit_test(the_first_moment_is_that_of_the_earliest_record),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
