@@ -202,12 +202,12 @@ static void purge_some(struct twins *t)
 
     what.opened = purge_floor_max(what.closed, (struct purge_floor){below(t, 90), below(t, 70)});
     end_wake_up(t);
-    if (below(t, 3) == 0) {
+    if (below(t, 7) == 0) {
         rig_reopen(&t->mem);
         rig_reopen(&t->disk);
         for (uint64_t n = below(t, 3); n > 0; n--)
             submit_a_batch(t);
-        what.dropped = (struct bucket_ids){ids + 2 * below(t, 2), below(t, 2)};
+        what.dropped = (struct bucket_ids){ids + 2 * below(t, 2), below(t, 4) > 0};
     }
     end_wake_up(t);
     rig_purge_with(&t->disk, range, &what);
