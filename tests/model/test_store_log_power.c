@@ -198,7 +198,7 @@ static void load_some(struct world *w, struct fault_store *f, struct test_random
 {
     static uint8_t bytes[LOAD_MAX][FAULT_VALUE_MAX];
     static char names[LOAD_MAX][16];
-    struct store_item items[LOAD_MAX];
+    struct store_item items[LOAD_MAX] = {0};
     unsigned keys[N_KEYS / FAULT_ZONES], zone = (unsigned)test_random_below(random, FAULT_ZONES);
     unsigned n = zone_keys(zone, keys);
     uint64_t hlc = ++w->hlc, cookie;
