@@ -65,7 +65,8 @@ static void take_packed(struct slice packed)
     void *copy = arena_alloc(&rig.arena, packed.len);
 
     assert_non_null(copy);
-    memcpy(copy, packed.data, packed.len);
+    if (packed.len > 0)
+        memcpy(copy, packed.data, packed.len);
     assert_int_equal(wire_ring_unpack(slice_of(copy, packed.len), &rig.arena, &rig.ring), 0);
 }
 

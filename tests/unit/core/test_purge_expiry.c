@@ -238,6 +238,24 @@ static void at_level_one_no_floor_has_a_moment_and_no_slot_may_be_away(void **st
     round_deinit(&r);
 }
 
+static void the_next_slot_drives_for_a_primary_whose_clock_is_off(void **state)
+{
+    struct round r;
+
+    begin(&r);
+    write_all(&r, 0, expired(&r));
+    cluster_judge_clock(r.c, 0, false);
+    take_turn(&r);
+    assert_int_equal(r.n_asked[PURGE_OPEN], 0); /* the others have not heard of it */
+    for (uint32_t node = 1; node < N_NODES; node++)
+        cluster_step(r.c, node,
+                     &(struct event){.type = EVENT_NODE_FULL, .u.node_full.clock_off = true});
+    take_turn(&r);
+    assert_int_equal(r.n_asked[PURGE_OPEN], N_NODES - 1); /* one driver */
+    round_assert_all(&r, 0, NOTHING);
+    round_deinit(&r);
+}
+
 /* ---- while a slot is away ------------------------------------------------------------------ */
 
 /* The slot is away with an older value, and the others have hollowed the record that replaced
@@ -563,6 +581,7 @@ int main(void)
         cmocka_unit_test(the_trust_time_is_counted_from_a_step),
         cmocka_unit_test(the_trust_time_is_counted_from_the_majority_s_word),
         cmocka_unit_test(at_level_one_no_floor_has_a_moment_and_no_slot_may_be_away),
+        cmocka_unit_test(the_next_slot_drives_for_a_primary_whose_clock_is_off),
         cmocka_unit_test(those_who_are_there_only_open_and_drop_the_values),
         cmocka_unit_test(tombstones_alone_open_no_floor_while_a_slot_is_away),
         cmocka_unit_test(the_older_value_of_a_returning_slot_is_not_read),
