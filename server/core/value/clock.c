@@ -118,6 +118,8 @@ void clock_witnessed(struct clock *c, uint64_t now_ms, enum clock_witnesses witn
         c->is_agreed = true;
         c->agreed_ms = c->judged_ms + (int64_t)c->behind_ms;
     }
+    if (!right && c->judged_ms < c->agreed_ms + (int64_t)CLOCK_SAME_MS)
+        c->is_agreed = false;
     if (!c->is_by_most)
         c->by_most_ms = now_ms;
     c->is_by_most = right && witnesses == CLOCK_BY_MOST;

@@ -28,7 +28,8 @@
  *
  *   judge   The time by which records expire is the monotonic clock plus an offset: that of the
  *           last verdict in which other nodes found our wall clock right, lag included. So it goes
- *           on evenly while the wall clock is wrong. Without such a verdict there is no such time.
+ *           on evenly while the wall clock is wrong. Without such a verdict there is no such time;
+ *           nor after a verdict that finds this very offset ahead, as when a lone node is joined.
  *   steady  Values are destroyed only by a wall clock that has run without a step, and has been
  *           right by a majority of the members, for the trust time since the start (purge.h).
  *
@@ -63,6 +64,9 @@
 
 /* Time after a start or a step in which other nodes can object to our wall clock. */
 #define CLOCK_ALONE_MS 2000u
+
+/* Difference below which two offsets of the wall clock count as the same: drift, and no step. */
+#define CLOCK_SAME_MS 50u
 
 /* Who has confirmed a verdict that the wall clock is right. */
 enum clock_witnesses {

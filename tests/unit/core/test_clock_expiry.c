@@ -97,6 +97,21 @@ static void the_time_goes_on_evenly_while_the_clock_is_ahead(void **state)
     assert_int_equal(time_ms(&r, true), TRUE_MS + r.now_ms);
 }
 
+static void a_lone_node_s_time_ends_when_others_find_it_ahead(void **state)
+{
+    struct rig r;
+
+    start(&r, YEAR_MS);
+    judge(&r, true, 0, CLOCK_BY_MOST);
+    assert_int_equal(time_ms(&r, false), TRUE_MS + r.now_ms + YEAR_MS);
+    judge(&r, false, 0, CLOCK_BY_NOBODY);
+    assert_int_equal(time_ms(&r, false), NONE);
+    assert_int_equal(time_ms(&r, true), NONE);
+    step_to(&r, 0);
+    judge(&r, true, 0, CLOCK_BY_MOST);
+    assert_int_equal(time_ms(&r, false), TRUE_MS + r.now_ms);
+}
+
 static void a_step_counts_once_others_have_confirmed_it(void **state)
 {
     struct rig r;
@@ -203,6 +218,7 @@ int main(void)
         cmocka_unit_test(there_is_no_time_before_a_witness_has_confirmed_the_clock),
         cmocka_unit_test(a_clock_that_is_ahead_since_the_start_gives_no_time),
         cmocka_unit_test(the_time_goes_on_evenly_while_the_clock_is_ahead),
+        cmocka_unit_test(a_lone_node_s_time_ends_when_others_find_it_ahead),
         cmocka_unit_test(a_step_counts_once_others_have_confirmed_it),
         cmocka_unit_test(a_clock_that_is_behind_is_corrected),
         cmocka_unit_test(one_slot_needs_no_witness_once_others_had_time_to_object),
