@@ -96,7 +96,7 @@ EXPIRY_STORY_MUTANTS = {
          "RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT | RECORD_FLAG_HOLLOW;",
          "RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT;"),
     ],
-    "unit/test_tally": [
+    "unit/test_store_tally": [
         ("a summary does not lower its first moment", "storage",
          "(info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms)",
          "info->n_expiring++ == 0"),

@@ -1,4 +1,4 @@
-/* test_tally: counts by bucket, against an array; a list that overflows; joins of ranges. */
+/* test_store_tally: counts by bucket, against an array; a list that overflows; joins of ranges. */
 #include "storage/tally.h"
 #include "tests/unit/test.h"
 
