@@ -23,6 +23,7 @@ QUOITD, NEXT, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-levels-")
 LIBRARY = QUOIT.parent / "libquoit.so"
 KEYS = 200
+NOW, NEW = 2, 3  # the highest levels of quoitd and of quoitd-next
 
 
 class Cluster(Nodes):
@@ -85,22 +86,22 @@ def a_user():
 def a_cluster_is_upgraded_taken_back_and_raised_under_load():
     with Cluster() as c, Users(a_user(), [("127.0.0.1", port) for port in c.clients]) as users:
         c.fill()
-        c.wait_levels((1, 1, {"n0": (1, 1), "n1": (1, 1), "n2": (1, 1)}))
+        c.wait_levels((NOW, NOW, {"n0": (1, NOW), "n1": (1, NOW), "n2": (1, NOW)}))
         began = time.monotonic()
         for version in (NEXT, QUOITD, NEXT):  # up, back, and up again
             for i in c.nodes(None):
                 c.restart(i, version)
         took = time.monotonic() - began
-        c.wait_levels((1, 2, {"n0": (1, 2), "n1": (1, 2), "n2": (1, 2)}))
+        c.wait_levels((NOW, NEW, {"n0": (1, NEW), "n1": (1, NEW), "n2": (1, NEW)}))
         has(c.quoit(0, "admin", "status").stdout,
-            "UPGRADE every node knows level 2, and the cluster has level 1: "
+            f"UPGRADE every node knows level {NEW}, and the cluster has level {NOW}: "
             "see quoit admin upgrade")
-        p = c.quoit(1, "admin", "upgrade", "2", "--yes")
+        p = c.quoit(1, "admin", "upgrade", str(NEW), "--yes")
         equal(p.returncode, 0, p.stderr)
-        c.wait_levels((2, 2, {"n0": (1, 2), "n1": (1, 2), "n2": (1, 2)}))
+        c.wait_levels((NEW, NEW, {"n0": (1, NEW), "n1": (1, NEW), "n2": (1, NEW)}))
         for i in c.nodes(None):
             c.restart(i, NEXT)
-            equal(c.levels(i)[0], 2)
+            equal(c.levels(i)[0], NEW)
         check("UPGRADE" not in c.quoit(0, "admin", "status").stdout, "there is nothing to do")
         users.end()
         print(f"# {users.n_requests} requests during nine restarts in {took:.1f} s and the raise: "
@@ -121,7 +122,7 @@ def refuses_to_start(c, i, quoitd, *parts):
 
 def after_the_raise_no_older_version_starts_on_the_directories():
     with Cluster(quoitd=NEXT) as c:
-        equal(c.levels()[0], 2, "level of a cluster whose first nodes all know it")
+        equal(c.levels()[0], NEW, "level of a cluster whose first nodes all know it")
         c.fill()
         c.stop([2])
         refuses_to_start(c, 2, QUOITD, "another version")
@@ -137,7 +138,7 @@ def an_older_version_cannot_join_a_cluster_of_a_higher_level():
         c.quoitd = QUOITD
         c.join(new, 0)
         equal(c.processes[new].wait(START_S), 1, "exit code")
-        has(c.log(new), "the cluster has level 2")
+        has(c.log(new), f"the cluster has level {NEW}")
         has(c.log(new), "Start a newer quoitd on")
 
 
@@ -149,13 +150,13 @@ def who_was_removed_hears_that_in_an_older_version_too():
         for i in range(3):
             c.restart(i, NEXT)
         wait_until("the raise goes through", lambda: c.quoit(
-            0, "admin", "upgrade", "2", "--yes").returncode == 0, WAIT_S)
+            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0, WAIT_S)
         refuses_to_start(c, 3, QUOITD, "this node was removed from cluster")
 
 
 def first_nodes_of_two_versions_form_a_cluster_that_both_know():
     with Mixed() as c:
-        c.wait_levels((1, 1, {"n0": (1, 1), "n1": (1, 2), "n2": (1, 2)}))
+        c.wait_levels((NOW, NOW, {"n0": (1, NOW), "n1": (1, NEW), "n2": (1, NEW)}))
         c.restart(1, QUOITD)  # nothing has kept it from going back
 
 
@@ -163,26 +164,26 @@ def a_raise_names_those_that_keep_it_from_being_done():
     with Cluster() as c:
         for i in (0, 1):
             c.restart(i, NEXT)
-        p = c.quoit(0, "admin", "upgrade", "2", "--yes")
+        p = c.quoit(0, "admin", "upgrade", str(NEW), "--yes")
         equal(p.returncode, 9, p.stderr)
         has(p.stderr, "n2")
-        equal(c.levels(0)[0], 1)
+        equal(c.levels(0)[0], NOW)
         c.restart(0, QUOITD)  # nothing was marked
         c.restart(0, NEXT)
         c.restart(2, NEXT)
-        c.wait_levels((1, 2, {"n0": (1, 2), "n1": (1, 2), "n2": (1, 2)}))
+        c.wait_levels((NOW, NEW, {"n0": (1, NEW), "n1": (1, NEW), "n2": (1, NEW)}))
         c.stop([2])
         wait_until("n0 knows that n2 has stopped", lambda: "n2 was stopped" in c.quoit(
             0, "admin", "status").stdout)
-        p = c.quoit(0, "admin", "upgrade", "2", "--yes")
+        p = c.quoit(0, "admin", "upgrade", str(NEW), "--yes")
         equal(p.returncode, 9, p.stderr)
         has(p.stderr, "n2 is not up, and every node has to mark its directory")
         c.start([2])
         c.restart(0, QUOITD)  # nothing was marked
         c.restart(0, NEXT)
         wait_until("the raise goes through", lambda: c.quoit(
-            0, "admin", "upgrade", "2", "--yes").returncode == 0, WAIT_S)
-        c.wait_levels((2, 2, {"n0": (1, 2), "n1": (1, 2), "n2": (1, 2)}))
+            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0, WAIT_S)
+        c.wait_levels((NEW, NEW, {"n0": (1, NEW), "n1": (1, NEW), "n2": (1, NEW)}))
 
 
 TESTS = [a_cluster_is_upgraded_taken_back_and_raised_under_load,
