@@ -1,7 +1,6 @@
 """clocks: wall clocks that jump by hours, forwards and backwards, under load and across a start.
 
-Each node runs with libfaketime before it, which adds what a file of its own says to the wall clock
-and leaves the monotonic one alone: that is what a wrong NTP server or a dead battery does.
+Each node has a wall clock of its own (tests/e2e/faked_clock.py).
 
 A node whose clock is ahead must refuse to stamp writes, with an error that may be retried
 elsewhere, and, once it knows, never leave open whether it has written; it goes on as a replica. One
@@ -9,46 +8,29 @@ whose clock is behind goes by the time of the others, and takes writes. The othe
 lost; and when its clock is right again, so is the node.
 """
 
-import os
 import time
-from glob import glob
 
 from cluster import wait_until
 from disks import code_of_put
+from faked_clock import FILE_READ_S, environment, set_offset
 from kills import gap_text, gaps_text, hit_text
 from load import ALL, CLOCK, OPEN
-from trial import Skip, Violated
+from trial import Violated
 
-FILE_READ_S = 1  # libfaketime looks at the file so often
 KNOWS_S = 5.0  # a node knows its clock this long after the jump at most, and after the jump's end
 JUMP = 3 * 3600
-
-
-def library():
-    """Where libfaketime is; raises Skip."""
-    found = glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-    if not found:
-        raise Skip("there is no libfaketimeMT.so.1 (Debian package libfaketime)")
-    return found[0]
 
 
 def give_clocks(t):
     """Before the start: from now on every node's clock can be set."""
     for node in t.nodes:
         node.clock = t.cluster.directory / f"{node.name}.clock"
-        node.env = {"LD_PRELOAD": library(), "FAKETIME_TIMESTAMP_FILE": str(node.clock),
-                    "FAKETIME_CACHE_DURATION": str(FILE_READ_S),
-                    "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
-                    # ASan wants to be loaded first; nothing that matters here depends on it.
-                    "ASAN_OPTIONS": (os.environ.get("ASAN_OPTIONS", "")
-                                     + ":verify_asan_link_order=0")}
+        node.env = environment(node.clock)
         set_clock(node, 0)
 
 
 def set_clock(node, seconds):
-    new = node.clock.with_suffix(".new")
-    new.write_text(f"{seconds:+d}s\n")
-    new.replace(node.clock)  # never seen half written
+    set_offset(node.clock, seconds)
 
 
 def refuses(node):

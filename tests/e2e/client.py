@@ -122,18 +122,31 @@ class Client:
     def ping(self):
         return self.call(ping=self.pb.PingRequest())
 
-    def get(self, partition_key, sort_key=b"", level=0, **options):
+    def get(self, partition_key, sort_key=b"", level=0, bucket=0, **options):
         return self.call(get=self.pb.GetRequest(
-            key=self.key(partition_key, sort_key), level=level), **options)
+            key=self.key(partition_key, sort_key, bucket), level=level), **options)
 
-    def put(self, partition_key, value, sort_key=b"", level=0, **options):
+    def put(self, partition_key, value, sort_key=b"", level=0, bucket=0, **options):
         return self.call(put=self.pb.PutRequest(
-            key=self.key(partition_key, sort_key), level=level, value=value), **options)
+            key=self.key(partition_key, sort_key, bucket), level=level, value=value), **options)
+
+    def timed_put(self, partition_key, value, level=0, bucket=0, **life):
+        """life: one of ttl_ms, expires_ms and forever."""
+        return self.call(timed_put=self.pb.TimedPutRequest(
+            key=self.key(partition_key, bucket=bucket), level=level, value=value, **life))
 
     def delete(self, partition_key, sort_key=b"", level=0, **options):
         # "del" is a word of Python, so it goes in as a dictionary.
         return self.call(**{"del": self.pb.DeleteRequest(
             key=self.key(partition_key, sort_key), level=level)}, **options)
+
+    def bucket(self, order, name=b"", **definition):
+        """Returns {name: id} of all buckets after the order. Later requests name that epoch."""
+        told = self.call(bucket=self.pb.BucketRequest(
+            order=self.pb.BucketOrder.Value("BUCKET_" + order),
+            bucket={"name": name, **definition}))
+        self.ring_epoch = told.epoch
+        return {b.name: b.id for b in told.buckets}
 
     def ring(self):
         ring = self.call(ring=self.pb.RingRequest()).ring

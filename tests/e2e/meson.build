@@ -12,6 +12,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_tests = {
     'chaos': [4, [quoitd, proto_dir]],
     'jobs': [4, [quoitd, quoit_exe, proto_dir]],
+    'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, library_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],

@@ -48,6 +48,13 @@ class Nodes:
         self.processes.append(None)
         return len(self.processes) - 1
 
+    def options(self, _):
+        """More options of node i, which override the others."""
+        return []
+
+    def environment(self, _):
+        return os.environ
+
     def start(self, nodes=None, how=None):
         """how: options in place of --cluster."""
         how = how or ["--cluster", ",".join(f"127.0.0.1:{p}" for p in self.peers)]
@@ -57,8 +64,8 @@ class Nodes:
                     [str(self.quoitd), "--data", str(self.data(i)), "--name", f"n{i}",
                      "--listen", f"127.0.0.1:{self.clients[i]}",
                      "--peer-listen", f"127.0.0.1:{self.peers[i]}", "--http-listen", "off",
-                     "--workers", str(i % 2 + 1), "--map-size", "1GiB", *how],
-                    stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+                     "--workers", str(i % 2 + 1), "--map-size", "1GiB", *how, *self.options(i)],
+                    stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=self.environment(i))
 
     def stop(self, nodes=None, number=signal.SIGTERM):
         for i in self.nodes(nodes):
@@ -68,10 +75,11 @@ class Nodes:
             if number == signal.SIGTERM:
                 equal(status, 0, f"status of n{i}")
 
-    def quoit(self, i, *args):
+    def quoit(self, i, *args, stdin=None):
         clean = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
         return subprocess.run([str(self.command), "-e", f"127.0.0.1:{self.clients[i]}", *args],
-                              capture_output=True, text=True, timeout=START_S, env=clean)
+                              capture_output=True, text=True, timeout=START_S, env=clean,
+                              input=stdin)
 
     def status(self, i):
         """{}: it does not say."""

@@ -29,6 +29,7 @@ import promise_data as data
 from client import load_schemas
 from harness import START_S, check, chosen, equal, free_port, run_all
 from nodes import Nodes
+from promise_buckets import an_upgraded_cluster_gets_buckets_and_expiry
 from promise_names import (layout, lost_in_json, lost_in_tables, nothing_lost, options_of_daemon,
                            schema)
 from promise_upgrade import a_cluster_is_upgraded_node_by_node_under_load
@@ -397,6 +398,7 @@ def its_tests_of_jobs_pass(p):
 # ---- running ---------------------------------------------------------------------------------
 
 TESTS = [a_cluster_is_upgraded_node_by_node_under_load, its_tests_of_the_command_pass,
+         an_upgraded_cluster_gets_buckets_and_expiry,
          its_tests_of_the_client_protocol_pass, programs_of_the_release_run_with_todays_library,
          data.data_of_three_nodes_opens_whole, data.data_of_a_stopped_node_opens_whole,
          data.data_of_a_killed_node_opens_whole, data.the_released_daemon_refuses_a_newer_format,
