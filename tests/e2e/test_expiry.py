@@ -288,7 +288,7 @@ def records_expire_and_a_bucket_goes_while_slots_move():
         moment_ms = c.put(1, SHORT, ttl_ms=SHORT_MS)
         c.bucket(1, "DROP", b"goes")
         with c.client(1) as client:
-            equal(code_of(client.get, b"k0", b"live", bucket=goes), UNKNOWN_BUCKET, "a get after it")
+            equal(code_of(client.get, b"k0", b"live", bucket=goes), UNKNOWN_BUCKET, "a later get")
         wait_past(moment_ms)
         finish_job(c, [0, 1, 2], KEPT, SHORT)
         c.wait_for("what all nodes hold", held_by_all, (3 * (len(KEPT) + len(LIVE)), 0))
@@ -383,7 +383,8 @@ def is_emptied_by_expiry(c, nodes):
             check(n_put < 1000, "the disk does not fill")
         equal(code, NO_SPACE, f"the error after {n_put} puts")
     for i in nodes:
-        c.wait_for(f"values on n{i}", lambda i=i: c.held(i).values < len(FOREVER) + n_put // 2, True)
+        c.wait_for(f"n{i} has dropped half of the values",
+                   lambda i=i: c.held(i).values < len(FOREVER) + n_put // 2, True)
     after = group(b"after %d", n_put // 4, len(value))
     c.put(0, after, level=QUORUM)
     c.has_only({**FOREVER, **after}, [b"fill %d" % n for n in range(n_put)], nodes)
