@@ -5,8 +5,8 @@ microhttpd_dep = dependency('libmicrohttpd')
 
 edge_lib = static_library('edge', [
   'recover.c', 'start.c',
-  'control/admin.c', 'control/answers.c', 'control/answers_send.c', 'control/caller.c',
-  'control/control.c', 'control/control_die.c', 'control/control_hello.c',
+  'control/admin.c', 'control/answers.c', 'control/answers_send.c', 'control/bucket_log.c',
+  'control/caller.c', 'control/control.c', 'control/control_die.c', 'control/control_hello.c',
   'control/control_links.c', 'control/control_workers.c', 'control/dispatch.c',
   'control/form_driver.c', 'control/form_driver_join.c', 'control/form_driver_list.c',
   'control/form_driver_look.c', 'control/full_nodes.c', 'control/levels.c',

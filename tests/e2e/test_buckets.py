@@ -140,10 +140,14 @@ def a_bucket_that_is_made_again_is_empty(c):
     has(quoit(c, "admin", "bucket", "drop", "again", "--dry-run").stdout, "deletes 50 records")
     equal(bucket(c, "drop", "again", "--yes")["dropped"], True)
     agree(c)
+    for i in c.nodes(None):
+        wait_until(f"n{i} logs the drop", lambda i=i: re.search(
+            f"bucket was dropped.* bucket=again id={first['id']} ", c.log(i)))
     for action in ["show"], ["set", "--ttl", "1h"], ["drop", "--yes"]:
         quoit(c, "admin", "bucket", *action, "again", ok=NOT_FOUND)
     check(bucket(c, "create", "again")["id"] > first["id"], "a new id")
-    quoit(c, "get", "-b", "again", "k1", ok=NOT_FOUND)
+    has(quoit(c, "get", "k1", env={"QUOIT_BUCKET": "again"}, ok=NOT_FOUND).stderr,
+        "not found in bucket again")
     equal(quoit(c, "export", "-b", "again").stdout, "")
     quoit(c, "admin", "bucket", "drop", "default", "--yes", ok=REFUSED)
 
@@ -179,6 +183,9 @@ def a_past_moment_deletes_and_one_in_seconds_is_refused(one, _):
     equal(quoit(one, "get", "past", "seconds", ok=NOT_FOUND).stdout, "seconds\told\n")
     has(quoit(one, "import", "--dry-run", "--key", "key", "-", stdin=lines).stderr,
         "sets no moment")
+    tried = quoit(one, "import", "--dry-run", "-b", "typo", "-", stdin=lines.splitlines(True)[0])
+    has(tried.stderr, "1 record has expired already")
+    has(tried.stderr, "were not checked")
 
 
 def many_keys_and_bench_take_bucket_and_time(_, c):
@@ -233,7 +240,8 @@ def wrong_lines_are_refused_before_anything_is_sent(*_):
             ("admin bucket create b --dry-run", "does not take --dry-run"),
             ("admin bucket drop b -b c --yes", "does not take --bucket"),
             ("admin bucket rm b", "set or drop"), ("bucket create b", "quoit admin bucket"),
-            ("expire k 10", "put --ttl 10m"), ("persist k", "put --ttl never")]:
+            ("expire k 10", "put --ttl 10m"), ("ttl k 10m", "put --ttl 10m"),
+            ("persist k", "put --ttl never")]:
         has(quoit(nobody, *line.split(), ok=USAGE).stderr, sentence)
 
 

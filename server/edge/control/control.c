@@ -24,6 +24,7 @@
 #include "proto/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
+#include "server/edge/control/bucket_log.h"
 #include "server/edge/control/dispatch.h"
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/worker_loop.h"
@@ -183,6 +184,8 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         retire(c, wire);
         return;
     }
+    if (!first)
+        bucket_log_changes(&n->log, ring_wire(c->decided), wire);
     ring_unref(c->ring);
     ring_unref(c->decided);
     c->ring = ring;
