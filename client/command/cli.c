@@ -133,11 +133,13 @@ static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_result r;
+    char what[128];
 
     if (quoit_bucket_id(q, name, &cli->bucket, &options, &r) == 0)
         return CLI_OK;
+    snprintf(what, sizeof(what), "%s: looking up bucket %s", cli->verb->name, name);
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
-        return report_result(cli, cli->verb->name, slice_of(NULL, 0), &r);
+        return report_result(cli, what, slice_of(NULL, 0), &r);
     report_no_bucket(cli->verb->name, name, cli->opt.from_env[OPT_BUCKET]);
     return CLI_ERROR; /* exit 3 would say that the key is missing */
 }

@@ -286,7 +286,7 @@ int cmd_admin_bucket(struct cli *cli)
     int code;
 
     if (!action)
-        return report_usage(cli, "admin bucket %s: it is create, list, show, set or drop", word);
+        return report_usage(cli, "admin bucket %s: choose create, list, show, set or drop", word);
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);

@@ -82,7 +82,11 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
         return code;
     if (!cli->quiet) {
         text_show(key, shown, sizeof(shown));
-        report("%s %s: not found", cli->verb->name, shown);
+        if (cli->opt.from_env[OPT_BUCKET])
+            report("%s %s: not found in bucket %s (QUOIT_BUCKET)", cli->verb->name, shown,
+                   cli->opt.of[OPT_BUCKET]);
+        else
+            report("%s %s: not found", cli->verb->name, shown);
     }
     return CLI_NOT_FOUND;
 }

@@ -28,7 +28,7 @@ const char *life_parse(const char *text, struct quoit_life *ret)
     if (is_bare_number(text))
         return "the number needs a unit: ms, s, m, h or d, like 90s";
     if (life.ttl_ms == 0)
-        return "one number and its unit (ms, s, m, h or d), like 10m or 30d; or never";
+        return "write one number and its unit (ms, s, m, h or d), like 10m or 30d; or never";
     if (life.ttl_ms > QUOIT_TTL_MS_MAX)
         return "a time to live is at most 100 years (36525d); `--ttl never` keeps values for ever";
     *ret = life;

@@ -32,6 +32,8 @@ static int run_verb(struct cli *cli)
         return report_usage(cli, "%s", message);
     if (n < cli->verb->min_args)
         return report_usage(cli, "%s needs %s", cli->verb->name, cli->verb->usage);
+    if (n > cli->verb->max_args && !strcmp(cli->verb->name, "ttl"))
+        return report_usage(cli, "ttl takes one KEY; %s", verb_hint("expire"));
     if (n > cli->verb->max_args)
         return report_usage(cli, "%s: too many arguments; quote what belongs together",
                             cli->verb->name);

@@ -31,7 +31,8 @@
 
 #define ABOUT_JOBS                                                                                 \
     "One line per job, oldest first: the change, who asked for it, when it began,\n"               \
-    "how long it took and how much data it moved."
+    "how long it took and how much data it moved. Changes of buckets are no jobs:\n"               \
+    "each node's log has them."
 #define JOBS_TAKE                                                                                  \
     .outputs = "table|json|jsonl", .options = OPTIONS(OPT_END),                                    \
     .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),                            \
@@ -164,8 +165,8 @@ static const struct verb verbs[] = {
             "import stops and names the line to go on from. Of several lines with the same\n"
             "key, the last wins. Run an interrupted import again; that overwrites what\n"
             "others have written to the same keys since, as may the retry of a lost request.\n"
-            "A JSON record with expires_ms keeps that moment. Other records get --ttl, or\n"
-            "else the time to live of the bucket; the import then says so.",
+            "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
+            "deleted. Other records get --ttl, or else the time to live of the bucket.",
         .examples = "  quoit import people.csv --key email --dry-run\n"
                     "  quoit import backup.tsv.gz\n"
                     "  quoit export | quoit -e other:7400 import -\n"
@@ -292,10 +293,12 @@ static const struct verb verbs[] = {
         .summary = "Make, list, change and drop buckets: named key spaces.",
         .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
                  "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
-                 "digits, '-', '_' and '.'. A bucket's --ttl is the time to live of values that\n"
-                 "are put without one; `set` changes it for later puts only. Creating a bucket\n"
-                 "that exists with the same --ttl succeeds. `drop` tells how many records it\n"
-                 "deletes, and asks. Counts include expired records until they are purged.",
+                 "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
+                 "is the time to live of values that are put without one; `set` changes it for\n"
+                 "later puts only. Creating a bucket that exists with the same --ttl succeeds.\n"
+                 "`drop` tells how many records it deletes, and asks; only `drop` takes --yes and\n"
+                 "--dry-run. Until a purge, counts include expired records, and sizes also\n"
+                 "deleted keys.",
         .examples = "  quoit admin bucket create orders\n"
                     "  quoit admin bucket create sessions --ttl 30d\n"
                     "  quoit admin bucket list\n"

@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "client/command/progress.h"
@@ -42,7 +43,8 @@ struct import {
     struct mistakes mistakes;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
     struct sender sender;
-    uint64_t n_tried; /* records that --dry-run has seen */
+    uint64_t n_tried,
+        n_tried_expired; /* records that --dry-run has seen; those that have expired */
     uint64_t start_ns;
     struct progress progress;
 };
@@ -192,6 +194,7 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
         why = quoit_error_text(QUOIT_ERR_VALUE_TOO_LARGE);
     if (why)
         return on_mistake(ctx, line, why, source);
+    im->n_tried_expired += r->expires_ms && r->expires_ms / 1000 < (uint64_t)time(NULL);
     if (im->n_tried++ < IMPORT_SHOWN)
         show_record(im, r);
     return goes_on(im);
@@ -290,7 +293,8 @@ static int run(struct import *im)
     summary.had_enough = had_enough(im);
     summary.rejects_how = format_how(&im->look.format, &im->wish);
     summary.is_decoded = im->source.decodes && im->source.encoding;
-    said = is_trial(im) ? summary_print_trial(&summary, im->n_tried) : summary_print(&summary);
+    said = is_trial(im) ? summary_print_trial(&summary, im->n_tried, im->n_tried_expired)
+                        : summary_print(&summary);
     return code == CLI_OK ? said : code;
 }
 

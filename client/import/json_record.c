@@ -175,7 +175,8 @@ static int take_moment(const json_t *member, uint64_t *ret, const char **ret_why
     if (digits && *digits && strspn(digits, "0123456789") == json_string_length(member))
         ms = strtod(digits, NULL);
     if (!(ms >= MOMENT_MS_MIN && ms <= (double)QUOIT_EXPIRES_MS_MAX) || ms != (double)(uint64_t)ms)
-        return missing("expires_ms is not whole milliseconds since 1970, like 1800000000000",
+        return missing("expires_ms is not whole milliseconds since 1970, like 1800000000000; "
+                       "multiply seconds by 1000",
                        ret_why);
     *ret = (uint64_t)ms;
     return 0;

@@ -163,7 +163,21 @@ void summary_print_nothing(const struct summary *s)
         summary_json(&none);
 }
 
-int summary_print_trial(const struct summary *s, uint64_t n_records)
+/* What a dry run cannot see, or what an import would delete. */
+static void report_trial_lives(const struct summary *s, uint64_t n_expired)
+{
+    char count[32];
+
+    text_show_count(n_expired, count, sizeof(count));
+    if (n_expired > 0)
+        report("import: %s record%s expired already; such a record deletes its key.", count,
+               n_expired == 1 ? " has" : "s have");
+    if (s->cli->opt.of[OPT_BUCKET] && !s->cli->quiet)
+        report(
+            "import: a dry run asks no node, so the bucket and its time to live were not checked.");
+}
+
+int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired)
 {
     char records[32], refused[32];
 
@@ -172,6 +186,7 @@ int summary_print_trial(const struct summary *s, uint64_t n_records)
     if (!s->cli->quiet || s->mistakes->n_refused > 0)
         report("import: %s record%s can be stored, %s cannot; nothing was stored", records,
                text_plural(n_records), refused);
+    report_trial_lives(s, n_expired);
     if (s->mistakes->n_refused > 0) {
         mistakes_print(s->mistakes);
         report_end(s);

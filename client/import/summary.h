@@ -25,6 +25,6 @@ int summary_print(const struct summary *s);
 /* For a refused file: prints the JSON object if JSON output was asked for. */
 void summary_print_nothing(const struct summary *s);
 /* The summary of --dry-run. Returns an enum cli_exit. */
-int summary_print_trial(const struct summary *s, uint64_t n_records);
+int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired);
 
 #endif

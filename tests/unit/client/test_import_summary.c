@@ -42,7 +42,7 @@ static int print(struct summary s, bool is_trial)
     memset(raw, 0, sizeof(raw));
     stderr = fmemopen(raw, sizeof(raw) - 1, "w");
     assert_non_null(stderr);
-    code = is_trial ? summary_print_trial(&s, 1) : summary_print(&s);
+    code = is_trial ? summary_print_trial(&s, 1, 0) : summary_print(&s);
     fclose(stderr);
     stderr = err;
     for (const char *c = raw; *c; c++) {
