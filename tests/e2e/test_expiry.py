@@ -16,8 +16,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from client import load_schemas
-from expiry_nodes import (ALL, CLOCK, HOUR_MS, NO_SPACE, NOT_YET, QUORUM, UNKNOWN_BUCKET, YEAR_S,
-                          Cluster, code_of, group, key_of, now_ms)
+from expiry_nodes import (ALL, CLOCK, HOUR_MS, NO_SPACE, NOT_YET, QUORUM, UNKNOWN_BUCKET,
+                          UNKNOWN_OUTCOME, YEAR_S, Cluster, code_of, group, key_of, now_ms)
 from harness import check, equal, main, wait_until
 
 QUOITD, QUOIT, SCHEMAS = (Path(a).resolve() for a in sys.argv[1:4])
@@ -378,7 +378,9 @@ def is_emptied_by_expiry(c, nodes):
     value, n_put = bytes(64 << 10), 0
     with c.client(0) as client:
         c.put(0, FOREVER, level=QUORUM, ttl_ms=HOUR_MS)  # waits until the clock is confirmed
-        while (code := code_of(client.timed_put, b"fill %d" % n_put, value, ttl_ms=SHORT_MS)) == 0:
+        # The outcome is unknown while one disk is full and the other is not yet.
+        while (code := code_of(client.timed_put, b"fill %d" % n_put, value, ttl_ms=SHORT_MS)) in (
+                0, UNKNOWN_OUTCOME):
             n_put += 1
             check(n_put < 1000, "the disk does not fill")
         equal(code, NO_SPACE, f"the error after {n_put} puts")
