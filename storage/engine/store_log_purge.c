@@ -36,14 +36,16 @@
  * the purge waits until it is on disk. The next table's tombstones are younger, so however many
  * ranges are purged in a row, a table is frozen only once per tombstone lifetime.
  *
- * Pace: a slice is limited in records read and pages dirtied. The purge then pauses for as long as
- * the slice took, which leaves at least half of the disk's time to others. It does not pause while
- * puts are refused for lack of space, because they wait for the space that it frees.
+ * Pace: a slice is limited in records read and pages dirtied. The purge then pauses for a multiple
+ * of the time that the slice took. It does not pause while puts are refused for lack of space,
+ * because they wait for the space that it frees.
  */
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 
+/* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
+#define PURGE_REST_SLICES 3u
 /* Longest pause after a slice, however long the slice waited for a cold disk. */
 #define PURGE_REST_MS_MAX 1000u
 /* Records per slice after a full-sized slice found no space: fewer pages need less at once. */
@@ -265,7 +267,7 @@ int purge_run(struct store_log *s)
     struct apply *a = &s->apply;
     uint32_t queue = a->purge_queue;
     struct purge *purge = &s->parts[queue].purge;
-    uint64_t begin_ms = space_now_ms(), rest_ms;
+    uint64_t begin_ms = space_now_ms(), end_ms, rest_ms;
     int r = apply_try_slice(s, run_slice, purge, s->slice_records);
 
     if (r == COMMIT_FULL && s->slice_records > PURGE_RECORDS_FEW)
@@ -273,8 +275,9 @@ int purge_run(struct store_log *s)
     if (r < 0)
         return r;
     apply_look_at_space(s);
-    rest_ms = atomic_load(&s->space.low) ? 0 : space_now_ms() - begin_ms;
-    a->purge_ms = begin_ms + rest_ms + (rest_ms < PURGE_REST_MS_MAX ? rest_ms : PURGE_REST_MS_MAX);
+    end_ms = space_now_ms();
+    rest_ms = atomic_load(&s->space.low) ? 0 : PURGE_REST_SLICES * (end_ms - begin_ms);
+    a->purge_ms = end_ms + (rest_ms < PURGE_REST_MS_MAX ? rest_ms : PURGE_REST_MS_MAX);
     a->purge_queue = (queue + 1) % s->n_parts;
     if (r > 0)
         purge->error = r == COMMIT_NO_MEMORY ? -ERR_NO_MEMORY : -ERR_NO_SPACE;

@@ -25,8 +25,8 @@
 #include "storage/merge.h"
 #include "storage/tally.h"
 
-/* Most pages that a purge slice dirties; a purge is in no hurry. */
-#define PURGE_PAGES_MAX 500u
+/* Most pages that a purge slice dirties; half a MB, behind which a sync of the log may wait. */
+#define PURGE_PAGES_MAX 128u
 /* Most pages that a load slice dirties: 8 MB. Sorted records fill adjacent pages, which are quick
  * to write. */
 #define LOAD_PAGES_MAX 2000u

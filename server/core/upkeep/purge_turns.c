@@ -87,15 +87,14 @@ void purge_room_changed(struct worker *w)
     purge_note_due(w);
 }
 
-/* True if the partition's turn has work to do. On a full node, tombstones that the last round
- * released are not counted again before they are gone. */
+/* True if the partition's turn has work to do. Records that the last round released are not
+ * counted again before they are gone: a second round would read them all on every slot. */
 static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partition)
 {
     struct purge *pu = w->purge;
 
     floor_purge_dropped(w, partition); /* a crash or a late write may have left records */
-    if (is_under_way(pu, partition) ||
-        (pu->turns[partition].pressed && floor_is_purging(w, partition)))
+    if (is_under_way(pu, partition) || floor_is_purging(w, partition))
         return false;
     r->partition = partition;
     r->drives = may_begin(w, r);
