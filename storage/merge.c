@@ -151,5 +151,5 @@ uint64_t merge_key_hash(const struct key *key)
 {
     static const struct state blank = {.kind = STATE_LWW};
 
-    return merge_digest(key, &blank);
+    return digest_of(key, &blank);
 }
