@@ -412,5 +412,10 @@ TESTS = [records_expire_and_a_bucket_goes_while_slots_move,
          a_new_bucket_is_found_at_once_through_another_node, one_node_survives_kills,
          an_older_value_does_not_come_back_with_a_node_that_was_away]
 
+# TSan takes libfaketime's waits for a condition for double locks, as in test_chaos.py.
+if b"__tsan_init" in QUOITD.read_bytes():
+    TESTS = [test for test in TESTS if "clock" not in test.__name__ and
+             test is not a_node_alone_destroys_nothing_within_the_time_of_trust]
+
 if __name__ == "__main__":
     main(TESTS, sys.argv[4:])

@@ -362,6 +362,7 @@ static void begin_purge(struct worker *w, uint32_t partition, struct effects *ou
     if (fl->purging)
         return;
     fl->purging = true;
+    fl->next = partition + 1;
     f->purge = false;
     fl->n_due--;
     e = worker_emit(out, EFFECT_PURGE);
@@ -381,7 +382,8 @@ bool floors_drain(struct worker *w, struct effects *out)
     if (fl->look_ms > w->now_ms || w->stopping)
         return true;
     fl->look_ms = fl->n_due > 0 ? w->now_ms + FLOOR_AGAIN_MS : UINT64_MAX;
-    for (uint32_t p = 0; p < fl->n && fl->n_due > 0; p++) {
+    for (uint32_t i = 0, first = fl->next; i < fl->n && fl->n_due > 0; i++) {
+        uint32_t p = (first + i) % fl->n;
         struct floor *f = &fl->list[p];
 
         /* A slot that is being filled is purged afterwards: it would keep all others waiting. */

@@ -73,6 +73,7 @@ struct floors {
     uint32_t n_due;       /* slots that wait to close, plus slots that wait to purge */
     uint64_t look_ms;     /* when to search for those; UINT64_MAX: after the next change */
     bool purging;         /* the store is purging one partition */
+    uint32_t next;        /* partition that is looked at first, so that none waits for ever */
     uint64_t n_dropped;   /* buckets that the last ring has dropped */
 };
 
