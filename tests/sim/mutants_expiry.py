@@ -139,6 +139,8 @@ EXPIRY_STORY_MUTANTS = {
          "(state_is_gone(&r->state) || !job->deletions)", "(r->state.deleted || !job->deletions)"),
     ],
     "unit/test_purge_dropped": [
+        ("the first partitions are always purged first", "server/core",
+         "fl->next = partition + 1;", ""),
         ("a slot answers for a dropped bucket from what is left", "server/core",
          "return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);",
          "return false;"),

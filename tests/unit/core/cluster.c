@@ -165,6 +165,8 @@ static bool give_to_store(struct cluster *c, uint32_t node, const struct effect 
         assert_int_equal(s->ops->purge(s, 0, e->u.purge.cookie, e->u.purge.range, &e->u.purge.what),
                          0);
         c->n_purges++;
+        if (c->on_purge)
+            c->on_purge(c, node, e->u.purge.range);
     }
     if (e->type == EFFECT_FILLING) {
         c->filling[node] = e->u.filling.filling;

@@ -80,6 +80,7 @@ struct cluster {
     bool hung[CLUSTER_NODES]; /* its disk: no sync ends, until cluster_sync */
     enum cluster_fate (*fate)(struct cluster *c, uint32_t from, uint32_t to,
                               const struct wire_peer *msg);
+    void (*on_purge)(struct cluster *c, uint32_t node, struct store_range range);
     void (*on_read)(struct cluster *c, uint32_t node, enum effect_type type, uint64_t cookie);
     void (*on_filling)(struct cluster *c, uint32_t node, const struct wire_filling *filling);
     void *ctx; /* the test's */

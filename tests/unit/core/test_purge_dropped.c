@@ -131,6 +131,28 @@ static void a_page_is_refused_if_the_drop_came_during_its_read(void **state)
 
 /* ---- removal ------------------------------------------------------------------------------- */
 
+/* Partition 0 asks again after every purge, until the last partition has had one. */
+static void ask_again(struct cluster *cluster, uint32_t node, struct store_range range)
+{
+    assert_true(c->n_purges <= ring_wire(c->ring)->n_partitions);
+    if (range.last == UINT64_MAX)
+        c->on_purge = NULL;
+    else
+        floor_purge_dropped(c->workers[node], 0);
+}
+
+static void a_partition_that_keeps_asking_starves_no_other(void **state)
+{
+    begin(3);
+    c->n_purges = 0;
+    c->on_purge = ask_again;
+    drop();
+    cluster_publish(c, 0);
+    cluster_pass(c, 100);
+    assert_null(c->on_purge);
+    cluster_free(c);
+}
+
 static void each_slot_removes_the_records_whoever_is_away(void **state)
 {
     begin(3);
@@ -295,6 +317,7 @@ int main(void)
         cmocka_unit_test(a_scan_tells_of_its_bucket_alone),
         cmocka_unit_test(slots_refuse_a_coordinator_that_has_missed_the_drop),
         cmocka_unit_test(a_page_is_refused_if_the_drop_came_during_its_read),
+        cmocka_unit_test(a_partition_that_keeps_asking_starves_no_other),
         cmocka_unit_test(each_slot_removes_the_records_whoever_is_away),
         cmocka_unit_test(a_late_record_is_not_sent_and_goes_at_the_next_turn),
         cmocka_unit_test(a_damaged_record_of_a_dropped_bucket_is_healed_without_asking),
