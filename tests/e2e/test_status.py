@@ -105,6 +105,13 @@ def is_healthy(node):
     return quoit("admin", "status", "--check", "-q", e=node, ok=None).returncode == OK
 
 
+def evidence(c):
+    """For the report of a failure: each node's exit code, its status and the end of its log."""
+    return "\n".join(f"{n.name}, exit code {n.process.poll()}:\n"
+                     f"{quoit('admin', 'status', e=n, ok=None).stdout}{n.log()[-6000:]}"
+                     for n in c.nodes)
+
+
 def node_of(told, name):
     return next(n for n in told["nodes"] if n["node"] == name)
 
@@ -500,7 +507,10 @@ def who_starts_slowly_has_time_to_find_what_it_lacks(c):
         away = asked
         return False
     wait_until("n3 is there", is_there)
-    wait_until("healthy", lambda: is_healthy(n1))
+    try:
+        wait_until("healthy", lambda: is_healthy(n1))
+    except AssertionError as error:
+        raise AssertionError(f"{error}\n{evidence(c)}") from error
     check(time.monotonic() - away > 1, "HEALTHY before n3 can know what it lacks")
 
 
