@@ -25,7 +25,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'frame.c', 'lookup.c', 'resolve.c',
+   'frame.c', 'lookup.c', 'range.c', 'resolve.c',
    'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_peer.c', 'wire_register.c', 'wire_request.c',
    'wire_response.c', 'wire_ring.c', 'wire_status.c'],

@@ -3,8 +3,9 @@
  * A line says what an operation is called in metrics, which result answers it, which part of a node
  * handles it, and what it does to records. A new operation needs its line here, its message
  * (quoit.proto, wire_request.c, wire_response.c), its handler, its tests and its page. The numbers
- * of the enums are not sent: the schema has its own. There a put with a time, and a scan of another
- * bucket than the default, are operations of their own, so that an older node refuses them.
+ * of the enums are not sent: the schema has its own. There a put with a time, a delete with a
+ * stamp, and a scan of a range or of another bucket than the default are operations of their own,
+ * so that an older node refuses them.
  */
 #ifndef QUOIT_PROTO_OP_TABLE_H
 #define QUOIT_PROTO_OP_TABLE_H

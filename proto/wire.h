@@ -15,6 +15,7 @@
 #include "proto/limits.h"
 #include "proto/op_table.h"
 #include "proto/peer_table.h"
+#include "proto/range.h"
 #include "proto/slice.h"
 #include "proto/state.h"
 #include "proto/token.h"
@@ -80,10 +81,22 @@ struct wire_hello_request {
     uint32_t worker; /* 1 + worker wanted, 0 = any */
 };
 
+enum wire_gives {
+    GIVES_VALUES = 0,
+    GIVES_KEYS = 1,
+    GIVES_COUNT = 2
+};
+
 struct wire_scan_request {
-    uint32_t partition, n_partitions;
+    uint32_t partition, n_partitions; /* unless range.key is set */
     struct slice cursor;
     uint32_t page_bytes;
+    bool is_range; /* a RangeRequest; otherwise the fields below are zero */
+    bool every_replica;
+    enum wire_gives gives;
+    uint32_t limit; /* of records in the page; 0: LIMIT_SCAN_PAGE_RECORDS */
+    struct range range;
+    struct slice after_key, after_sort; /* instead of a cursor, if after_key is not empty */
 };
 
 /* When a put's value expires. At most one field is set; none: as its bucket says. */
@@ -138,6 +151,7 @@ struct wire_request {
         } job;
         uint32_t upgrade_level; /* 0: only report */
         struct wire_life life;  /* put */
+        uint64_t stamp;         /* delete: versions above it stay; 0: an ordinary delete */
         struct wire_bucket_request bucket;
     } u;
     const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
@@ -186,6 +200,8 @@ struct wire_scan_result {
     const struct wire_record *records;
     size_t n_records;
     struct slice cursor;
+    uint32_t count;       /* GIVES_COUNT: records in the page, which are not sent */
+    struct slice unheard; /* every_replica: names of the nodes that did not answer */
 };
 
 enum wire_load_flag {
@@ -610,7 +626,11 @@ struct wire_peer {
         struct {
             struct slice cursor; /* a store key, or empty */
             uint32_t page_bytes;
-            uint32_t bucket; /* the one that the sender wants; the page holds all */
+            uint32_t bucket; /* the one that the sender wants */
+            bool is_range;   /* else the page holds all buckets, and the fields below are zero */
+            bool brief;      /* answer without values */
+            uint32_t limit;  /* of records; 0: LIMIT_SCAN_PAGE_RECORDS */
+            struct range range;
         } scan;
         struct {
             const struct wire_record *records;

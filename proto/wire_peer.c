@@ -123,6 +123,30 @@ int pb_write_records(const struct wire_record *records, size_t n, Quoit__Peer__S
     return 0;
 }
 
+static void peer_write_scan(const struct wire_peer *msg, Quoit__Peer__Scan *ret,
+                            Quoit__Peer__Message *pb)
+{
+    const struct range *range = &msg->u.scan.range;
+
+    quoit__peer__scan__init(ret);
+    ret->cursor = pb_bytes(msg->u.scan.cursor);
+    ret->page_bytes = msg->u.scan.page_bytes;
+    ret->bucket = msg->u.scan.bucket;
+    pb->body_case = QUOIT__PEER__MESSAGE__BODY_SCAN;
+    pb->scan = ret;
+    if (!msg->u.scan.is_range)
+        return;
+    ret->partition_key = pb_bytes(range->key);
+    ret->key_prefix = pb_bytes(range->prefix);
+    ret->sort_from = pb_bytes(range->from);
+    ret->sort_to = pb_bytes(range->to);
+    ret->reverse = range->reverse;
+    ret->limit = msg->u.scan.limit;
+    ret->brief = msg->u.scan.brief;
+    pb->body_case = QUOIT__PEER__MESSAGE__BODY_RANGE;
+    pb->range = ret;
+}
+
 static int peer_write_scan_reply(const struct wire_peer *msg, struct peer_parts *parts)
 {
     Quoit__Peer__ScanReply *ret = &parts->body.scan_reply;
@@ -193,12 +217,7 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
         pb->hello_reply = &parts->body.hello;
         return 0;
     case PEER_SCAN:
-        quoit__peer__scan__init(&parts->body.scan);
-        parts->body.scan.cursor = pb_bytes(msg->u.scan.cursor);
-        parts->body.scan.page_bytes = msg->u.scan.page_bytes;
-        parts->body.scan.bucket = msg->u.scan.bucket;
-        pb->body_case = QUOIT__PEER__MESSAGE__BODY_SCAN;
-        pb->scan = &parts->body.scan;
+        peer_write_scan(msg, &parts->body.scan, pb);
         return 0;
     case PEER_SCAN_REPLY:
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_SCAN_REPLY;
@@ -389,6 +408,29 @@ int pb_read_records(Quoit__Peer__ScanRecord *const *pb, size_t n, struct arena *
     return 0;
 }
 
+static int peer_read_scan(const Quoit__Peer__Scan *pb, struct wire_peer *ret)
+{
+    ret->type = PEER_SCAN;
+    ret->u.scan.page_bytes = pb->page_bytes;
+    ret->u.scan.bucket = pb->bucket;
+    return pb_read_cursor(pb->cursor, &ret->u.scan.cursor);
+}
+
+static int peer_read_range(const Quoit__Peer__Scan *pb, struct wire_peer *ret)
+{
+    ret->u.scan.is_range = true;
+    ret->u.scan.brief = pb->brief;
+    ret->u.scan.limit = pb->limit;
+    ret->u.scan.range = (struct range){.key = pb_slice(pb->partition_key),
+                                       .prefix = pb_slice(pb->key_prefix),
+                                       .from = pb_slice(pb->sort_from),
+                                       .to = pb_slice(pb->sort_to),
+                                       .reverse = pb->reverse};
+    if (pb->bucket == 0 || range_check(&ret->u.scan.range) < 0)
+        return -ERR_BAD_REQUEST;
+    return peer_read_scan(pb, ret);
+}
+
 static int peer_read_scan_reply(const Quoit__Peer__ScanReply *pb, struct arena *arena,
                                 struct wire_peer *ret)
 {
@@ -467,10 +509,9 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
         ret->type = PEER_HELLO_REPLY;
         return peer_read_hello(pb->hello_reply, &ret->u.hello);
     case QUOIT__PEER__MESSAGE__BODY_SCAN:
-        ret->type = PEER_SCAN;
-        ret->u.scan.page_bytes = pb->scan->page_bytes;
-        ret->u.scan.bucket = pb->scan->bucket;
-        return pb_read_cursor(pb->scan->cursor, &ret->u.scan.cursor);
+        return peer_read_scan(pb->scan, ret);
+    case QUOIT__PEER__MESSAGE__BODY_RANGE:
+        return peer_read_range(pb->range, ret);
     case QUOIT__PEER__MESSAGE__BODY_SCAN_REPLY:
         ret->type = PEER_SCAN_REPLY;
         return peer_read_scan_reply(pb->scan_reply, arena, ret);

@@ -53,6 +53,47 @@ static void request_write_scan(const struct wire_request *req, struct scan_parts
     pb->bucket_scan = &parts->of_bucket;
 }
 
+struct range_parts {
+    Quoit__RangeRequest request;
+    Quoit__Key after;
+};
+
+static void request_write_range(const struct wire_request *req, struct range_parts *parts)
+{
+    const struct wire_scan_request *from = &req->u.scan;
+    Quoit__RangeRequest *ret = &parts->request;
+
+    quoit__range_request__init(ret);
+    ret->bucket = req->key.bucket;
+    ret->level = (Quoit__Level)req->level;
+    ret->partition_key = pb_bytes(from->range.key);
+    ret->partition = from->partition;
+    ret->n_partitions = from->n_partitions;
+    ret->key_prefix = pb_bytes(from->range.prefix);
+    ret->sort_from = pb_bytes(from->range.from);
+    ret->sort_to = pb_bytes(from->range.to);
+    ret->reverse = from->range.reverse;
+    ret->gives = (Quoit__RangeGives)from->gives;
+    ret->limit = from->limit;
+    ret->page_bytes = from->page_bytes;
+    ret->cursor = pb_bytes(from->cursor);
+    ret->every_replica = from->every_replica;
+    if (from->after_key.len == 0)
+        return;
+    pb_write_key(&(struct key){.partition = from->after_key, .sort = from->after_sort},
+                 &parts->after);
+    ret->after = &parts->after;
+}
+
+static void request_write_stamped_delete(const struct wire_request *req, Quoit__Key *key,
+                                         Quoit__StampedDeleteRequest *ret)
+{
+    quoit__stamped_delete_request__init(ret);
+    ret->key = key;
+    ret->level = (Quoit__Level)req->level;
+    ret->stamp = req->u.stamp;
+}
+
 struct bucket_parts {
     Quoit__BucketRequest request;
     Quoit__Bucket bucket;
@@ -80,7 +121,9 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         Quoit__PutRequest put;
         Quoit__DeleteRequest del;
         Quoit__TimedPutRequest timed_put;
+        Quoit__StampedDeleteRequest stamped_delete;
         struct scan_parts scan;
+        struct range_parts range;
         struct bucket_parts bucket;
         Quoit__RingRequest ring;
         Quoit__StatusRequest status;
@@ -136,6 +179,12 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.put = &op.put;
         break;
     case OP_DELETE:
+        if (req->u.stamp) {
+            request_write_stamped_delete(req, &key, &op.stamped_delete);
+            pb.op_case = QUOIT__REQUEST__OP_STAMPED_DELETE;
+            pb.stamped_delete = &op.stamped_delete;
+            break;
+        }
         quoit__delete_request__init(&op.del);
         op.del.key = &key;
         op.del.level = level;
@@ -143,6 +192,12 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.del = &op.del;
         break;
     case OP_SCAN:
+        if (req->u.scan.is_range) {
+            request_write_range(req, &op.range);
+            pb.op_case = QUOIT__REQUEST__OP_RANGE;
+            pb.range = &op.range.request;
+            break;
+        }
         request_write_scan(req, &op.scan, &pb);
         break;
     case OP_RING:
@@ -266,6 +321,70 @@ static int request_read_scan(const Quoit__ScanRequest *pb, uint32_t bucket,
     return 0;
 }
 
+/* Reads where a range goes on: its cursor, or the record after which it does. */
+static int request_read_place(const Quoit__RangeRequest *pb, struct wire_request *ret)
+{
+    struct key after = pb_read_key(pb->after);
+
+    if (pb_read_cursor(pb->cursor, &ret->u.scan.cursor) < 0)
+        return request_wrong(ret, WIRE_MALFORMED "cursor is longer than any that a node returns");
+    if (!pb->after)
+        return 0;
+    if (pb->cursor.len > 0)
+        return request_wrong(ret, WIRE_MALFORMED "set at most one of cursor and after");
+    if (key_check(&after) < 0)
+        return request_wrong(ret, WIRE_MALFORMED "after is not the key of a record");
+    ret->u.scan.after_key = after.partition;
+    ret->u.scan.after_sort = after.sort;
+    return 0;
+}
+
+static int request_read_range(const Quoit__RangeRequest *pb, struct wire_request *ret)
+{
+    struct range range = {.key = pb_slice(pb->partition_key),
+                          .prefix = pb_slice(pb->key_prefix),
+                          .from = pb_slice(pb->sort_from),
+                          .to = pb_slice(pb->sort_to),
+                          .reverse = pb->reverse};
+    int r = range_check(&range);
+
+    ret->op = OP_SCAN;
+    ret->key.bucket = pb->bucket ? pb->bucket : BUCKET_DEFAULT;
+    if (r == -ERR_KEY_TOO_LARGE) {
+        ret->key.partition = range.key.len ? range.key : range.prefix;
+        ret->key.sort = range.from.len > range.to.len ? range.from : range.to;
+        return r;
+    }
+    if (r < 0)
+        return request_wrong(ret, range.key.len ? WIRE_MALFORMED "key_prefix excludes partition_key"
+                                                : WIRE_MALFORMED "reverse needs a partition_key");
+    if ((unsigned int)pb->gives > GIVES_COUNT)
+        return -ERR_UNSUPPORTED;
+    if (pb->every_replica && pb->gives == QUOIT__RANGE_GIVES__GIVES_VALUES)
+        return request_wrong(ret, WIRE_MALFORMED "every_replica gives no values");
+    if (range.key.len == 0 && pb->partition >= pb->n_partitions)
+        return request_wrong(ret, WIRE_MALFORMED "partition is not below n_partitions");
+    ret->u.scan = (struct wire_scan_request){.partition = pb->partition,
+                                             .n_partitions = pb->n_partitions,
+                                             .page_bytes = pb->page_bytes,
+                                             .is_range = true,
+                                             .every_replica = pb->every_replica,
+                                             .gives = (enum wire_gives)pb->gives,
+                                             .limit = pb->limit,
+                                             .range = range};
+    r = request_read_level(pb->level, ret);
+    return r < 0 ? r : request_read_place(pb, ret);
+}
+
+static int request_read_stamped_delete(const Quoit__StampedDeleteRequest *pb,
+                                       struct wire_request *ret)
+{
+    int r = request_read_keyed(OP_DELETE, pb->key, pb->level, ret);
+
+    ret->u.stamp = pb->stamp;
+    return r == 0 && pb->stamp == 0 ? request_wrong(ret, WIRE_MALFORMED "stamp is 0") : r;
+}
+
 /* An unknown order is UNSUPPORTED, like an unknown op. */
 static int request_read_job(const Quoit__JobRequest *pb, struct wire_request *ret)
 {
@@ -296,6 +415,10 @@ static int request_read_op(const Quoit__Request *pb, struct arena *arena, struct
         return request_read_scan(pb->scan, BUCKET_DEFAULT, ret);
     case QUOIT__REQUEST__OP_BUCKET_SCAN:
         return request_read_scan(pb->bucket_scan->scan, pb->bucket_scan->bucket, ret);
+    case QUOIT__REQUEST__OP_RANGE:
+        return request_read_range(pb->range, ret);
+    case QUOIT__REQUEST__OP_STAMPED_DELETE:
+        return request_read_stamped_delete(pb->stamped_delete, ret);
     case QUOIT__REQUEST__OP_BUCKET:
         return pb_read_bucket_request(pb->bucket, ret);
     case QUOIT__REQUEST__OP_RING:

@@ -115,6 +115,8 @@ static int response_write_scan(const struct wire_scan_result *from, struct respo
     parts->result.scan.n_records = n;
     parts->result.scan.records = pointers;
     parts->result.scan.cursor = pb_bytes(from->cursor);
+    parts->result.scan.count = from->count;
+    parts->result.scan.unheard = pb_bytes(from->unheard);
     parts->block = entries;
     return 0;
 }
@@ -294,8 +296,10 @@ static int response_read_get(const Quoit__GetResult *pb, struct wire_get_result 
 static int response_read_scan(const Quoit__ScanResult *pb, struct arena *arena,
                               struct wire_scan_result *ret)
 {
-    if (pb->n_records > LIMIT_SCAN_PAGE_RECORDS || pb_read_cursor(pb->cursor, &ret->cursor) < 0)
+    if (pb->n_records > LIMIT_SCAN_PAGE_RECORDS || pb_read_cursor(pb->cursor, &ret->cursor) < 0 ||
+        pb_read_text(pb->unheard, LIMIT_ERROR_TEXT_BYTES, &ret->unheard) < 0)
         return -ERR_BAD_REQUEST;
+    ret->count = pb->count;
     struct wire_record *records = arena_alloc(arena, pb->n_records * sizeof(*records));
     if (!records)
         return -ERR_NO_MEMORY;

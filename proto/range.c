@@ -1,0 +1,55 @@
+/* range: see range.h. */
+#include "proto/range.h"
+
+#include "proto/err.h"
+
+int range_check(const struct range *range)
+{
+    size_t sort_len = range->from.len > range->to.len ? range->from.len : range->to.len;
+
+    if (range->key.len ? range->prefix.len > 0 : range->reverse)
+        return -ERR_BAD_REQUEST;
+    return range->key.len + range->prefix.len + sort_len > LIMIT_KEY_BYTES ? -ERR_KEY_TOO_LARGE : 0;
+}
+
+static bool begins_with(struct slice bytes, struct slice prefix)
+{
+    return bytes.len >= prefix.len && slice_equal(slice_of(bytes.data, prefix.len), prefix);
+}
+
+bool range_has(const struct range *range, const struct key *key)
+{
+    if (range->key.len ? !slice_equal(key->partition, range->key)
+                       : !begins_with(key->partition, range->prefix))
+        return false;
+    if (range->from.len && slice_compare(key->sort, range->from) < 0)
+        return false;
+    return range->to.len == 0 || slice_compare(key->sort, range->to) < 0;
+}
+
+struct slice range_prefix_end(struct slice prefix, uint8_t *out)
+{
+    size_t len = prefix.len;
+
+    while (len > 0 && prefix.data[len - 1] == UINT8_MAX)
+        len--;
+    if (len == 0)
+        return (struct slice){0};
+    memmove(out, prefix.data, len);
+    out[len - 1]++;
+    return slice_of(out, len);
+}
+
+struct range range_copy(const struct range *range, uint8_t *out)
+{
+    struct range copy = *range;
+    struct slice *parts[] = {&copy.key, &copy.prefix, &copy.from, &copy.to};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        if (parts[i]->len == 0)
+            continue;
+        parts[i]->data = memcpy(out, parts[i]->data, parts[i]->len);
+        out += parts[i]->len;
+    }
+    return copy;
+}

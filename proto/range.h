@@ -1,0 +1,42 @@
+/* range: which records of a bucket a scan wants, and in which direction.
+ *
+ * A range names one partition key, or all keys with a prefix. Of these it takes the records whose
+ * sort key is at or above `from` and below `to`. Bytes compare as unsigned, shorter first, and a
+ * record without a sort key has the empty one. Only the records of one partition key have an order
+ * that means something, so only they can be read in reverse.
+ */
+#ifndef QUOIT_PROTO_RANGE_H
+#define QUOIT_PROTO_RANGE_H
+
+#include "proto/state.h"
+
+/* Zeroed: all records. */
+struct range {
+    struct slice key;    /* the partition key; empty: all that begin with `prefix` */
+    struct slice prefix; /* empty if there is a key */
+    struct slice from;
+    struct slice to; /* empty: no end */
+    bool reverse;
+};
+
+/* 0, -ERR_KEY_TOO_LARGE (the key or prefix, together with `from` or `to`, is longer than any
+ * record's key), or -ERR_BAD_REQUEST (a key with a prefix; reverse without a key). */
+int range_check(const struct range *range);
+
+/* True if the record's keys lie in the range. Its bucket is not looked at. */
+bool range_has(const struct range *range, const struct key *key);
+
+/* The least bytes above all that begin with `prefix`. They are written to out[prefix.len], which
+ * may be the prefix itself. Empty if there are none: the prefix is empty, or all 0xff. */
+struct slice range_prefix_end(struct slice prefix, uint8_t *out);
+
+/* Bytes that range_copy writes. */
+static inline size_t range_bytes(const struct range *range)
+{
+    return range->key.len + range->prefix.len + range->from.len + range->to.len;
+}
+
+/* The same range, with its bytes in out[range_bytes(range)]. */
+struct range range_copy(const struct range *range, uint8_t *out);
+
+#endif
