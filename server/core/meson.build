@@ -20,6 +20,7 @@ core_lib = static_library('core', [
   'replica/replica_pull.c', 'replica/replica_purge.c',
   'request/coordinator.c', 'request/coordinator_get.c', 'request/coordinator_put.c',
   'request/coordinator_read.c', 'request/coordinator_scan.c', 'request/expiry.c',
+  'request/scan_merge.c', 'replica/replica_scan.c',
   'request/hedge.c', 'request/op.c', 'request/op_space.c', 'request/write_back.c',
   'seam/emit.c',
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',

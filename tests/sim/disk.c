@@ -16,11 +16,10 @@ struct read {
     uint64_t cookie, token, until_ms;
     uint32_t worker;
     bool scan, leaves, info, made;
-    struct blob *bytes; /* key: partition, sort; or cursor */
+    struct blob *bytes; /* key: partition, sort; or the cursor and bounds of a scan */
     struct key key;
     struct store_range range;
-    struct slice cursor;
-    uint32_t bytes_max;
+    struct store_scan what;
     uint32_t cap;
     int error; /* once made */
     struct state state;
@@ -317,11 +316,14 @@ void disk_read(struct world *w, struct node *n, uint32_t worker, const struct ef
         r->range = e->u.leaves.range;
     } else if (r->scan) {
         r->cookie = e->u.scan.cookie;
-        r->range = e->u.scan.range;
-        r->bytes_max = e->u.scan.bytes_max;
+        r->what = e->u.scan.what;
         r->cap = 1 + (uint32_t)sim_below(w, 2 * SIM_KEYS_MAX);
-        r->bytes = blob_copy(e->u.scan.cursor);
-        r->cursor = blob_slice(r->bytes);
+        r->cap = r->cap < e->u.scan.n_max ? r->cap : e->u.scan.n_max;
+        r->bytes = blob_new(r->what.cursor.len + r->what.low.len + r->what.high.len);
+        at = r->bytes->data;
+        r->what.cursor = put_bytes(&at, r->what.cursor);
+        r->what.low = put_bytes(&at, r->what.low);
+        r->what.high = put_bytes(&at, r->what.high);
     } else {
         r->cookie = e->u.get.cookie;
         r->token = e->u.get.token;
@@ -360,7 +362,7 @@ static void scan(struct world *w, struct node *n, const struct read *r)
     struct event in = {.type = EVENT_SCANNED};
 
     in.u.scanned.cookie = r->cookie;
-    in.u.scanned.error = s->ops->scan(s, r->worker, r->range, r->cursor, r->bytes_max, &page);
+    in.u.scanned.error = s->ops->scan(s, r->worker, &r->what, &page);
     in.u.scanned.page = &page;
     node_step(w, n, r->worker, &in);
     if (n->alive)

@@ -35,7 +35,6 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/value/records.h"
 #include <assert.h>
 
 /* ---- pending table ------------------------------------------------------------------------- */
@@ -270,18 +269,15 @@ static uint32_t bucket_of(const struct wire_peer *msg)
                                     : BUCKET_DEFAULT;
 }
 
-/* 0, or the error to reply with to a get or a scan whose read has ended with `error`. */
-static int check_read(const struct worker *w, const struct pending *p, int error)
+int pending_check_read(const struct worker *w, const struct pending *p, int error)
 {
     if (ring_has_dropped(w->ring, p->bucket))
         return ERR_UNKNOWN_BUCKET;
     return error ? -error : replica_check(w, &p->replica, USE_READ);
 }
 
-/* Refuses the request, and returns false, unless the key's token lies in the partition that it
- * names. A record stored elsewhere could not be found again. */
-static bool token_belongs(struct worker *w, struct addr from, const struct wire_peer *msg,
-                          uint64_t token, struct effects *out)
+bool replica_has_token(struct worker *w, struct addr from, const struct wire_peer *msg,
+                       uint64_t token, struct effects *out)
 {
     if (ring_partition(w->ring, token) == msg->replica.partition)
         return true;
@@ -300,7 +296,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
     struct pending *p;
     struct effect *e;
 
-    if (!token_belongs(w, from, msg, token, out))
+    if (!replica_has_token(w, from, msg, token, out))
         return;
     p = pending_new(w, kind, from, msg);
     if (!p) {
@@ -340,7 +336,7 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     struct pending *p;
     struct effect *e;
 
-    if (!token_belongs(w, from, msg, token, out))
+    if (!replica_has_token(w, from, msg, token, out))
         return;
     if (w->uprooted) {
         replica_refuse(w, from, msg, ERR_IO, out);
@@ -387,26 +383,6 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     e->u.store.until_ms = until_ms;
 }
 
-static void recv_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
-                      uint64_t until_ms, struct effects *out)
-{
-    uint32_t bytes = msg->u.scan.page_bytes;
-    struct pending *p = pending_new(w, PENDING_SCAN, from, msg);
-    struct effect *e;
-
-    if (!p) {
-        replica_refuse(w, from, msg, ERR_OVERLOADED, out);
-        return;
-    }
-    p->bucket = msg->u.scan.bucket;
-    p->until_ms = until_ms;
-    e = worker_emit(out, EFFECT_SCAN);
-    e->u.scan.cookie = pending_cookie(w, p);
-    e->u.scan.range = partition_range(w, msg->replica.partition);
-    e->u.scan.cursor = msg->u.scan.cursor;
-    e->u.scan.bytes_max = bytes && bytes < LIMIT_SCAN_PAGE_BYTES ? bytes : LIMIT_SCAN_PAGE_BYTES;
-}
-
 void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct blob *owner, struct effects *out)
 {
@@ -445,7 +421,7 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
     else if (msg->type == PEER_FILL)
         replica_fill(w, from, msg, out);
     else
-        recv_scan(w, from, msg, until_ms, out);
+        replica_scan(w, from, msg, until_ms, out);
 }
 
 /* ---- relays -------------------------------------------------------------------------------- */
@@ -490,9 +466,7 @@ void replica_relayed(struct worker *w, const struct wire_peer *msg, struct blob 
 
 /* ---- the gate ------------------------------------------------------------------------------ */
 
-/* Reserves room for the copied bytes of a reply that must wait. False: too many bytes wait already,
- * because the disk is slow; the sender has to retry. */
-static bool gate_takes(struct worker *w, struct pending *p, size_t bytes)
+bool pending_gate_takes(struct worker *w, struct pending *p, size_t bytes)
 {
     if (w->gated_bytes > 0 && w->gated_bytes + bytes > w->inflight_bytes_max)
         return false;
@@ -507,25 +481,12 @@ static int gate_value(struct worker *w, struct pending *p, struct wire_peer *rep
     struct slice value = reply->u.get_reply.state.value;
 
     reply->u.get_reply.state.value = (struct slice){0};
-    if (!gate_takes(w, p, value.len))
+    if (!pending_gate_takes(w, p, value.len))
         return ERR_NOT_YET;
     if (value.len == 0)
         return 0;
     p->bytes = blob_copy(value);
     reply->u.get_reply.state.value = blob_slice(p->bytes);
-    return p->bytes ? 0 : ERR_NO_MEMORY;
-}
-
-/* The same for a page. Refusing it until it is durable would not work: under constant writes, some
- * record is always not durable yet. */
-static int gate_page(struct worker *w, struct pending *p, struct wire_peer *reply)
-{
-    const struct wire_record *records = reply->u.scan_reply.records;
-    size_t n = reply->u.scan_reply.n_records;
-
-    if (!gate_takes(w, p, records_size(records, n)))
-        return ERR_NOT_YET;
-    p->bytes = records_copy(records, n, &reply->u.scan_reply.cursor, &reply->u.scan_reply.records);
     return p->bytes ? 0 : ERR_NO_MEMORY;
 }
 
@@ -577,8 +538,7 @@ static void fill_get_reply(const struct worker *w, const struct pending *p,
     reply->u.get_reply.state.value = (struct slice){0};
 }
 
-/* Reports the damage here, on the node that has the disk: the requester cannot tell whose it is. */
-static void tell_damaged(struct worker *w, const struct pending *p, struct effects *out)
+void pending_tell_damaged(struct worker *w, const struct pending *p, struct effects *out)
 {
     w->stats.n_corrupt++;
     worker_trace(out, TRACE_CORRUPT, p->replica.partition, p->token);
@@ -592,10 +552,10 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
 
     if (!p)
         return;
-    err = check_read(w, p, in->u.got.error);
+    err = pending_check_read(w, p, in->u.got.error);
     if (err == ERR_CORRUPT) {
         heal_token(w, p->token);
-        tell_damaged(w, p, out);
+        pending_tell_damaged(w, p, out);
     }
     if (pending_is_late(w, p)) {
         pending_drop(w, p, out);
@@ -619,45 +579,16 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
 
 void replica_scanned(struct worker *w, const struct event *in, struct effects *out)
 {
-    const struct store_page *page = in->u.scanned.page;
     struct pending *p = pending_of(w, in->u.scanned.cookie);
-    struct wire_peer reply;
-    int err;
 
     if (!p)
         return;
-    if (p->kind == PENDING_PULL) {
+    if (p->kind == PENDING_PULL)
         replica_pull_scanned(w, p, in, out);
-        return;
-    }
-    if (p->kind == PENDING_PURGE) {
+    else if (p->kind == PENDING_PURGE)
         replica_purge_scanned(w, p, in, out);
-        return;
-    }
-    err = check_read(w, p, in->u.scanned.error);
-    if (err == ERR_CORRUPT && page && page->cursor_len > 0)
-        heal_record(w, slice_of(page->cursor, page->cursor_len));
-    if (err == ERR_CORRUPT)
-        tell_damaged(w, p, out);
-    if (pending_is_late(w, p)) {
-        pending_drop(w, p, out);
-        return;
-    }
-    if (err) {
-        pending_refuse(w, p, err, out);
-        return;
-    }
-    replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);
-    reply.u.scan_reply.records = page->items;
-    reply.u.scan_reply.n_records = page->n;
-    reply.u.scan_reply.floor = floor_closed(w, p->replica.partition);
-    if (page->more)
-        reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
-    err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;
-    if (err)
-        pending_refuse(w, p, err, out);
     else
-        pending_answer(w, p, &reply, page->lsn, out);
+        replica_scan_scanned(w, p, in, out);
 }
 
 /* Handles a write-back that the opened floor refused. A record that the closed floor forgets
@@ -708,7 +639,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     }
     if (done->error == -ERR_CORRUPT) {
         heal_token(w, p->token);
-        tell_damaged(w, p, out);
+        pending_tell_damaged(w, p, out);
     }
     if (done->error == -ERR_NO_SPACE) {
         refuse_for_space(w, p, done->missing_bytes, out);

@@ -28,12 +28,12 @@ struct pending {
     uint32_t next_free;
     struct addr from;
     uint64_t id;       /* as the requester sent it */
-    uint64_t token;    /* GET, BRIEF, PUT */
+    uint64_t token;    /* GET, BRIEF, PUT; SCAN of one key */
     uint64_t until_ms; /* the request's deadline; 0: none */
     struct wire_replica replica;
     uint32_t n_partitions; /* COMPARE, PULL, PURGE: of the ring when it came */
-    /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE: the request. Gated: the
-     * bytes of the reply. */
+    /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE, SCAN: the request.
+     * Gated: the bytes of the reply. */
     struct blob *bytes;
     struct state header;    /* PUT: its state without the value */
     uint32_t bucket;        /* GET, BRIEF, SCAN */
@@ -97,6 +97,23 @@ void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wi
                         uint64_t id, const struct wire_replica *replica, int error);
 void replica_refuse(struct worker *w, struct addr from, const struct wire_peer *msg, int err,
                     struct effects *out);
+/* Refuses the request, and returns false, unless the key's token lies in the partition that it
+ * names. A record stored elsewhere could not be found again. */
+bool replica_has_token(struct worker *w, struct addr from, const struct wire_peer *msg,
+                       uint64_t token, struct effects *out);
+/* 0, or the error to reply with to a get or a scan whose read has ended with `error`. */
+int pending_check_read(const struct worker *w, const struct pending *p, int error);
+/* Reserves room for the copied bytes of a reply that must wait. False: too many bytes wait already,
+ * because the disk is slow; the sender has to retry. */
+bool pending_gate_takes(struct worker *w, struct pending *p, size_t bytes);
+/* Reports the damage here, on the node that has the disk: the requester cannot tell whose it is. */
+void pending_tell_damaged(struct worker *w, const struct pending *p, struct effects *out);
+
+/* replica_scan.c */
+void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
+                  uint64_t until_ms, struct effects *out);
+void replica_scan_scanned(struct worker *w, struct pending *p, const struct event *in,
+                          struct effects *out);
 
 /* replica_compare.c */
 void replica_compare(struct worker *w, struct addr from, const struct wire_peer *msg,

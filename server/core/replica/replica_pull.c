@@ -206,14 +206,13 @@ static void emit_scan(struct worker *w, struct pending *p, struct slice cursor, 
 {
     const struct pull_job *job = p->pull;
     uint64_t first = partition_range(w, p->replica.partition).first;
-    struct effect *e = worker_emit(out, EFFECT_SCAN);
+    struct effect *e = worker_emit_scan(out, pending_cookie(w, p), cursor);
 
-    e->u.scan.cookie = pending_cookie(w, p);
-    e->u.scan.range.first = first + ((uint64_t)job->leaves[job->at] << (64 - TREE_LEAF_BITS));
-    e->u.scan.range.last = first + ((uint64_t)job->leaves[job->end - 1] << (64 - TREE_LEAF_BITS)) +
-                           (UINT64_MAX >> TREE_LEAF_BITS);
-    e->u.scan.cursor = cursor;
-    e->u.scan.bytes_max = job->bytes_max;
+    e->u.scan.what.range.first = first + ((uint64_t)job->leaves[job->at] << (64 - TREE_LEAF_BITS));
+    e->u.scan.what.range.last = first +
+                                ((uint64_t)job->leaves[job->end - 1] << (64 - TREE_LEAF_BITS)) +
+                                (UINT64_MAX >> TREE_LEAF_BITS);
+    e->u.scan.what.bytes_max = job->bytes_max;
 }
 
 static void next_run(struct worker *w, struct pending *p, struct effects *out)

@@ -66,14 +66,11 @@ static void read_all(struct worker *w, struct pending *p, struct effects *out)
 static void read_leaf(struct worker *w, struct pending *p, struct effects *out)
 {
     struct purge_ask *ask = ask_of(p);
-    struct effect *e = worker_emit(out, EFFECT_SCAN);
+    struct effect *e = worker_emit_scan(out, pending_cookie(w, p), place_slice(&ask->after));
 
-    e->u.scan.cookie = pending_cookie(w, p);
-    e->u.scan.range.first = partition_range(w, p->replica.partition).first +
-                            ((uint64_t)ask->leaves[ask->at] << (64 - TREE_LEAF_BITS));
-    e->u.scan.range.last = e->u.scan.range.first + (UINT64_MAX >> TREE_LEAF_BITS);
-    e->u.scan.cursor = place_slice(&ask->after);
-    e->u.scan.bytes_max = LIMIT_SCAN_PAGE_BYTES;
+    e->u.scan.what.range.first = partition_range(w, p->replica.partition).first +
+                                 ((uint64_t)ask->leaves[ask->at] << (64 - TREE_LEAF_BITS));
+    e->u.scan.what.range.last = e->u.scan.what.range.first + (UINT64_MAX >> TREE_LEAF_BITS);
 }
 
 /* 0, or the error to answer with. */

@@ -23,14 +23,13 @@
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-/* Copies the bytes of the request that must outlive this step: key, then value or cursor. */
+/* Copies the bytes of the request that must outlive this step: key, then value. */
 static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_request *req)
 {
-    struct slice tail = op->kind == OP_SCAN ? req->u.scan.cursor : req->value;
-    size_t n = req->key.partition.len + req->key.sort.len + tail.len;
+    size_t n = req->key.partition.len + req->key.sort.len + req->value.len;
     uint8_t *to = op->small;
     struct slice *parts[] = {&op->key.partition, &op->key.sort, &op->state.value};
-    const struct slice from[] = {req->key.partition, req->key.sort, tail};
+    const struct slice from[] = {req->key.partition, req->key.sort, req->value};
 
     if (n > sizeof op->small) {
         op->bytes = blob_new(n);
@@ -49,31 +48,6 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
     if (op_writes((enum wire_op)op->kind))
         w->write_bytes += op->charged;
     return 0;
-}
-
-/* True if the cursor is the store key of a record in this partition. From any other cursor a scan
- * would find nothing, and wrongly report the end of the partition. */
-static bool cursor_belongs(const struct worker *w, struct slice cursor, uint32_t partition)
-{
-    uint64_t token;
-    struct key key;
-
-    return store_cursor_decode(cursor, &token, &key) == 0 && ring_token(w->ring, &key) == token &&
-           ring_partition(w->ring, token) == partition;
-}
-
-/* What is wrong with a scan, in a sentence, or NULL. */
-static const char *scan_wrong(const struct worker *w, const struct wire_request *req)
-{
-    uint32_t n_partitions = ring_wire(w->ring)->n_partitions;
-
-    if (req->u.scan.n_partitions != n_partitions)
-        return WIRE_MALFORMED "n_partitions is not that of the cluster's ring";
-    if (req->u.scan.partition >= n_partitions)
-        return WIRE_MALFORMED "partition is not below n_partitions";
-    if (req->u.scan.cursor.len > 0 && !cursor_belongs(w, req->u.scan.cursor, req->u.scan.partition))
-        return WIRE_MALFORMED "cursor does not come from a page of this partition";
-    return NULL;
 }
 
 /* 0, or why our ring does not allow the request. A client with a newer ring may know of a bucket or
@@ -203,19 +177,15 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
     op->until = req->until ? req->until : UINT64_MAX;
     op->key.bucket = req->key.bucket;
     op->ttl_ms = 0;
+    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;
     if (req->op == OP_PUT)
         take_life(w, op, &req->u.life);
     op->entry.n_slots = 0;
-    if (op_keep_bytes(w, op, req) < 0) {
+    if ((req->op == OP_SCAN ? scan_take(w, op, req) : op_keep_bytes(w, op, req)) < 0) {
         op_reply_error(w, op, ERR_NO_MEMORY, out);
         return;
     }
-    if (req->op == OP_SCAN) {
-        op->partition = req->u.scan.partition;
-        op->page_bytes = req->u.scan.page_bytes;
-        op->cursor = op->state.value;
-        op->state.value = (struct slice){0};
-    } else {
+    if (req->op != OP_SCAN) {
         op->token = ring_token(w->ring, &op->key);
         op->partition = ring_partition(w->ring, op->token);
     }

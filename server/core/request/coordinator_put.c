@@ -39,6 +39,11 @@
  * is no exception, because a paused machine resumes with the time from before the pause. If a newer
  * record is in the way, the refusal names the version that the write would have needed, so that the
  * client can allow it: a poisoned key stays writable for that client too.
+ *
+ * A delete with a stamp is one step of a range delete, and must spare what is newer than the stamp.
+ * Its version is the highest with that time, and it is sent as state: a newer record counts as an
+ * ack. Sending it again changes nothing. Only a purge floor makes it rise, to just above the floor,
+ * and only after a majority has shown that the key has no version in between.
  */
 #include "server/core/request/expiry.h"
 
@@ -189,12 +194,35 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
     put_review(w, op, out);
 }
 
+/* The version of a delete with a stamp: above all others of that time. */
+static struct version put_version_at(uint64_t hlc)
+{
+    return (struct version){.hlc = hlc, .actor = UINT64_MAX};
+}
+
+/* No replica's clock guard sees a stamp, so it must pass ours. */
+static void put_start_stamped(struct worker *w, struct op *op, struct effects *out)
+{
+    if (!clock_is_trusted(&w->clock) ||
+        (op->stamp > w->clock.last && !clock_guards(w->wall_ms + w->clock.behind_ms, op->stamp))) {
+        op_reply_error(w, op, ERR_CLOCK, out);
+        return;
+    }
+    op->state.version = put_version_at(op->stamp);
+    op_move(op, STAGE_WRITE);
+    put_review(w, op, out);
+}
+
 void put_start(struct worker *w, struct op *op, struct effects *out)
 {
     op->state.kind = STATE_LWW;
     op->state.deleted = op->kind == OP_DELETE;
     if (!put_has_quorum(w, op)) {
         op_reply_error(w, op, ERR_NO_QUORUM, out);
+        return;
+    }
+    if (op->stamp) {
+        put_start_stamped(w, op, out);
         return;
     }
     if (!list_empty(&w->stamping)) { /* first come, first stamped */
@@ -219,6 +247,36 @@ static struct version put_force_version(struct worker *w, uint64_t highest)
                             .actor = w->forced_actor};
 }
 
+/* The least version of a delete with a stamp that no floor has refused. */
+static struct version put_above_floors(const struct op *op)
+{
+    uint64_t hlc = op->state.version.hlc;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+
+        if (s->phase == PHASE_DONE && s->outcome == OUTCOME_SUPERSEDED_FLOOR &&
+            s->answer.version.hlc >= hlc)
+            hlc = s->answer.version.hlc + 1;
+    }
+    return put_version_at(hlc);
+}
+
+/* True if a delete with a stamp would, above the floors, cover a record that it must spare. */
+static bool put_would_overreach(const struct op *op)
+{
+    uint64_t hlc = op->stamp ? put_above_floors(op).hlc : 0;
+
+    for (uint32_t i = 0; op->stamp && i < op->entry.n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+
+        if (s->phase == PHASE_DONE && s->outcome == OUTCOME_SUPERSEDED &&
+            s->answer.version.hlc <= hlc)
+            return true;
+    }
+    return false;
+}
+
 /* Stamps the write above the highest version seen, and not below our own clock. Returns 0, or the
  * error if there is no such version. unseen: no get can have returned the write under its previous
  * version. */
@@ -233,7 +291,9 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
         if (s->phase == PHASE_DONE && s->answer.version.hlc > highest)
             highest = s->answer.version.hlc;
     }
-    if (clock_stamp(&w->clock, w->wall_ms, &own) == CLOCK_OK && own.hlc > highest)
+    if (op->stamp)
+        op->state.version = put_above_floors(op);
+    else if (clock_stamp(&w->clock, w->wall_ms, &own) == CLOCK_OK && own.hlc > highest)
         op->state.version = own;
     else
         op->state.version = put_force_version(w, highest);
@@ -390,7 +450,7 @@ static bool put_decide(struct worker *w, struct op *op, struct effects *out)
     struct op_tally t = op_tally(op);
     struct put_answers a = put_answers(w, op);
     uint32_t acks = put_acks(op, &a);
-    bool may_restamp = op->round < COORDINATOR_ROUNDS_MAX;
+    bool may_restamp = op->round < COORDINATOR_ROUNDS_MAX && !put_would_overreach(op);
 
     if (acks >= op->need) {
         put_reply(w, op, acks, out);
@@ -400,6 +460,8 @@ static bool put_decide(struct worker *w, struct op *op, struct effects *out)
         uint64_t last = op->state.version.hlc;
         int err;
 
+        if (op->stamp && t.done < put_majority(op))
+            return false;
         if (!put_is_beaten(w, op, &a))
             return false;
         err = put_restamp(w, op, put_is_unseen(op, &a), out);

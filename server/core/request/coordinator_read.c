@@ -25,10 +25,10 @@ int read_pick(struct worker *w, const struct op *op)
 }
 
 /* Updates the phases of slots that went down or came up, or whose pause before a retry is over.
- * Returns when the next pause ends. */
+ * Returns when the next pause, or the wait for all slots, ends. */
 static uint64_t read_refresh(struct worker *w, struct op *op)
 {
-    uint64_t next = op->deadline_ms;
+    uint64_t next = op->all_until_ms > w->now_ms ? op->all_until_ms : op->deadline_ms;
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         struct op_slot *s = &op->slots[i];
@@ -142,7 +142,7 @@ static struct op_tally read_ask_more(struct worker *w, struct op *op, read_ask_f
                                      struct effects *out)
 {
     struct op_tally t = op_tally(op);
-    uint32_t wanted = op->held == HELD_ASKED ? op->entry.n_slots : op->need;
+    uint32_t wanted = op->held == HELD_ASKED || op->all_until_ms ? op->entry.n_slots : op->need;
 
     while (t.done + t.asked < wanted && read_ask_one(w, op, ask, out) >= 0)
         t = op_tally(op);
@@ -200,13 +200,18 @@ void read_start(struct worker *w, struct op *op, read_ask_fn *ask, struct effect
     read_review(w, op, ask, out);
 }
 
-void read_refused(struct worker *w, struct op *op, uint32_t slot, int err, read_ask_fn *ask,
-                  struct effects *out)
+void read_note_refusal(const struct worker *w, struct op *op, uint32_t slot, int err)
 {
     struct op_slot *s = &op->slots[slot];
 
     s->refusal = (uint16_t)err;
     s->phase = op_refusal_passes(err) ? PHASE_RETRY : PHASE_REFUSED;
     s->asked_ms = w->now_ms;
+}
+
+void read_refused(struct worker *w, struct op *op, uint32_t slot, int err, read_ask_fn *ask,
+                  struct effects *out)
+{
+    read_note_refusal(w, op, slot, err);
     read_review(w, op, ask, out);
 }

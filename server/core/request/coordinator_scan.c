@@ -1,177 +1,146 @@
-/* coordinator_scan: answers a client's scan with one page of a partition, merged from W slots.
+/* coordinator_scan: answers a client's scan with one page, merged from W slots (scan_merge.h).
  *
- * Each slot sends a page of its records in key order, tombstones included. Up to the lowest key at
- * which one of these pages breaks off, all records of the W slots are known. The reply holds the
- * newest version of each key up to there, and its cursor stands after the last key examined.
+ * A scan is of a partition or of one partition key. No node remembers it between pages: the cursor
+ * is a store key, so any node can go on from it, whichever slots have moved or restarted meanwhile.
+ * The merged page has the same limits as a slot's page (bytes, records), so it fits a frame whatever
+ * the replicas send.
  *
- * Tombstones, expired records and the records of other buckets are left out, after the merge. A
- * live record that is absent from another slot's page, and not above that slot's closed purge
- * floor, is a contradiction, handled as in a get. The merged page has the same limits as a slot's
- * page (bytes, records), so it fits a frame whatever the replicas send. A scan writes nothing back:
- * it is for export and comparison, and each key by itself is as fresh as a quorum get that started
- * with the page.
+ * A live record that is absent from another slot's page, and not above that slot's closed purge
+ * floor, is a contradiction, handled as in a get. A scan writes nothing back: each key by itself is
+ * as fresh as a get that started with the page, but a write that no quorum has may be in one scan
+ * and not in the next.
+ *
+ * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
+ * others for half of its time, and names the nodes of those that have not answered.
  */
 #include "server/core/request/expiry.h"
+#include "server/core/request/scan_merge.h"
 #include "server/core/value/records.h"
-#include <assert.h>
-#include <stdlib.h>
+
+/* ---- the request --------------------------------------------------------------------------- */
+
+/* True if the key lies in what the request scans. From any other position a scan would find
+ * nothing, and wrongly report the end. */
+static bool key_belongs(const struct worker *w, const struct wire_request *req, uint64_t token,
+                        const struct key *key)
+{
+    if (req->u.scan.range.key.len > 0)
+        return key->bucket == req->key.bucket && slice_equal(key->partition, req->u.scan.range.key);
+    return ring_partition(w->ring, token) == req->u.scan.partition;
+}
+
+static bool cursor_belongs(const struct worker *w, const struct wire_request *req)
+{
+    uint64_t token;
+    struct key key;
+
+    return store_cursor_decode(req->u.scan.cursor, &token, &key) == 0 &&
+           ring_token(w->ring, &key) == token && key_belongs(w, req, token, &key);
+}
+
+static struct key after_key_of(const struct wire_request *req)
+{
+    return (struct key){req->key.bucket, req->u.scan.after_key, req->u.scan.after_sort};
+}
+
+const char *scan_wrong(const struct worker *w, const struct wire_request *req)
+{
+    const struct wire_scan_request *scan = &req->u.scan;
+    uint32_t n_partitions = ring_wire(w->ring)->n_partitions;
+    struct key after = after_key_of(req);
+    bool of_key = scan->range.key.len > 0;
+
+    if (!of_key && scan->n_partitions != n_partitions)
+        return WIRE_MALFORMED "n_partitions is not that of the cluster's ring";
+    if (!of_key && scan->partition >= n_partitions)
+        return WIRE_MALFORMED "partition is not below n_partitions";
+    if (scan->cursor.len > 0 && !cursor_belongs(w, req))
+        return of_key ? WIRE_MALFORMED "cursor does not come from a page of this partition key"
+                      : WIRE_MALFORMED "cursor does not come from a page of this partition";
+    if (after.partition.len > 0 && !key_belongs(w, req, ring_token(w->ring, &after), &after))
+        return WIRE_MALFORMED "after is not a record of this partition key or partition";
+    return NULL;
+}
+
+static uint32_t at_most(uint32_t wanted, uint32_t limit)
+{
+    return wanted && wanted < limit ? wanted : limit;
+}
+
+static struct slice keep_cursor(const struct worker *w, const struct wire_request *req, uint8_t *to)
+{
+    struct key after = after_key_of(req);
+
+    if (after.partition.len > 0)
+        return slice_of(to, store_cursor_encode(ring_token(w->ring, &after), &after, to));
+    if (req->u.scan.cursor.len > 0)
+        memcpy(to, req->u.scan.cursor.data, req->u.scan.cursor.len);
+    return slice_of(to, req->u.scan.cursor.len);
+}
+
+int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
+{
+    const struct wire_scan_request *scan = &req->u.scan;
+
+    op->bytes = blob_new(STORE_CURSOR_BYTES_MAX + range_bytes(&scan->range));
+    if (!op->bytes)
+        return -ERR_NO_MEMORY;
+    op->charged = op->bytes->len + sizeof *op / 4;
+    w->inflight_bytes += op->charged;
+    op->scan = (struct op_scan){
+        .cursor = keep_cursor(w, req, op->bytes->data),
+        .range = range_copy(&scan->range, op->bytes->data + STORE_CURSOR_BYTES_MAX),
+        .page_bytes = at_most(scan->page_bytes, LIMIT_SCAN_PAGE_BYTES),
+        .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
+        .gives = scan->gives,
+        .is_range = scan->is_range};
+    op->key = (struct key){.bucket = req->key.bucket, .partition = op->scan.range.key};
+    op->token = scan->range.key.len ? ring_token(w->ring, &op->key) : 0;
+    op->partition = scan->range.key.len ? ring_partition(w->ring, op->token) : scan->partition;
+    if (scan->every_replica)
+        op->all_until_ms = op->begun_ms + (op->deadline_ms - op->begun_ms + 1) / 2;
+    return 0;
+}
 
 /* ---- asking -------------------------------------------------------------------------------- */
-
-static uint32_t scan_page_bytes(const struct op *op)
-{
-    return op->page_bytes && op->page_bytes < LIMIT_SCAN_PAGE_BYTES ? op->page_bytes
-                                                                    : LIMIT_SCAN_PAGE_BYTES;
-}
 
 static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     struct wire_peer msg;
 
     msg.type = PEER_SCAN;
-    msg.u.scan.cursor = op->cursor;
-    msg.u.scan.page_bytes = scan_page_bytes(op);
+    msg.u.scan.cursor = op->scan.cursor;
+    msg.u.scan.page_bytes = op->scan.page_bytes;
     msg.u.scan.bucket = op->key.bucket;
+    msg.u.scan.is_range = op->scan.is_range;
+    msg.u.scan.brief = op->scan.gives != GIVES_VALUES;
+    msg.u.scan.limit = op->scan.is_range ? op->scan.limit : 0;
+    msg.u.scan.range = op->scan.range;
     op_ask(w, op, slot, &msg, out);
 }
 
-/* ---- keeping a slot's page ----------------------------------------------------------------- */
-
-static int scan_keep(struct worker *w, struct op *op, struct scan_answer *answer,
-                     const struct wire_record *records, size_t n)
+/* The READY slots that have not sent a page, a bit for each. */
+static uint32_t slots_unheard(const struct op *op)
 {
-    worker_bury(w, answer->blob); /* an earlier page of this slot */
-    answer->blob = NULL;
-    if (!op_charge(w, op, records_size(records, n)))
-        return -ERR_OVERLOADED;
-    answer->blob = records_copy(records, n, NULL, &answer->records);
-    answer->n = n;
-    return answer->blob ? 0 : -ERR_NO_MEMORY;
+    uint32_t slots = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->entry.slots[i].state == SLOT_READY && op->slots[i].phase != PHASE_DONE)
+            slots |= 1u << i;
+    return slots;
 }
 
-/* ---- merging ------------------------------------------------------------------------------- */
-
-struct scan_head {
-    uint64_t token;
-    const struct wire_record *record; /* NULL: the page is used up */
-};
-
-struct scan_merge {
-    struct worker *w;
-    struct op *op;
-    struct scan_head heads[LIMIT_SLOTS_MAX];
-    size_t at[LIMIT_SLOTS_MAX];
-    struct wire_record *out;
-    size_t n_out, bytes_out;
-    struct scan_head last; /* last key looked at */
-    bool dead;             /* a live record lies below the floor of a page that lacks it */
-    bool unjudged;         /* a record has a moment, and this node has no time to go by */
-    bool cut;              /* the page ended before the partition did */
-};
-
-/* The order of store keys (storage/record.h). */
-static int head_compare(const struct scan_head *a, const struct scan_head *b)
+static bool has_enough(const struct worker *w, const struct op *op)
 {
-    const struct key *x = &a->record->key, *y = &b->record->key;
-    int c;
+    uint32_t unheard = w->now_ms < op->all_until_ms ? slots_unheard(op) : 0;
 
-    if (a->token != b->token)
-        return a->token < b->token ? -1 : 1;
-    if (x->bucket != y->bucket)
-        return x->bucket < y->bucket ? -1 : 1;
-    if (x->partition.len != y->partition.len)
-        return x->partition.len < y->partition.len ? -1 : 1;
-    c = slice_compare(x->partition, y->partition);
-    return c ? c : slice_compare(x->sort, y->sort);
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (unheard >> i & 1 && op->slots[i].phase != PHASE_REFUSED && op_slot_reachable(w, op, i))
+            return false;
+    return op_tally(op).done >= op->need;
 }
 
-static void merge_advance(struct scan_merge *m, uint32_t slot)
-{
-    const struct scan_answer *answer = &m->op->scans[slot];
-    struct scan_head *head = &m->heads[slot];
-
-    head->record = m->at[slot] < answer->n ? &answer->records[m->at[slot]++] : NULL;
-    if (head->record)
-        head->token = ring_token(m->w->ring, &head->record->key);
-    else if (answer->more)
-        m->cut = true; /* beyond here this slot's records are not known */
-}
-
-/* The least head, or -1. */
-static int merge_least(const struct scan_merge *m)
-{
-    int least = -1;
-
-    for (uint32_t i = 0; i < m->op->entry.n_slots; i++)
-        if (m->heads[i].record && (least < 0 || head_compare(&m->heads[i], &m->heads[least]) < 0))
-            least = (int)i;
-    return least;
-}
-
-/* True if a reader gets the record's value. */
-static bool merge_is_live(struct scan_merge *m, const struct state *state, struct purge_floor floor)
-{
-    uint64_t left_ms = 0;
-
-    if (!state->expires_ms)
-        return !state->deleted;
-    if (state->hollow || purge_floor_forgets(floor, state))
-        return false;
-    m->unjudged |= !expiry_left_ms(m->w, m->op, state->expires_ms, &left_ms);
-    return left_ms > 0;
-}
-
-/* Takes the least key from all heads that have it; the newest version goes out. */
-static void merge_take(struct scan_merge *m, int least)
-{
-    const struct wire_record *newest = NULL;
-    struct purge_floor floor = {0}; /* highest floor of the slots that lack the key */
-
-    m->last = m->heads[least];
-    for (uint32_t i = 0; i < m->op->entry.n_slots; i++) {
-        struct scan_head *head = &m->heads[i];
-        int order;
-
-        if (!head->record || head_compare(head, &m->last) != 0) {
-            if (m->op->slots[i].phase == PHASE_DONE)
-                floor = purge_floor_max(floor, m->op->scans[i].floor);
-            continue;
-        }
-        order = newest ? version_compare(head->record->state.version, newest->state.version) : 1;
-        if (order > 0 || (order == 0 && head->record->state.hollow))
-            newest = head->record;
-        merge_advance(m, i);
-    }
-    if (!newest || newest->key.bucket != m->op->key.bucket ||
-        !merge_is_live(m, &newest->state, floor))
-        return;
-    m->dead |= newest->state.version.hlc <= floor.hlc;
-    if (newest->state.version.hlc > floor.hlc) {
-        m->out[m->n_out++] = *newest;
-        m->bytes_out += record_bytes(newest);
-    }
-}
-
-static void merge_run(struct scan_merge *m)
-{
-    uint32_t bytes_max = scan_page_bytes(m->op);
-    int least;
-
-    for (uint32_t i = 0; i < m->op->entry.n_slots; i++)
-        if (m->op->slots[i].phase == PHASE_DONE)
-            merge_advance(m, i);
-    while (!m->cut && (least = merge_least(m)) >= 0) {
-        assert(m->heads[least].record);
-        /* A record that would take the answer past what a frame holds waits for the next page. */
-        if (m->n_out && (m->bytes_out >= bytes_max || m->n_out >= LIMIT_SCAN_PAGE_RECORDS ||
-                         m->bytes_out + record_bytes(m->heads[least].record) >
-                             LIMIT_VALUE_BYTES + LIMIT_SCAN_PAGE_BYTES)) {
-            m->cut = true;
-            return;
-        }
-        merge_take(m, least);
-    }
-}
+/* ---- replying ------------------------------------------------------------------------------ */
 
 /* See get_contradiction in coordinator_get.c. */
 static void scan_contradiction(struct worker *w, struct op *op, struct effects *out)
@@ -189,67 +158,102 @@ static void scan_contradiction(struct worker *w, struct op *op, struct effects *
     read_review(w, op, scan_ask, out);
 }
 
-static void scan_reply(struct worker *w, struct op *op, struct effects *out)
+/* The bytes of a reply, which last until the next step. */
+struct scan_room {
+    uint8_t cursor[STORE_CURSOR_BYTES_MAX];
+    char unheard[OP_NAMES_BYTES];
+    struct wire_record records[];
+};
+
+static struct scan_room *room_new(struct worker *w, const struct op *op)
 {
-    struct wire_response res = {.type = RESULT_SCAN};
-    struct scan_merge m = {.w = w, .op = op};
-    struct blob *records, *cursor = NULL;
-    size_t n = 1;
+    size_t n = 0;
+    struct blob *blob;
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         n += op->scans[i].n;
-    records = blob_new(n * sizeof *m.out + 16);
-    if (!records) {
+    blob = blob_new(sizeof(struct scan_room) + n * sizeof(struct wire_record));
+    worker_bury(w, blob);
+    return blob ? (struct scan_room *)(void *)blob->data : NULL;
+}
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_room) == 0,
+               "the bytes of a blob are aligned for records");
+
+static void scan_reply(struct worker *w, struct op *op, struct effects *out)
+{
+    struct wire_response res = {.type = RESULT_SCAN};
+    struct scan_room *room = room_new(w, op);
+    struct scan_merged page;
+
+    if (!room) {
         op_reply_error(w, op, ERR_NO_MEMORY, out);
         return;
     }
-    worker_bury(w, records);
-    m.out = (struct wire_record *)(((uintptr_t)records->data + 15) & ~(uintptr_t)15);
-    merge_run(&m);
-    if (m.unjudged) {
+    page = (struct scan_merged){.records = room->records, .cursor = room->cursor};
+    scan_merge(w, op, &page);
+    if (page.unjudged) {
         expiry_refuse(w, op, out);
         return;
     }
-    if (m.dead) {
+    if (page.dead) {
         scan_contradiction(w, op, out);
         return;
     }
-    if (m.cut && m.last.record) {
-        cursor = blob_new(STORE_CURSOR_BYTES_MAX);
-        if (!cursor) {
-            op_reply_error(w, op, ERR_NO_MEMORY, out);
-            return;
-        }
-        worker_bury(w, cursor);
-        res.u.scan.cursor = slice_of(
-            cursor->data, store_cursor_encode(m.last.token, &m.last.record->key, cursor->data));
-    }
-    res.u.scan.records = m.out;
-    res.u.scan.n_records = m.n_out;
+    op_name_nodes(w, op, op->all_until_ms ? slots_unheard(op) : 0, room->unheard);
+    res.u.scan.records = page.records;
+    res.u.scan.n_records = op->scan.gives == GIVES_COUNT ? 0 : page.n;
+    res.u.scan.count = op->scan.gives == GIVES_COUNT ? (uint32_t)page.n : 0;
+    res.u.scan.cursor = slice_of(page.cursor, page.cursor_len);
+    res.u.scan.unheard = slice_str(room->unheard);
     op_reply(w, op, &res, out);
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
+static int scan_keep(struct worker *w, struct op *op, struct scan_answer *answer,
+                     const struct wire_peer *msg)
+{
+    const struct wire_record *records = msg->u.scan_reply.records;
+    size_t n = msg->u.scan_reply.n_records;
+
+    worker_bury(w, answer->blob); /* an earlier page of this slot */
+    *answer = (struct scan_answer){
+        .n = n, .cursor = msg->u.scan_reply.cursor, .floor = msg->u.scan_reply.floor};
+    if (!op_charge(w, op, records_size(records, n)))
+        return -ERR_OVERLOADED;
+    answer->blob = records_copy(records, n, &answer->cursor, &answer->records);
+    return answer->blob ? 0 : -ERR_NO_MEMORY;
+}
+
+/* 0, or why the slot's page does not count. */
+static int page_refusal(const struct wire_peer *msg)
+{
+    uint64_t token;
+    struct key key;
+
+    if (msg->error || msg->u.scan_reply.cursor.len == 0)
+        return msg->error;
+    return -store_cursor_decode(msg->u.scan_reply.cursor, &token, &key);
+}
+
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                struct effects *out)
 {
-    struct scan_answer *answer = &op->scans[slot];
-    int rc;
+    int rc, err = page_refusal(msg);
 
-    if (msg->error) {
-        read_refused(w, op, slot, msg->error, scan_ask, out);
+    if (err) {
+        read_note_refusal(w, op, slot, err);
+        scan_review(w, op, out);
         return;
     }
-    rc = scan_keep(w, op, answer, msg->u.scan_reply.records, msg->u.scan_reply.n_records);
+    rc = scan_keep(w, op, &op->scans[slot], msg);
     if (rc < 0) {
         op_reply_error(w, op, -rc, out);
         return;
     }
-    answer->more = msg->u.scan_reply.cursor.len > 0;
-    answer->floor = msg->u.scan_reply.floor;
     op->slots[slot].phase = PHASE_DONE;
-    if (op_tally(op).done >= op->need)
+    if (has_enough(w, op))
         scan_reply(w, op, out);
 }
 
@@ -262,5 +266,8 @@ void scan_start(struct worker *w, struct op *op, struct effects *out)
 
 void scan_review(struct worker *w, struct op *op, struct effects *out)
 {
-    read_review(w, op, scan_ask, out);
+    if (has_enough(w, op))
+        scan_reply(w, op, out);
+    else
+        read_review(w, op, scan_ask, out);
 }

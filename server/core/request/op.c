@@ -61,6 +61,7 @@ struct op *op_new(struct worker *w)
     op->stage = STAGE_NEW;
     op->round = 0;
     op->charged = 0;
+    op->all_until_ms = 0;
     op->first_hand = false;
     op->doubted = 0;
     op->have_state = false;
@@ -321,17 +322,16 @@ static bool is_awaited(const struct worker *w, const struct ring_slot *slot)
     return slot->state != SLOT_NONE && slot->node != w->node && n && !n->met && !n->gone;
 }
 
-/* "n2, n3" */
-static void list_unreached(const struct worker *w, const struct op *op, char *text, size_t size)
+void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
-    size_t len = 0;
+    size_t len = 0, size = OP_NAMES_BYTES;
 
+    text[0] = '\0';
     for (uint32_t s = 0; s < op->entry.n_slots && len < size; s++) {
         const struct slice *name;
 
-        if (op->entry.slots[s].state == SLOT_NONE || op_slot_reachable(w, op, s) ||
-            op->entry.slots[s].member >= ring->n_members) /* of an older ring */
+        if (!(slots >> s & 1) || op->entry.slots[s].member >= ring->n_members) /* an older ring */
             continue;
         name = &ring->members[op->entry.slots[s].member].name;
         len += (size_t)snprintf(text + len, size - len, "%s%.*s", len ? ", " : "", (int)name->len,
@@ -343,16 +343,18 @@ static void list_unreached(const struct worker *w, const struct op *op, char *te
  * written. */
 static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
 {
-    char names[LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 2) + 1] = "", text[sizeof(names) + 128];
+    char names[OP_NAMES_BYTES], text[sizeof(names) + 128];
     bool starts = false;
-    uint32_t up = 0;
+    uint32_t up = 0, unreached = 0;
     int n;
 
     for (uint32_t s = 0; s < op->entry.n_slots; s++) {
         up += op->entry.slots[s].state == SLOT_READY && op_slot_reachable(w, op, s);
         starts |= is_awaited(w, &op->entry.slots[s]);
+        if (op->entry.slots[s].state != SLOT_NONE && !op_slot_reachable(w, op, s))
+            unreached |= 1u << s;
     }
-    list_unreached(w, op, names, sizeof(names));
+    op_name_nodes(w, op, unreached, names);
     n = snprintf(text, sizeof(text), "%s%u of %u replicas %s %s, %u %s needed%s%s",
                  starts ? "this node is starting: " : "", up, op->entry.n_ready,
                  up == 1 ? "is" : "are", starts ? "reached" : "up", (unsigned)op->need,

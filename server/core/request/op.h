@@ -33,6 +33,8 @@
 #define COORDINATOR_MEET_MS 2000u
 
 #define OP_INLINE_BYTES 128u
+/* Room for the names of all slots' nodes, with commas and the final zero. */
+#define OP_NAMES_BYTES (LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 2) + 1)
 
 /* What a slot did for the operation's present round.
  *
@@ -88,7 +90,16 @@ struct scan_answer {
     const struct wire_record *records;
     size_t n;
     struct purge_floor floor; /* closed: absent keys are deleted or expired up to it */
-    bool more;
+    struct slice cursor;      /* last store key that the slot has looked at; empty: all */
+};
+
+/* What a scan asks for. Its bytes lie in op.bytes. */
+struct op_scan {
+    struct slice cursor;
+    struct range range;
+    uint32_t page_bytes, limit; /* of the page; never 0 */
+    enum wire_gives gives;
+    bool is_range; /* the slots leave out what is not wanted */
 };
 
 struct op {
@@ -120,12 +131,13 @@ struct op {
     bool have_state;    /* get: `state` holds the newest whole state that was kept */
     uint64_t seen;      /* put: the highest time that the client knows of */
     uint64_t until;     /* put: highest version time allowed, by our clock; UINT64_MAX: any */
+    uint64_t stamp;     /* delete: versions above it must stay; 0: an ordinary write */
     uint64_t ttl_ms;    /* put: time to live, from its stamp on; 0: none, or state has a moment */
     struct state state; /* put: what is written; get: newest full state known */
     struct blob *value; /* get: holds state.value */
     struct scan_answer scans[LIMIT_SLOTS_MAX];
-    struct slice cursor;
-    uint32_t page_bytes;
+    struct op_scan scan;
+    uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
     uint8_t small[OP_INLINE_BYTES];
 };
 
@@ -161,6 +173,8 @@ uint64_t op_backoff_ms(const struct op_slot *slot);
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot);
 /* Time after which the slot's unanswered request is sent again. */
 uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot);
+/* Writes "n2, n3" to text[OP_NAMES_BYTES]. slots: a bit for each slot whose node is named. */
+void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text);
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
 /* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_space.c) */
@@ -193,6 +207,8 @@ void read_ask_instead(struct worker *w, struct op *op, uint32_t slot, read_ask_f
                       struct effects *out);
 void read_start(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out);
 void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out);
+/* read_note_refusal only marks the slot; read_refused also reviews the read. */
+void read_note_refusal(const struct worker *w, struct op *op, uint32_t slot, int err);
 void read_refused(struct worker *w, struct op *op, uint32_t slot, int err, read_ask_fn *ask,
                   struct effects *out);
 
@@ -205,6 +221,10 @@ bool get_goes_without(struct worker *w, struct op *op, struct effects *out);
 /* Drops what was read under an older fence version. */
 void get_forget(struct worker *w, struct op *op);
 
+/* What is wrong with a scan, in a sentence, or NULL. */
+const char *scan_wrong(const struct worker *w, const struct wire_request *req);
+/* Copies what the request asks for into the operation. 0 or -ERR_NO_MEMORY. */
+int scan_take(struct worker *w, struct op *op, const struct wire_request *req);
 void scan_start(struct worker *w, struct op *op, struct effects *out);
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                struct effects *out);

@@ -166,6 +166,8 @@ static inline bool worker_room(const struct worker *w, const struct effects *out
 }
 
 struct effect *worker_emit(struct effects *out, enum effect_type type);
+/* Emits the read of a full page, forward from the cursor. The caller sets its range. */
+struct effect *worker_emit_scan(struct effects *out, uint64_t cookie, struct slice cursor);
 void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_t b);
 /* Sends a message to any address, to this worker through the self queue. owner: the blob that holds
  * the message's bytes, or NULL. */

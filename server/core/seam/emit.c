@@ -16,6 +16,16 @@ struct effect *worker_emit(struct effects *out, enum effect_type type)
     return e;
 }
 
+struct effect *worker_emit_scan(struct effects *out, uint64_t cookie, struct slice cursor)
+{
+    struct effect *e = worker_emit(out, EFFECT_SCAN);
+
+    e->u.scan.cookie = cookie;
+    e->u.scan.what = (struct store_scan){.cursor = cursor, .bytes_max = LIMIT_SCAN_PAGE_BYTES};
+    e->u.scan.n_max = LIMIT_SCAN_PAGE_RECORDS;
+    return e;
+}
+
 void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_t b)
 {
     struct effect *e = worker_emit(out, EFFECT_TRACE);

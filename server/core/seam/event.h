@@ -134,7 +134,7 @@ struct event {
         struct {
             uint64_t cookie;
             int error;
-            const struct store_page *page;
+            const struct store_page *page; /* the step may overwrite its items */
         } scanned;
         struct {
             uint64_t cookie;
@@ -216,9 +216,8 @@ struct effect {
         } get;
         struct {
             uint64_t cookie;
-            struct store_range range;
-            struct slice cursor;
-            uint32_t bytes_max;
+            struct store_scan what;
+            uint32_t n_max; /* records; 1 to LIMIT_SCAN_PAGE_RECORDS */
         } scan;
         struct {
             uint64_t cookie;

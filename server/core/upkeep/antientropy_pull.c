@@ -66,14 +66,11 @@ static bool may_take(const struct pull *p, uint32_t index, uint32_t n_arcs)
 static void emit_scan(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct pull *p = &s->pull;
-    struct effect *e = worker_emit(out, EFFECT_SCAN);
+    struct effect *e = worker_emit_scan(out, comparison_cookie(w, s, 0), place_slice(&p->scanned));
 
     comparison_move(s, COMPARISON_SCAN);
-    e->u.scan.cookie = comparison_cookie(w, s, 0);
-    e->u.scan.range.first = leaf_first(w, s, s->arcs[p->scan_at]);
-    e->u.scan.range.last = leaf_last(w, s, s->arcs[p->scan_end - 1]);
-    e->u.scan.cursor = place_slice(&p->scanned);
-    e->u.scan.bytes_max = LIMIT_SCAN_PAGE_BYTES;
+    e->u.scan.what.range.first = leaf_first(w, s, s->arcs[p->scan_at]);
+    e->u.scan.what.range.last = leaf_last(w, s, s->arcs[p->scan_end - 1]);
 }
 
 /* Scans the next run of adjacent leaves, or sends the request if it has all its leaves. */

@@ -233,13 +233,10 @@ bool heal_is_merging(const struct worker *w, uint32_t partition)
 
 static void find(struct worker *w, struct heal *h, struct effects *out)
 {
-    struct effect *e = worker_emit(out, EFFECT_SCAN);
+    struct effect *e = worker_emit_scan(out, heal_cookie(w, h), (struct slice){0});
 
     heal_move(h, HEAL_FIND);
-    e->u.scan.cookie = heal_cookie(w, h);
-    e->u.scan.range = (struct store_range){h->token, h->token};
-    e->u.scan.cursor = (struct slice){0};
-    e->u.scan.bytes_max = LIMIT_SCAN_PAGE_BYTES;
+    e->u.scan.what.range = (struct store_range){h->token, h->token};
 }
 
 /* The scan stops at a damaged record and names it. */

@@ -199,6 +199,10 @@ static void copy_peer(struct copier *c, struct wire_peer *msg)
         break;
     case PEER_SCAN:
         copy_slice(c, &msg->u.scan.cursor);
+        copy_slice(c, &msg->u.scan.range.key);
+        copy_slice(c, &msg->u.scan.range.prefix);
+        copy_slice(c, &msg->u.scan.range.from);
+        copy_slice(c, &msg->u.scan.range.to);
         break;
     case PEER_SCAN_REPLY:
         copy_records(c, &msg->u.scan_reply.records, msg->u.scan_reply.n_records);

@@ -337,8 +337,8 @@ static void run_scan(struct worker_loop *wl, const struct effect *e)
     int error = -ERR_NO_MEMORY;
 
     if (page) {
-        error = s->ops->scan(s, wl->index, e->u.scan.range, e->u.scan.cursor, e->u.scan.bytes_max,
-                             &page->page);
+        page->page.cap = e->u.scan.n_max;
+        error = s->ops->scan(s, wl->index, &e->u.scan.what, &page->page);
         wl->read = true;
         if (error == -ERR_CORRUPT)
             tell_damaged(wl, &page->page);

@@ -101,13 +101,12 @@ static void read_leaves(struct cluster *c, uint32_t node, const struct effect *e
 static void read_page(struct cluster *c, uint32_t node, const struct effect *e)
 {
     static struct wire_record items[LIMIT_SCAN_PAGE_RECORDS];
-    struct store_page page = {.items = items, .cap = LIMIT_SCAN_PAGE_RECORDS};
+    struct store_page page = {.items = items, .cap = e->u.scan.n_max};
     struct event in = {.type = EVENT_SCANNED};
     struct store *s = c->stores[node];
 
     in.u.scanned.cookie = e->u.scan.cookie;
-    in.u.scanned.error =
-        s->ops->scan(s, 0, e->u.scan.range, e->u.scan.cursor, e->u.scan.bytes_max, &page);
+    in.u.scanned.error = s->ops->scan(s, 0, &e->u.scan.what, &page);
     in.u.scanned.page = &page;
     before_read(c, node, e->type, e->u.scan.cookie);
     cluster_step(c, node, &in);

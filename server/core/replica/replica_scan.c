@@ -1,0 +1,157 @@
+/* replica_scan: a slot's page for a scan. It is one read of the store, which bounds its work.
+ *
+ * The records of one partition key lie together, so the store reads just the range, in either
+ * direction. For a whole partition it reads all records, and those outside the range are dropped
+ * here. The reply's cursor says how far the store has read, so a page without records still moves
+ * the scan on.
+ *
+ * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
+ * slot may have missed them, and its older value would win the merge.
+ */
+#include "server/core/replica/replica.h"
+#include "server/core/upkeep/floor.h"
+#include "server/core/upkeep/heal.h"
+#include "server/core/value/records.h"
+
+/* A request for a range, kept in pending.bytes while the store reads. */
+struct scan_wish {
+    struct range range;
+    bool brief;
+    uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
+    uint8_t bytes[]; /* of the range */
+};
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_wish) == 0,
+               "the bytes of a blob are aligned for a wish");
+
+static struct scan_wish *wish_of(const struct pending *p)
+{
+    return p->bytes ? (struct scan_wish *)(void *)p->bytes->data : NULL;
+}
+
+static bool wish_keep(struct pending *p, const struct wire_peer *msg)
+{
+    struct scan_wish *wish;
+
+    p->bytes = blob_new(sizeof(*wish) + range_bytes(&msg->u.scan.range));
+    wish = wish_of(p);
+    if (!wish)
+        return false;
+    wish->range = range_copy(&msg->u.scan.range, wish->bytes);
+    wish->brief = msg->u.scan.brief;
+    return true;
+}
+
+/* Narrows a scan to the store keys of the wish's partition key and sort keys. */
+static void narrow_to_key(const struct pending *p, struct store_scan *what)
+{
+    struct scan_wish *wish = wish_of(p);
+    struct key key = {p->bucket, wish->range.key, wish->range.from};
+
+    what->range = (struct store_range){p->token, p->token};
+    what->reverse = wish->range.reverse;
+    what->low = slice_of(wish->low, store_cursor_encode(p->token, &key, wish->low));
+    key.sort = wish->range.to;
+    what->high = slice_of(wish->high, store_cursor_encode(p->token, &key, wish->high));
+    if (wish->range.to.len == 0)
+        what->high = range_prefix_end(what->high, wish->high);
+}
+
+void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
+                  uint64_t until_ms, struct effects *out)
+{
+    struct key key = {.bucket = msg->u.scan.bucket, .partition = msg->u.scan.range.key};
+    uint64_t token = key.partition.len ? ring_token(w->ring, &key) : 0;
+    uint32_t bytes = msg->u.scan.page_bytes;
+    struct effect *e;
+    struct pending *p;
+
+    if (key.partition.len && !replica_has_token(w, from, msg, token, out))
+        return;
+    p = pending_new(w, PENDING_SCAN, from, msg);
+    if (!p) {
+        replica_refuse(w, from, msg, ERR_OVERLOADED, out);
+        return;
+    }
+    if (msg->u.scan.is_range && !wish_keep(p, msg)) {
+        pending_refuse(w, p, ERR_NO_MEMORY, out);
+        return;
+    }
+    p->token = token;
+    p->bucket = msg->u.scan.bucket;
+    p->until_ms = until_ms;
+    e = worker_emit_scan(out, pending_cookie(w, p), msg->u.scan.cursor);
+    e->u.scan.what.range = partition_range(w, msg->replica.partition);
+    if (bytes && bytes < LIMIT_SCAN_PAGE_BYTES)
+        e->u.scan.what.bytes_max = bytes;
+    if (key.partition.len == 0)
+        return;
+    narrow_to_key(p, &e->u.scan.what);
+    if (msg->u.scan.limit && msg->u.scan.limit < LIMIT_SCAN_PAGE_RECORDS)
+        e->u.scan.n_max = msg->u.scan.limit;
+}
+
+/* Moves the wanted records to the front, and returns their number. */
+static size_t sift(const struct pending *p, struct wire_record *records, size_t n)
+{
+    const struct scan_wish *wish = wish_of(p);
+    size_t n_kept = 0;
+
+    if (!wish || (wish->range.key.len > 0 && !wish->brief))
+        return n;
+    for (size_t i = 0; i < n; i++) {
+        if (records[i].key.bucket != p->bucket || !range_has(&wish->range, &records[i].key))
+            continue;
+        records[n_kept] = records[i];
+        if (wish->brief && !records[i].state.hollow)
+            records[n_kept].state.value = (struct slice){0};
+        n_kept++;
+    }
+    return n_kept;
+}
+
+/* Copies the page of a reply that must wait. 0, or the error to reply with. Refusing a page until it
+ * is durable would not work: under constant writes, some record is always not durable yet. */
+static int gate_page(struct worker *w, struct pending *p, struct wire_peer *reply)
+{
+    const struct wire_record *records = reply->u.scan_reply.records;
+    size_t n = reply->u.scan_reply.n_records;
+
+    if (!pending_gate_takes(w, p, records_size(records, n)))
+        return ERR_NOT_YET;
+    worker_bury(w, p->bytes);
+    p->bytes = records_copy(records, n, &reply->u.scan_reply.cursor, &reply->u.scan_reply.records);
+    return p->bytes ? 0 : ERR_NO_MEMORY;
+}
+
+void replica_scan_scanned(struct worker *w, struct pending *p, const struct event *in,
+                          struct effects *out)
+{
+    const struct store_page *page = in->u.scanned.page;
+    int err = pending_check_read(w, p, in->u.scanned.error);
+    struct wire_peer reply;
+
+    if (err == ERR_CORRUPT && page && page->cursor_len > 0)
+        heal_record(w, slice_of(page->cursor, page->cursor_len));
+    if (err == ERR_CORRUPT)
+        pending_tell_damaged(w, p, out);
+    if (pending_is_late(w, p)) {
+        pending_drop(w, p, out);
+        return;
+    }
+    if (err) {
+        pending_refuse(w, p, err, out);
+        return;
+    }
+    replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);
+    reply.u.scan_reply.records = page->items;
+    reply.u.scan_reply.n_records = sift(p, page->items, page->n);
+    reply.u.scan_reply.floor = floor_closed(w, p->replica.partition);
+    if (page->more)
+        reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
+    err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;
+    if (err)
+        pending_refuse(w, p, err, out);
+    else
+        pending_answer(w, p, &reply, page->lsn, out);
+}

@@ -1,0 +1,215 @@
+/* scan_merge: see scan_merge.h. Each page has a head, its first record that is not merged yet. Each
+ * round takes the head that comes first in the scan's direction, and the equal ones of other pages.
+ */
+#include "server/core/request/scan_merge.h"
+#include "server/core/request/expiry.h"
+#include "server/core/value/records.h"
+
+/* A position in the order of store keys (storage/record.h). */
+struct scan_place {
+    uint64_t token;
+    const struct key *key; /* NULL: none */
+};
+
+struct scan_head {
+    struct scan_place place;
+    const struct wire_record *record, *end; /* record NULL: the page is used up */
+};
+
+struct merger {
+    const struct worker *w;
+    const struct op *op;
+    struct scan_merged *page;
+    size_t bytes; /* of the page's keys and values */
+    struct scan_head heads[LIMIT_SLOTS_MAX];
+    struct scan_place last; /* the last key that was merged */
+    struct scan_place horizon;
+    struct key looked[LIMIT_SLOTS_MAX]; /* each slot's cursor */
+};
+
+static int place_order(const struct scan_place *a, const struct scan_place *b)
+{
+    const struct key *x = a->key, *y = b->key;
+    int c;
+
+    if (a->token != b->token)
+        return a->token < b->token ? -1 : 1;
+    if (x->bucket != y->bucket)
+        return x->bucket < y->bucket ? -1 : 1;
+    if (x->partition.len != y->partition.len)
+        return x->partition.len < y->partition.len ? -1 : 1;
+    c = slice_compare(x->partition, y->partition);
+    return c ? c : slice_compare(x->sort, y->sort);
+}
+
+/* Negative if the scan comes to a before b. */
+static int place_compare(const struct merger *m, const struct scan_place *a,
+                         const struct scan_place *b)
+{
+    return m->op->scan.range.reverse ? place_order(b, a) : place_order(a, b);
+}
+
+static void head_set(const struct merger *m, struct scan_head *head, const struct wire_record *to)
+{
+    head->record = to < head->end ? to : NULL;
+    if (!head->record)
+        return;
+    head->place.key = &to->key;
+    head->place.token = m->op->scan.range.key.len ? m->op->token : ring_token(m->w->ring, &to->key);
+}
+
+/* Takes a slot's page into the merge. coordinator_scan.c has checked its cursor. */
+static void merge_open(struct merger *m, uint32_t slot)
+{
+    const struct scan_answer *answer = &m->op->scans[slot];
+    struct scan_place looked = {.key = &m->looked[slot]};
+
+    m->heads[slot].end = answer->records + answer->n;
+    head_set(m, &m->heads[slot], answer->records);
+    if (answer->cursor.len == 0)
+        return;
+    store_cursor_decode(answer->cursor, &looked.token, &m->looked[slot]);
+    if (!m->horizon.key || place_compare(m, &looked, &m->horizon) < 0)
+        m->horizon = looked;
+}
+
+/* The head that comes first; NULL if none is left before the horizon. */
+static const struct scan_head *merge_first(const struct merger *m)
+{
+    const struct scan_head *first = NULL;
+
+    for (uint32_t i = 0; i < m->op->entry.n_slots; i++)
+        if (m->heads[i].record &&
+            (!first || place_compare(m, &m->heads[i].place, &first->place) < 0))
+            first = &m->heads[i];
+    if (first && m->horizon.key && place_compare(m, &first->place, &m->horizon) > 0)
+        return NULL;
+    return first;
+}
+
+/* True if a reader gets the record's value. */
+static bool merge_is_live(struct merger *m, const struct state *state, struct purge_floor floor)
+{
+    uint64_t left_ms = 0;
+
+    if (!state->expires_ms)
+        return !state->deleted;
+    if (state->hollow || purge_floor_forgets(floor, state))
+        return false;
+    m->page->unjudged |= !expiry_left_ms(m->w, m->op, state->expires_ms, &left_ms);
+    return left_ms > 0;
+}
+
+/* What the slots have for one key. */
+struct scan_copies {
+    const struct wire_record *records[LIMIT_SLOTS_MAX];
+    uint32_t n;
+    struct purge_floor floor; /* highest floor of the slots that lack the key */
+};
+
+/* The record that a reader gets, or NULL. */
+static const struct wire_record *choose_newest(struct merger *m, const struct scan_copies *copies)
+{
+    const struct wire_record *newest = copies->records[0];
+
+    for (uint32_t i = 1; i < copies->n; i++) {
+        const struct wire_record *r = copies->records[i];
+        int order = version_compare(r->state.version, newest->state.version);
+
+        if (order > 0 || (order == 0 && r->state.hollow))
+            newest = r;
+    }
+    if (newest->key.bucket != m->op->key.bucket || !merge_is_live(m, &newest->state, copies->floor))
+        return NULL;
+    m->page->dead |= newest->state.version.hlc <= copies->floor.hlc;
+    return newest;
+}
+
+/* The oldest value that some slot holds, or NULL. A range delete must cover it even if another slot
+ * has something newer: that may be a write that no quorum ever gets. */
+static const struct wire_record *choose_oldest(struct merger *m, const struct scan_copies *copies)
+{
+    const struct wire_record *oldest = NULL;
+
+    for (uint32_t i = 0; i < copies->n; i++) {
+        const struct wire_record *r = copies->records[i];
+
+        if (merge_is_live(m, &r->state, copies->floor) &&
+            (!oldest || version_compare(r->state.version, oldest->state.version) < 0))
+            oldest = r;
+    }
+    return oldest;
+}
+
+/* Moves all heads past the key of `first`, and returns the record that the page gets, or NULL. */
+static const struct wire_record *merge_take(struct merger *m, const struct scan_head *first)
+{
+    const struct scan_place place = first->place;
+    struct scan_copies copies;
+
+    copies.records[0] = first->record;
+    copies.n = 1;
+    copies.floor = (struct purge_floor){0};
+    for (uint32_t i = 0; i < m->op->entry.n_slots; i++) {
+        struct scan_head *head = &m->heads[i];
+
+        if (head == first) {
+            head_set(m, head, head->record + 1);
+        } else if (head->record && place_order(&head->place, &place) == 0) {
+            copies.records[copies.n++] = head->record;
+            head_set(m, head, head->record + 1);
+        } else if (m->op->slots[i].phase == PHASE_DONE) {
+            copies.floor = purge_floor_max(copies.floor, m->op->scans[i].floor);
+        }
+    }
+    return m->op->all_until_ms ? choose_oldest(m, &copies) : choose_newest(m, &copies);
+}
+
+/* Adds the record, unless it would take the page past what a frame holds. */
+static bool page_add(struct merger *m, const struct wire_record *record)
+{
+    size_t bytes = m->bytes + record_bytes(record);
+
+    if (m->page->n > 0 && bytes > LIMIT_VALUE_BYTES + LIMIT_SCAN_PAGE_BYTES)
+        return false;
+    m->page->records[m->page->n++] = *record;
+    m->bytes = bytes;
+    return true;
+}
+
+static bool page_is_full(const struct merger *m)
+{
+    return m->page->n >= m->op->scan.limit || m->bytes >= m->op->scan.page_bytes;
+}
+
+/* Merges until the page is full or the horizon is reached. Returns the place after which the next
+ * page begins. */
+static const struct scan_place *merge_run(struct merger *m)
+{
+    const struct scan_head *first;
+
+    while ((first = merge_first(m))) {
+        struct scan_place place = first->place;
+        const struct wire_record *record;
+
+        if (page_is_full(m))
+            return &m->last;
+        record = merge_take(m, first);
+        if (record && !page_add(m, record))
+            return &m->last;
+        m->last = place;
+    }
+    return &m->horizon;
+}
+
+void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page)
+{
+    struct merger m = {.w = w, .op = op, .page = page};
+    const struct scan_place *end;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_DONE)
+            merge_open(&m, i);
+    end = merge_run(&m);
+    page->cursor_len = end->key ? store_cursor_encode(end->token, end->key, page->cursor) : 0;
+}

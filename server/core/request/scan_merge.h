@@ -1,0 +1,31 @@
+/* scan_merge: makes one page of a scan from the pages of several slots. Private to server/core.
+ *
+ * Each slot sends its records of the range in order, tombstones and expired ones included, and says
+ * how far it has looked. That may be far beyond its last record, and a page may have no record at
+ * all. Only up to the nearest of these places, the horizon, is every slot's answer known:
+ *
+ *     slot 0    a  b(deleted)     d        | looked up to f
+ *     slot 1    a  b           c  |          looked up to c: the horizon
+ *     page      a              c  |          and the next page begins after c
+ *
+ * The newest version of each key counts. Tombstones, expired records and other buckets are left out
+ * after that, and only then do the limits on records and bytes apply.
+ */
+#ifndef QUOIT_CORE_SCAN_MERGE_H
+#define QUOIT_CORE_SCAN_MERGE_H
+
+#include "server/core/request/op.h"
+
+struct scan_merged {
+    struct wire_record *records; /* the caller's, with room for the records of all pages */
+    size_t n;
+    uint8_t *cursor;   /* the caller's, STORE_CURSOR_BYTES_MAX */
+    size_t cursor_len; /* 0: the range is done */
+    bool dead;         /* a live record lies below the floor of a slot that lacks it */
+    bool unjudged;     /* a record has a moment, and this node has no time to go by */
+};
+
+/* Merges the pages of the slots that are DONE. The records borrow from these pages. */
+void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page);
+
+#endif
