@@ -24,7 +24,7 @@ storage_sources = files(
   'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c',
   'log/clean_mark.c', 'log/log.c', 'log/log_direct.c', 'log/log_keeper.c', 'log/log_list.c',
   'log/log_replay.c', 'log/log_segment.c', 'log/log_writer.c',
-  'model/store_mem.c')
+  'model/store_mem.c', 'model/store_mem_scan.c')
 storage_lib = static_library('storage', storage_sources,
   dependencies: [storage_pure_dep, lmdb_dep, threads_dep], include_directories: root_inc)
 storage_dep = declare_dependency(link_with: storage_lib,

@@ -148,6 +148,18 @@ struct store_item {
     struct state state;
 };
 
+/* What a scan reads: the records that range, cursor, low and high all admit. */
+struct store_scan {
+    struct store_range range;
+    /* Go on after this store key, in the direction of the scan; empty: from the start. */
+    struct slice cursor;
+    /* Store keys at or above low and below high; any bytes up to STORE_CURSOR_BYTES_MAX; empty: no
+     * bound. */
+    struct slice low, high;
+    bool reverse;
+    size_t bytes_max;
+};
+
 /* One page of a scan. The caller provides items[cap]; slices are borrowed until read_end. */
 struct store_page {
     struct wire_record *items;
@@ -312,12 +324,16 @@ struct store_ops {
      * *ret_lsn must be durable before the result is passed on; 0: the result is durable. */
     int (*get)(struct store *s, uint32_t queue, uint64_t token, const struct key *key,
                struct state *ret, uint64_t *ret_lsn);
-    /* Records of the range in key order, after `cursor` (empty: from the start), tombstones
-     * included, until page->cap records or bytes_max bytes (at least one record). -ERR_CORRUPT for
-     * a bad record: page->cursor then names that record, so that the caller can skip it or have it
-     * healed. If cursor_len is 0 instead, the next key is unknown. */
-    int (*scan)(struct store *s, uint32_t queue, struct store_range range, struct slice cursor,
-                size_t bytes_max, struct store_page *page);
+    /* The records that `what` admits, tombstones included, in key order or its reverse, until
+     * page->cap records or bytes_max bytes (at least one record). If it admits none, the page is
+     * empty and has no `more`. The slices of `what` may point to page->cursor; one that is longer
+     * than STORE_CURSOR_BYTES_MAX is -ERR_BAD_REQUEST.
+     *
+     * -ERR_CORRUPT for a bad record among those admitted: page->cursor then names that record, so
+     * that the caller can skip it or have it healed. If cursor_len is 0 instead, the next key is
+     * unknown. */
+    int (*scan)(struct store *s, uint32_t queue, const struct store_scan *what,
+                struct store_page *page);
     void (*read_end)(struct store *s, uint32_t queue);
 
     /* Asks whether a get of the key, or a merge of version *put (if not NULL), would wait for the

@@ -343,9 +343,11 @@ static uint64_t range_wiped(const struct store_log *s, const struct part *p,
     return 0;
 }
 
-int store_log_scan(struct store *store, uint32_t queue, struct store_range range,
-                   struct slice cursor, size_t bytes_max, struct store_page *page)
+int store_log_scan(struct store *store, uint32_t queue, const struct store_scan *what,
+                   struct store_page *page)
 {
+    struct store_range range = what->range;
+    struct slice cursor = what->cursor;
     uint8_t after[STORE_CURSOR_BYTES_MAX]; /* the caller's cursor may be page->cursor itself */
     struct part *p = &log_of(store)->parts[queue];
     uint64_t faults = part_faults_begin();
@@ -353,11 +355,11 @@ int store_log_scan(struct store *store, uint32_t queue, struct store_range range
     struct merge_walk w;
     int r;
 
-    if (cursor.len > sizeof(after))
+    if (cursor.len > sizeof(after) || what->low.len || what->high.len || what->reverse)
         return -ERR_BAD_REQUEST;
     if (cursor.len)
         memcpy(after, cursor.data, cursor.len);
-    scan_page_begin(&fill, page, bytes_max, 0);
+    scan_page_begin(&fill, page, what->bytes_max, 0);
     r = walk_open(&w, log_of(store), queue, range, slice_of(after, cursor.len));
     if (r < 0)
         return r;

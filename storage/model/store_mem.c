@@ -31,6 +31,7 @@
 #include "storage/bytes.h"
 #include "storage/fate.h"
 #include "storage/merge.h"
+#include "storage/model/store_mem_scan.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
 #include "storage/scrub_box.h"
@@ -41,16 +42,6 @@
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic ignored "-Wanalyzer-malloc-leak"
 #endif
-
-struct entry {
-    uint64_t token, lsn;
-    struct key key; /* lies in bytes, as do the others */
-    struct state state;
-    struct slice store_key;
-    bool corrupt;
-    struct entry *next_dead;
-    uint8_t bytes[];
-};
 
 struct fact {
     uint8_t name[STORE_META_NAME_MAX];
@@ -160,20 +151,9 @@ static void free_dead(struct store_mem *m)
     }
 }
 
-/* Index of the first entry whose key is not below store_key. */
 static size_t find(const struct store_mem *m, struct slice store_key)
 {
-    size_t low = 0, high = m->n_entries;
-
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (slice_compare(m->entries[mid]->store_key, store_key) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return entries_below(m->entries, m->n_entries, store_key);
 }
 
 static size_t find_token(const struct store_mem *m, uint64_t token)
@@ -587,52 +567,17 @@ static int mem_get(struct store *s, uint32_t queue, uint64_t token, const struct
     return 0;
 }
 
-static size_t scan_first(const struct store_mem *m, struct store_range range, struct slice cursor)
-{
-    size_t first = find_token(m, range.first), after;
-
-    if (cursor.len == 0)
-        return first;
-    after = find(m, cursor);
-    after += entry_at(m, after, cursor) != NULL;
-    return after > first ? after : first;
-}
-
-static void page_set_cursor(struct store_page *page, const struct entry *e)
-{
-    memcpy(page->cursor, e->store_key.data, e->store_key.len);
-    page->cursor_len = e->store_key.len;
-}
-
-static int mem_scan(struct store *s, uint32_t queue, struct store_range range, struct slice cursor,
-                    size_t bytes_max, struct store_page *page)
+static int mem_scan(struct store *s, uint32_t queue, const struct store_scan *what,
+                    struct store_page *page)
 {
     struct store_mem *m = mem_of(s);
-    size_t i = scan_first(m, range, cursor);
+    int r;
 
     m->queues[queue].reading = true;
-    page->n = page->bytes = page->cursor_len = 0;
-    page->lsn = revealed(m, m->last_gone_lsn);
-    page->more = false;
-    for (; i < m->n_entries && m->entries[i]->token <= range.last; i++) {
-        const struct entry *e = m->entries[i];
-        size_t bytes = e->key.partition.len + e->key.sort.len + e->state.value.len;
-
-        page->more = page->n == page->cap || (page->n > 0 && page->bytes + bytes > bytes_max) ||
-                     (page->n > 0 && e->corrupt);
-        if (page->more)
-            return 0;
-        page_set_cursor(page, e);
-        if (e->corrupt)
-            return -ERR_CORRUPT;
-        page->items[page->n++] = (struct wire_record){.key = e->key, .state = e->state};
-        page->bytes += bytes;
-        page->lsn = revealed(m, e->lsn) > page->lsn ? e->lsn : page->lsn;
-        page->more = page->bytes >= bytes_max;
-        if (page->more)
-            return 0;
-    }
-    return 0;
+    page->lsn = m->last_gone_lsn;
+    r = entries_scan(m->entries, m->n_entries, what, page);
+    page->lsn = revealed(m, page->lsn);
+    return r;
 }
 
 static void mem_read_end(struct store *s, uint32_t queue)
@@ -707,13 +652,24 @@ static int mem_leaves(struct store *s, uint32_t queue, struct store_range range,
     return r;
 }
 
+static size_t scrub_first(const struct store_mem *m, struct store_range range, struct slice cursor)
+{
+    size_t first = find_token(m, range.first), after;
+
+    if (cursor.len == 0)
+        return first;
+    after = find(m, cursor);
+    after += entry_at(m, after, cursor) != NULL;
+    return after > first ? after : first;
+}
+
 /* There is no summary that could disagree: sums are added up when they are asked for. */
 static int mem_scrub(struct store *s, uint32_t queue, const struct store_scrub_place *from,
                      size_t bytes_max)
 {
     struct store_mem *m = mem_of(s);
     struct store_range range = zone_range(from->zone);
-    size_t i = scan_first(m, range, slice_of(from->after, from->after_len));
+    size_t i = scrub_first(m, range, slice_of(from->after, from->after_len));
     bool ended = false; /* a full slice does not check whether the zone has ended */
     struct scrub_fold f;
 

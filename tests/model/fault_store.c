@@ -238,10 +238,13 @@ static int count_arc(struct store *s, uint32_t queue, struct store_range range,
 {
     struct wire_record items[64];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
     int r;
 
     do {
-        r = s->ops->scan(s, queue, range, slice_of(page.cursor, page.cursor_len), 1 << 16, &page);
+        what = (struct store_scan){
+            .range = range, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = 1 << 16};
+        r = s->ops->scan(s, queue, &what, &page);
         for (size_t i = 0; r == 0 && i < page.n; i++) {
             uint64_t token;
             struct key key;

@@ -162,13 +162,16 @@ static void sums_counted(struct rig *rig, struct scrub_sums *ret)
 {
     struct wire_record items[64];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
     struct range_fold f;
     int r;
 
     range_fold_init(&f, scrub_all, ret->leaves);
     do {
-        r = rig->s->ops->scan(rig->s, 0, scrub_all, slice_of(page.cursor, page.cursor_len), 1 << 16,
-                              &page);
+        what = (struct store_scan){.range = scrub_all,
+                                   .cursor = slice_of(page.cursor, page.cursor_len),
+                                   .bytes_max = 1 << 16};
+        r = rig->s->ops->scan(rig->s, 0, &what, &page);
         for (size_t i = 0; r == 0 && i < page.n; i++)
             range_fold_add(&f, scrub_token(scrub_number(&items[i].key)), &items[i].key,
                            &items[i].state, 0);

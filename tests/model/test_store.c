@@ -470,13 +470,15 @@ static void assert_scan(struct rig *rig, struct store_range range, unsigned firs
 {
     struct wire_record items[SCAN_CAP];
     struct store_page page = {.items = items, .cap = cap};
+    struct store_scan what;
     char name[8];
     unsigned i = first;
 
     do {
         struct slice cursor = slice_of(page.cursor, page.cursor_len);
 
-        assert_int_equal(rig->s->ops->scan(rig->s, 0, range, cursor, bytes_max, &page), 0);
+        what = (struct store_scan){.range = range, .cursor = cursor, .bytes_max = bytes_max};
+        assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
         assert_true(page.n <= cap && (page.n == 1 || page.bytes <= bytes_max));
         assert_true(!page.more || page.n > 0);
         for (size_t k = 0; k < page.n; k++, i++) {
@@ -522,15 +524,17 @@ static void a_cursor_need_not_exist_any_more(void **state)
     const uint64_t step = UINT64_MAX / 499;
     struct wire_record items[10];
     struct store_page page = {.items = items, .cap = 10};
+    struct store_scan what;
     const struct store_range all = {0, UINT64_MAX};
 
     put_sequence(rig, 500, step);
-    assert_int_equal(rig->s->ops->scan(rig->s, 0, all, (struct slice){0}, SIZE_MAX, &page), 0);
+    what = (struct store_scan){.range = all, .bytes_max = SIZE_MAX};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     rig->s->ops->read_end(rig->s, 0);
     rig_wipe(rig, 0, 20 * step);
-    assert_int_equal(
-        rig->s->ops->scan(rig->s, 0, all, slice_of(page.cursor, page.cursor_len), SIZE_MAX, &page),
-        0);
+    what = (struct store_scan){
+        .range = all, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = SIZE_MAX};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     assert_true(slice_equal(items[0].key.partition, slice_str("021")));
     rig->s->ops->read_end(rig->s, 0);
 }

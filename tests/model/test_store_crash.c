@@ -207,6 +207,7 @@ static void a_scan_stops_before_a_bad_record_and_then_names_it(void **state)
     struct store *s = open_mem(1);
     struct wire_record items[4];
     struct store_page page = {.items = items, .cap = 4};
+    struct store_scan what;
     const struct store_range all = {0, UINT64_MAX};
     struct store_op op;
     uint64_t lsn;
@@ -217,14 +218,16 @@ static void a_scan_stops_before_a_bad_record_and_then_names_it(void **state)
         assert_int_equal(s->ops->submit(s, 0, &op, 1, &lsn), 0);
     }
     assert_int_equal(store_mem_corrupt(s, 1, &op.key), 0);
-    assert_int_equal(s->ops->scan(s, 0, all, (struct slice){0}, SIZE_MAX, &page), 0);
+    what = (struct store_scan){.range = all, .bytes_max = SIZE_MAX};
+    assert_int_equal(s->ops->scan(s, 0, &what, &page), 0);
     assert_int_equal(page.n, 1);
     assert_true(page.more);
-    assert_int_equal(
-        s->ops->scan(s, 0, all, slice_of(page.cursor, page.cursor_len), SIZE_MAX, &page),
-        -ERR_CORRUPT);
-    assert_int_equal(
-        s->ops->scan(s, 0, all, slice_of(page.cursor, page.cursor_len), SIZE_MAX, &page), 0);
+    what = (struct store_scan){
+        .range = all, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = SIZE_MAX};
+    assert_int_equal(s->ops->scan(s, 0, &what, &page), -ERR_CORRUPT);
+    what = (struct store_scan){
+        .range = all, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = SIZE_MAX};
+    assert_int_equal(s->ops->scan(s, 0, &what, &page), 0);
     assert_int_equal(page.n, 1);
     assert_false(page.more);
     s->ops->close(s);

@@ -143,13 +143,14 @@ static void assert_sums_are_true(struct rig *rig)
 {
     static struct wire_record items[ZONE_LEAVES];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
     struct store_info told = info_of(rig, NULL), counted = {0};
     uint64_t leaves[ZONE_LEAVES], lsn;
     unsigned number;
 
     assert_int_equal(rig->s->ops->leaves(rig->s, 0, zone_range(ZONE), leaves, &lsn), 0);
-    assert_int_equal(
-        rig->s->ops->scan(rig->s, 0, zone_range(ZONE), (struct slice){0}, SIZE_MAX, &page), 0);
+    what = (struct store_scan){.range = zone_range(ZONE), .bytes_max = SIZE_MAX};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     assert_false(page.more);
     for (size_t i = 0; i < page.n; i++) {
         const struct state *s = &items[i].state;

@@ -329,8 +329,10 @@ static size_t n_scanned(struct rig *rig, struct store_range range)
 {
     static struct wire_record items[STRAY_KEYS];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
 
-    assert_int_equal(rig->s->ops->scan(rig->s, 0, range, (struct slice){0}, SIZE_MAX, &page), 0);
+    what = (struct store_scan){.range = range, .bytes_max = SIZE_MAX};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     assert_false(page.more);
     rig->s->ops->read_end(rig->s, 0);
     return page.n;

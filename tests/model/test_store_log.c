@@ -70,10 +70,10 @@ static uint64_t get(struct rig *rig, const char *name, uint64_t *ret_lsn)
 static struct store_page scan_all(struct rig *rig, struct wire_record *items, size_t cap)
 {
     struct store_page page = {.items = items, .cap = cap};
+    struct store_scan what;
 
-    assert_int_equal(rig->s->ops->scan(rig->s, 0, (struct store_range){0, UINT64_MAX},
-                                       (struct slice){0}, SIZE_MAX, &page),
-                     0);
+    what = (struct store_scan){.range = {0, UINT64_MAX}, .bytes_max = SIZE_MAX};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     return page;
 }
 
@@ -688,6 +688,7 @@ static void a_large_value_is_asked_for_as_a_whole(void **state)
 {
     struct wire_record items[2];
     struct store_page page = {.items = items, .cap = 2};
+    struct store_scan what;
     struct rig rig;
 
     set_up(&rig);
@@ -698,10 +699,10 @@ static void a_large_value_is_asked_for_as_a_whole(void **state)
                 bytes_ahead < LARGE_BYTES + LOG_BLOCK_BYTES);
     for (unsigned i = 0; i < 2; i++) {
         n_steps = 0;
-        assert_int_equal(rig.s->ops->scan(rig.s, 0, (struct store_range){0, UINT64_MAX},
-                                          slice_of(page.cursor, page.cursor_len), LARGE_BYTES,
-                                          &page),
-                         0);
+        what = (struct store_scan){.range = {0, UINT64_MAX},
+                                   .cursor = slice_of(page.cursor, page.cursor_len),
+                                   .bytes_max = LARGE_BYTES};
+        assert_int_equal(rig.s->ops->scan(rig.s, 0, &what, &page), 0);
         assert_int_equal(page.n, 1);
         assert_int_equal(n_steps, 0);
     }

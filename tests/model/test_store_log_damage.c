@@ -202,10 +202,13 @@ static void scan_all(struct store *s)
     const struct store_range all = {0, UINT64_MAX};
     struct wire_record items[64];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
     int r;
 
     do {
-        r = s->ops->scan(s, 0, all, slice_of(page.cursor, page.cursor_len), 1 << 16, &page);
+        what = (struct store_scan){
+            .range = all, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = 1 << 16};
+        r = s->ops->scan(s, 0, &what, &page);
         for (size_t i = 0; r == 0 && i < page.n; i++)
             check_record(&items[i]);
         s->ops->read_end(s, 0);

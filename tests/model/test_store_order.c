@@ -325,10 +325,11 @@ static unsigned n_of_zone(struct rig *rig)
 {
     struct wire_record items[STORE_SCRUB_BAD_MAX];
     struct store_page page = {.items = items, .cap = ARRAY_LEN(items)};
+    struct store_scan what;
     unsigned found = 0;
 
-    assert_int_equal(
-        rig->s->ops->scan(rig->s, 0, zone_range(ORDER_ZONE), (struct slice){0}, 1 << 16, &page), 0);
+    what = (struct store_scan){.range = zone_range(ORDER_ZONE), .bytes_max = 1 << 16};
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
     rig->s->ops->read_end(rig->s, 0);
     for (unsigned i = 0; i < SCRUB_KEYS; i++)
         found += zone_of(scrub_token(i)) == ORDER_ZONE && scrub_get(rig, i) != 0;

@@ -223,6 +223,7 @@ static void scan_some(struct twins *t)
     struct store_range range = random_range(t);
     struct wire_record items_a[N_KEYS], items_b[N_KEYS];
     struct store_page a = {.items = items_a, .cap = 1 + below(t, N_KEYS)}, b = a;
+    struct store_scan what;
     size_t bytes_max = below(t, 10000);
 
     b.items = items_b;
@@ -230,8 +231,10 @@ static void scan_some(struct twins *t)
         struct slice cursor_a = slice_of(a.cursor, a.cursor_len);
         struct slice cursor_b = slice_of(b.cursor, b.cursor_len);
 
-        assert_int_equal(t->mem.s->ops->scan(t->mem.s, 0, range, cursor_a, bytes_max, &a), 0);
-        assert_int_equal(t->disk.s->ops->scan(t->disk.s, 0, range, cursor_b, bytes_max, &b), 0);
+        what = (struct store_scan){.range = range, .cursor = cursor_a, .bytes_max = bytes_max};
+        assert_int_equal(t->mem.s->ops->scan(t->mem.s, 0, &what, &a), 0);
+        what = (struct store_scan){.range = range, .cursor = cursor_b, .bytes_max = bytes_max};
+        assert_int_equal(t->disk.s->ops->scan(t->disk.s, 0, &what, &b), 0);
         assert_int_equal(a.n, b.n);
         assert_int_equal(a.bytes, b.bytes);
         assert_int_equal(a.more, b.more);

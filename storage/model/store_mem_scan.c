@@ -1,0 +1,88 @@
+/* store_mem_scan: each condition of a scan cuts a span of indexes shorter, and the page is filled
+ * from one end of what is left. */
+#include "storage/model/store_mem_scan.h"
+
+#include "storage/bytes.h"
+
+/* Indexes first .. end - 1; none if end <= first. */
+struct span {
+    size_t first, end;
+};
+
+size_t entries_below(struct entry *const *entries, size_t n, struct slice key)
+{
+    size_t low = 0, high = n;
+
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+
+        if (slice_compare(entries[mid]->store_key, key) < 0)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+static size_t entries_below_token(struct entry *const *entries, size_t n, uint64_t token)
+{
+    uint8_t bytes[8];
+
+    bytes_put_token(bytes, token);
+    return entries_below(entries, n, slice_of(bytes, sizeof(bytes)));
+}
+
+static void span_cut(struct span *span, size_t first, size_t end)
+{
+    span->first = first > span->first ? first : span->first;
+    span->end = end < span->end ? end : span->end;
+}
+
+static struct span span_of(struct entry *const *entries, size_t n, const struct store_scan *what)
+{
+    struct span span = {entries_below_token(entries, n, what->range.first), n};
+    size_t at = entries_below(entries, n, what->cursor);
+
+    if (what->range.last < UINT64_MAX)
+        span_cut(&span, 0, entries_below_token(entries, n, what->range.last + 1));
+    if (what->low.len)
+        span_cut(&span, entries_below(entries, n, what->low), n);
+    if (what->high.len)
+        span_cut(&span, 0, entries_below(entries, n, what->high));
+    if (what->cursor.len && what->reverse)
+        span_cut(&span, 0, at);
+    else if (what->cursor.len)
+        span_cut(&span, at + (at < n && slice_equal(entries[at]->store_key, what->cursor)), n);
+    return span;
+}
+
+int entries_scan(struct entry *const *entries, size_t n, const struct store_scan *what,
+                 struct store_page *page)
+{
+    struct span span;
+
+    if (what->cursor.len > STORE_CURSOR_BYTES_MAX || what->low.len > STORE_CURSOR_BYTES_MAX ||
+        what->high.len > STORE_CURSOR_BYTES_MAX)
+        return -ERR_BAD_REQUEST;
+    span = span_of(entries, n, what);
+    page->n = page->bytes = page->cursor_len = 0;
+    page->more = false;
+    while (!page->more && span.first < span.end) {
+        const struct entry *e = entries[what->reverse ? --span.end : span.first++];
+        size_t bytes = e->key.partition.len + e->key.sort.len + e->state.value.len;
+
+        page->more = page->n == page->cap ||
+                     (page->n > 0 && (e->corrupt || page->bytes + bytes > what->bytes_max));
+        if (page->more)
+            return 0;
+        memcpy(page->cursor, e->store_key.data, e->store_key.len);
+        page->cursor_len = e->store_key.len;
+        if (e->corrupt)
+            return -ERR_CORRUPT;
+        page->items[page->n++] = (struct wire_record){.key = e->key, .state = e->state};
+        page->bytes += bytes;
+        page->lsn = e->lsn > page->lsn ? e->lsn : page->lsn;
+        page->more = page->bytes >= what->bytes_max;
+    }
+    return 0;
+}
