@@ -9,6 +9,7 @@
  * slot may have missed them, and its older value would win the merge.
  */
 #include "server/core/replica/replica.h"
+#include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/value/records.h"
