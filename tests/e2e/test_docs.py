@@ -119,6 +119,16 @@ def buckets_are_made_used_and_dropped(reader):
         reader.follow("docs/buckets.md", heading)
 
 
+def records_are_scanned_listed_and_deleted_in_ranges(reader):
+    for heading in "Scan one key", "List and count keys", "Delete a range":
+        reader.follow("docs/order.md", heading)
+
+
+def the_models_of_data_answer_their_questions(reader):
+    for heading in "Time series", "Chat", "Orders of a customer", "Sort keys that sort":
+        reader.follow("docs/modelling.md", heading)
+
+
 def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
@@ -159,7 +169,9 @@ def main():
              five_commands_lead_from_a_clone_to_a_value,
              the_program_of_the_library_compiles_and_runs,
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
-             buckets_are_made_used_and_dropped, a_snapshot_brings_back_its_moment,
+             buckets_are_made_used_and_dropped,
+             records_are_scanned_listed_and_deleted_in_ranges,
+             the_models_of_data_answer_their_questions, a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
