@@ -637,6 +637,7 @@ struct wire_peer {
             size_t n_records;
             struct slice cursor; /* last store key looked at; empty: done */
             struct purge_floor floor;
+            bool is_range; /* it answers a range, and so has the quicker form of wire_page.c */
         } scan_reply;
         const struct wire_form *form;
         const struct wire_gossip *gossip;

@@ -159,6 +159,16 @@ int pb_write_records(const struct wire_record *records, size_t n, Quoit__Peer__S
 int pb_read_records(Quoit__Peer__ScanRecord *const *pb, size_t n, struct arena *arena,
                     const struct wire_record **ret);
 
+/* wire_page.c: the records of a page as bytes, which lie in *ret_block; free() that afterwards. The
+ * client's are whole fields of ScanResult, for pb_write_extra. Reading borrows the bytes, and needs
+ * at least one record. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
+int pb_write_client_page(const struct wire_record *records, size_t n, struct slice *ret,
+                         void **ret_block);
+int pb_write_peer_page(const struct wire_record *records, size_t n, struct slice *ret,
+                       void **ret_block);
+int pb_read_peer_page(struct slice bytes, size_t n, struct arena *arena,
+                      const struct wire_record **ret);
+
 /* wire_register.c. Packing borrows from *parts. 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY. */
 struct pb_register {
     union {

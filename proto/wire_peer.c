@@ -150,14 +150,23 @@ static void peer_write_scan(const struct wire_peer *msg, Quoit__Peer__Scan *ret,
 static int peer_write_scan_reply(const struct wire_peer *msg, struct peer_parts *parts)
 {
     Quoit__Peer__ScanReply *ret = &parts->body.scan_reply;
+    const struct wire_record *records = msg->u.scan_reply.records;
+    size_t n = msg->u.scan_reply.n_records;
+    struct slice page = {0};
+    int r;
 
     quoit__peer__scan_reply__init(ret);
-    ret->n_records = msg->u.scan_reply.n_records;
     ret->cursor = pb_bytes(msg->u.scan_reply.cursor);
     ret->floor = msg->u.scan_reply.floor.hlc;
     ret->floor_expiry_ms = msg->u.scan_reply.floor.expiry_ms;
-    return pb_write_records(msg->u.scan_reply.records, ret->n_records, &ret->records,
-                            &parts->block);
+    if (!msg->u.scan_reply.is_range) {
+        ret->n_records = n;
+        return pb_write_records(records, n, &ret->records, &parts->block);
+    }
+    r = pb_write_peer_page(records, n, &page, &parts->block);
+    ret->page = pb_bytes(page);
+    ret->n_page = (uint32_t)n;
+    return r;
 }
 
 static int peer_write_form(const struct wire_form *from, struct peer_parts *parts)
@@ -437,8 +446,13 @@ static int peer_read_scan_reply(const Quoit__Peer__ScanReply *pb, struct arena *
     if (pb_read_cursor(pb->cursor, &ret->u.scan_reply.cursor) < 0 ||
         pb_read_floor(pb->floor, pb->floor_expiry_ms, &ret->u.scan_reply.floor) < 0)
         return -ERR_BAD_REQUEST;
-    ret->u.scan_reply.n_records = pb->n_records;
-    return pb_read_records(pb->records, pb->n_records, arena, &ret->u.scan_reply.records);
+    ret->u.scan_reply.is_range = pb->page.len > 0 || pb->n_page > 0;
+    ret->u.scan_reply.n_records = ret->u.scan_reply.is_range ? pb->n_page : pb->n_records;
+    if (!ret->u.scan_reply.is_range)
+        return pb_read_records(pb->records, pb->n_records, arena, &ret->u.scan_reply.records);
+    if (pb->n_records > 0)
+        return -ERR_BAD_REQUEST;
+    return pb_read_peer_page(pb_slice(pb->page), pb->n_page, arena, &ret->u.scan_reply.records);
 }
 
 /* Only a proposal and a decision bring the whole ring; others may name it without its table. */

@@ -28,7 +28,8 @@ struct response_parts {
     } result;
     struct pb_ring ring;
     struct pb_admin admin;
-    void *block; /* records of a scan, the parts of a status */
+    ProtobufCMessageUnknownField records; /* of a scan, packed already */
+    void *block;                          /* records of a scan, the parts of a status */
 };
 
 static void response_write_version(struct version version, Quoit__Version *ret)
@@ -88,36 +89,17 @@ static void response_write_get(const struct wire_get_result *from, struct respon
 
 static int response_write_scan(const struct wire_scan_result *from, struct response_parts *parts)
 {
-    struct entry {
-        Quoit__Record record;
-        Quoit__Key key;
-        Quoit__Version version;
-    };
-    size_t n = from->n_records;
-    /* One block for all: the entries, then the pointers to them that protobuf-c wants. */
-    struct entry *entries = calloc(n + 1, sizeof(*entries) + sizeof(Quoit__Record *));
+    Quoit__ScanResult *ret = &parts->result.scan;
+    struct slice records;
+    int r = pb_write_client_page(from->records, from->n_records, &records, &parts->block);
 
-    if (!entries)
-        return -ERR_NO_MEMORY;
-    Quoit__Record **pointers = (Quoit__Record **)(entries + n);
-    for (size_t i = 0; i < n; i++) {
-        struct entry *e = &entries[i];
-        quoit__record__init(&e->record);
-        pb_write_key(&from->records[i].key, &e->key);
-        response_write_version(from->records[i].state.version, &e->version);
-        e->record.key = &e->key;
-        e->record.version = &e->version;
-        e->record.value = pb_bytes(from->records[i].state.value);
-        e->record.expires_ms = from->records[i].state.expires_ms;
-        pointers[i] = &e->record;
-    }
-    quoit__scan_result__init(&parts->result.scan);
-    parts->result.scan.n_records = n;
-    parts->result.scan.records = pointers;
-    parts->result.scan.cursor = pb_bytes(from->cursor);
-    parts->result.scan.count = from->count;
-    parts->result.scan.unheard = pb_bytes(from->unheard);
-    parts->block = entries;
+    if (r < 0)
+        return r;
+    quoit__scan_result__init(ret);
+    ret->cursor = pb_bytes(from->cursor);
+    ret->count = from->count;
+    ret->unheard = pb_bytes(from->unheard);
+    pb_write_extra(records, &parts->records, &ret->base);
     return 0;
 }
 

@@ -111,8 +111,8 @@ static size_t sift(const struct pending *p, struct wire_record *records, size_t 
     return n_kept;
 }
 
-/* Copies the page of a reply that must wait. 0, or the error to reply with. Refusing a page until it
- * is durable would not work: under constant writes, some record is always not durable yet. */
+/* Copies the page of a reply that must wait. 0, or the error to reply with. Refusing a page until
+ * it is durable would not work: under constant writes, some record is always not durable yet. */
 static int gate_page(struct worker *w, struct pending *p, struct wire_peer *reply)
 {
     const struct wire_record *records = reply->u.scan_reply.records;
@@ -148,6 +148,7 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     reply.u.scan_reply.records = page->items;
     reply.u.scan_reply.n_records = sift(p, page->items, page->n);
     reply.u.scan_reply.floor = floor_closed(w, p->replica.partition);
+    reply.u.scan_reply.is_range = wish_of(p) != NULL;
     if (page->more)
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
     err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;

@@ -2,8 +2,8 @@
  *
  * A scan is of a partition or of one partition key. No node remembers it between pages: the cursor
  * is a store key, so any node can go on from it, whichever slots have moved or restarted meanwhile.
- * The merged page has the same limits as a slot's page (bytes, records), so it fits a frame whatever
- * the replicas send.
+ * The merged page has the same limits as a slot's page (bytes, records), so it fits a frame
+ * whatever the replicas send.
  *
  * A live record that is absent from another slot's page, and not above that slot's closed purge
  * floor, is a contradiction, handled as in a get. A scan writes nothing back: each key by itself is
