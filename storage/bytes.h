@@ -2,7 +2,9 @@
 #ifndef QUOIT_STORAGE_BYTES_H
 #define QUOIT_STORAGE_BYTES_H
 
+#include <endian.h>
 #include <stdint.h>
+#include <string.h>
 
 static inline void bytes_put_le(uint8_t *out, uint64_t value, unsigned n)
 {
@@ -14,9 +16,9 @@ static inline uint64_t bytes_get_le(const uint8_t *in, unsigned n)
 {
     uint64_t value = 0;
 
-    for (unsigned i = 0; i < n; i++)
-        value |= (uint64_t)in[i] << (8 * i);
-    return value;
+    if (n > 0)
+        memcpy(&value, in, n);
+    return le64toh(value);
 }
 
 static inline void bytes_put_be(uint8_t *out, uint64_t value, unsigned n)
@@ -29,9 +31,8 @@ static inline uint64_t bytes_get_be(const uint8_t *in, unsigned n)
 {
     uint64_t value = 0;
 
-    for (unsigned i = 0; i < n; i++)
-        value = value << 8 | in[i];
-    return value;
+    memcpy(&value, in, n);
+    return be64toh(value) >> (64 - 8 * n);
 }
 
 /* Encodes a token as the prefix of a store key. The prefix sorts below every key of that token. */

@@ -24,6 +24,7 @@
 /* The longest header that the format allows: all optional fields. */
 #define RECORD_ANY_HEADER_BYTES (RECORD_HEADER_BYTES_MAX + 16u + 16u)
 #define CRC_OFFSET 4u
+#define CRC_END 8u
 
 /* Lengths are bounded by the callers far below INT_MAX; the library does not write to its input. */
 static uint32_t crc_more(uint32_t crc, const uint8_t *data, size_t len)
@@ -35,13 +36,13 @@ static uint32_t crc_more(uint32_t crc, const uint8_t *data, size_t len)
 static uint32_t checksum(struct slice name, const uint8_t *header, size_t header_len,
                          struct slice value)
 {
-    static const uint8_t zero[4];
+    uint8_t head[CRC_END] = {0};
     uint32_t crc = ~0u;
 
+    memcpy(head, header, CRC_OFFSET);
     crc = crc_more(crc, name.data, name.len);
-    crc = crc_more(crc, header, CRC_OFFSET);
-    crc = crc_more(crc, zero, sizeof(zero));
-    crc = crc_more(crc, header + CRC_OFFSET + 4, header_len - CRC_OFFSET - 4);
+    crc = crc_more(crc, head, sizeof(head));
+    crc = crc_more(crc, header + CRC_END, header_len - CRC_END);
     crc = crc_more(crc, value.data, value.len);
     return ~crc;
 }
@@ -132,9 +133,7 @@ int record_decode(struct slice store_key, struct slice record, struct state *ret
     if (record.len < RECORD_HEADER_BYTES ||
         record.len > RECORD_ANY_HEADER_BYTES + LIMIT_VALUE_BYTES)
         return -ERR_CORRUPT;
-    if (bytes_get_le(h + CRC_OFFSET, 4) !=
-        checksum(store_key, h, RECORD_HEADER_BYTES,
-                 slice_of(h + RECORD_HEADER_BYTES, record.len - RECORD_HEADER_BYTES)))
+    if (bytes_get_le(h + CRC_OFFSET, 4) != checksum(store_key, h, record.len, (struct slice){0}))
         return -ERR_CORRUPT;
     if (is_newer(h))
         return -ERR_FORMAT;
