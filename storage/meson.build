@@ -9,7 +9,7 @@ storage_pure_dep = declare_dependency(link_with: storage_pure_lib,
   dependencies: [proto_dep, isal_dep, xxhash_dep])
 
 storage_sources = files(
-  'range_fold.c', 'scan_page.c', 'store_check.c',
+  'range_fold.c', 'scan_page.c', 'scan_span.c', 'store_check.c',
   'disk/fault_guard.c', 'disk/fs_kind.c', 'disk/space.c', 'disk/store_dir.c', 'disk/suspect.c',
   'disk/thread.c',
   'engine/reader_pool.c', 'engine/store_log.c', 'engine/store_log_apply.c',
@@ -21,7 +21,7 @@ storage_sources = files(
   'engine/store_log_table.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_others.c',
   'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',
-  'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c',
+  'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c', 'lmdb/store_lmdb_walk.c',
   'log/clean_mark.c', 'log/log.c', 'log/log_direct.c', 'log/log_keeper.c', 'log/log_list.c',
   'log/log_replay.c', 'log/log_segment.c', 'log/log_writer.c',
   'model/store_mem.c', 'model/store_mem_scan.c')

@@ -23,7 +23,9 @@
  * splits one node per level, and the levels that grow on top take at most one node per put: a node
  * born half full must take 31 more before it splits.
  *
- * Deliberately not done: no removal (a tombstone is a record), no locks, no parent pointers.
+ * Deliberately not done: no removal (a tombstone is a record), no locks, no parent pointers. Nor
+ * pointers to the previous leaf, which puts would have to keep up: a walk in reverse searches from
+ * the root once per leaf.
  */
 #include "storage/engine/memtable.h"
 
@@ -41,6 +43,8 @@
 #define MOMENT_BYTES sizeof(uint64_t)
 #define ALIGN_BYTES 8u
 #define CACHE_LINE_BYTES 64u
+/* Entries by which a walk asks for memory in advance. */
+#define WALK_AHEAD 4u
 
 struct chunk {
     struct chunk *next;
@@ -519,6 +523,16 @@ const struct memtable_entry *memtable_put_newer(struct memtable *m, struct slice
 
 /* ---- walks -------------------------------------------------------------------------------- */
 
+/* Entries lie in the order of their puts, so the processor cannot guess which one a walk needs
+ * next. An index outside the node is ignored. */
+static void entry_prefetch(const struct node *x, uint32_t at)
+{
+    if (at >= x->n)
+        return;
+    __builtin_prefetch(x->entry[at]);
+    __builtin_prefetch(x->entry[at]->key + STORE_KEY_HEADER_BYTES);
+}
+
 static void stand_at(struct memtable_iter *it, const struct leaf *leaf, uint32_t at)
 {
     if (leaf && at == leaf->node.n) {
@@ -545,8 +559,47 @@ void memtable_seek(const struct memtable *m, struct slice from, struct memtable_
 
 void memtable_next(struct memtable_iter *it)
 {
-    if (it->entry)
-        stand_at(it, it->leaf, it->index + 1);
+    const struct leaf *leaf = it->leaf;
+
+    if (!it->entry)
+        return;
+    entry_prefetch(&leaf->node, it->index + WALK_AHEAD);
+    stand_at(it, leaf, it->index + 1);
+}
+
+/* A separator is its child's least key. So the last child with a separator below the key has an
+ * entry below the key, and only the leftmost leaf may have none. */
+void memtable_seek_below(const struct memtable *m, struct slice below, struct memtable_iter *ret)
+{
+    struct probe p = probe_of(below);
+    const struct node *x = m->root;
+    uint32_t at;
+    bool equal;
+
+    *ret = (struct memtable_iter){0};
+    if (m->n_levels == 0)
+        return;
+    for (uint32_t level = 1; level < m->n_levels; level++) {
+        at = below.len ? node_find(x, 1, &p, &equal) : x->n;
+        x = ((const struct inner *)x)->child[at - 1];
+        node_prefetch(x);
+    }
+    at = below.len ? node_find(x, 0, &p, &equal) : x->n;
+    if (at > 0)
+        stand_at(ret, (const struct leaf *)x, at - 1);
+}
+
+void memtable_prev(const struct memtable *m, struct memtable_iter *it)
+{
+    const struct leaf *leaf = it->leaf;
+
+    if (!it->entry)
+        return;
+    entry_prefetch(&leaf->node, it->index - WALK_AHEAD);
+    if (it->index > 0)
+        stand_at(it, leaf, it->index - 1);
+    else
+        memtable_seek_below(m, memtable_key(it->entry), it);
 }
 
 size_t memtable_count(const struct memtable *m)

@@ -59,6 +59,9 @@ const struct memtable_entry *memtable_get(const struct memtable *m, struct slice
 /* The first entry whose key is not below `from` (any bytes; empty: the first of all). */
 void memtable_seek(const struct memtable *m, struct slice from, struct memtable_iter *ret);
 void memtable_next(struct memtable_iter *it);
+/* The last entry whose key is below `below` (any bytes; empty: the last of all). */
+void memtable_seek_below(const struct memtable *m, struct slice below, struct memtable_iter *ret);
+void memtable_prev(const struct memtable *m, struct memtable_iter *it);
 
 size_t memtable_count(const struct memtable *m);
 /* Memory used: the filled part of the arena, superseded entries included, plus referenced

@@ -90,7 +90,7 @@ struct table {
     uint64_t oldest_expiring, first_end_ms;
 };
 
-/* A walk over a table in key order; entry NULL: past the end. */
+/* A walk over a table in key order or its reverse; entry NULL: past the end. */
 struct table_iter {
     const struct memtable_entry *entry;
     const struct table *table;
@@ -400,6 +400,9 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
 const struct memtable_entry *table_get(const struct table *t, struct slice store_key);
 void table_seek(const struct table *t, struct slice from, struct table_iter *ret);
 void table_next(struct table_iter *it);
+/* As memtable_seek_below and memtable_prev. */
+void table_seek_below(const struct table *t, struct slice below, struct table_iter *ret);
+void table_prev(struct table_iter *it);
 /* Owner: frees the first n ranges of a frozen table. Their entries and wipes must be on disk, and
  * no bytes of the table may be lent out. */
 void table_give_back(struct table *t, uint32_t n);
@@ -414,10 +417,14 @@ uint64_t table_wiped(const struct table *t, uint64_t token, bool *ret_done);
 /* The last token of the run from `token` on that an unapplied wipe covers; `token` itself if no
  * such wipe covers it. */
 uint64_t table_wiped_until(const struct table *t, uint64_t token);
+/* The same downwards: the first token of the run up to `token`. */
+uint64_t table_wiped_from(const struct table *t, uint64_t token);
 /* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
  * tables and the data file do not count. */
 int table_find(const struct table *t, uint64_t token, struct slice store_key,
                const struct memtable_entry **ret);
+/* The result of table_find for a key whose entry is known already: e, or NULL if it has none. */
+int table_judge(const struct table *t, uint64_t token, const struct memtable_entry *e);
 /* Reserves memory, so that the next table_wipe of the range cannot fail. 0, -ERR_NO_MEMORY. */
 int table_reserve_wipe(struct table *t, struct store_range range);
 /* Adds a wipe, split by zones. -ERR_NO_MEMORY: nothing was added. */

@@ -19,6 +19,7 @@
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/scan_page.h"
+#include "storage/scan_span.h"
 #include "storage/tally.h"
 
 void part_begin(struct store_log *s, uint32_t queue)
@@ -146,57 +147,51 @@ int store_log_get(struct store *store, uint32_t queue, uint64_t token, const str
 
 /* ---- the merged walk ----------------------------------------------------------------------- */
 
-/* The three sources of a part side by side, in key order. */
+/* The three sources of a part side by side, in the order of a span. */
 struct merge_walk {
     struct store_log *s;
     uint32_t queue;
-    struct store_range range;
-    uint8_t last_bytes[8], next_bytes[8];
+    struct scan_span span;
     const struct table *table[2];
-    struct table_iter it[2];
+    struct table_iter it[2]; /* entry NULL: past the end of the span */
     struct lmdb_walk disk;
-    int disk_r; /* last result of the disk walk: 0 a record, 1 the end, negative */
+    int disk_r;     /* last result of the disk walk: 0 a record, 1 the end, negative */
+    bool has_wipes; /* one of the tables has some */
     /* the current record */
     struct slice store_key;
+    const struct memtable_entry *in_table[2]; /* its entries, or NULL */
+    bool on_disk;
     uint64_t token;
     struct key key;
     struct state state;
     uint64_t lsn;
 };
 
-/* The current entry of table i; NULL if it is beyond the range. */
-static const struct memtable_entry *entry_at(const struct merge_walk *w, int i)
+static void stop_at_end(const struct scan_span *span, struct table_iter *it)
 {
-    const struct memtable_entry *e = w->table[i] ? w->it[i].entry : NULL;
-
-    return e && memcmp(e->key, w->last_bytes, sizeof(w->last_bytes)) <= 0 ? e : NULL;
+    if (it->entry && scan_span_is_past_end(span, memtable_key(it->entry)))
+        it->entry = NULL;
 }
 
 static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
-                     struct store_range range, struct slice after)
+                     const struct scan_span *span)
 {
     struct part *p = &s->parts[queue];
-    uint8_t first[8];
-    struct slice from = after;
     int r = part_look(s, queue);
 
     if (r < 0)
         return r;
-    *w = (struct merge_walk){.s = s, .queue = queue, .range = range};
-    bytes_put_token(first, range.first);
-    bytes_put_token(w->last_bytes, range.last);
-    if (slice_compare(from, slice_of(first, sizeof(first))) < 0)
-        from = slice_of(first, sizeof(first));
-    w->table[0] = p->active;
-    w->table[1] = p->frozen;
-    for (int i = 0; i < 2; i++) {
-        if (!w->table[i])
-            continue;
-        table_seek(w->table[i], from, &w->it[i]);
-        if (w->it[i].entry && slice_equal(memtable_key(w->it[i].entry), after))
-            table_next(&w->it[i]);
+    *w =
+        (struct merge_walk){.s = s, .queue = queue, .span = *span, .table = {p->active, p->frozen}};
+    for (int i = 0; i < 2 && w->table[i]; i++) {
+        if (span->reverse)
+            table_seek_below(w->table[i], span->high, &w->it[i]);
+        else
+            table_seek(w->table[i], span->low, &w->it[i]);
+        stop_at_end(span, &w->it[i]);
+        w->has_wipes |= w->table[i]->n_wipes > 0;
     }
-    w->disk_r = lmdb_walk_first(&s->env, queue, range, after, &w->disk);
+    w->disk_r = lmdb_walk_first(&s->env, queue, span, &w->disk);
     return 0;
 }
 
@@ -207,49 +202,71 @@ static void walk_close(struct merge_walk *w)
     lmdb_walk_end(&w->s->env, w->queue, &w->disk, w->disk_r);
 }
 
-static bool disk_has_key(const struct merge_walk *w)
+/* Takes the key that comes first among the three as the current one, and notes which sources stand
+ * on it. False: all are at their end. */
+static bool walk_pick(struct merge_walk *w)
 {
-    return w->disk_r == 0 || (w->disk_r < 0 && w->disk.store_key.len > 0);
+    w->on_disk = w->disk_r <= 0;
+    if (w->on_disk)
+        w->store_key = w->disk.store_key;
+    w->in_table[0] = w->in_table[1] = NULL;
+    for (int i = 0; i < 2; i++) {
+        const struct memtable_entry *e = w->it[i].entry;
+        int order;
+
+        if (!e)
+            continue;
+        order = w->store_key.len ? scan_span_order(&w->span, memtable_key(e), w->store_key) : -1;
+        if (order < 0) {
+            w->store_key = memtable_key(e);
+            w->on_disk = false;
+            w->in_table[0] = NULL;
+        }
+        if (order <= 0)
+            w->in_table[i] = e;
+    }
+    return w->store_key.len > 0;
 }
 
-/* The least key among the three; false: all are at their end, or the disk failed without a key. */
-static bool least_key(const struct merge_walk *w, struct slice *ret)
+/* The current key's entry as tables_find would give it, or NULL. */
+static const struct memtable_entry *walk_entry(const struct merge_walk *w)
 {
-    bool any = false;
+    if (!w->has_wipes)
+        return w->in_table[0] ? w->in_table[0] : w->in_table[1];
+    for (int i = 0; i < 2 && w->table[i]; i++) {
+        int found = table_judge(w->table[i], w->token, w->in_table[i]);
 
-    for (int i = 0; i < 2; i++) {
-        const struct memtable_entry *e = entry_at(w, i);
+        if (found != 0)
+            return found == 1 ? w->in_table[i] : NULL;
+    }
+    return NULL;
+}
 
-        if (e && (!any || slice_compare(memtable_key(e), *ret) < 0)) {
-            *ret = memtable_key(e);
-            any = true;
-        }
-    }
-    if (disk_has_key(w) && (!any || slice_compare(w->disk.store_key, *ret) < 0)) {
-        *ret = w->disk.store_key;
-        any = true;
-    }
-    return any;
+static bool walk_hides_disk(const struct merge_walk *w, uint64_t token)
+{
+    return w->has_wipes && disk_hidden_by(&w->s->parts[w->queue], token);
 }
 
 /* Merges the sources' states of the current key. 0, or the disk walk's error. */
 static int walk_merge(struct merge_walk *w)
 {
-    struct part *p = &w->s->parts[w->queue];
-    bool on_disk = disk_has_key(w) && slice_equal(w->disk.store_key, w->store_key);
-    const struct memtable_entry *e = NULL;
-    int found, r = store_key_decode(w->store_key, &w->token, &w->key);
+    const struct memtable_entry *e;
 
-    if (r < 0)
-        return r;
-    found = tables_find(p, w->token, w->store_key, &e);
-    w->state = found == 1 ? memtable_state(e) : (struct state){0};
-    w->lsn = found == 1 ? e->lsn : 0;
-    if (!on_disk || disk_hidden_by(p, w->token) || (found == 1 && !must_look_twice(p, e->lsn)))
+    if (w->on_disk && w->disk_r == 0) {
+        w->token = w->disk.token;
+        w->key = w->disk.key;
+    } else if (store_key_decode(w->store_key, &w->token, &w->key) < 0) {
+        return -ERR_CORRUPT;
+    }
+    e = walk_entry(w);
+    w->state = e ? memtable_state(e) : (struct state){0};
+    w->lsn = e ? e->lsn : 0;
+    if (!w->on_disk || walk_hides_disk(w, w->token) ||
+        (e && !must_look_twice(&w->s->parts[w->queue], e->lsn)))
         return 0;
     if (w->disk_r < 0)
         return w->disk_r;
-    if (merge_states(&w->state, &w->disk.state) == OUTCOME_STORED) {
+    if (!e || merge_states(&w->state, &w->disk.state) == OUTCOME_STORED) {
         w->state = w->disk.state;
         w->lsn = 0;
     }
@@ -259,34 +276,29 @@ static int walk_merge(struct merge_walk *w)
 /* Moves the disk walk past ranges that a wipe in the tables covers but has not deleted yet. */
 static void skip_wiped(struct merge_walk *w)
 {
-    const struct part *p = &w->s->parts[w->queue];
+    while (w->disk_r == 0 && walk_hides_disk(w, w->disk.token)) {
+        uint64_t token = w->disk.token;
 
-    while (w->disk_r == 0 && disk_hidden_by(p, w->disk.token)) {
-        uint64_t last = w->disk.token;
-
-        for (int i = 0; i < 2; i++)
-            last = w->table[i] ? table_wiped_until(w->table[i], last) : last;
-        if (last >= w->range.last) {
-            w->disk_r = 1;
-            return;
-        }
-        bytes_put_token(w->next_bytes, last + 1);
-        w->disk_r = lmdb_walk_seek(&w->disk, slice_of(w->next_bytes, sizeof(w->next_bytes)));
+        for (int i = 0; i < 2 && w->table[i]; i++)
+            token = w->span.reverse ? table_wiped_from(w->table[i], token)
+                                    : table_wiped_until(w->table[i], token);
+        w->disk_r = lmdb_walk_skip(&w->disk, token);
     }
 }
 
 /* Past the current key, in every source that stands on it. */
 static void walk_step(struct merge_walk *w)
 {
-    struct slice key = w->store_key;
-
     for (int i = 0; i < 2; i++) {
-        const struct memtable_entry *e = entry_at(w, i);
-
-        if (e && slice_equal(memtable_key(e), key))
+        if (!w->in_table[i])
+            continue;
+        if (w->span.reverse)
+            table_prev(&w->it[i]);
+        else
             table_next(&w->it[i]);
+        stop_at_end(&w->span, &w->it[i]);
     }
-    if (disk_has_key(w) && slice_equal(w->disk.store_key, key))
+    if (w->on_disk)
         w->disk_r = lmdb_walk_next(&w->disk);
 }
 
@@ -301,8 +313,8 @@ static int walk_next(struct merge_walk *w)
         skip_wiped(w);
         if (w->disk_r < 0 && w->disk.store_key.len == 0)
             return w->disk_r; /* the next key on disk is unknown */
-        if (!least_key(w, &w->store_key))
-            return w->disk_r < 0 ? w->disk_r : 1;
+        if (!walk_pick(w))
+            return 1;
         r = walk_merge(w);
         if (r < 0 || w->state.kind != STATE_NONE)
             return r;
@@ -346,24 +358,21 @@ static uint64_t range_wiped(const struct store_log *s, const struct part *p,
 int store_log_scan(struct store *store, uint32_t queue, const struct store_scan *what,
                    struct store_page *page)
 {
-    struct store_range range = what->range;
-    struct slice cursor = what->cursor;
-    uint8_t after[STORE_CURSOR_BYTES_MAX]; /* the caller's cursor may be page->cursor itself */
     struct part *p = &log_of(store)->parts[queue];
     uint64_t faults = part_faults_begin();
+    struct scan_span_bytes bytes;
+    struct scan_span span;
     struct scan_page fill;
     struct merge_walk w;
-    int r;
+    int r = scan_span_init(what, &bytes, &span);
 
-    if (cursor.len > sizeof(after) || what->low.len || what->high.len || what->reverse)
-        return -ERR_BAD_REQUEST;
-    if (cursor.len)
-        memcpy(after, cursor.data, cursor.len);
-    scan_page_begin(&fill, page, what->bytes_max, 0);
-    r = walk_open(&w, log_of(store), queue, range, slice_of(after, cursor.len));
     if (r < 0)
         return r;
-    page->lsn = range_wiped(w.s, &w.s->parts[queue], range);
+    scan_page_begin(&fill, page, what->bytes_max, 0);
+    r = walk_open(&w, log_of(store), queue, &span);
+    if (r < 0)
+        return r;
+    page->lsn = range_wiped(w.s, p, what->range);
     r = page_fill(&fill, &w);
     page->lsn = lsn_to_wait_for(log_of(store), page->lsn);
     walk_close(&w);
@@ -376,9 +385,14 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
 static int fold_range(struct store_log *s, uint32_t queue, struct store_range range,
                       struct range_fold *f)
 {
+    struct scan_span_bytes bytes;
+    struct scan_span span;
     struct merge_walk w;
-    int r = walk_open(&w, s, queue, range, (struct slice){0});
+    int r = scan_span_init(&(struct store_scan){.range = range}, &bytes, &span);
 
+    if (r < 0)
+        return r;
+    r = walk_open(&w, s, queue, &span);
     if (r < 0)
         return r;
     r = walk_next(&w);

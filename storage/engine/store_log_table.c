@@ -148,6 +148,30 @@ void table_next(struct table_iter *it)
     skip_to_entry(it);
 }
 
+/* If the current range has ended, moves to the last entry of an earlier range. */
+static void skip_back_to_entry(struct table_iter *it)
+{
+    while (!it->it.entry && it->range > 0)
+        if (it->table->ranges[--it->range])
+            memtable_seek_below(it->table->ranges[it->range], (struct slice){0}, &it->it);
+    it->entry = it->it.entry;
+}
+
+void table_seek_below(const struct table *t, struct slice below, struct table_iter *ret)
+{
+    *ret = (struct table_iter){.table = t,
+                               .range = below.len ? range_of_key(below) : TABLE_RANGES - 1};
+    if (t->ranges[ret->range])
+        memtable_seek_below(t->ranges[ret->range], below, &ret->it);
+    skip_back_to_entry(ret);
+}
+
+void table_prev(struct table_iter *it)
+{
+    memtable_prev(it->table->ranges[it->range], &it->it);
+    skip_back_to_entry(it);
+}
+
 void table_give_back(struct table *t, uint32_t n)
 {
     for (; t->n_given_back < n; t->n_given_back++) {
@@ -220,6 +244,21 @@ uint64_t table_wiped_until(const struct table *t, uint64_t token)
     return last;
 }
 
+uint64_t table_wiped_from(const struct table *t, uint64_t token)
+{
+    const struct table_wipe *w;
+    uint64_t first = token;
+
+    if (table_is_behind(t, token))
+        return first;
+    for (uint32_t i = t->wipes_of[zone_of(token)].newest; i; i = w->older) {
+        w = &t->wipes[i - 1];
+        if (!w->done && token <= w->range.last && w->range.first < first)
+            first = w->range.first;
+    }
+    return first;
+}
+
 const struct table_wipe *table_next_wipe(const struct table *t, uint32_t zone, uint32_t place)
 {
     uint32_t i = place ? t->wipes[place - 1].newer : t->wipes_of[zone].oldest;
@@ -242,21 +281,27 @@ uint64_t table_last_wipe(const struct table *t, struct store_range range)
     return lsn;
 }
 
-int table_find(const struct table *t, uint64_t token, struct slice store_key,
-               const struct memtable_entry **ret)
+int table_judge(const struct table *t, uint64_t token, const struct memtable_entry *e)
 {
-    const struct memtable_entry *e = table_get(t, store_key);
     uint64_t wiped;
     bool done;
 
-    *ret = e;
     if (t->n_wipes == 0)
         return e ? 1 : 0;
     wiped = table_wiped(t, token, &done);
     if (e && e->lsn > wiped)
         return 1;
-    *ret = NULL;
     return wiped && !done ? 2 : 0;
+}
+
+int table_find(const struct table *t, uint64_t token, struct slice store_key,
+               const struct memtable_entry **ret)
+{
+    const struct memtable_entry *e = table_get(t, store_key);
+    int found = table_judge(t, token, e);
+
+    *ret = found == 1 ? e : NULL;
+    return found;
 }
 
 int table_reserve_wipe(struct table *t, struct store_range range)

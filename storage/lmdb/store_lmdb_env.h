@@ -3,7 +3,8 @@
  *
  *   store_lmdb_env.c    open, close, formats, counts
  *   store_lmdb_order.c  compares keys
- *   store_lmdb_read.c   snapshots, get, walks, facts: on the callers' threads
+ *   store_lmdb_read.c   snapshots, get, facts: on the callers' threads
+ *   store_lmdb_walk.c   walks in key order or its reverse: on the callers' threads
  *   store_lmdb_others.c snapshots of other processes: on the apply thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
@@ -21,6 +22,7 @@
 #include "storage/fate.h"
 #include "storage/lmdb/store_lmdb.h"
 #include "storage/record.h"
+#include "storage/scan_span.h"
 
 #define COMMIT_WHY_BYTES 512
 
@@ -88,7 +90,7 @@ int lmdb_err(int rc);
 /* A caller's fact as it is named in the meta database; name.len <= STORE_META_NAME_MAX. */
 struct slice lmdb_fact_name(struct slice name, uint8_t out[META_NAME_BYTES_MAX]);
 
-/* ---- reading: store_lmdb_read.c; all of a queue from one thread ---- */
+/* ---- reading: store_lmdb_read.c, store_lmdb_walk.c; all of a queue from one thread ---- */
 
 /* Opens another snapshot for the queue. Later reads use it; bytes borrowed from earlier snapshots
  * stay valid until lmdb_snapshots_end. 0, -ERR_FULL (too many), -ERR_IO, ... */
@@ -111,13 +113,15 @@ int lmdb_env_fact(struct lmdb_env *e, uint32_t queue, struct slice name, struct 
 /* Reads a zone's encoded summary. 0, or 1 if the zone has none yet. */
 int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct slice *ret);
 
-/* A walk over a range in key order. */
+/* A walk over a span of keys. */
 struct lmdb_walk {
     const struct lmdb_env *env;
     struct MDB_cursor *cursor;
-    struct store_range range;
-    uint8_t first[8]; /* range.first as the beginning of a key */
-    struct slice previous;
+    struct scan_span span;
+    uint8_t start[8];       /* of the span, after lmdb_walk_skip */
+    struct slice previous;  /* the last key that was in order */
+    bool begun;             /* `previous` lies in the span */
+    bool broken;            /* LMDB has met a damaged page, and refuses the snapshot from now on */
     struct slice store_key; /* of the current record; empty: unknown */
     uint64_t token;
     struct key key;
@@ -126,15 +130,14 @@ struct lmdb_walk {
     uint64_t stray; /* a token of the zone whose sift will report the last stray */
 };
 
-/* Opens the walk at the first record of the range after `after`, which may be empty (call
- * lmdb_walk_end whatever the result). 0: a record. 1: the range has ended. -ERR_CORRUPT:
+/* Opens the walk at the span's first record in its direction (call lmdb_walk_end whatever the
+ * result). The span's bytes must stay valid. 0: a record. 1: the span has ended. -ERR_CORRUPT:
  * w->store_key names a bad record, or is empty. -ERR_IO, ... */
-int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, struct store_range range,
-                    struct slice after, struct lmdb_walk *w);
+int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, const struct scan_span *span,
+                    struct lmdb_walk *w);
 int lmdb_walk_next(struct lmdb_walk *w);
-/* Moves to the first record after `after`, which must not be before the current position and must
- * stay valid. */
-int lmdb_walk_seek(struct lmdb_walk *w, struct slice after);
+/* Moves past all records of `token`, which is the current record's or one that comes later. */
+int lmdb_walk_skip(struct lmdb_walk *w, uint64_t token);
 /* r: the last result of lmdb_walk_first or lmdb_walk_next. */
 void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r);
 

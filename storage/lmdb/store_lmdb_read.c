@@ -6,13 +6,11 @@
  * LMDB shows a transaction to readers only after its meta page is on disk, so whatever is read is
  * durable.
  *
- * Lengths, key order and checksums are verified before anything is returned. A page that LMDB
+ * Lengths and checksums are verified before anything is returned. A page that LMDB
  * itself rejects is -ERR_CORRUPT and makes the snapshot unusable; a page that is missing from the
  * file is handled by fault_guard.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
-
-#include "storage/bytes.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -170,114 +168,4 @@ int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct sl
     r = lmdb_zone_get(e, lmdb_snapshot_txn(e, queue), number, ret);
     fault_guard_leave();
     return r;
-}
-
-/* Decodes the cursor's entry, with the results of lmdb_walk_first. A damaged index page can make
- * LMDB return keys out of order; a key that is not above the previous one ends the walk, so that no
- * caller loops. */
-static int walk_look(struct lmdb_walk *w, int rc, MDB_val k, MDB_val v)
-{
-    uint8_t last[8];
-    int r;
-
-    w->store_key = (struct slice){0};
-    if (rc != 0)
-        return rc == MDB_NOTFOUND ? 1 : lmdb_err(rc);
-    if (w->previous.len && slice_compare(lmdb_slice(k), w->previous) <= 0)
-        return -ERR_CORRUPT;
-    bytes_put_token(last, w->range.last);
-    if (k.mv_size >= sizeof(last) && memcmp(k.mv_data, last, sizeof(last)) > 0)
-        return 1;
-    w->previous = w->store_key = lmdb_slice(k);
-    r = store_key_decode(w->store_key, &w->token, &w->key);
-    if (r < 0)
-        return r;
-    return lmdb_record_decode(w->store_key, lmdb_slice(v), &w->state);
-}
-
-/* True for a stray. Its key says nothing about the order of others or the end of the range. */
-static bool is_nobodys(const struct lmdb_walk *w, MDB_val k, MDB_val v)
-{
-    struct state state;
-
-    return lmdb_env_is_stray(w->env, lmdb_slice(k)) &&
-           lmdb_record_decode(lmdb_slice(k), lmdb_slice(v), &state) == -ERR_CORRUPT;
-}
-
-/* Like walk_look, but skips strays. */
-static int walk_past_strays(struct lmdb_walk *w, int rc, MDB_val k, MDB_val v)
-{
-    struct slice before = w->previous;
-    int r = walk_look(w, rc, k, v);
-
-    while (rc == 0 && r != 0 && is_nobodys(w, k, v)) {
-        struct slice stray = lmdb_slice(k);
-        bool in_order;
-
-        rc = mdb_cursor_get(w->cursor, &k, &v, MDB_NEXT);
-        in_order = slice_compare(stray, before) > 0 &&
-                   (rc != 0 || slice_compare(stray, lmdb_slice(k)) < 0);
-        w->met_stray = true;
-        w->stray = store_cursor_token(in_order ? stray : before);
-        w->previous = before;
-        r = walk_look(w, rc, k, v);
-    }
-    return r;
-}
-
-int lmdb_walk_next(struct lmdb_walk *w)
-{
-    MDB_val k, v;
-    int rc, r;
-
-    fault_guard_enter();
-    rc = mdb_cursor_get(w->cursor, &k, &v, MDB_NEXT);
-    r = walk_past_strays(w, rc, k, v);
-    fault_guard_leave();
-    return r;
-}
-
-static int walk_start(struct lmdb_walk *w, struct slice after)
-{
-    MDB_val k, v;
-    int rc;
-
-    bytes_put_token(w->first, w->range.first);
-    if (slice_compare(after, slice_of(w->first, sizeof(w->first))) < 0)
-        after =
-            slice_of(w->first, sizeof(w->first)); /* shorter than any key, so never equal to one */
-    k = lmdb_val(after);
-    w->previous = after;
-    rc = mdb_cursor_get(w->cursor, &k, &v, MDB_SET_RANGE);
-    if (rc == 0 && slice_equal(lmdb_slice(k), after))
-        rc = mdb_cursor_get(w->cursor, &k, &v, MDB_NEXT);
-    return walk_past_strays(w, rc, k, v);
-}
-
-int lmdb_walk_seek(struct lmdb_walk *w, struct slice after)
-{
-    int r;
-
-    fault_guard_enter();
-    r = walk_start(w, after);
-    fault_guard_leave();
-    return r;
-}
-
-int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, struct store_range range,
-                    struct slice after, struct lmdb_walk *w)
-{
-    int rc;
-
-    *w = (struct lmdb_walk){.env = e, .range = range};
-    rc = mdb_cursor_open(lmdb_snapshot_txn(e, queue), e->kv, &w->cursor);
-    return rc == 0 ? lmdb_walk_seek(w, after) : lmdb_err(rc);
-}
-
-void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r)
-{
-    if (w->cursor)
-        mdb_cursor_close(w->cursor);
-    if (r < 0)
-        e->readers[queue].broken = true;
 }

@@ -4,12 +4,14 @@
  *   store_bench sorted DIR [KEYS]
  *   store_bench kill DIR [KEYS], then store_bench start DIR [KEYS]
  *   store_bench scrub DIR [KEYS]
+ *   store_bench scan DIR [KEYS]
  *
  * "sorted": how fast a partition comes in from elsewhere, as sorted loads of records of 1000 bytes
  * among KEYS others. "kill": puts until both tables are as full as they get, then the process ends
  * itself with SIGKILL; "start" tells how long opening takes, and reads. "scrub": two rounds of a
- * scrub, one slice right after the other. Keys that are there from the last run in DIR are not
- * loaded again.
+ * scrub, one slice right after the other. "scan": all keys in both directions, in large and small
+ * pages; first as loading has left them, partly in tables, then from the data file alone. Keys that
+ * are there from the last run in DIR are not loaded again.
  *
  * Puts: random keys, 100 byte values, so many outstanding at a time, each wave submitted as
  * outcomes come back. Gets: random keys, a snapshot per 16; then the same after the store was
@@ -40,7 +42,8 @@
 #define OUT_MAX 64u
 #define SYNC_SAMPLES 200u
 #define GETS_PER_SNAPSHOT 16u
-#define GETS_SECONDS_MAX 5.0     /* they do not change after that */
+#define GETS_SECONDS_MAX 5.0 /* they do not change after that */
+#define SCAN_CAP_MAX 1000u
 #define SCRUB_BYTES (256u << 10) /* a node's slices */
 
 struct bench {
@@ -537,16 +540,58 @@ static void run_scrub(struct bench *b)
         scrub_round(b);
 }
 
+static void scan_round(struct bench *b, bool reverse, size_t cap)
+{
+    static struct wire_record items[SCAN_CAP_MAX];
+    struct store_scan what = {.range = {0, UINT64_MAX}, .reverse = reverse, .bytes_max = SIZE_MAX};
+    struct store_page page = {.items = items, .cap = cap};
+    double cpu = now_s(CLOCK_THREAD_CPUTIME_ID);
+    uint64_t n = 0;
+
+    do {
+        int r = b->s->ops->scan(b->s, 0, &what, &page);
+
+        if (r != 0)
+            die("scan", err_name(r));
+        n += page.n;
+        what.cursor = slice_of(page.cursor, page.cursor_len);
+        b->s->ops->read_end(b->s, 0);
+    } while (page.more);
+    cpu = now_s(CLOCK_THREAD_CPUTIME_ID) - cpu;
+    printf("scan %s, pages of %4zu: %llu records, %.0f ns CPU each\n",
+           reverse ? "in reverse" : "forwards", cap, (unsigned long long)n,
+           cpu * 1e9 / (double)(n ? n : 1));
+}
+
+static void measure_scans(struct bench *b)
+{
+    scan_round(b, false, SCAN_CAP_MAX); /* this one also maps the pages */
+    for (unsigned i = 0; i < 4; i++)
+        scan_round(b, i % 2, i < 2 ? SCAN_CAP_MAX : 10);
+}
+
+static void run_scan(struct bench *b)
+{
+    load(b);
+    measure_scans(b);
+    b->s->ops->close(b->s);
+    open_store(b);
+    measure_scans(b);
+}
+
 int main(int argc, char **argv)
 {
     struct bench b = {.random = 88172645463325252u, .n_keys = 100000, .seconds = 3};
     const char *mode = argc > 1 ? argv[1] : "";
     bool sorted = strcmp(mode, "sorted") == 0, kills = strcmp(mode, "kill") == 0;
     bool starts = strcmp(mode, "start") == 0, scrubs = strcmp(mode, "scrub") == 0;
+    bool scans = strcmp(mode, "scan") == 0;
     size_t only = 0;
 
-    if (argc < 3 || argc > 6 || !(sorted || kills || starts || scrubs || strcmp(mode, "log") == 0))
-        die("usage", "store_bench log|sorted|kill|start|scrub DIR [KEYS [SECONDS [OUTSTANDING]]]");
+    if (argc < 3 || argc > 6 ||
+        !(sorted || kills || starts || scrubs || scans || strcmp(mode, "log") == 0))
+        die("usage",
+            "store_bench log|sorted|kill|start|scrub|scan DIR [KEYS [SECONDS [OUTSTANDING]]]");
     b.dir = argv[2];
     if (argc > 3)
         b.n_keys = strtoull(argv[3], NULL, 10);
@@ -570,6 +615,8 @@ int main(int argc, char **argv)
         run_start(&b);
     } else if (scrubs) {
         run_scrub(&b);
+    } else if (scans) {
+        run_scan(&b);
     } else {
         run_all(&b, only);
     }

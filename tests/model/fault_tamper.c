@@ -137,6 +137,11 @@ static struct change tamper_with(struct tamper *t, enum fault_tampering what,
     case TAMPER_KEY_AWAY:
         c = (struct change){offset_of(t, k.mv_data), 0xff, 0x80};
         break;
+    case TAMPER_KEY_END_UP:
+    case TAMPER_KEY_END_DOWN:
+        c = (struct change){offset_of(t, k.mv_data) + (off_t)k.mv_size - 1, 0,
+                            what == TAMPER_KEY_END_UP ? 0xff : 0};
+        break;
     case TAMPER_KEY_LENGTH:
         c = (struct change){offset_of(t, k.mv_data) + NODE_KEY_LENGTH, 0, 0};
         break;

@@ -15,6 +15,8 @@ enum fault_tampering {
     TAMPER_KEY, /* a bit flips in its key, where it lies: the order of the page may be broken */
     TAMPER_KEY_IN_PLACE, /* the same; it stands in order as before */
     TAMPER_KEY_AWAY,     /* the same; the key seems to belong half a ring away */
+    TAMPER_KEY_END_UP,   /* the last byte of its key becomes 0xff */
+    TAMPER_KEY_END_DOWN, /* the last byte of its key becomes 0 */
     TAMPER_KEY_LENGTH,   /* the length of its key becomes 0 in what LMDB keeps in front of it */
     TAMPER_PLACE,  /* there it becomes one that is kept on pages of its own; they are not there */
     TAMPER_SUMMARY /* a bit flips in the summary of the zone; the key's record is untouched */

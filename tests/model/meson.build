@@ -54,6 +54,7 @@ fault_tests = {
   'store_expiry': ['test_store_expiry.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
   'store_order': ['test_store_order.c', tamper_dep],
+  'store_scan': ['test_store_scan.c', tamper_dep],
   'store_mark': ['test_store_mark.c', fault_dep],
   'store_scrub': ['test_store_scrub.c', tamper_dep],
   'store_log_power': ['test_store_log_power.c', fault_dep],

@@ -67,13 +67,33 @@ static uint64_t get(struct rig *rig, const char *name, uint64_t *ret_lsn)
     return state.kind == STATE_NONE ? 0 : state.version.hlc;
 }
 
+/* Steps on disk of the last scan_all, forwards and in reverse. */
+static unsigned n_steps, n_steps_back;
+
+/* If the page holds all records, a scan in reverse must agree with it. */
 static struct store_page scan_all(struct rig *rig, struct wire_record *items, size_t cap)
 {
     struct store_page page = {.items = items, .cap = cap};
-    struct store_scan what;
+    struct store_page back = {.items = calloc(cap, sizeof(*items)), .cap = cap};
+    struct store_scan what = {.range = {0, UINT64_MAX}, .reverse = true, .bytes_max = SIZE_MAX};
 
-    what = (struct store_scan){.range = {0, UINT64_MAX}, .bytes_max = SIZE_MAX};
+    assert_non_null(back.items);
+    n_steps = 0;
+    assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &back), 0);
+    n_steps_back = n_steps;
+    n_steps = 0;
+    what.reverse = false;
     assert_int_equal(rig->s->ops->scan(rig->s, 0, &what, &page), 0);
+    assert_int_equal(back.n, page.n);
+    assert_int_equal(back.more, page.more);
+    assert_true(page.more || page.lsn == 0 || back.lsn == page.lsn); /* 0: durable meanwhile */
+    for (size_t i = 0; !page.more && i < page.n; i++) {
+        const struct wire_record *mirror = &back.items[page.n - 1 - i];
+
+        assert_true(slice_equal(mirror->key.partition, items[i].key.partition));
+        assert_int_equal(version_compare(mirror->state.version, items[i].state.version), 0);
+    }
+    free(back.items);
     return page;
 }
 
@@ -142,8 +162,6 @@ static void what_is_not_durable_is_told(void **state)
     rig_close(&rig);
 }
 
-static unsigned n_steps;
-
 int __real_lmdb_walk_next(struct lmdb_walk *w);
 int __wrap_lmdb_walk_next(struct lmdb_walk *w);
 
@@ -177,9 +195,9 @@ static void a_scan_goes_around_what_is_wiped(void **state)
     assert_int_equal(rig_load(&rig, load, ARRAY_LEN(load)), 0);
     log_shim_hold_data_sync(0); /* the wipe is not applied */
     rig_wipe(&rig, wiped.first, wiped.last);
-    n_steps = 0;
     page = scan_all(&rig, items, ARRAY_LEN(items));
     assert_in_range(n_steps, 60, 64);
+    assert_in_range(n_steps_back, 60, 64);
     assert_int_equal(page.n, 64);
     assert_false(page.more);
     for (unsigned i = 0; i < 64; i++)
@@ -697,14 +715,17 @@ static void a_large_value_is_asked_for_as_a_whole(void **state)
     assert_int_equal(get(&rig, "0", NULL), 1);
     assert_true(bytes_ahead >= LARGE_BYTES - LOG_BLOCK_BYTES &&
                 bytes_ahead < LARGE_BYTES + LOG_BLOCK_BYTES);
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < 3; i++) { /* the third goes back to the first */
         n_steps = 0;
+        bytes_ahead = 0;
         what = (struct store_scan){.range = {0, UINT64_MAX},
                                    .cursor = slice_of(page.cursor, page.cursor_len),
+                                   .reverse = i == 2,
                                    .bytes_max = LARGE_BYTES};
         assert_int_equal(rig.s->ops->scan(rig.s, 0, &what, &page), 0);
         assert_int_equal(page.n, 1);
         assert_int_equal(n_steps, 0);
+        assert_in_range(bytes_ahead, LARGE_BYTES - LOG_BLOCK_BYTES, LARGE_BYTES + LOG_BLOCK_BYTES);
     }
     rig_close(&rig);
 }
@@ -1013,6 +1034,16 @@ static size_t half_check_keys(struct rig *rig)
     return n;
 }
 
+static void assert_get_agrees(struct rig *rig, const struct wire_record *scanned)
+{
+    uint64_t lsn, token = rig_token(scanned->key.partition);
+    struct state state;
+
+    assert_int_equal(rig->s->ops->get(rig->s, 0, token, &scanned->key, &state, &lsn), 0);
+    assert_int_equal(version_compare(state.version, scanned->state.version), 0);
+    assert_true(slice_equal(state.value, scanned->state.value));
+}
+
 static void half_check(struct rig *rig)
 {
     static struct wire_record items[HALF_KEYS + 1];
@@ -1022,6 +1053,8 @@ static void half_check(struct rig *rig)
 
     n += get(rig, "loaded", NULL);
     assert_int_equal(scan_all(rig, items, HALF_KEYS + 1).n, n);
+    for (size_t i = 0; i < n; i++)
+        assert_get_agrees(rig, &items[i]);
     assert_int_equal(rig->s->ops->vnode_info(rig->s, 0, all, &info), 0);
     assert_int_equal(info.n_records, n);
     rig->s->ops->read_end(rig->s, 0);
@@ -1056,6 +1089,13 @@ static void a_frozen_table_is_given_back_range_by_range(void **state)
     half_check(&rig);
     for (unsigned i = 0; i < HALF_KEYS; i += 40) /* on both sides of the apply */
         rig_put(&rig, half_key(i, name), 2, "again");
+    half_check(&rig);
+    for (unsigned i = 0; i < HALF_KEYS; i += 40) { /* newer, so they enter the active table */
+        struct store_op op = rig_merge_op(slice_str(half_key(i, name)), 2, slice_str("newer"));
+
+        op.state.version.actor++;
+        assert_int_equal(rig_do(&rig, &op).outcome, OUTCOME_STORED);
+    }
     half_check(&rig);
     log_shim_let_go();
     rig_reap(&rig, 0, &done, 1);

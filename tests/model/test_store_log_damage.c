@@ -197,7 +197,7 @@ static void check_record(const struct wire_record *r)
         wrong(FAULT_EXIT_WRONG, "a scan shows what was never put");
 }
 
-static void scan_all(struct store *s)
+static void scan_all(struct store *s, bool reverse)
 {
     const struct store_range all = {0, UINT64_MAX};
     struct wire_record items[64];
@@ -206,8 +206,10 @@ static void scan_all(struct store *s)
     int r;
 
     do {
-        what = (struct store_scan){
-            .range = all, .cursor = slice_of(page.cursor, page.cursor_len), .bytes_max = 1 << 16};
+        what = (struct store_scan){.range = all,
+                                   .cursor = slice_of(page.cursor, page.cursor_len),
+                                   .reverse = reverse,
+                                   .bytes_max = 1 << 16};
         r = s->ops->scan(s, 0, &what, &page);
         for (size_t i = 0; r == 0 && i < page.n; i++)
             check_record(&items[i]);
@@ -256,7 +258,8 @@ static void use_damaged(const void *arg, int fd)
     if (fault_store_open(&f, w->dir, FAULT_MAP_BYTES, false, why) != 0)
         _exit(strlen(why) > SENTENCE_MIN ? FAULT_EXIT_OPEN : FAULT_EXIT_UNEXPECTED);
     get_all(w, f.s);
-    scan_all(f.s);
+    scan_all(f.s, false);
+    scan_all(f.s, true);
     f.s->ops->vnode_info(f.s, 0, (struct store_range){0, UINT64_MAX}, &info);
     f.s->ops->read_end(f.s, 0);
     if (!w->may_lose && fault_check_sums(f.s, what) != 0)

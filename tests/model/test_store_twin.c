@@ -1,8 +1,8 @@
 /* test_store_twin: random operations given to the model and a node's store at once, which must
- * agree in every answer: outcomes, reads, scans with random cursors and budgets, facts, counts,
- * leaves, before and after restarts. Few keys and few versions, so that merges meet; few tokens, so
- * that ranges do. Keys lie in three buckets; some records have a moment, and some arrive hollow. A
- * scrub between any two operations has nothing to complain of.
+ * agree in every answer: outcomes, reads, scans with random bounds, directions, cursors and
+ * budgets, facts, counts, leaves, before and after restarts. Few keys and few versions, so that
+ * merges meet; few tokens, so that ranges do. Keys lie in three buckets; some records have a
+ * moment, and some arrive hollow. A scrub between any two operations has nothing to complain of.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +17,7 @@
 #define N_BUCKETS 3u
 #define MOMENT_MAX 50u
 #define BATCH_MAX 20u
+#define SCANS_IN_A_ROW 16u /* random bounds often admit nothing */
 /* So few that tables freeze and go to disk all the time. */
 #define TABLES_BYTES (96u << 10)
 #define SLICE_RECORDS 40u /* many to a pass: ranges of a table are given back between them */
@@ -217,29 +218,51 @@ static void purge_some(struct twins *t)
     end_wake_up(t);
 }
 
+/* None, or a store key: as it is, cut short, with one more byte, or at the greatest length. */
+static struct slice random_bound(struct twins *t, uint8_t out[STORE_CURSOR_BYTES_MAX])
+{
+    unsigned i = (unsigned)below(t, N_KEYS);
+    struct key key = key_of(t, i);
+    size_t len;
+
+    memset(out, below(t, 2) ? 0xff : 0, STORE_CURSOR_BYTES_MAX);
+    len = store_cursor_encode(token_of_key(i), &key, out);
+    if (below(t, 2))
+        return (struct slice){0};
+    if (below(t, 2))
+        return slice_of(out, len);
+    return slice_of(out, below(t, 4) ? 1 + below(t, len + 1) : STORE_CURSOR_BYTES_MAX);
+}
+
 /* Pages of both, side by side, through a whole range. */
 static void scan_some(struct twins *t)
 {
-    struct store_range range = random_range(t);
+    uint8_t cursor[STORE_CURSOR_BYTES_MAX], low[STORE_CURSOR_BYTES_MAX],
+        high[STORE_CURSOR_BYTES_MAX];
     struct wire_record items_a[N_KEYS], items_b[N_KEYS];
-    struct store_page a = {.items = items_a, .cap = 1 + below(t, N_KEYS)}, b = a;
-    struct store_scan what;
-    size_t bytes_max = below(t, 10000);
+    struct store_page a = {.items = items_a}, b;
+    struct store_scan what_a = {.range = {0, UINT64_MAX}}, what_b;
 
+    if (below(t, 2))
+        what_a.range = random_range(t);
+    what_a.cursor = random_bound(t, cursor);
+    what_a.low = random_bound(t, low);
+    what_a.high = random_bound(t, high);
+    what_a.reverse = below(t, 2);
+    what_a.bytes_max = below(t, 10000);
+    a.cap = 1 + below(t, below(t, 2) ? 3 : N_KEYS);
+    what_b = what_a;
+    b = a;
     b.items = items_b;
     do {
-        struct slice cursor_a = slice_of(a.cursor, a.cursor_len);
-        struct slice cursor_b = slice_of(b.cursor, b.cursor_len);
-
-        what = (struct store_scan){.range = range, .cursor = cursor_a, .bytes_max = bytes_max};
-        assert_int_equal(t->mem.s->ops->scan(t->mem.s, 0, &what, &a), 0);
-        what = (struct store_scan){.range = range, .cursor = cursor_b, .bytes_max = bytes_max};
-        assert_int_equal(t->disk.s->ops->scan(t->disk.s, 0, &what, &b), 0);
+        assert_int_equal(t->mem.s->ops->scan(t->mem.s, 0, &what_a, &a), 0);
+        assert_int_equal(t->disk.s->ops->scan(t->disk.s, 0, &what_b, &b), 0);
+        what_a.cursor = slice_of(a.cursor, a.cursor_len);
+        what_b.cursor = slice_of(b.cursor, b.cursor_len);
         assert_int_equal(a.n, b.n);
         assert_int_equal(a.bytes, b.bytes);
         assert_int_equal(a.more, b.more);
-        assert_true(
-            slice_equal(slice_of(a.cursor, a.cursor_len), slice_of(b.cursor, b.cursor_len)));
+        assert_true(slice_equal(what_a.cursor, what_b.cursor));
         for (size_t i = 0; i < a.n; i++) {
             assert_true(slice_equal(items_a[i].key.partition, items_b[i].key.partition));
             assert_same_state(&items_a[i].state, &items_b[i].state);
@@ -332,7 +355,8 @@ static void step(struct twins *t)
     else if (dice < 700)
         compare_key(t, (unsigned)below(t, N_KEYS));
     else if (dice < 850)
-        scan_some(t);
+        for (unsigned i = 0; i < SCANS_IN_A_ROW; i++)
+            scan_some(t);
     else if (dice < 880)
         load_some(t);
     else if (dice < 900)

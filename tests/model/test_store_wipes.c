@@ -40,7 +40,7 @@ static const struct table_wipe *newest_over(const struct twin *w, uint64_t token
 static void check_token(const struct twin *w, uint64_t token)
 {
     const struct table_wipe *expected = newest_over(w, token);
-    uint64_t last;
+    uint64_t first, last;
     bool done;
 
     assert_int_equal(table_wiped(w->t, token, &done), expected ? expected->lsn : 0);
@@ -49,6 +49,10 @@ static void check_token(const struct twin *w, uint64_t token)
     if (expected && !expected->done)
         assert_true(last >= token && last <= zone_range(zone_of(token)).last);
     for (uint64_t at = token; at < last; at += (last - token) / 8 + 1)
+        assert_non_null(newest_over(w, at));
+    first = table_wiped_from(w->t, token);
+    assert_in_range(first, zone_range(zone_of(token)).first, token);
+    for (uint64_t at = first; at < token; at += (token - first) / 8 + 1)
         assert_non_null(newest_over(w, at));
 }
 

@@ -155,12 +155,30 @@ static void put(struct twin *t, struct slice key)
     twin_put(t, key);
 }
 
-/* A walk from `from`, `steps` long at most, shows what the twin has there. */
+static void check_seek_below(const struct twin *t, struct slice below, size_t steps)
+{
+    struct memtable_iter it;
+    size_t end = below.len ? twin_find(t, below) : t->n;
+
+    memtable_seek_below(t->m, below, &it);
+    for (; steps > 0 && end > 0; steps--, end--) {
+        check_entry(it.entry, twin_key(t, end - 1), t->records[end - 1]->lsn);
+        memtable_prev(t->m, &it);
+    }
+    if (end == 0) {
+        assert_null(it.entry);
+        memtable_prev(t->m, &it);
+        assert_null(it.entry);
+    }
+}
+
+/* Walks up and down from `from`, `steps` long at most, show what the twin has there. */
 static void check_seek(const struct twin *t, struct slice from, size_t steps)
 {
     struct memtable_iter it;
     size_t at = twin_find(t, from);
 
+    check_seek_below(t, from, steps);
     memtable_seek(t->m, from, &it);
     for (; steps > 0 && at < t->n; steps--, at++) {
         check_entry(it.entry, twin_key(t, at), t->records[at]->lsn);
