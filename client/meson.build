@@ -12,9 +12,11 @@ endforeach
 
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
-  'library/many.c', 'library/pool.c', 'library/route.c', 'library/session.c',
+  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/iter.c', 'library/many.c',
+  'library/page.c', 'library/page_token.c', 'library/patience.c', 'library/pool.c',
+  'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
-  'library/status.c')
+  'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
 libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',

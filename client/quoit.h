@@ -85,6 +85,9 @@ extern "C" {
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
 #define QUOIT_NOT_FOUND 1 /* get: there is no such key */
+/* Later outcomes lie above all numbers of errors. */
+#define QUOIT_END 1000              /* quoit_iter_next: all records of the query have been given */
+#define QUOIT_UNHEARD_REPLICAS 1001 /* quoit_del_range: done, but a replica was away */
 
 /* The same numbers as on the wire; calls return them negated. */
 enum quoit_error {
@@ -459,7 +462,11 @@ QUOIT_API int quoit_put_many_timed(struct quoit *q, const struct quoit_record *r
  * unsigned. The options' sort key is not used, and their timeout is that of one page.
  *
  * A scan is no snapshot. It gives each record that is there throughout exactly once, while nodes
- * restart and data moves. A record that is written or deleted meanwhile may be in it or not. */
+ * restart and data moves. A record that is written or deleted meanwhile may be in it or not.
+ *
+ * Once a query has had an answer, it waits for up to one timeout for replicas or nodes that are
+ * away, also with QUOIT_FAIL_FAST. After deadline_ms, which counts from the call that takes the
+ * query, it neither asks nor waits; an iterator still gives the records that it has fetched. */
 struct quoit_query {
     size_t size;     /* sizeof(struct quoit_query), set by the program */
     const void *key; /* key_len 0: all keys */
@@ -477,20 +484,23 @@ struct quoit_query {
     const char *page;     /* go on from this token of struct quoit_progress; NULL: from the start */
 };
 
-/* Partitions first .. last, which a query could not read to their end. */
+/* Partitions first .. last, which a query could not read to their end. The query of one key counts
+ * as the one partition 0. */
 struct quoit_gap {
     uint32_t first, last;
     int code;         /* why: -QUOIT_ERR_x */
-    const char *text; /* the same in a sentence, which names the nodes that are down */
+    const char *text; /* the same in a sentence, which names the nodes of `first` that are down */
 };
 
 /* How far a query has got. Its pointers are valid until the next call with the iterator or, if
  * there is none, until the next quoit_count or quoit_del_range. */
 struct quoit_progress {
-    size_t size;                   /* sizeof(struct quoit_progress), set by the program */
-    uint64_t n_records;            /* given, counted or deleted */
-    uint32_t n_partitions, n_done; /* partitions that the query reads; those that it has finished */
-    const struct quoit_gap *gaps;  /* ascending; none: nothing is missing so far */
+    size_t size;        /* sizeof(struct quoit_progress), set by the program */
+    uint64_t n_records; /* given, counted or deleted */
+    /* Partitions that the query reads (0: not known yet); those that are finished, also before its
+     * token. */
+    uint32_t n_partitions, n_done;
+    const struct quoit_gap *gaps; /* ascending; none: nothing is missing so far */
     size_t n_gaps;
     const char *text; /* what is missing and why, or why the query was refused; else "" */
     /* Token for all that has not been given, gaps included; NULL: nothing is left. It is printable
@@ -501,8 +511,6 @@ struct quoit_progress {
     uint64_t n_failed;   /* quoit_del_range: records whose delete failed, or may have */
     const char *unheard; /* quoit_del_range: nodes whose replicas were not read: "n2, n3"; or "" */
 };
-
-#define QUOIT_END 2 /* quoit_iter_next: all records of the query have been given */
 
 struct quoit_iter;
 
@@ -518,7 +526,11 @@ QUOIT_API int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
  *
  * A partition that cannot be read becomes a gap, and the others are read all the same. Such a query
  * ends with the code of its first gap instead of QUOIT_END. After the end, each call returns the
- * same again. -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0. */
+ * same again. -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0. -QUOIT_ERR_BAD_REQUEST: the token turns
+ * out to be of another cluster.
+ *
+ * Requests for pages count in quoit_pending. Reading ahead leaves half of max_requests free, and
+ * holds up to 16 MiB, or max_bytes if that is less, besides the present page and the next. */
 QUOIT_API int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret);
 
 /* Tells the moment of the record that was given last; 0: it never expires. */
@@ -538,7 +550,7 @@ typedef bool (*quoit_progress_callback)(const struct quoit_progress *progress, v
 
 /* Counts the records of a query, which has no limit. Only numbers come from the nodes. Returns 0 if
  * the count is complete; otherwise -QUOIT_ERR_x, and *ret has what was counted and what is missing.
- * `tell` may be NULL. */
+ * `tell` and `ret` may be NULL. Blocks, and is refused inside a callback. */
 QUOIT_API int quoit_count(struct quoit *q, const struct quoit_query *query,
                           const struct quoit_options *options, quoit_progress_callback tell,
                           void *ctx, struct quoit_progress *ret);
@@ -550,8 +562,8 @@ QUOIT_API int quoit_count(struct quoit *q, const struct quoit_query *query,
  *
  * Returns 0 if all replicas were read and all deletes succeeded. Returns QUOIT_UNHEARD_REPLICAS if
  * all deletes succeeded but a replica was away: a record that it alone holds will come back with
- * it. Otherwise -QUOIT_ERR_x of the first failure; *ret says how far it got. */
-#define QUOIT_UNHEARD_REPLICAS 3
+ * it. Otherwise -QUOIT_ERR_x of the first failure; *ret says how far it got, but has no token.
+ * `tell` and `ret` may be NULL. */
 QUOIT_API int quoit_del_range(struct quoit *q, const struct quoit_query *query,
                               const struct quoit_options *options, quoit_progress_callback tell,
                               void *ctx, struct quoit_progress *ret);

@@ -12,6 +12,7 @@
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/reader.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "proto/address.h"
@@ -38,17 +39,6 @@ static_assert((int)QUOIT_ONE == LEVEL_ONE && (int)QUOIT_QUORUM == LEVEL_QUORUM &
 static_assert(QUOIT_OWNERS_MAX >= LIMIT_SLOTS_MAX, "owners");
 static_assert((int)QUOIT_UNAVAILABLE == VERDICT_UNAVAILABLE && (int)QUOIT_STOPPED == MEMBER_STOPPED,
               "verdicts and states");
-
-/* Calls return errors negated, so 1 is the outcome of a get and not an internal error. */
-const char *quoit_error_name(int code)
-{
-    return code == QUOIT_NOT_FOUND ? "NOT_FOUND" : err_name(code);
-}
-
-const char *quoit_error_text(int code)
-{
-    return code == QUOIT_NOT_FOUND ? "there is no such key" : err_text(code);
-}
 
 const char *quoit_version_string(void)
 {
@@ -200,6 +190,7 @@ void quoit_free(struct quoit *q)
             client_uv_flush(q->edge);
     }
     client_uv_free(q->edge);
+    reader_free(q->kept_reader);
     if (q->session_ready)
         session_deinit(&q->session);
     buf_deinit(&q->kept);
@@ -405,6 +396,8 @@ static void on_done(void *ctx, const struct session_done *done)
                                .name = "",
                                .software = ""};
 
+    if (done->take)
+        done->take(done);
     if (!done->callback)
         return;
     q->expiry = (struct quoit_expiry){0};

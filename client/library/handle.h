@@ -11,6 +11,8 @@
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
+struct reader;
+
 struct quoit {
     struct session session;
     struct client_uv *edge;
@@ -36,7 +38,8 @@ struct quoit {
     /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
     struct arena status, plan, jobs, upgrade, buckets;
     struct arena kept_status, kept_plan, kept_jobs, kept_upgrade, kept_buckets;
-    struct arena kept_many; /* results of the last call with many keys */
+    struct arena kept_many;     /* results of the last call with many keys */
+    struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
 };
 
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */

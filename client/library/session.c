@@ -170,6 +170,8 @@ void slot_free(struct session *s, struct session_slot *r)
     s->bytes -= r->held;
     if (!(r->flags & SESSION_INTERNAL))
         s->n_pending--;
+    if (r->flags & SESSION_PAGE)
+        s->n_pages--;
     if (r->bytes.cap > SESSION_KEEP_BYTES)
         buf_deinit(&r->bytes);
     r->bytes.len = 0;
@@ -184,6 +186,7 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
                                  .attempts = r->attempts,
                                  .change = r->change,
                                  .callback = r->callback,
+                                 .take = r->take,
                                  .ctx = r->ctx,
                                  .told = r->told};
     slot_free(s, r);
@@ -322,30 +325,51 @@ static int request_check(const struct session_request *req)
     return req->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
 }
 
+static size_t scan_bytes(const struct wire_scan_request *scan)
+{
+    return range_bytes(&scan->range) + scan->cursor.len + scan->after_key.len +
+           scan->after_sort.len;
+}
+
+/* Copies the scan's bytes into the slot, which has room for them. */
+static void slot_keep_scan(struct session_slot *r)
+{
+    struct range *range = &r->scan.range;
+    struct slice *parts[] = {&range->key,     &range->prefix,     &range->from,       &range->to,
+                             &r->scan.cursor, &r->scan.after_key, &r->scan.after_sort};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        buf_append_slice(&r->bytes, *parts[i]);
+        parts[i]->data = parts[i]->len ? r->bytes.data + r->bytes.len - parts[i]->len : NULL;
+    }
+}
+
 static int slot_fill(struct session_slot *r, const struct session_request *req)
 {
-    struct slice rest = req->op == OP_SCAN ? req->scan.cursor : req->value;
-    int e = buf_reserve(&r->bytes, req->key.partition.len + req->key.sort.len + rest.len);
+    int e = buf_reserve(&r->bytes, req->key.partition.len + req->key.sort.len + req->value.len +
+                                       scan_bytes(&req->scan));
 
     if (e < 0)
         return e;
     buf_append_slice(&r->bytes, req->key.partition);
     buf_append_slice(&r->bytes, req->key.sort);
-    buf_append_slice(&r->bytes, rest);
+    buf_append_slice(&r->bytes, req->value);
     r->op = (uint8_t)req->op;
     r->level = (uint8_t)req->level;
     r->bucket = req->key.bucket;
     r->partition_len = (uint32_t)req->key.partition.len;
     r->sort_len = (uint32_t)req->key.sort.len;
-    r->scan_partition = req->scan.partition;
-    r->scan_n_partitions = req->scan.n_partitions;
-    r->scan_page_bytes = req->scan.page_bytes;
+    r->scan = req->scan;
+    if (req->op == OP_SCAN)
+        slot_keep_scan(r);
+    r->stamp = req->stamp;
     r->life = req->life;
     r->with_ring = req->with_ring;
     r->change = req->change;
     r->flags = req->flags;
     r->lane = req->lane;
     r->callback = req->callback;
+    r->take = req->take;
     r->ctx = req->ctx;
     r->told = req->told;
     r->held = r->bytes.len;
@@ -390,6 +414,8 @@ static int submit(struct session *s, uint64_t now_ms, const struct session_reque
         return e;
     slot_reset(r, now_ms, req->timeout_ms);
     s->bytes += r->held;
+    if (r->flags & SESSION_PAGE)
+        s->n_pages++;
     s->rotor++;
     slot_move(s, r, SLOT_WAIT, POOL_NONE);
     slot_route(s, r, now_ms);
@@ -420,6 +446,13 @@ void session_ring_want(struct session *s, uint64_t now_ms)
     }
 }
 
+bool session_has_room(const struct session *s, size_t bytes)
+{
+    /* a request of any size is taken when it is alone */
+    return s->n_pending < s->config.requests_max &&
+           (s->n_pending == s->n_pages || s->bytes + bytes <= s->config.bytes_max);
+}
+
 int session_submit(struct session *s, uint64_t now_ms, const struct session_request *req)
 {
     int e = request_check(req);
@@ -428,11 +461,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
         return e;
     if (s->closed)
         return -ERR_CLOSED;
-    if (s->n_pending >= s->config.requests_max)
-        return -ERR_FULL;
-    /* a request of any size is taken when it is alone */
-    if (s->n_pending > 0 &&
-        s->bytes + req->key.partition.len + req->value.len > s->config.bytes_max)
+    if (!session_has_room(s, req->key.partition.len + req->value.len))
         return -ERR_FULL;
     s->n_pending++;
     e = submit(s, now_ms, req);
@@ -443,6 +472,16 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     if (!s->route && ++s->n_submitted >= SESSION_ROUTE_AFTER)
         session_ring_want(s, now_ms);
     return 0;
+}
+
+void session_withdraw(struct session *s, const void *owner)
+{
+    for (uint32_t i = 0; i < s->n_used; i++) {
+        struct session_slot *r = &s->slots[i];
+
+        if (r->state != SLOT_FREE && r->take && r->told == owner)
+            slot_free(s, r);
+    }
 }
 
 /* ---- sending ----------------------------------------------------------------------------- */

@@ -45,6 +45,7 @@
 /* Attempts of a request that is refused with NO_QUORUM; about 250 ms with their pauses. Another
  * coordinator may reach more replicas, and a restarted node needs time to make its links. */
 #define SESSION_NO_QUORUM_ATTEMPTS 7u
+#define SESSION_HASTY_ATTEMPTS 2u
 #define SESSION_BACKOFF_FIRST_MS 4u /* pause after a refusal; doubles with each attempt */
 #define SESSION_BACKOFF_MAX_MS 250u
 /* Budget for retries after OVERLOADED, since retries keep a node overloaded: a burst of
@@ -81,6 +82,9 @@
 #define SESSION_TOO_OLD                                                                            \
     "the node runs an older quoitd, which has no buckets and no expiry: upgrade every node, then " \
     "run `quoit admin upgrade 2`"
+#define SESSION_NO_RANGES                                                                          \
+    "the node runs an older quoitd, which has no scans of ranges and no range deletes: upgrade "   \
+    "every node"
 #define SESSION_WAIT_FOREVER UINT64_MAX
 #define SESSION_HELLO_ID UINT64_MAX /* no slot has it */
 
@@ -95,8 +99,15 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
-    SESSION_INTERNAL = 1 << 16 /* the handle's own fetch of the ring */
+    SESSION_INTERNAL = 1 << 16, /* the handle's own fetch of the ring */
+    SESSION_PAGE = 1 << 17,     /* a query's page: it is no reason to refuse a large request */
+    SESSION_HASTY = 1 << 18,    /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
+    SESSION_PATIENT = 1 << 19   /* NO_QUORUM: retried until the time-out */
 };
+
+struct session_done;
+/* Takes the end of a request that the library made for itself, in place of a program's callback. */
+typedef void (*session_take)(const struct session_done *done);
 
 struct session_request {
     enum wire_op op; /* any but HELLO */
@@ -104,13 +115,17 @@ struct session_request {
     struct key key;
     struct slice value;    /* PUT; an OP_BY_ADMIN: the request, packed, without its header */
     struct wire_life life; /* PUT */
+    uint64_t stamp;        /* DELETE: versions above it stay; 0: an ordinary delete */
     struct wire_scan_request scan;
     bool with_ring; /* STATUS */
     bool change;    /* an OP_BY_ADMIN: it may change the cluster, so it is a write */
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
+    session_take take;
     void *ctx;
-    void *told; /* UPGRADE, BUCKET: the program's result struct, or NULL; only passed through */
+    /* Only passed through. UPGRADE, BUCKET: the program's result struct, or NULL. With `take`: the
+     * request's owner, for session_withdraw. */
+    void *told;
 };
 
 /* A finished request. Everything is borrowed until the next call of the session. */
@@ -124,6 +139,7 @@ struct session_done {
     bool change;                          /* an OP_BY_ADMIN: may have changed the cluster */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
+    session_take take;
     void *ctx, *told;
 };
 
@@ -151,8 +167,8 @@ struct session {
     struct session_slot *slots;
     uint32_t n_slots, n_used; /* slots from n_used on have never been taken */
     struct pool_list free, wait, done;
-    size_t bytes; /* held by requests */
-    uint32_t n_pending;
+    size_t bytes;                    /* held by requests */
+    uint32_t n_pending, n_pages;     /* n_pages: those with SESSION_PAGE */
     uint32_t dirty_head, dirty_tail; /* connections with an action to hand out */
     uint64_t wake_ms;
     struct wire_id cluster_id; /* zero: none met yet */
@@ -169,10 +185,16 @@ int session_init(struct session *s, const struct session_config *config);
 void session_deinit(struct session *s);
 int session_add_endpoint(struct session *s, struct slice address);
 
+/* False if a request with these bytes of key and value would be refused with -ERR_FULL. */
+bool session_has_room(const struct session *s, size_t bytes);
+
 /* ---- events ---- */
 /* Copies the request. 0, -ERR_FULL, -ERR_CLOSED, -ERR_NO_MEMORY, -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE
  * or -ERR_VALUE_TOO_LARGE. */
 int session_submit(struct session *s, uint64_t now_ms, const struct session_request *req);
+/* Forgets the requests of this owner, which have a `take`. It is not called, and their replies are
+ * ignored. */
+void session_withdraw(struct session *s, const void *owner);
 /* Call when the socket is connected: appends the Hello to send. */
 int session_hello(struct session *s, uint32_t conn, struct buf *out);
 /* Connecting failed, or the other side closed or broke the connection. */

@@ -149,6 +149,13 @@ static bool answer_fits(const struct session_slot *r, const struct wire_response
     return res->type == op_table[r->op].result;
 }
 
+static uint32_t no_quorum_attempts(const struct session_slot *r)
+{
+    if (r->flags & SESSION_PATIENT)
+        return SESSION_ATTEMPTS_MAX;
+    return r->flags & SESSION_HASTY ? SESSION_HASTY_ATTEMPTS : SESSION_NO_QUORUM_ATTEMPTS;
+}
+
 /* Whether to retry after a refusal that wrote nothing: -1 no, 0 at once on another node, 1 after a
  * pause. */
 static int refusal_repeats(struct session_slot *r, const struct wire_error *e)
@@ -168,7 +175,7 @@ static int refusal_repeats(struct session_slot *r, const struct wire_error *e)
     case ERR_FULL:
         return 1;
     case ERR_NO_QUORUM:
-        return ++r->no_quorum < SESSION_NO_QUORUM_ATTEMPTS ? 1 : -1;
+        return ++r->no_quorum < no_quorum_attempts(r) ? 1 : -1;
     case ERR_UNKNOWN_OUTCOME:
         return slot_may_move(r) ? 1 : -1;
     default: /* a code of a newer node: its reply says whether to retry */
@@ -211,11 +218,15 @@ static bool needs_more(const struct session_slot *r, const struct wire_error *e)
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 
-/* True for the operations that a node of 0.1.0 does not know. */
-static bool needs_buckets(const struct session_slot *r)
+/* The text of an UNSUPPORTED: for operations that a node of 0.1.0 does not know, what to do. */
+static const char *why_unsupported(const struct session_slot *r)
 {
-    return r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
-           (r->op == OP_SCAN && r->bucket > BUCKET_DEFAULT);
+    if (r->scan.is_range || r->stamp)
+        return SESSION_NO_RANGES;
+    if (r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
+        (r->op == OP_SCAN && r->bucket > BUCKET_DEFAULT))
+        return SESSION_TOO_OLD;
+    return r->text;
 }
 
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
@@ -254,8 +265,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if (e->code == ERR_NOT_READY)
         pool_unready(&s->pool, r->conn, now_ms);
     if (repeats < 0) {
-        slot_fail(s, r, e->code,
-                  e->code == ERR_UNSUPPORTED && needs_buckets(r) ? SESSION_TOO_OLD : r->text);
+        slot_fail(s, r, e->code, e->code == ERR_UNSUPPORTED ? why_unsupported(r) : r->text);
         return;
     }
     bool other = session_has_other(s, r, now_ms);

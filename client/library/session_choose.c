@@ -25,10 +25,12 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
 {
     struct key key = slot_key(r);
 
-    if (r->op == OP_SCAN)
-        return r->scan_n_partitions == route_ring(s->route)->n_partitions ? r->scan_partition
+    if (r->scan.range.key.len > 0)
+        key.partition = r->scan.range.key;
+    else if (r->op == OP_SCAN)
+        return r->scan.n_partitions == route_ring(s->route)->n_partitions ? r->scan.partition
                                                                           : UINT32_MAX;
-    if (!op_has_key((enum wire_op)r->op))
+    else if (!op_has_key((enum wire_op)r->op))
         return UINT32_MAX;
     r->token = route_token(s->route, &key);
     r->has_token = true;

@@ -94,10 +94,9 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
         req.u.life = r->life;
     }
     if (r->op == OP_SCAN)
-        req.u.scan = (struct wire_scan_request){.partition = r->scan_partition,
-                                                .n_partitions = r->scan_n_partitions,
-                                                .cursor = slot_rest(r),
-                                                .page_bytes = r->scan_page_bytes};
+        req.u.scan = r->scan;
+    if (r->op == OP_DELETE)
+        req.u.stamp = r->stamp;
     if (r->op == OP_STATUS)
         req.u.status.ring = r->with_ring;
     if (op_table[r->op].handler == OP_BY_ADMIN)
@@ -111,6 +110,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     r->attempts++;
     r->sent_ms = now_ms;
     r->attempt_ms = now_ms + slot_share_ms(r);
+    if (r->scan.every_replica) /* the node waits for a silent replica for half of the time */
+        r->attempt_ms += slot_share_ms(r);
     slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
     slot_wake_at(s, r->attempt_ms);
     return 0;

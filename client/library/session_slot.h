@@ -38,21 +38,25 @@ struct session_slot {
     uint64_t until_ms;   /* `until` on the client's clock */
     uint64_t above;      /* write: the highest hlc that lost attempts got or may get */
     uint64_t needs;      /* write: the `until` needed to pass a record dated in the future; or 0 */
-    struct buf bytes;    /* partition key, sort key, value or cursor; or a packed request */
+    struct buf bytes;    /* keys and value; those of `scan`; or a packed request */
     uint32_t bucket, partition_len, sort_len;
-    uint32_t scan_partition, scan_n_partitions, scan_page_bytes;
-    struct wire_life life; /* put */
+    struct wire_scan_request scan; /* points into `bytes` */
+    uint64_t stamp;                /* delete */
+    struct wire_life life;         /* put */
     size_t held;
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
     char text[SESSION_TEXT_BYTES];
     quoit_callback callback;
+    session_take take;
     void *ctx, *told;
 };
 
+/* A delete with a stamp has the same effect whenever and however often it arrives, so it is retried
+ * like a read. */
 static inline bool slot_is_write(const struct session_slot *r)
 {
-    return op_writes((enum wire_op)r->op) || r->change;
+    return (op_writes((enum wire_op)r->op) && !r->stamp) || r->change;
 }
 
 /* A change of the cluster is never repeated: the repeat would be a second change, or be refused
@@ -91,7 +95,7 @@ static inline struct key slot_key(const struct session_slot *r)
     };
 }
 
-/* The bytes behind the key: a value or a cursor. */
+/* The bytes behind the key: a value or a packed request. */
 static inline struct slice slot_rest(const struct session_slot *r)
 {
     size_t at = (size_t)r->partition_len + r->sort_len;

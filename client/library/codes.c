@@ -1,0 +1,35 @@
+/* codes: names and sentences of what the functions of quoit.h return.
+ *
+ * Calls return errors negated, so 1 is the outcome of a get and not an internal error. The other
+ * positive numbers of errors are taken for those errors.
+ */
+#include "client/quoit.h"
+#include "proto/err.h"
+
+const char *quoit_error_name(int code)
+{
+    switch (code) {
+    case QUOIT_NOT_FOUND:
+        return "NOT_FOUND";
+    case QUOIT_END:
+        return "END";
+    case QUOIT_UNHEARD_REPLICAS:
+        return "UNHEARD_REPLICAS";
+    default:
+        return err_name(code);
+    }
+}
+
+const char *quoit_error_text(int code)
+{
+    switch (code) {
+    case QUOIT_NOT_FOUND:
+        return "there is no such key";
+    case QUOIT_END:
+        return "all records of the query have been given";
+    case QUOIT_UNHEARD_REPLICAS:
+        return "a replica was away, and records that it alone holds will come back with it";
+    default:
+        return err_text(code);
+    }
+}

@@ -1,0 +1,282 @@
+/* del_range: quoit_del_range. sweep.h has its rules.
+ *
+ * It is two walks of one reader. The first probes each partition for the stamp; a partition that
+ * fails there is a gap of the second, since the stamp may lie below its records. The second lists
+ * the keys that any replica holds, and each gets a delete of its own. The listing waits while
+ * DEL_RANGE_WINDOW deletes are in flight.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "client/library/reader.h"
+#include "client/library/sized.h"
+#include "client/library/sweep.h"
+
+#define DEL_RANGE_WINDOW 256u
+/* Time that deletes in flight get after the deadline, or after the program has stopped the call. */
+#define DEL_RANGE_LAST_MS 200u
+
+struct deletion {
+    struct reader *reader;
+    quoit_progress_callback tell;
+    void *ctx;
+    struct sweep sweep;
+    struct gaps unprobed;
+    uint32_t n_in_flight;
+    bool is_stopped; /* by the program */
+    int end_code;    /* why no more deletes are sent; 0: they are */
+    char end_text[SWEEP_TEXT_BYTES];
+    uint64_t last_ms; /* when to leave the deletes in flight; WALK_NEVER: they run to their end */
+};
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+/* May run in a callback while a record is in use, so the walk's pages are left to `advance`. */
+static void end(struct deletion *d, int code, struct slice text)
+{
+    if (d->end_code)
+        return;
+    d->end_code = code;
+    handle_copy_text(d->end_text, sizeof(d->end_text), text.len ? text : slice_str(err_text(code)));
+    walk_stop(&d->reader->walk, code, text);
+}
+
+static void on_probe(void *ctx, const struct session_done *done, uint64_t sent_ms)
+{
+    struct deletion *d = ctx;
+    uint64_t now = done->response->now;
+
+    if (sweep_note_clock(&d->sweep, done->address, now, sent_ms, client_uv_clock()) < 0)
+        end(d, -ERR_NO_MEMORY, (struct slice){0});
+}
+
+static void on_keys(void *ctx, const struct session_done *done, uint64_t sent_ms)
+{
+    struct deletion *d = ctx;
+
+    (void)sent_ms;
+    if (sweep_add_names(&d->reader->unheard, done->response->u.scan.unheard) < 0)
+        end(d, -ERR_NO_MEMORY, (struct slice){0});
+}
+
+static void note_failure(struct deletion *d, int code, struct slice text)
+{
+    if (sweep_failed(&d->sweep, client_uv_clock(), d->reader->options.timeout_ms, code, text))
+        end(d, code, text);
+}
+
+static void take_delete(const struct session_done *done)
+{
+    struct deletion *d = done->told;
+
+    d->n_in_flight--;
+    if (done->code == 0)
+        sweep_deleted(&d->sweep);
+    else if (done->code == -ERR_DEADLINE && done->attempts > 0) /* it was retried like a read */
+        note_failure(d, -ERR_UNKNOWN_OUTCOME, done->text);
+    else
+        note_failure(d, done->code, done->text);
+}
+
+/* ---- waiting ------------------------------------------------------------------------------- */
+
+static void fill_progress(struct deletion *d, struct quoit_progress *ret)
+{
+    struct reader *r = d->reader;
+
+    reader_progress(r, ret);
+    ret->n_records = d->sweep.n_deleted;
+    ret->n_newer = d->sweep.n_newer;
+    ret->n_failed = d->sweep.n_failed;
+    if (r->walk.config.probes)
+        ret->n_done = 0;
+    if (r->unheard.len > 0)
+        ret->unheard = (const char *)r->unheard.data;
+}
+
+static void end_soon(struct deletion *d, int code, const char *text)
+{
+    end(d, code, slice_str(text));
+    if (d->last_ms == WALK_NEVER)
+        d->last_ms = client_uv_clock() + DEL_RANGE_LAST_MS;
+}
+
+/* Looks at the deadline and tells the program, if either is due. True if deletes may go on. */
+static bool attend(struct deletion *d)
+{
+    struct quoit_progress progress;
+
+    if (client_uv_clock() >= d->reader->walk.config.deadline_ms)
+        end_soon(d, -ERR_DEADLINE, WALK_TOO_LATE);
+    if (d->tell && !d->is_stopped && reader_is_to_tell(d->reader)) {
+        fill_progress(d, &progress);
+        d->is_stopped = !reader_tell(d->reader, d->tell, d->ctx, &progress);
+        if (d->is_stopped)
+            end_soon(d, -ERR_CLOSED, READER_STOPPED);
+    }
+    return d->end_code == 0;
+}
+
+static enum walk_step advance(struct deletion *d)
+{
+    if (!attend(d))
+        walk_abandon(&d->reader->walk, d->end_code, slice_str(d->end_text));
+    return reader_advance(d->reader);
+}
+
+static void finish_deletes(struct deletion *d)
+{
+    while (d->n_in_flight > 0 && client_uv_clock() < d->last_ms) {
+        attend(d);
+        handle_turn(d->reader->q, READER_TELL_MS);
+    }
+    session_withdraw(&d->reader->q->session, d);
+    for (; d->n_in_flight > 0; d->n_in_flight--)
+        note_failure(d, d->end_code, slice_str(d->end_text));
+}
+
+/* ---- the two walks ------------------------------------------------------------------------- */
+
+static int probe(struct deletion *d, struct walk_config config)
+{
+    struct reader *r = d->reader;
+    struct quoit_record record;
+    enum walk_step step;
+    int e;
+
+    config.gives = GIVES_COUNT;
+    config.probes = true;
+    r->on_page = on_probe;
+    e = reader_start(r, &config);
+    while (e == 0 && (step = advance(d)) != WALK_END) {
+        if (step == WALK_WAIT)
+            reader_poll(r, READER_TELL_MS);
+        else
+            walk_take(&r->walk, &record);
+    }
+    if (e < 0)
+        return e;
+    if (r->walk.stop_code)
+        end(d, r->walk.stop_code, slice_str(r->walk.stop_text));
+    else if (!sweep_make_stamp(&d->sweep, client_uv_clock()) && r->walk.n_done > 0)
+        end(d, -ERR_CLOCK, (struct slice){0});
+    return 0;
+}
+
+/* Deletes one record that the walk has, if the window and the handle have room. */
+static bool delete_next(struct deletion *d)
+{
+    struct reader *r = d->reader;
+    const struct session *s = &r->q->session;
+    struct session_request req = {.op = OP_DELETE, .take = take_delete, .told = d};
+    uint64_t page_now = walk_lane(&r->walk, 0)->first->now;
+    struct quoit_record record;
+    enum sweep_fate fate;
+    int e;
+
+    if (d->n_in_flight >= DEL_RANGE_WINDOW || !session_has_room(s, LIMIT_KEY_BYTES))
+        return false;
+    walk_take(&r->walk, &record);
+    fate = sweep_fate(&d->sweep, client_uv_clock(), record.version.hlc, page_now);
+    if (fate == SWEEP_STAYS) {
+        d->sweep.n_newer++;
+        return true;
+    }
+    req.key.partition = slice_of(record.key, record.key_len);
+    req.key.sort = slice_of(record.sort_key, record.sort_key_len);
+    req.stamp = fate == SWEEP_STAMPED ? d->sweep.stamp : 0;
+    /* outlasts a restart, but only until one delete has waited in vain */
+    req.flags = SESSION_REPEAT | (d->sweep.n_failed ? SESSION_HASTY : SESSION_PATIENT);
+    e = reader_submit(r, &req);
+    if (e < 0)
+        note_failure(d, e, (struct slice){0});
+    else
+        d->n_in_flight++;
+    return true;
+}
+
+static int delete_all(struct deletion *d, struct walk_config config)
+{
+    struct reader *r = d->reader;
+    struct patience patience = r->walk.patience;
+    enum walk_step step;
+    int e;
+
+    d->unprobed = r->walk.gaps;
+    r->walk.gaps = (struct gaps){0};
+    config.gives = GIVES_KEYS;
+    config.lost = &d->unprobed;
+    r->on_page = on_keys;
+    e = reader_start(r, &config);
+    r->walk.patience = patience;
+    while (e == 0 && (step = advance(d)) != WALK_END) {
+        if (step == WALK_WAIT || !delete_next(d))
+            reader_poll(r, READER_TELL_MS);
+    }
+    finish_deletes(d);
+    r->walk.config.lost = NULL;
+    return e;
+}
+
+/* ---- the call ------------------------------------------------------------------------------ */
+
+/* Returns the call's code, and sets the text where the walk has none. */
+static int conclude(struct deletion *d, struct quoit_progress *progress)
+{
+    struct reader *r = d->reader;
+    int e = reader_outcome(r);
+
+    fill_progress(d, progress);
+    if (e == 0 && d->sweep.n_failed > 0) {
+        e = d->sweep.code;
+        snprintf(r->text, sizeof(r->text), "%" PRIu64 " %s failed: %s", d->sweep.n_failed,
+                 d->sweep.n_failed == 1 ? "delete" : "deletes", d->sweep.text);
+        progress->text = r->text;
+    } else if (e == 0 && d->is_stopped) {
+        progress->text = READER_STOPPED;
+    } else if (e == 0 && r->unheard.len > 0) {
+        e = QUOIT_UNHEARD_REPLICAS;
+        snprintf(r->text, sizeof(r->text),
+                 "replicas on %.400s were not read, and records that they alone hold will come "
+                 "back: repeat the delete when all nodes are up",
+                 progress->unheard);
+        progress->text = r->text;
+    }
+    return d->is_stopped ? -ERR_CLOSED : e;
+}
+
+int quoit_del_range(struct quoit *q, const struct quoit_query *query,
+                    const struct quoit_options *options, quoit_progress_callback tell, void *ctx,
+                    struct quoit_progress *ret)
+{
+    struct deletion d = {.tell = tell, .ctx = ctx, .last_ms = WALK_NEVER};
+    const char *why = HANDLE_IN_CALLBACK;
+    struct quoit_progress progress;
+    struct walk_config config;
+    int e;
+
+    if (ret && !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    e = q->in_turn ? -ERR_BAD_REQUEST : reader_new(q, query, options, &d.reader, &why);
+    if (e < 0)
+        return reader_refuse(NULL, e, why, ret);
+    if (d.reader->query.limit || d.reader->query.has_token)
+        return reader_refuse(d.reader, -ERR_BAD_REQUEST,
+                             WIRE_MALFORMED "a range delete has no limit and no page token", ret);
+    d.reader->ctx = &d;
+    config = reader_config(d.reader);
+    config.every_replica = true;
+    e = probe(&d, config);
+    if (e == 0)
+        e = delete_all(&d, config);
+    d.reader->ctx = NULL;
+    if (e == 0) {
+        e = conclude(&d, &progress);
+        reader_conclude(d.reader, &progress, ret);
+    } else {
+        reader_refuse(d.reader, e, err_text(e), ret);
+    }
+    sweep_deinit(&d.sweep);
+    gaps_deinit(&d.unprobed);
+    return e;
+}

@@ -1,0 +1,132 @@
+/* iter: the iterator of quoit.h, and quoit_count. Both are one walk of a reader.
+ *
+ * Within a page, quoit_iter_next makes no system call and allocates nothing. Before it gives the
+ * first record of a page, it sends the requests for the following ones.
+ */
+#include "client/library/reader.h"
+#include "client/library/sized.h"
+
+/* struct quoit_iter is the public name of a reader. */
+static struct reader *reader_of(struct quoit_iter *it)
+{
+    return (struct reader *)it;
+}
+
+static int start(struct reader *r, enum wire_gives gives)
+{
+    struct walk_config config = reader_config(r);
+
+    config.gives = gives;
+    return reader_start(r, &config);
+}
+
+int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
+                   const struct quoit_options *options, struct quoit_iter **ret)
+{
+    struct reader *r;
+    const char *why;
+    int e = ret ? reader_new(q, query, options, &r, &why) : -ERR_BAD_REQUEST;
+
+    if (e < 0)
+        return e;
+    e = start(r, r->query.keys_only ? GIVES_KEYS : GIVES_VALUES);
+    if (e < 0) {
+        reader_free(r);
+        return e;
+    }
+    *ret = (struct quoit_iter *)r;
+    return 0;
+}
+
+int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret)
+{
+    struct reader *r = reader_of(it);
+    enum walk_step step;
+
+    if (r->q->in_turn)
+        return -ERR_BAD_REQUEST;
+    /* The first record of a page takes the long way, also if the page came during another call. */
+    if (r->walk.taken.key_len > 0 && walk_take(&r->walk, ret))
+        return 0;
+    if (handle_why_wrong(r->q, &r->options))
+        return -ERR_BAD_REQUEST;
+    while ((step = reader_advance(r)) == WALK_WAIT)
+        reader_poll(r, r->options.timeout_ms);
+    if (step == WALK_END)
+        return reader_outcome(r) < 0 ? reader_outcome(r) : QUOIT_END;
+    reader_poll(r, 0);
+    walk_take(&r->walk, ret);
+    return 0;
+}
+
+uint64_t quoit_iter_expires_ms(const struct quoit_iter *it)
+{
+    return ((const struct reader *)it)->walk.taken_expires_ms;
+}
+
+int quoit_iter_progress(struct quoit_iter *it, struct quoit_progress *ret)
+{
+    struct quoit_progress progress;
+    int e;
+
+    if (!ret || !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    reader_progress(reader_of(it), &progress);
+    e = reader_token(reader_of(it), &progress);
+    if (e == 0)
+        sized_write(ret, &progress, sizeof(progress));
+    return e;
+}
+
+void quoit_iter_free(struct quoit_iter *it)
+{
+    reader_free(reader_of(it));
+}
+
+/* Returns 0 or the failure. */
+static int count(struct reader *r, quoit_progress_callback tell, void *ctx)
+{
+    struct quoit_progress progress;
+    struct quoit_record record;
+    enum walk_step step;
+    bool goes_on = true;
+
+    while ((step = reader_advance(r)) != WALK_END) {
+        if (step == WALK_RECORD) { /* no node sends records for a count, but they would count */
+            walk_take(&r->walk, &record);
+        } else if (tell && reader_is_to_tell(r)) {
+            reader_progress(r, &progress);
+            goes_on = reader_tell(r, tell, ctx, &progress);
+        } else {
+            reader_poll(r, READER_TELL_MS);
+        }
+    }
+    return goes_on ? reader_outcome(r) : -ERR_CLOSED;
+}
+
+int quoit_count(struct quoit *q, const struct quoit_query *query,
+                const struct quoit_options *options, quoit_progress_callback tell, void *ctx,
+                struct quoit_progress *ret)
+{
+    struct quoit_progress progress;
+    const char *why = HANDLE_IN_CALLBACK;
+    struct reader *r = NULL;
+    int e;
+
+    if (ret && !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    e = q->in_turn ? -ERR_BAD_REQUEST : reader_new(q, query, options, &r, &why);
+    if (e < 0)
+        return reader_refuse(NULL, e, why, ret);
+    if (r->query.limit)
+        return reader_refuse(r, -ERR_BAD_REQUEST, WIRE_MALFORMED "a count has no limit", ret);
+    e = start(r, GIVES_COUNT);
+    if (e < 0)
+        return reader_refuse(r, e, err_text(e), ret);
+    e = count(r, tell, ctx);
+    reader_progress(r, &progress);
+    if (reader_token(r, &progress) < 0) /* without a token, the rest would look like nothing */
+        return reader_refuse(r, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY), ret);
+    reader_conclude(r, &progress, ret);
+    return e;
+}

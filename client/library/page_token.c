@@ -1,0 +1,179 @@
+/* page_token: see page_token.h. */
+#include "client/library/page_token.h"
+
+#include "proto/err.h"
+
+#define HEAD_BYTES 11u
+#define SPAN_BYTES 8u /* without the bytes of its position */
+#define CHECKSUM_BYTES 4u
+
+static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+uint32_t page_token_hash(uint32_t hash, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++)
+        hash = (hash ^ bytes.data[i]) * 0x01000193u;
+    return hash;
+}
+
+/* ---- writing ------------------------------------------------------------------------------- */
+
+/* The room has been reserved. */
+static void put_number(struct buf *b, uint32_t number, unsigned n_bytes)
+{
+    while (n_bytes-- > 0)
+        b->data[b->len++] = (uint8_t)(number >> 8 * n_bytes);
+}
+
+static int pack(const struct page_token *token, struct buf *b)
+{
+    size_t size = HEAD_BYTES + CHECKSUM_BYTES;
+
+    for (size_t i = 0; i < token->spans.n; i++)
+        size += SPAN_BYTES + token->spans.list[i].position.len;
+    if (buf_reserve(b, size) < 0)
+        return -ERR_NO_MEMORY;
+    put_number(b, PAGE_TOKEN_FORMAT, 1);
+    put_number(b, token->query_hash, 4);
+    put_number(b, token->cluster_hash, 4);
+    put_number(b, token->n_partitions, 2);
+    for (size_t i = 0; i < token->spans.n; i++) {
+        const struct span *span = &token->spans.list[i];
+
+        put_number(b, span->first, 2);
+        put_number(b, span->last, 2);
+        put_number(b, span->position.len, 2);
+        if (span->position.len > 0)
+            put_number(b, span->position.key_len, 2);
+        buf_append(b, span->position.bytes, span->position.len);
+    }
+    put_number(b, page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(b)), CHECKSUM_BYTES);
+    return 0;
+}
+
+static int encode(struct slice bytes, struct buf *out)
+{
+    uint32_t bits = 0, n_bits = 0;
+
+    out->len = 0;
+    if (buf_reserve(out, bytes.len * 4 / 3 + 2) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < bytes.len; i++) {
+        bits = bits << 8 | bytes.data[i];
+        for (n_bits += 8; n_bits >= 6; n_bits -= 6)
+            out->data[out->len++] = (uint8_t)digits[bits >> (n_bits - 6) & 63];
+    }
+    if (n_bits > 0)
+        out->data[out->len++] = (uint8_t)digits[bits << (6 - n_bits) & 63];
+    out->data[out->len++] = '\0';
+    return 0;
+}
+
+int page_token_write(const struct page_token *token, struct buf *out)
+{
+    struct buf bytes = {0};
+    int r = pack(token, &bytes);
+
+    if (r == 0)
+        r = encode(buf_slice(&bytes), out);
+    buf_deinit(&bytes);
+    return r;
+}
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+static int decode(const char *text, struct buf *out)
+{
+    size_t len = strnlen(text, PAGE_TOKEN_TEXT_MAX + 1);
+    uint32_t bits = 0, n_bits = 0;
+
+    if (len > PAGE_TOKEN_TEXT_MAX)
+        return -ERR_BAD_REQUEST;
+    if (buf_reserve(out, len) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < len; i++) {
+        const char *digit = strchr(digits, text[i]);
+
+        if (!digit)
+            return -ERR_BAD_REQUEST;
+        bits = bits << 6 | (uint32_t)(digit - digits);
+        n_bits += 6;
+        if (n_bits >= 8) {
+            n_bits -= 8;
+            out->data[out->len++] = (uint8_t)(bits >> n_bits);
+        }
+    }
+    /* The checksum does not cover the bits behind the last byte. */
+    return n_bits == 6 || bits & ((1u << n_bits) - 1) ? -ERR_BAD_REQUEST : 0;
+}
+
+/* If too few bytes are left, returns UINT32_MAX, which no field of a span may have. */
+static uint32_t take_number(struct slice *s, size_t n_bytes)
+{
+    uint32_t number = 0;
+
+    if (s->len < n_bytes)
+        return UINT32_MAX;
+    for (size_t i = 0; i < n_bytes; i++)
+        number = number << 8 | s->data[i];
+    *s = slice_of(s->data + n_bytes, s->len - n_bytes);
+    return number;
+}
+
+static int take_span(struct slice *s, struct page_token *token)
+{
+    const struct spans *before = &token->spans;
+    uint32_t first = take_number(s, 2), last = take_number(s, 2), len = take_number(s, 2);
+    uint32_t key_len = len ? take_number(s, 2) : 0;
+    struct position position;
+
+    if (first > last || last >= token->n_partitions ||
+        (before->n > 0 && first <= before->list[before->n - 1].last))
+        return -ERR_BAD_REQUEST;
+    if (len > s->len || len > (key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES) || key_len > len)
+        return -ERR_BAD_REQUEST;
+    position_at_cursor(&position, slice_of(s->data, len));
+    position.key_len = (uint16_t)key_len;
+    *s = slice_of(s->data + len, s->len - len);
+    return spans_add(&token->spans, first, last, &position);
+}
+
+static int unpack(struct slice s, struct page_token *token)
+{
+    struct slice checksum;
+    int r = 0;
+
+    if (s.len < HEAD_BYTES + CHECKSUM_BYTES)
+        return -ERR_BAD_REQUEST;
+    s.len -= CHECKSUM_BYTES;
+    checksum = slice_of(s.data + s.len, CHECKSUM_BYTES);
+    if (take_number(&checksum, CHECKSUM_BYTES) != page_token_hash(PAGE_TOKEN_HASH_FIRST, s))
+        return -ERR_BAD_REQUEST;
+    if (take_number(&s, 1) != PAGE_TOKEN_FORMAT)
+        return -ERR_FORMAT;
+    token->query_hash = take_number(&s, 4);
+    token->cluster_hash = take_number(&s, 4);
+    token->n_partitions = take_number(&s, 2);
+    if (token->n_partitions > LIMIT_PARTITIONS_MAX || (token->n_partitions > 0 && s.len == 0))
+        return -ERR_BAD_REQUEST;
+    while (r == 0 && s.len > 0)
+        r = take_span(&s, token);
+    return r;
+}
+
+int page_token_read(const char *text, struct page_token *ret)
+{
+    struct page_token token = {0};
+    struct buf bytes = {0};
+    int r = decode(text, &bytes);
+
+    if (r == 0)
+        r = unpack(buf_slice(&bytes), &token);
+    buf_deinit(&bytes);
+    if (r < 0) {
+        spans_deinit(&token.spans);
+        return r;
+    }
+    *ret = token;
+    return 0;
+}

@@ -1,0 +1,43 @@
+/* page_token: the text with which a query goes on, in any process. Pure.
+ *
+ * It is base64url without padding of these bytes. Numbers are big-endian:
+ *
+ *     1  format, PAGE_TOKEN_FORMAT; so the text begins with 'A', and never looks like an option
+ *     4  hash of the bucket and the range
+ *     4  hash of the cluster's id; 0: not known
+ *     2  n_partitions; 1: the query of a key; 0: not known, no spans, and everything is left
+ *     for each span:
+ *        2  first partition        2  last partition
+ *        2  length of the position; if it is not 0:  2  length of its key, then its bytes
+ *     4  checksum of all bytes before
+ *
+ * A token is untrusted input. The checksum finds damage, not forgery: a forged token that passes
+ * the checks is a position like any other in the records that its query may read anyway.
+ */
+#ifndef QUOIT_CLIENT_PAGE_TOKEN_H
+#define QUOIT_CLIENT_PAGE_TOKEN_H
+
+#include "client/library/span.h"
+
+#define PAGE_TOKEN_FORMAT 1u
+/* Length of the longest text: each partition is a span with the longest position. */
+#define PAGE_TOKEN_TEXT_MAX                                                                        \
+    ((15 + (size_t)LIMIT_PARTITIONS_MAX * (8 + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
+#define PAGE_TOKEN_HASH_FIRST 0x811c9dc5u
+
+struct page_token {
+    uint32_t query_hash, cluster_hash;
+    uint32_t n_partitions;
+    struct spans spans; /* at least one, unless n_partitions is 0 */
+};
+
+/* Continues a hash (FNV-1a) that began with PAGE_TOKEN_HASH_FIRST. It is part of the format. */
+uint32_t page_token_hash(uint32_t hash, struct slice bytes);
+
+/* Replaces the content of `out` by the text and its NUL. 0 or -ERR_NO_MEMORY. */
+int page_token_write(const struct page_token *token, struct buf *out);
+/* 0, and the caller owns ret->spans; -ERR_BAD_REQUEST: damaged; -ERR_FORMAT: of a later version;
+ * -ERR_NO_MEMORY. */
+int page_token_read(const char *text, struct page_token *ret);
+
+#endif

@@ -1,0 +1,115 @@
+/* query: see query.h. */
+#include "client/library/query.h"
+
+#include "client/library/sized.h"
+#include "proto/wire.h"
+
+static int wrong(const char **ret_why, const char *why)
+{
+    *ret_why = why;
+    return -ERR_BAD_REQUEST;
+}
+
+/* Narrows the bounds to the sort keys that begin with `prefix`. `end` has room for the prefix. */
+static void narrow(struct range *range, struct slice prefix, uint8_t *end)
+{
+    struct slice above = range_prefix_end(prefix, end);
+
+    if (slice_compare(prefix, range->from) > 0)
+        range->from = prefix;
+    if (above.len > 0 && (range->to.len == 0 || slice_compare(above, range->to) < 0))
+        range->to = above;
+}
+
+static int read_range(struct query *query, const struct quoit_query *asked)
+{
+    struct slice prefix = slice_of(asked->prefix, asked->prefix_len);
+    struct range range = {.key = slice_of(asked->key, asked->key_len),
+                          .from = slice_of(asked->from, asked->from_len),
+                          .to = slice_of(asked->to, asked->to_len),
+                          .reverse = asked->reverse};
+    uint8_t end[LIMIT_KEY_BYTES];
+    int r;
+
+    /* each by itself, so that no sum can wrap */
+    if (range.key.len > LIMIT_KEY_BYTES || prefix.len > LIMIT_KEY_BYTES - range.key.len ||
+        range.from.len > LIMIT_KEY_BYTES || range.to.len > LIMIT_KEY_BYTES)
+        return -ERR_KEY_TOO_LARGE;
+    if (range.key.len > 0)
+        narrow(&range, prefix, end);
+    else
+        range.prefix = prefix;
+    r = range_check(&range);
+    if (r < 0)
+        return r;
+    query->range = range_copy(&range, query->bytes);
+    query->is_empty = range.to.len > 0 && slice_compare(range.from, range.to) >= 0;
+    return 0;
+}
+
+static uint32_t hash_number(uint32_t hash, size_t number)
+{
+    uint8_t bytes[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8),
+                       (uint8_t)number};
+
+    return page_token_hash(hash, slice_of(bytes, sizeof(bytes)));
+}
+
+static uint32_t hash_query(const struct range *range, uint32_t bucket)
+{
+    const struct slice parts[] = {range->key, range->prefix, range->from, range->to};
+    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, bucket ? bucket : BUCKET_DEFAULT);
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        hash = page_token_hash(hash_number(hash, parts[i].len), parts[i]);
+    return hash_number(hash, range->reverse);
+}
+
+static int read_token(struct query *query, const char *text, const char **ret_why)
+{
+    uint32_t hash = query->token.query_hash;
+    int r = page_token_read(text, &query->token);
+
+    if (r == -ERR_BAD_REQUEST)
+        return wrong(ret_why, "the page token is damaged");
+    if (r == -ERR_FORMAT)
+        return wrong(ret_why, "the page token was made by a newer version of quoit");
+    if (r < 0)
+        return r;
+    if (query->token.query_hash != hash ||
+        (query->token.n_partitions == 1) != (query->range.key.len > 0))
+        return wrong(ret_why, "the page token belongs to another query: bucket, key, prefix, "
+                              "bounds and direction must stay the same");
+    query->has_token = true;
+    return 0;
+}
+
+int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
+               const char **ret_why)
+{
+    struct quoit_query asked;
+    int r;
+
+    *query = (struct query){0};
+    if (!theirs || !sized_valid(theirs))
+        return wrong(ret_why, WIRE_MALFORMED "the size of struct quoit_query was not set");
+    if (!sized_read(&asked, sizeof(asked), theirs))
+        return wrong(ret_why, WIRE_MALFORMED
+                     "query: a field is set that this version of libquoit does not know");
+    r = read_range(query, &asked);
+    if (r == -ERR_BAD_REQUEST)
+        return wrong(ret_why, WIRE_MALFORMED "query: reverse needs a key");
+    *ret_why = err_text(r < 0 ? r : -ERR_NO_MEMORY);
+    if (r < 0)
+        return r;
+    query->keys_only = asked.keys_only;
+    query->limit = asked.limit;
+    query->deadline_ms = asked.deadline_ms;
+    query->token.query_hash = hash_query(&query->range, bucket);
+    return asked.page ? read_token(query, asked.page, ret_why) : 0;
+}
+
+void query_deinit(struct query *query)
+{
+    spans_deinit(&query->token.spans);
+}

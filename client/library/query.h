@@ -1,0 +1,28 @@
+/* query: a program's struct quoit_query, checked and copied. Pure.
+ *
+ * The prefix of sort keys becomes a pair of bounds here, so nodes see only `from` and `to`.
+ */
+#ifndef QUOIT_CLIENT_QUERY_H
+#define QUOIT_CLIENT_QUERY_H
+
+#include "client/library/page_token.h"
+#include "client/quoit.h"
+#include "proto/range.h"
+
+struct query {
+    struct range range; /* points into `bytes`, so a query must not be moved */
+    bool is_empty;      /* no sort key lies within the bounds */
+    bool keys_only, has_token;
+    uint64_t limit, deadline_ms;
+    /* The program's token, or one of the whole query. Its query_hash is this query's. */
+    struct page_token token;
+    uint8_t bytes[2 * LIMIT_KEY_BYTES];
+};
+
+/* 0, -ERR_NO_MEMORY, -ERR_KEY_TOO_LARGE or -ERR_BAD_REQUEST. On failure *ret_why is a static
+ * sentence. query_deinit accepts a query that has failed. */
+int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
+               const char **ret_why);
+void query_deinit(struct query *query);
+
+#endif

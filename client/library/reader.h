@@ -1,0 +1,81 @@
+/* reader: runs a query on a handle. Sends the requests that its walk asks for, and polls.
+ *
+ * The query of a bucket first needs the ring, for the number of partitions; that of a key does not.
+ * Requests are submitted only in reader_poll, never in a callback, so a reader is idle between the
+ * program's calls. Reading ahead stops at half of the handle's max_requests: the other half stays
+ * free for the program, and for the pages that other readers are waiting for.
+ */
+#ifndef QUOIT_CLIENT_READER_H
+#define QUOIT_CLIENT_READER_H
+
+#include "client/library/handle.h"
+#include "client/library/query.h"
+#include "client/library/walk.h"
+
+#define READER_TELL_MS 100u /* between calls of a program's quoit_progress_callback */
+/* Time-outs for which a reader waits while other requests fill the handle. */
+#define READER_FULL_TIMEOUTS 2u
+#define READER_TEXT_BYTES 640u
+#define READER_STOPPED "the query was stopped"
+
+enum reader_ring {
+    READER_RING_NEEDED,
+    READER_RING_ASKED,
+    READER_RING_SETTLED /* it is there, or not needed */
+};
+
+struct reader {
+    struct quoit *q;
+    struct quoit_options options; /* with the handle's defaults filled in */
+    struct query query;
+    struct walk walk;
+    enum reader_ring ring;
+    const char *refusal; /* why the token does not fit the cluster; static, or NULL */
+    uint64_t full_ms;    /* since when the handle has had no room; 0: it has */
+    uint64_t tell_ms;    /* when the program is to be told next */
+    /* Sees each page as it comes; may be NULL. */
+    void (*on_page)(void *ctx, const struct session_done *done, uint64_t sent_ms);
+    void *ctx;
+    char text[READER_TEXT_BYTES];
+    struct buf token, unheard; /* strings of struct quoit_progress */
+};
+
+/* 0, or a failure as of quoit_iter_new with a static sentence in *ret_why. */
+int reader_new(struct quoit *q, const struct quoit_query *query,
+               const struct quoit_options *options, struct reader **ret, const char **ret_why);
+void reader_free(struct reader *r); /* accepts NULL */
+
+/* What the query says about its walk; `gives` is left to the caller. */
+struct walk_config reader_config(const struct reader *r);
+/* Sets up the first walk, or another one after WALK_END. 0 or -ERR_NO_MEMORY. */
+int reader_start(struct reader *r, const struct walk_config *config);
+
+/* Like walk_advance. At the end it withdraws the requests that are still pending. */
+enum walk_step reader_advance(struct reader *r);
+/* Sends what the walk asks for, and runs one turn of the handle, which waits for at most wait_ms.
+ * Without a wait, a reader that has no request pending runs no turn. */
+void reader_poll(struct reader *r, uint64_t wait_ms);
+/* Fills in the options, and submits a request whose `take` is set. As session_submit. */
+int reader_submit(struct reader *r, struct session_request *req);
+/* After WALK_END: 0 or the first failure. */
+int reader_outcome(const struct reader *r);
+
+/* Fills everything but `page`. */
+void reader_progress(struct reader *r, struct quoit_progress *ret);
+/* Sets ret->page. 0 or -ERR_NO_MEMORY. */
+int reader_token(struct reader *r, struct quoit_progress *ret);
+/* True every READER_TELL_MS. */
+bool reader_is_to_tell(const struct reader *r);
+/* Calls the program's callback. If that returns false, abandons the walk and returns false. */
+bool reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
+                 const struct quoit_progress *progress);
+
+/* Ends quoit_count or quoit_del_range: writes *ret (may be NULL), and leaves the reader with the
+ * handle, since the progress points into it. */
+void reader_conclude(struct reader *r, const struct quoit_progress *progress,
+                     struct quoit_progress *ret);
+/* Ends such a call that was refused: writes *ret, and frees the reader if there is one. Returns
+ * `code`. */
+int reader_refuse(struct reader *r, int code, const char *why, struct quoit_progress *ret);
+
+#endif
