@@ -47,7 +47,6 @@ static int pack(const struct page_token *token, struct buf *b)
             put_number(b, span->position.key_len, 2);
         buf_append(b, span->position.bytes, span->position.len);
     }
-    put_number(b, page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(b)), CHECKSUM_BYTES);
     return 0;
 }
 
@@ -69,13 +68,21 @@ static int encode(struct slice bytes, struct buf *out)
     return 0;
 }
 
+int page_token_seal(struct buf *bytes, struct buf *out)
+{
+    if (buf_reserve(bytes, CHECKSUM_BYTES) < 0)
+        return -ERR_NO_MEMORY;
+    put_number(bytes, page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(bytes)), CHECKSUM_BYTES);
+    return encode(buf_slice(bytes), out);
+}
+
 int page_token_write(const struct page_token *token, struct buf *out)
 {
     struct buf bytes = {0};
     int r = pack(token, &bytes);
 
     if (r == 0)
-        r = encode(buf_slice(&bytes), out);
+        r = page_token_seal(&bytes, out);
     buf_deinit(&bytes);
     return r;
 }

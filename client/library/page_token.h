@@ -36,6 +36,8 @@ uint32_t page_token_hash(uint32_t hash, struct slice bytes);
 
 /* Replaces the content of `out` by the text and its NUL. 0 or -ERR_NO_MEMORY. */
 int page_token_write(const struct page_token *token, struct buf *out);
+/* Its last step: appends the checksum to a token's bytes, and makes their text. */
+int page_token_seal(struct buf *bytes, struct buf *out);
 /* 0, and the caller owns ret->spans; -ERR_BAD_REQUEST: damaged; -ERR_FORMAT: of a later version;
  * -ERR_NO_MEMORY. */
 int page_token_read(const char *text, struct page_token *ret);

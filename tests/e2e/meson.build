@@ -7,6 +7,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   proto_dir = meson.project_source_root() / 'proto'
   library_exe = executable('library', 'library.c', include_directories: root_inc,
     link_with: libquoit.get_shared_lib())
+  library_order_exe = executable('library_order', 'library_order.c', include_directories: root_inc,
+    link_with: libquoit.get_shared_lib())
   # name: number of tests that share its cases and run side by side, arguments. Where there are
   # several, `--suite NAME` means all of them.
   e2e_tests = {
@@ -14,6 +16,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'jobs': [4, [quoitd, quoit_exe, proto_dir]],
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, library_exe]],
+    'queries': [1, [quoitd, quoit_exe, library_order_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper]],

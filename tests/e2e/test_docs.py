@@ -129,6 +129,12 @@ def the_models_of_data_answer_their_questions(reader):
         reader.follow("docs/modelling.md", heading)
 
 
+def the_iterator_of_the_library_goes_on_from_its_token(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["Scans and range deletes"]
+    (reader.root / "last.c").write_text(program)
+    reader.follow("docs/library.md", "Scans and range deletes")
+
+
 def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
@@ -171,7 +177,8 @@ def main():
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
              buckets_are_made_used_and_dropped,
              records_are_scanned_listed_and_deleted_in_ranges,
-             the_models_of_data_answer_their_questions, a_snapshot_brings_back_its_moment,
+             the_models_of_data_answer_their_questions,
+             the_iterator_of_the_library_goes_on_from_its_token, a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:

@@ -84,6 +84,19 @@ static void write_import(void)
         write_file("import", i, files[i].choice, slice_str(files[i].text));
 }
 
+/* Page tokens without their checksum; the byte of choice is their format. */
+static void write_tokens(void)
+{
+    static const char of_key[] = "hashhash\0\1"
+                                 "\0\0\0\0\0\5\0\4room7";
+    static const char with_gap[] = "hashhash\4\0"
+                                   "\0\2\0\3\0\0"
+                                   "\0\11\3\377\0\6\0\0cursor";
+
+    write_file("token", 0, 1, slice_of(of_key, sizeof(of_key) - 1));
+    write_file("token", 1, 1, slice_of(with_gap, sizeof(with_gap) - 1));
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -124,6 +137,7 @@ int main(int argc, char **argv)
     write_file("frame", 2, 255, buf_slice(&stream));
     write_log();
     write_import();
+    write_tokens();
     buf_deinit(&frame);
     buf_deinit(&stream);
     return 0;

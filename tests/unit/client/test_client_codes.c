@@ -47,6 +47,10 @@ static void outcomes_that_are_no_errors_have_theirs(void **state)
 {
     assert_string_equal(quoit_error_name(0), "OK");
     assert_string_equal(quoit_error_name(QUOIT_NOT_FOUND), "NOT_FOUND");
+    assert_string_equal(quoit_error_name(QUOIT_END), "END");
+    assert_string_equal(quoit_error_name(QUOIT_UNHEARD_REPLICAS), "UNHEARD_REPLICAS");
+    assert_own_text(QUOIT_END);
+    assert_own_text(QUOIT_UNHEARD_REPLICAS);
     assert_own_text(0);
     assert_own_text(QUOIT_NOT_FOUND);
 }

@@ -73,6 +73,27 @@ struct node {
     unsigned *n_changes; /* that it was asked for; shared with it */
 };
 
+#define NOW_HLC ((uint64_t)1 << 56)
+
+/* Each key has an old record and one that was written just now. The key "future" has a third. */
+static void answer_range(const struct wire_scan_request *scan, struct wire_response *res)
+{
+    static const uint64_t hlcs[] = {1, NOW_HLC, 2 * NOW_HLC};
+    static struct wire_record records[ARRAY_LEN(hlcs)];
+    uint32_t n = slice_equal(scan->range.key, slice_str("future")) ? 3 : 2;
+
+    for (size_t i = 0; i < n; i++)
+        records[i] = (struct wire_record){
+            .key = {.partition = scan->range.key, .sort = slice_of(&"abc"[i], 1)},
+            .state = {.kind = STATE_LWW, .version.hlc = hlcs[i]}};
+    res->type = RESULT_SCAN;
+    res->now = NOW_HLC;
+    if (scan->gives == GIVES_COUNT)
+        res->u.scan = (struct wire_scan_result){.count = n};
+    else
+        res->u.scan = (struct wire_scan_result){.records = records, .n_records = n};
+}
+
 static void answer(struct node *node, const struct wire_request *req, struct buf *out)
 {
     static const struct wire_plan_result plan = {.epoch = 2, .job = 1};
@@ -81,8 +102,10 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
     static const uint8_t large[LARGE];
     struct wire_response res = {.id = req->id, .type = RESULT_WRITE};
 
-    if (req->op == OP_DELETE) /* is never answered */
+    if (req->op == OP_DELETE && req->u.stamp != NOW_HLC - 1) /* is never answered */
         return;
+    if (req->op == OP_SCAN)
+        answer_range(&req->u.scan, &res);
     if (req->op == OP_HELLO) {
         res.type = RESULT_HELLO;
         res.u.hello.protocol = WIRE_PROTOCOL;
@@ -294,6 +317,68 @@ static void a_large_value_is_not_kept_for_good(void **state)
     quoit_free(q);
 }
 
+static int iterate(struct quoit *q, const struct quoit_query *query,
+                   const struct quoit_options *options, quoit_progress_callback tell, void *ctx,
+                   struct quoit_progress *ret)
+{
+    struct quoit_record record;
+    struct quoit_iter *it;
+    int r = quoit_iter_new(q, query, options, &it);
+
+    if (r < 0)
+        return r;
+    while ((r = quoit_iter_next(it, &record)) == 0)
+        ret->n_records++;
+    quoit_iter_free(it);
+    return r == QUOIT_END ? 0 : r;
+}
+
+static void a_query_that_lacks_memory_is_never_taken_for_complete(void **state)
+{
+    static const struct {
+        typeof(&quoit_count) call;
+        uint64_t n_records;
+    } cases[] = {{iterate, 2}, {quoit_count, 2}, {quoit_del_range, 1}};
+    struct quoit_query query = {.size = sizeof(query), .key = "k", .key_len = 1};
+    struct quoit_options fast = {.flags = QUOIT_FAIL_FAST};
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        bool failed = true;
+
+        for (unsigned n = 0; failed; n++) {
+            struct quoit_progress p = {.size = sizeof(p)};
+            struct quoit *q = connect_to(*state);
+            int r;
+
+            left = n;
+            r = cases[i].call(q, &query, &fast, NULL, NULL, &p);
+            failed = left > n;
+            left = UINT32_MAX;
+            assert_true(r == 0 ? p.n_records == cases[i].n_records : r < 0 && failed);
+            assert_int_equal(quoit_pending(q), 0);
+            quoit_free(q);
+        }
+    }
+}
+
+/* The record of the future gets an ordinary delete, which this node never answers. */
+static void a_range_delete_tells_what_went_stayed_and_failed(void **state)
+{
+    struct quoit_query query = {.size = sizeof(query), .key = "future", .key_len = 6};
+    struct quoit_options brief = {.timeout_ms = 500};
+    struct quoit_progress p = {.size = sizeof(p)};
+    struct quoit *q = connect_to(*state);
+
+    assert_int_equal(quoit_del_range(q, &query, &brief, NULL, NULL, &p),
+                     -QUOIT_ERR_UNKNOWN_OUTCOME);
+    assert_true(p.n_records == 1 && p.n_newer == 1 && p.n_failed == 1 && p.n_gaps == 0);
+    assert_string_equal(p.text, "1 delete failed: no answer in time");
+    query.deadline_ms = 300;
+    assert_int_equal(quoit_del_range(q, &query, NULL, NULL, NULL, &p), -QUOIT_ERR_DEADLINE);
+    assert_int_equal(quoit_pending(q), 0);
+    quoit_free(q);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +389,10 @@ int main(void)
                                         stop_node),
         cmocka_unit_test_setup_teardown(many_keys_do_not_take_a_time_out_each, start_node,
                                         stop_node),
+        cmocka_unit_test_setup_teardown(a_query_that_lacks_memory_is_never_taken_for_complete,
+                                        start_node, stop_node),
+        cmocka_unit_test_setup_teardown(a_range_delete_tells_what_went_stayed_and_failed,
+                                        start_node, stop_node),
         cmocka_unit_test_setup_teardown(a_large_value_is_not_kept_for_good, start_node, stop_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1372,6 +1372,85 @@ static void test_the_only_node_that_shuts_down_is_asked_again_when_it_is_back_or
     end(&t);
 }
 
+static void test_a_stamped_delete_is_sent_again_at_once(void **state)
+{
+    struct session_request req = {
+        .op = OP_DELETE, .key.partition = slice_str("k"), .stamp = 7, .timeout_ms = 3000};
+    struct story t;
+
+    (void)state;
+    begin(&t, "a", true, 16);
+    req.ctx = (void *)(uintptr_t) "k";
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    EXPECT(&t, "connect a");
+    up(&t, 'a');
+    EXPECT(&t, "send a k");
+    assert_int_equal(sent_of(&t, "k")->until, 0);
+    answer(&t, "k", ERR_UNKNOWN_OUTCOME);
+    at(&t, t.now + 2 * SESSION_BACKOFF_FIRST_MS);
+    EXPECT(&t, "send a k");
+    answer(&t, "k", ERR_UNSUPPORTED);
+    assert_string_equal(t.s.slots[0].text, SESSION_NO_RANGES);
+    EXPECT(&t, "k=UNSUPPORTED");
+    end(&t);
+}
+
+static void test_flags_shorten_and_lengthen_the_retries_after_no_quorum(void **state)
+{
+    static const struct {
+        uint32_t flags;
+        int n_sent;
+    } cases[] = {{SESSION_HASTY, 2}, {0, 7}, {SESSION_PATIENT, 12}};
+    struct story t;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(&t, "a", true, 16);
+        assert_int_equal(submit(&t, OP_GET, "k", cases[i].flags), 0);
+        run(&t);
+        up(&t, 'a');
+        for (run(&t); t.s.n_pending > 0; run(&t)) {
+            answer(&t, "k", ERR_NO_QUORUM);
+            at(&t, t.now + SESSION_BACKOFF_MAX_MS);
+        }
+        assert_int_equal(t.n_sent, cases[i].n_sent);
+        end(&t);
+    }
+}
+
+static void never_taken(const struct session_done *done)
+{
+    fail();
+}
+
+static void test_a_page_blocks_no_large_request_and_can_be_withdrawn(void **state)
+{
+    struct story t;
+    struct session_request page = {.op = OP_SCAN,
+                                   .scan = {.is_range = true, .range.key = slice_str("r")},
+                                   .timeout_ms = 3000,
+                                   .flags = SESSION_PAGE,
+                                   .take = never_taken,
+                                   .told = &t};
+
+    (void)state;
+    begin(&t, "a", true, 16);
+    assert_int_equal(session_submit(&t.s, t.now, &page), 0);
+    EXPECT(&t, "connect a");
+    up(&t, 'a');
+    EXPECT(&t, "send a ");
+    assert_true(session_has_room(&t.s, LIMIT_VALUE_BYTES));
+    get(&t, "k");
+    assert_false(session_has_room(&t.s, LIMIT_VALUE_BYTES));
+    session_withdraw(&t.s, &t);
+    EXPECT(&t, "send a k");
+    answer_sent(&t, &t.sent[0], ERR_CORRUPT);
+    answer(&t, "k", 0);
+    EXPECT(&t, "k=OK");
+    assert_int_equal(t.s.n_pending + t.s.n_pages + t.s.bytes, 0);
+    end(&t);
+}
+
 static void test_final_refusals_end_the_request(void **state)
 {
     static const int codes[] = {ERR_NO_SPACE,       ERR_CORRUPT,        ERR_BAD_REQUEST,
@@ -1991,6 +2070,23 @@ static void test_requests_go_to_the_primary_and_elsewhere_until_it_is_connected(
     end(&t);
 }
 
+static void test_the_range_of_a_key_goes_to_its_primary(void **state)
+{
+    struct session_request req = {.op = OP_SCAN, .scan.is_range = true, .timeout_ms = 3000};
+    struct story t;
+
+    (void)state;
+    begin_with_ring(&t);
+    req.scan.range.key = slice_str(key_in(&t, 1)); /* primary b */
+    get(&t, key_in(&t, 1));
+    run(&t);
+    up(&t, 'b');
+    forget(&t);
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    EXPECT(&t, "send b ");
+    end(&t);
+}
+
 static void test_another_owner_serves_while_the_primary_is_down(void **state)
 {
     struct story t;
@@ -2255,6 +2351,9 @@ int main(void)
         cmocka_unit_test(test_a_read_that_one_node_cannot_judge_goes_to_another),
         cmocka_unit_test(test_each_attempt_has_its_life_and_the_epoch_of_its_bucket),
         cmocka_unit_test(test_nodes_that_wait_to_be_added_do_not_hide_the_one_that_serves),
+        cmocka_unit_test(test_a_stamped_delete_is_sent_again_at_once),
+        cmocka_unit_test(test_flags_shorten_and_lengthen_the_retries_after_no_quorum),
+        cmocka_unit_test(test_a_page_blocks_no_large_request_and_can_be_withdrawn),
         cmocka_unit_test(test_final_refusals_end_the_request),
         cmocka_unit_test(test_no_quorum_is_tried_a_few_times_then_reported),
         cmocka_unit_test(test_the_last_refusal_is_the_reason_when_time_runs_out),
@@ -2280,6 +2379,7 @@ int main(void)
         cmocka_unit_test(test_the_only_node_known_is_asked_for_others_when_it_cannot_serve),
         cmocka_unit_test(test_direct_never_fetches_the_ring),
         cmocka_unit_test(test_requests_go_to_the_primary_and_elsewhere_until_it_is_connected),
+        cmocka_unit_test(test_the_range_of_a_key_goes_to_its_primary),
         cmocka_unit_test(test_another_owner_serves_while_the_primary_is_down),
         cmocka_unit_test(test_what_has_no_key_finds_members_when_the_endpoints_are_gone),
         cmocka_unit_test(test_a_newer_epoch_in_an_answer_fetches_the_ring_again),
