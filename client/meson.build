@@ -69,7 +69,8 @@ quoit_exe = executable('quoit', [
     'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
-    'command/verbs.c', 'import/cmd_import.c', 'many/cmd_many.c'],
+    'command/help.c', 'command/verbs.c', 'command/verbs_admin.c', 'command/verbs_data.c',
+    'import/cmd_import.c', 'many/cmd_many.c'],
   dependencies: [many_dep, import_dep, client_dep, threads_dep], include_directories: root_inc,
   install: true)
 

@@ -80,11 +80,14 @@ struct verb {
 };
 
 /* verbs.c */
+const struct verb *verb_at(size_t index);       /* in the order of the help; NULL behind the last */
 const struct verb *verb_find(const char *name); /* by its name or alias */
 /* What to do instead of a word that is a verb in other stores, or NULL. */
 const char *verb_hint(const char *word);
 const char *verb_suggest(const char *word);
 bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
+
+/* help.c */
 void verb_help(const struct verb *verb);
 int help_main(const char *topic); /* `quoit help [TOPIC]` */
 /* Prints the verb and option tables as JSON, for the generator of man pages and completions. */

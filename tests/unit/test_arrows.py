@@ -71,7 +71,7 @@ ROOMS = {
     "client": (),
     "client/library": ("client",),
     "client/command": ("client",),
-    # The verb import: verbs.c knows it by name only.
+    # The verb import: verbs_data.c knows it by name only.
     "client/import": ("client", "client/command"),
     "client/many": ("client", "client/command", "client/import"),
 

@@ -1,0 +1,191 @@
+/* help: what is printed from the tables of verbs and options: the help, and the dump from which man
+ * page and completions are generated.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/command/cli.h"
+
+static const char exit_codes[] =
+    "  0  done\n"
+    "  1  error; for a write: nothing was written\n"
+    "  2  wrong command line; nothing was done\n"
+    "  3  not found\n"
+    "  5  no node could be reached, or none serves; nothing was written\n"
+    "  6  a read: no answer in time; a write: sent, and its OUTCOME is UNKNOWN\n"
+    "  8  refused for lack of a quorum; nothing was written\n"
+    "  9  refused by a safety check; nothing was done\n"
+    " 10  done in part\n"
+    " 11  an assertion failed (bench --assert, admin status --check)\n"
+    "130  interrupted\n";
+
+/* ---- help -------------------------------------------------------------------------------- */
+
+static void print_option(enum opt_id id, const char *outputs)
+{
+    const struct opt *o = opt_find(id);
+    const char *arg = id == OPT_OUTPUT && outputs ? outputs : o->arg;
+    char left[80];
+    int n;
+
+    if (o->letter)
+        n = snprintf(left, sizeof(left), "  -%c, --%s", o->letter, o->name);
+    else
+        n = snprintf(left, sizeof(left), "      --%s", o->name);
+    if (arg)
+        snprintf(left + n, sizeof(left) - (size_t)n, " %s", arg);
+    if (strlen(left) > 37)
+        printf("%s\n%37s %s\n", left, "", o->help);
+    else
+        printf("%-37s %s\n", left, o->help);
+}
+
+void verb_help(const struct verb *verb)
+{
+    const enum opt_id *id;
+    char usage[80];
+
+    snprintf(usage, sizeof(usage), "quoit %s %s", verb->name, verb->usage);
+    if (strlen(usage) + strlen(verb->summary) < 60)
+        printf("Usage: %-24s %s\n\n", usage, verb->summary);
+    else
+        printf("Usage: %s\n%s\n\n", usage, verb->summary);
+    printf("%s\n%s\n", verb->about, verb->examples);
+    for (id = verb->options; *id != OPT_END; id++)
+        print_option(*id, verb->outputs);
+    for (id = verb->common; *id != OPT_END; id++)
+        print_option(*id, verb->outputs);
+    printf("Common options can be set in the environment: see `quoit help environment`.\n"
+           "Exit: %s\nSee also: %s\n",
+           verb->exits, verb->see_also);
+}
+
+static void help_overview(void)
+{
+    int id;
+
+    printf("Usage: quoit [OPTIONS] VERB [ARGUMENTS]     A distributed key-value store.\n\n"
+           "  quoit put user:42 Ada      store         quoit get user:42      read\n\n");
+    for (size_t i = 0; verb_at(i); i++)
+        printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
+    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes` or `environment`.");
+    for (id = OPT_END + 1; id < OPT_COUNT; id++) {
+        if (opt_find((enum opt_id)id)->env)
+            print_option((enum opt_id)id, NULL);
+    }
+    print_option(OPT_HELP, NULL);
+    print_option(OPT_VERSION, NULL);
+    printf("\nOptions may stand before or after the verb; `--` ends them.\n"
+           "Results go to stdout, everything else to stderr. See `quoit VERB --help`.\n");
+}
+
+static void help_group(const char *word)
+{
+    size_t len = strlen(word);
+
+    printf("Usage: quoit %s VERB [ARGUMENTS]\n\n", word);
+    for (size_t i = 0; verb_at(i); i++) {
+        if (!strncmp(verb_at(i)->name, word, len) && verb_at(i)->name[len] == ' ')
+            printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
+    }
+    printf("\nSee `quoit %s VERB --help`.\n", word);
+}
+
+static void help_environment(void)
+{
+    int id;
+
+    printf("Each variable is used when its option is not given:\n\n");
+    for (id = OPT_END + 1; id < OPT_COUNT; id++) {
+        if (opt_find((enum opt_id)id)->env)
+            printf("  %-20s --%-14s %s\n", opt_find((enum opt_id)id)->env,
+                   opt_find((enum opt_id)id)->name, opt_find((enum opt_id)id)->help);
+    }
+}
+
+int help_main(const char *topic)
+{
+    const struct verb *verb = topic ? verb_find(topic) : NULL;
+
+    if (!topic) {
+        help_overview();
+    } else if (verb) {
+        verb_help(verb);
+    } else if (verb_is_group(topic)) {
+        help_group(topic);
+    } else if (!strcmp(topic, "exit-codes")) {
+        printf("Exit codes, the same for all verbs:\n\n%s", exit_codes);
+    } else if (!strcmp(topic, "environment")) {
+        help_environment();
+    } else {
+        report("no help on %s; there are the verbs, exit-codes and environment", topic);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
+/* ---- the tables, for generators ---------------------------------------------------------- */
+
+static void set_string(json_t *object, const char *name, const char *value)
+{
+    if (value)
+        json_object_set_new(object, name, json_string(value));
+}
+
+static json_t *dump_option(const struct opt *o)
+{
+    json_t *object = json_object();
+    char letter[2] = {o->letter, '\0'};
+
+    set_string(object, "name", o->name);
+    set_string(object, "letter", o->letter ? letter : NULL);
+    set_string(object, "arg", o->arg);
+    set_string(object, "env", o->env);
+    set_string(object, "help", o->help);
+    return object;
+}
+
+static json_t *dump_ids(const enum opt_id *ids)
+{
+    json_t *list = json_array();
+
+    for (; *ids != OPT_END; ids++)
+        json_array_append_new(list, json_string(opt_find(*ids)->name));
+    return list;
+}
+
+static json_t *dump_verb(const struct verb *v)
+{
+    json_t *object = json_object();
+
+    set_string(object, "name", v->name);
+    set_string(object, "usage", v->usage);
+    set_string(object, "summary", v->summary);
+    set_string(object, "about", v->about);
+    set_string(object, "examples", v->examples);
+    set_string(object, "outputs", v->outputs);
+    set_string(object, "exits", v->exits);
+    set_string(object, "see_also", v->see_also);
+    json_object_set_new(object, "options", dump_ids(v->options));
+    return object;
+}
+
+int help_dump(void)
+{
+    json_t *root = json_object(), *list = json_array();
+    int id;
+
+    for (id = OPT_END + 1; id < OPT_COUNT; id++)
+        json_array_append_new(list, dump_option(opt_find((enum opt_id)id)));
+    json_object_set_new(root, "options", list);
+    list = json_array();
+    for (size_t i = 0; verb_at(i); i++)
+        json_array_append_new(list, dump_verb(verb_at(i)));
+    json_object_set_new(root, "verbs", list);
+    set_string(root, "exit_codes", exit_codes);
+    set_string(root, "version", quoit_version_string());
+    json_dumpf(root, stdout, JSON_INDENT(1));
+    putchar('\n');
+    json_decref(root);
+    return CLI_OK;
+}

@@ -1,0 +1,235 @@
+/* verbs_data: the table of the verbs that work on records, and of ping. */
+#include <limits.h>
+
+#include "client/command/verbs.h"
+
+static const struct verb verbs[] = {
+    {
+        .name = "get",
+        .usage = "KEY...",
+        .summary = "Print the value of each KEY.",
+        .about = "The bytes go to stdout exactly as stored. On a terminal, unprintable bytes are\n"
+                 "shown in hexadecimal and a newline is added.\n"
+                 "With several keys, each that is found gives one line, in the order of the keys:\n"
+                 "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
+                 "just one key uses -o jsonl, which prints one line for each key in any case.",
+        .examples = "  quoit get user:42\n"
+                    "  quoit get photo:7 > photo.jpg\n"
+                    "  quoit get user:42 user:43 user:44\n"
+                    "  quoit get --hex 00ff10              a key that is not text\n"
+                    "  quoit get -o json user:42           value, version, replicas that answered\n"
+                    "  quoit get -- --odd                  a key that starts with a dash\n",
+        .outputs = "raw|json|jsonl|table",
+        .options = OPTIONS(OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
+        .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
+                 "      10 some keys were answered and some failed",
+        .see_also = "quoit put, quoit where, `quoit help exit-codes`",
+        .min_args = 1,
+        .max_args = INT_MAX,
+        .run = cmd_get,
+    },
+    {
+        .name = "put",
+        .alias = "set",
+        .usage = "KEY VALUE|-|@FILE",
+        .summary = "Store VALUE under KEY, replacing what was there.",
+        .about =
+            "Success means that the replicas required by --consistency have synced the value\n"
+            "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
+            "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
+            "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
+            "same key, the last wins. `quoit set` is another name for put.\n"
+            "After --ttl the key is not found any more. Without --ttl the value gets the time\n"
+            "to live of its bucket, whatever time the value before it had.",
+        .examples = "  quoit put user:42 Ada\n"
+                    "  quoit put --ttl 10m session:9 Ada   gone in ten minutes\n"
+                    "  quoit put -b orders 1001 paid       in the bucket orders\n"
+                    "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
+                    "  date | quoit put now -              standard input, newline included\n"
+                    "  quoit put at --value @home          literally: no @ and no -\n"
+                    "  quoit put --hex-value flags 00ff    bytes that are not text\n"
+                    "  quoit put - < pairs.tsv             many keys, one per line\n"
+                    "  quoit put -c all user:42 Ada        only if every replica has it\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
+        .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
+                 "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
+                 "      9 --ttl needs `quoit admin upgrade 2` (not stored)",
+        .see_also = "quoit get, quoit ttl, quoit import, `quoit help exit-codes`",
+        .min_args = 1,
+        .max_args = 2,
+        .run = cmd_put,
+    },
+    {
+        .name = "del",
+        .alias = "delete",
+        .usage = "KEY...|-",
+        .summary = "Delete each KEY.",
+        .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
+                 "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
+                 "as `quoit export` writes them. `quoit delete` is another name for del.",
+        .examples = "  quoit del user:42\n"
+                    "  quoit del user:43 user:44\n"
+                    "  quoit export | cut -f1 | grep -a ^tmp: | quoit del -\n"
+                    "  quoit del -- -                      the key that is a dash\n"
+                    "  quoit del --hex 00ff10              a key that is not text\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_HEX, OPT_REPEAT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
+        .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
+                 "      8 no quorum (not deleted), 10 some deleted",
+        .see_also = "quoit put, `quoit help exit-codes`",
+        .min_args = 1,
+        .max_args = INT_MAX,
+        .run = cmd_del,
+    },
+    {
+        .name = "ttl",
+        .usage = "KEY",
+        .summary = "Print the time until KEY expires, or `never`.",
+        .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
+                 "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never.",
+        .examples = "  quoit ttl session:9\n"
+                    "  quoit ttl session:9 -o json         milliseconds left, and the moment\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_END),
+        .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
+                 "      8 no quorum",
+        .see_also = "quoit put, quoit admin bucket",
+        .min_args = 1,
+        .max_args = 1,
+        .run = cmd_ttl,
+    },
+    {
+        .name = "import",
+        .usage = "FILE|-",
+        .summary = "Store many records, read from a file or standard input.",
+        .about =
+            "The name of FILE, or --format, gives the format; .gz and .zst are unpacked.\n"
+            "*.csv    columns named key and value, or those named by --key and --value; with\n"
+            "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
+            "         may be quoted. In csv and tsv a backslash is data\n"
+            "*.json   objects with members key and value, or those named by --key and\n"
+            "         --value; one per line (*.jsonl), in any other layout, or in an array\n"
+            "@FILE    read as an export whatever its name, unless --format, --key or a\n"
+            "         similar option is given\n"
+            "Other names, and standard input, are read as an export (`quoit export`): one\n"
+            "record per line, as key, TAB, value. TAB, newline, CR and backslash in them are\n"
+            "written \\t, \\n, \\r and \\\\; all other bytes stand for themselves. The last line\n"
+            "needs its newline too, or it counts as cut off.\n"
+            "A file with no readable record is refused. Otherwise bad lines are listed on\n"
+            "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
+            "import stops and names the line to go on from. Of several lines with the same\n"
+            "key, the last wins. Run an interrupted import again; that overwrites what\n"
+            "others have written to the same keys since, as may the retry of a lost request.\n"
+            "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
+            "deleted. Other records get --ttl, or else the time to live of the bucket.",
+        .examples = "  quoit import people.csv --key email --dry-run\n"
+                    "  quoit import backup.tsv.gz\n"
+                    "  quoit export | quoit -e other:7400 import -\n"
+                    "  quoit import --format json -o json - < people\n",
+        .outputs = "json|jsonl|raw",
+        .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
+                           OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL,
+                           OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
+                 "      6 outcome unknown, 8 no quorum (none stored)",
+        .see_also = "quoit export",
+        .min_args = 1,
+        .max_args = 1,
+        .run = cmd_import,
+    },
+    {
+        .name = "export",
+        .usage = "",
+        .summary = "Print a bucket's records, in a format that import reads.",
+        .about = "Reads partition by partition, each at --consistency. Records written during the\n"
+                 "export may or may not be in it. Two exports of one cluster have the same\n"
+                 "order. -o json prints the same as -o jsonl: one object per line.\n"
+                 "Only --jsonl keeps the moments at which records expire. One export has one\n"
+                 "bucket: the default one, unless --bucket names another.",
+        .examples = "  quoit export > backup.tsv\n"
+                    "  quoit export -b orders --jsonl > orders.jsonl\n"
+                    "  quoit export --jsonl | jq .key\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_JSONL, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 all printed, 10 incomplete, 5 no node reachable",
+        .see_also = "quoit import",
+        .min_args = 0,
+        .max_args = 0,
+        .run = cmd_export,
+    },
+    {
+        .name = "where",
+        .usage = "KEY",
+        .summary = "Show which nodes hold KEY, whether it exists or not.",
+        .about = "Computed from the ring of the first endpoint that answers.",
+        .examples = "  quoit where user:42\n"
+                    "  quoit where user:42 -o json\n",
+        .outputs = "table|json|jsonl",
+        .options = OPTIONS(OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),
+        .exits = "0 shown, 5 no node reachable or none in a ring, 6 timed out",
+        .see_also = "quoit get, quoit ping",
+        .min_args = 1,
+        .max_args = 1,
+        .run = cmd_where,
+    },
+    {
+        .name = "ping",
+        .usage = "",
+        .summary = "Ask each endpoint whether it is up and serving.",
+        .about = "One line per endpoint: address, node, software, state, time of a round trip.",
+        .examples = "  quoit ping\n"
+                    "  quoit ping -e n1:7400,n2:7400,n3:7400\n",
+        .outputs = "table|json|jsonl",
+        .options = OPTIONS(OPT_END),
+        .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_END),
+        .exits = "0 all serve, 10 some do, 5 none does",
+        .see_also = "quoit where",
+        .min_args = 0,
+        .max_args = 0,
+        .run = cmd_ping,
+    },
+    {
+        .name = "bench",
+        .usage = "",
+        .summary = "Put load on the cluster and measure it.",
+        .about = "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
+                 "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
+                 "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
+                 "the distribution latest, the others zipf.\n"
+                 "Without --rate, a client sends its next request when a reply arrives. With\n"
+                 "--rate, requests start on a schedule and latency counts from the scheduled\n"
+                 "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
+                 "with --rate, that time extends to the last success, but never to a failure.",
+        .examples = "  quoit bench\n"
+                    "  quoit bench --mix b --clients 16 --duration 30s\n"
+                    "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
+        .outputs = "table|json|jsonl",
+        .options =
+            OPTIONS(OPT_MIX, OPT_READS, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS, OPT_DEPTH,
+                    OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS, OPT_SEED,
+                    OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked",
+        .see_also = "quoit ping",
+        .min_args = 0,
+        .max_args = 0,
+        .run = cmd_bench,
+    },
+};
+
+const struct verb_table verbs_data = {verbs, sizeof(verbs) / sizeof(verbs[0])};
