@@ -318,14 +318,15 @@ void cli_id_hex(const uint8_t id[16], char ret[33])
         snprintf(ret + 2 * i, 3, "%02x", id[i]);
 }
 
-int cli_write(const struct cli *cli, struct slice bytes)
+static int write_shown(const struct cli *cli, struct slice bytes,
+                       int (*show)(struct slice bytes, struct buf *out))
 {
     struct buf shown;
     size_t n;
 
     buf_init(&shown);
     if (cli->out_tty) {
-        if (text_show_lines(bytes, &shown) < 0) {
+        if (show(bytes, &shown) < 0) {
             buf_deinit(&shown);
             return -QUOIT_ERR_NO_MEMORY;
         }
@@ -334,6 +335,16 @@ int cli_write(const struct cli *cli, struct slice bytes)
     n = bytes.len ? fwrite(bytes.data, 1, bytes.len, stdout) : 0;
     buf_deinit(&shown);
     return n == bytes.len ? 0 : -QUOIT_ERR_IO;
+}
+
+int cli_write(const struct cli *cli, struct slice bytes)
+{
+    return write_shown(cli, bytes, text_show_lines);
+}
+
+int cli_write_json(const struct cli *cli, struct slice json)
+{
+    return write_shown(cli, json, text_show_json);
 }
 
 int cli_finish(int code)
@@ -431,7 +442,7 @@ int cli_json_print(const struct cli *cli, json_t *object)
     flags |= cli->output == OUTPUT_JSONL ? JSON_COMPACT : JSON_INDENT(2);
     text = object ? json_dumps(object, flags) : NULL;
     if (text)
-        r = cli_write(cli, slice_str(text));
+        r = cli_write_json(cli, slice_str(text));
     putchar('\n');
     free(text);
     json_decref(object);

@@ -162,6 +162,8 @@ void cli_id_hex(const uint8_t id[16], char ret[33]);
 /* Writes stored data to stdout: unchanged to a pipe or file; to a terminal with control characters
  * escaped, so that the terminal does not act on them. 0, -QUOIT_ERR_IO, -QUOIT_ERR_NO_MEMORY. */
 int cli_write(const struct cli *cli, struct slice bytes);
+/* Like cli_write, for text that is JSON: a terminal gets JSON's own escapes. */
+int cli_write_json(const struct cli *cli, struct slice json);
 /* Closes stdout and returns `code`. If writing to stdout failed, reports that (except for a closed
  * pipe) and turns CLI_OK into CLI_ERROR. */
 int cli_finish(int code);

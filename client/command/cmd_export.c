@@ -71,13 +71,18 @@ static void ask(struct reader *rd)
         ex->code = exit_of_code(r);
 }
 
+static bool is_json(const struct export *ex)
+{
+    return ex->cli->opt.of[OPT_JSONL] || cli_is_json(ex->cli);
+}
+
 static void write_out(struct export *ex, struct buf *b)
 {
     if (b->len > 0 && !ex->has_begun && line_misleads(buf_slice(b)))
         putchar('\n');
     ex->has_begun = ex->has_begun || b->len > 0;
     /* After a failed write, print nothing more: the next line would join the cut-off one. */
-    if (!ex->broken && cli_write(ex->cli, buf_slice(b)) < 0)
+    if (!ex->broken && (is_json(ex) ? cli_write_json : cli_write)(ex->cli, buf_slice(b)) < 0)
         ex->broken = true;
     b->len = 0;
 }
@@ -90,8 +95,7 @@ static int add_record(struct export *ex, struct buf *out, const struct quoit_rec
                                  .value = slice_of(from->value, from->value_len),
                                  .expires_ms = expires_ms};
 
-    if (ex->cli->opt.of[OPT_JSONL] || ex->cli->output == OUTPUT_JSONL ||
-        ex->cli->output == OUTPUT_JSON)
+    if (is_json(ex))
         return line_write_json(&record, out);
     if (record.sort_key.len > 0) {
         ex->unprintable++;

@@ -314,7 +314,7 @@ static size_t plain_lines(struct slice s)
     return at;
 }
 
-int text_show_lines(struct slice bytes, struct buf *out)
+static int show_lines(struct slice bytes, bool is_json, struct buf *out)
 {
     char code[8];
     size_t n;
@@ -324,13 +324,25 @@ int text_show_lines(struct slice bytes, struct buf *out)
         n = plain_lines(bytes);
         r = buf_append(out, bytes.data, n);
         if (r == 0 && n < bytes.len) {
-            snprintf(code, sizeof(code), "\\x%02x", bytes.data[n++]);
-            r = buf_append(out, code, 4);
+            /* The second byte of a C1 control is its code point. */
+            n += is_json && bytes.data[n] == 0xc2 && n + 1 < bytes.len;
+            snprintf(code, sizeof(code), "\\%s%02x", is_json ? "u00" : "x", bytes.data[n++]);
+            r = buf_append_slice(out, slice_str(code));
         }
         bytes.data += n;
         bytes.len -= n;
     }
     return r;
+}
+
+int text_show_lines(struct slice bytes, struct buf *out)
+{
+    return show_lines(bytes, false, out);
+}
+
+int text_show_json(struct slice json, struct buf *out)
+{
+    return show_lines(json, true, out);
 }
 
 void text_show(struct slice bytes, char *ret, size_t size)

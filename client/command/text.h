@@ -37,6 +37,8 @@ void text_show(struct slice bytes, char *ret, size_t size);
 /* Like text_show, but never cuts, and keeps newlines, TABs and the CR of a line end. 0 or
  * -ERR_NO_MEMORY. */
 int text_show_lines(struct slice bytes, struct buf *out);
+/* Like text_show_lines, for JSON, which stays JSON: DEL and the C1 controls are written \u00HH. */
+int text_show_json(struct slice json, struct buf *out);
 
 /* "12.4 MiB", "8 MiB", "612 bytes" */
 void text_show_bytes(uint64_t n, char *ret, size_t size);

@@ -170,7 +170,7 @@ static void show_record(const struct import *im, const struct line_record *r)
 
     if (cli_is_json(im->cli)) {
         if (line_write_json(r, &line) == 0)
-            cli_write(im->cli, buf_slice(&line)); /* cli_finish reports errors of stdout */
+            cli_write_json(im->cli, buf_slice(&line)); /* cli_finish reports errors of stdout */
         buf_deinit(&line);
         return;
     }

@@ -282,6 +282,19 @@ static void check_hex(const char *text, int expected, const char *bytes, size_t 
     buf_deinit(&b);
 }
 
+static void test_json_on_a_terminal_stays_json(void **state)
+{
+    static const char shown[] = "{\n \"k\": \"\\u009b[2J\\u007f\\u0080\xc2\xa0\\u001b\"}";
+    struct buf b = {0};
+
+    (void)state;
+    assert_int_equal(
+        text_show_json(slice_str("{\n \"k\": \"\xc2\x9b[2J\x7f\xc2\x80\xc2\xa0\\u001b\"}"), &b), 0);
+    assert_int_equal(b.len, strlen(shown));
+    assert_memory_equal(b.data, shown, b.len);
+    buf_deinit(&b);
+}
+
 static void test_hex(void **state)
 {
     (void)state;
@@ -580,6 +593,7 @@ int main(void)
         cmocka_unit_test(test_times_have_two_units),
         cmocka_unit_test(test_nothing_a_terminal_obeys_is_shown),
         cmocka_unit_test(test_a_terminal_gets_the_lines_of_a_value_and_obeys_nothing),
+        cmocka_unit_test(test_json_on_a_terminal_stays_json),
         cmocka_unit_test(test_hex),
         cmocka_unit_test(test_base64_knows_the_vectors_of_rfc_4648_and_refuses_the_rest),
         cmocka_unit_test(test_utf8_is_what_json_may_carry),
