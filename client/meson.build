@@ -70,7 +70,9 @@ quoit_exe = executable('quoit', [
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
     'command/help.c', 'command/verbs.c', 'command/verbs_admin.c', 'command/verbs_data.c',
-    'import/cmd_import.c', 'many/cmd_many.c'],
+    'import/cmd_import.c', 'many/cmd_many.c',
+    'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',
+    'range/meter.c', 'range/rows.c', 'range/selection.c'],
   dependencies: [many_dep, import_dep, client_dep, threads_dep], include_directories: root_inc,
   install: true)
 

@@ -72,6 +72,23 @@ static int set_life(struct cli *cli, const char *text)
     return why ? report_usage(cli, "--ttl %s: %s", text, why) : CLI_OK;
 }
 
+static int set_sort(struct cli *cli, const char *text)
+{
+    struct buf sort = {0};
+    int code = cli_key(cli, text, &sort);
+
+    if (code == CLI_OK && sort.len > sizeof(cli->sort)) {
+        report("%s: the sort key is %zu bytes; the limit is %u bytes, together with the key.",
+               cli->verb->name, sort.len, QUOIT_KEY_BYTES_MAX);
+        code = CLI_ERROR;
+    } else if (code == CLI_OK && sort.len > 0) {
+        memcpy(cli->sort, sort.data, sort.len);
+        cli->sort_len = sort.len;
+    }
+    buf_deinit(&sort);
+    return code;
+}
+
 int cli_setup(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
@@ -94,6 +111,8 @@ int cli_setup(struct cli *cli)
         r = set_level(cli, of[OPT_CONSISTENCY]);
     if (r == CLI_OK && of[OPT_TTL])
         r = set_life(cli, of[OPT_TTL]);
+    if (r == CLI_OK && of[OPT_SORT])
+        r = set_sort(cli, of[OPT_SORT]);
     if (r != CLI_OK || !of[OPT_TIMEOUT])
         return r;
     if (text_duration_us(of[OPT_TIMEOUT], &us) < 0 || us < 1000 ||
@@ -196,9 +215,22 @@ int cli_key(const struct cli *cli, const char *arg, struct buf *out)
     return CLI_OK;
 }
 
+void cli_show_key(const struct cli *cli, struct slice key, char ret[CLI_SHOWN_KEY_BYTES])
+{
+    char shown[200], sort[100];
+
+    text_show(key, shown, sizeof(shown));
+    text_show(slice_of(cli->sort, cli->sort_len), sort, sizeof(sort));
+    snprintf(ret, CLI_SHOWN_KEY_BYTES, "%s%s%s", shown, *shown && *sort ? " --sort " : "",
+             *shown ? sort : "");
+}
+
 struct quoit_options cli_key_options(const struct cli *cli)
 {
-    struct quoit_options o = {.flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
+    struct quoit_options o = {.flags = QUOIT_FAIL_FAST,
+                              .bucket = cli->bucket,
+                              .sort_key = cli->sort_len ? cli->sort : NULL,
+                              .sort_key_len = cli->sort_len};
 
     if (cli->opt.of[OPT_REPEAT])
         o.flags |= QUOIT_REPEAT;
@@ -387,6 +419,13 @@ void cli_json_bytes(json_t *object, const char *name, struct slice bytes)
         json_object_set_new(object, name_b64, json_stringn((char *)b64.data, b64.len));
     }
     buf_deinit(&b64);
+}
+
+void cli_json_key(const struct cli *cli, json_t *object, struct slice key)
+{
+    cli_json_bytes(object, "key", key);
+    if (cli->sort_len > 0)
+        cli_json_bytes(object, "sort_key", slice_of(cli->sort, cli->sort_len));
 }
 
 void cli_json_int(json_t *object, const char *name, uint64_t value)

@@ -37,6 +37,7 @@ enum cli_output {
 };
 
 #define CLI_CHANGE_ARGS_MAX 259 /* arguments of an admin verb; a plan names 256 nodes at most */
+#define CLI_SHOWN_KEY_BYTES 320
 
 struct verb;
 
@@ -46,6 +47,8 @@ struct cli {
     struct quoit_config config;
     struct quoit_life life; /* of --ttl; without it no field but the size is set */
     uint32_t bucket;        /* id of --bucket, set by cli_connect_bucket; 0: the default */
+    uint8_t sort[QUOIT_KEY_BYTES_MAX]; /* of --sort */
+    size_t sort_len;
     enum cli_output output;
     bool verbose, quiet;
     bool out_tty, err_tty;
@@ -54,6 +57,12 @@ struct cli {
 static inline bool cli_is_json(const struct cli *cli)
 {
     return cli->output == OUTPUT_JSON || cli->output == OUTPUT_JSONL;
+}
+
+/* True if the only argument is a `-` that does not stand behind `--`. */
+static inline bool cli_is_dash_alone(const struct cli *cli)
+{
+    return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
 }
 
 /* True for a failure that the next key would meet as well, so that a long list should end. */
@@ -100,6 +109,12 @@ int cmd_del(struct cli *cli);
 int cmd_ttl(struct cli *cli);
 /* Get, put or del of the keys that are arguments, or of the lines of standard input. */
 int cmd_many(struct cli *cli, bool from_input);
+int cmd_scan(struct cli *cli);
+int cmd_ls(struct cli *cli);
+int cmd_count(struct cli *cli);
+/* Counts the records of a key, or without one (NULL) those of all keys. `prefix` may be NULL. */
+int cmd_count_of(struct cli *cli, const char *key, const char *prefix);
+int cmd_del_range(struct cli *cli); /* del with --from, --to, --prefix or --all */
 int cmd_ping(struct cli *cli);
 int cmd_where(struct cli *cli);
 int cmd_import(struct cli *cli);
@@ -133,7 +148,7 @@ int exit_of_result(const char *what, int code);
 
 /* ---- cli.c ---- */
 
-/* Fills the fields of `cli` from its options. CLI_OK, or CLI_USAGE after a message. */
+/* Fills the fields of `cli` from its options. CLI_OK, or an exit code after a message. */
 int cli_setup(struct cli *cli);
 /* Makes the handle. CLI_OK, or an exit code after a message. */
 int cli_connect(struct cli *cli, struct quoit **ret);
@@ -147,7 +162,9 @@ int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max
 int cli_duration_us(const struct cli *cli, enum opt_id id, uint64_t *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
-/* The options of a get, put or del. */
+/* A key for a message, with the sort key of --sort as it is typed: "room:7 --sort 10:00". */
+void cli_show_key(const struct cli *cli, struct slice key, char ret[CLI_SHOWN_KEY_BYTES]);
+/* The options of a get, put or del. They point into `cli`. */
 struct quoit_options cli_key_options(const struct cli *cli);
 /* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit
  * code. */
@@ -170,6 +187,8 @@ int cli_finish(int code);
 
 /* Sets name, or name_b64 when the bytes are not UTF-8. */
 void cli_json_bytes(json_t *object, const char *name, struct slice bytes);
+/* Sets key, and sort_key if --sort gives one. */
+void cli_json_key(const struct cli *cli, json_t *object, struct slice key);
 void cli_json_int(json_t *object, const char *name, uint64_t value);
 /* Sets the value, or null if `known` is false. */
 void cli_json_known(json_t *object, const char *name, bool known, uint64_t value);

@@ -1,4 +1,5 @@
-/* cmd_kv: get, put, del, ttl: one key each. Many keys are handed to ../many/. */
+/* cmd_kv: get, put, del, ttl: one key each. Many keys are handed to ../many/, ranges to
+ * ../range/. */
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -6,12 +7,6 @@
 #include "client/command/kv_view.h"
 #include "client/command/life.h"
 #include "client/command/text.h"
-
-/* True if the only argument is a `-` that does not stand behind `--`. */
-static bool is_dash_alone(const struct cli *cli)
-{
-    return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
-}
 
 /* Of the handle's last result. */
 static struct quoit_expiry expiry_of(const struct quoit *q)
@@ -26,11 +21,11 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
                      const struct quoit_expiry *e)
 {
     if (cli_is_json(cli))
-        return cli_json_print(cli, kv_view_get_json(key, r, e));
+        return cli_json_print(cli, kv_view_get_json(cli, key, r, e));
     if (r->code != 0)
         return CLI_OK;
     if (cli->output == OUTPUT_TABLE) {
-        kv_view_table(key, r, e);
+        kv_view_table(cli, key, r, e);
         return CLI_OK;
     }
     if (cli_write(cli, slice_of(r->value, r->value_len)) == -QUOIT_ERR_NO_MEMORY) {
@@ -50,7 +45,7 @@ static int print_ttl(struct cli *cli, struct slice key, const struct quoit_resul
     if (cli_is_json(cli)) {
         json_t *object = json_object();
 
-        cli_json_bytes(object, "key", key);
+        cli_json_key(cli, object, key);
         json_object_set_new(object, "found", json_boolean(r->code == 0));
         if (r->code == 0) {
             cli_json_moment(object, e->expires_ms);
@@ -70,7 +65,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
     struct quoit_expiry e;
-    char shown[200];
+    char shown[CLI_SHOWN_KEY_BYTES];
     int code;
 
     quoit_get(q, key.data, key.len, &options, &r);
@@ -81,7 +76,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
     if (r.code != QUOIT_NOT_FOUND)
         return code;
     if (!cli->quiet) {
-        text_show(key, shown, sizeof(shown));
+        cli_show_key(cli, key, shown);
         if (cli->opt.from_env[OPT_BUCKET])
             report("%s %s: not found in bucket %s (QUOIT_BUCKET)", cli->verb->name, shown,
                    cli->opt.of[OPT_BUCKET]);
@@ -107,12 +102,12 @@ static int print_written(struct cli *cli, const struct quoit *q, const char *wha
                          const struct quoit_result *r)
 {
     struct quoit_expiry e = expiry_of(q);
-    char shown[200], moment[64] = "";
+    char shown[CLI_SHOWN_KEY_BYTES], moment[64] = "";
 
     if (cli_is_json(cli))
-        return cli_json_print(cli, kv_view_write_json(key, r, &e));
+        return cli_json_print(cli, kv_view_write_json(cli, key, r, &e));
     if (cli->verbose || (cli->err_tty && !cli->quiet)) {
-        text_show(key, shown, sizeof(shown));
+        cli_show_key(cli, key, shown);
         if (e.expires_ms)
             text_show_moment(e.expires_ms, moment, sizeof(moment));
         report("%s %s: synced on %u %s (%s)%s%s", what, shown, r->replicas,
@@ -165,7 +160,7 @@ int cmd_put(struct cli *cli)
     struct quoit *q;
     int code;
 
-    if (is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
+    if (cli_is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
         return cmd_many(cli, true);
     buf_init(&key);
     buf_init(&value);
@@ -193,8 +188,19 @@ static bool input_may_be_list(void)
 
 int cmd_del(struct cli *cli)
 {
+    const char *const *of = cli->opt.of;
+
+    if (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX] || of[OPT_ALL])
+        return cmd_del_range(cli);
+    if (cli->opt.n_args < 2)
+        return report_usage(cli, "del needs KEY..., `-` for a list of keys, or --prefix");
+    if (of[OPT_DRY_RUN] || of[OPT_YES])
+        return report_usage(cli,
+                            "del takes --%s only with --from, --to, --prefix or --all; single "
+                            "records are deleted without a question",
+                            of[OPT_DRY_RUN] ? "dry-run" : "yes");
     /* In 0.1.0, `del -` deleted the key "-". It still does where no list can be meant. */
-    if (is_dash_alone(cli) && input_may_be_list())
+    if (cli_is_dash_alone(cli) && input_may_be_list())
         return cmd_many(cli, true);
     return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, del);
 }

@@ -65,7 +65,8 @@ static void help_overview(void)
     int id;
 
     printf("Usage: quoit [OPTIONS] VERB [ARGUMENTS]     A distributed key-value store.\n\n"
-           "  quoit put user:42 Ada      store         quoit get user:42      read\n\n");
+           "  quoit put user:42 Ada      store         quoit get user:42      read\n"
+           "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
         printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
     printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes` or `environment`.");
@@ -76,7 +77,8 @@ static void help_overview(void)
     print_option(OPT_HELP, NULL);
     print_option(OPT_VERSION, NULL);
     printf("\nOptions may stand before or after the verb; `--` ends them.\n"
-           "Results go to stdout, everything else to stderr. See `quoit VERB --help`.\n");
+           "Results go to stdout, everything else to stderr. See `quoit VERB --help`.\n"
+           "`quoit` without a verb, on a terminal, is a shell for these verbs.\n");
 }
 
 static void help_group(const char *word)

@@ -5,12 +5,13 @@
 #include "client/command/cli.h"
 
 /* Of a get that was answered, found or not. */
-json_t *kv_view_get_json(struct slice key, const struct quoit_result *r,
+json_t *kv_view_get_json(const struct cli *cli, struct slice key, const struct quoit_result *r,
                          const struct quoit_expiry *e);
 /* Of a put or del that succeeded. */
-json_t *kv_view_write_json(struct slice key, const struct quoit_result *r,
+json_t *kv_view_write_json(const struct cli *cli, struct slice key, const struct quoit_result *r,
                            const struct quoit_expiry *e);
 /* Prints a value that was found, on stdout. */
-void kv_view_table(struct slice key, const struct quoit_result *r, const struct quoit_expiry *e);
+void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_result *r,
+                   const struct quoit_expiry *e);
 
 #endif

@@ -123,15 +123,25 @@ static int json_moment(uint64_t expires_ms, struct buf *out)
     return buf_append(out, text, (size_t)n);
 }
 
-int line_write_json(const struct line_record *record, struct buf *out)
+static int write_json(const struct line_record *record, bool has_value, struct buf *out)
 {
     int r = json_part("key", record->key, '{', out);
 
     if (r == 0 && record->sort_key.len > 0)
         r = json_part("sort_key", record->sort_key, ',', out);
-    if (r == 0)
+    if (r == 0 && has_value)
         r = json_part("value", record->value, ',', out);
     if (r == 0 && record->expires_ms)
         r = json_moment(record->expires_ms, out);
     return r < 0 ? r : buf_append(out, "}\n", 2);
+}
+
+int line_write_json(const struct line_record *record, struct buf *out)
+{
+    return write_json(record, true, out);
+}
+
+int line_write_json_keys(const struct line_record *record, struct buf *out)
+{
+    return write_json(record, false, out);
 }

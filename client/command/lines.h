@@ -23,6 +23,8 @@ struct line_record {
 /* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must have no sort key. */
 int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
+/* Like line_write_json, without the member for the value. */
+int line_write_json_keys(const struct line_record *record, struct buf *out);
 
 /* True if a file that begins with this line would look compressed, or as if it had a byte order
  * mark. The writer then puts an empty line first, which is not a record. */

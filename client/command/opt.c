@@ -18,11 +18,22 @@ static const struct opt options[] = {
     {OPT_QUIET, 'q', "quiet", NULL, "QUOIT_QUIET", "no progress, no notes; errors only"},
     {OPT_HELP, 'h', "help", NULL, NULL, "explain the verb"},
     {OPT_VERSION, 0, "version", NULL, NULL, "print the version"},
-    {OPT_HEX, 0, "hex", NULL, NULL, "KEY is hexadecimal"},
+    {OPT_HEX, 0, "hex", NULL, NULL, "keys, sort keys and bounds are hexadecimal"},
     {OPT_HEX_VALUE, 0, "hex-value", NULL, NULL, "VALUE is hexadecimal: no @ and no -"},
     {OPT_VALUE, 0, "value", "TEXT", NULL, "put: literal value; import: its column"},
     {OPT_TTL, 0, "ttl", "TIME", NULL, "time to live: 90s, 10m, 12h, 30d or never"},
     {OPT_REPEAT, 0, "repeat", NULL, NULL, "retry a lost write; it may be done twice"},
+    {OPT_SORT, 0, "sort", "SORT", NULL, "the record of KEY that has this sort key"},
+    {OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT"},
+    {OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT"},
+    {OPT_ALL, 0, "all", NULL, NULL, "all records of KEY, whatever the sort key"},
+    {OPT_REVERSE, 0, "reverse", NULL, NULL, "highest sort key first"},
+    {OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records"},
+    {OPT_KEYS_ONLY, 0, "keys-only", NULL, NULL, "print no values"},
+    {OPT_VALUES, 0, "values", NULL, NULL, "print the values too"},
+    {OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records"},
+    {OPT_PAGE, 0, "page", "TOKEN", NULL, "go on where an earlier command ended"},
+    {OPT_DEADLINE, 0, "deadline", "TIME", NULL, "end after TIME, and say what is missing"},
     {OPT_JSONL, 0, "jsonl", NULL, NULL, "JSON lines instead of key<TAB>value"},
     {OPT_IN_FLIGHT, 0, "in-flight", "N", NULL, "requests in flight at once [512]"},
     {OPT_MAX_ERRORS, 0, "max-errors", "N", NULL, "bad lines to name on stderr [20]"},
@@ -46,7 +57,7 @@ static const struct opt options[] = {
     {OPT_WARMUP, 0, "warmup", "1s", NULL, "how long to run before measuring [1s]"},
     {OPT_THREADS, 0, "threads", "N", NULL, "threads to spread the clients over [1]"},
     {OPT_SEED, 0, "seed", "N", NULL, "seed of the random choices [1]"},
-    {OPT_PREFIX, 0, "prefix", "TEXT", NULL, "prefix of the keys [bench:]"},
+    {OPT_PREFIX, 0, "prefix", "TEXT", NULL, "start of keys or sort keys; bench [bench:]"},
     {OPT_NO_LOAD, 0, "no-load", NULL, NULL, "reuse the keys of an earlier run"},
     {OPT_ASSERT, 0, "assert", "'p99_us<5000,...'", NULL, "exit 11 unless all assertions hold"},
     {OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless it is HEALTHY, for monitors"},
@@ -243,6 +254,49 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
     return r;
 }
 
+/* What to type instead of an option that a verb does not take, or NULL. */
+static const char *instead_of(const char *verb, enum opt_id id)
+{
+    static const struct {
+        const char *verb;
+        enum opt_id id;
+        const char *text;
+    } hints[] = {
+        {"ls", OPT_REVERSE,
+         "keys come in no order; `quoit scan KEY --reverse` reads the records of one key "
+         "backwards, and `quoit ls | sort -r` sorts"},
+        {"ls", OPT_PREFIX, "the prefix is its argument: `quoit ls PREFIX`"},
+        {"ls", OPT_COUNT_ONLY, "`quoit count PREFIX` counts"},
+        {"ls", OPT_KEYS_ONLY, "it prints no values unless --values is given"},
+        {"count", OPT_PREFIX, "the prefix is its argument: `quoit count PREFIX`"},
+        {"scan", OPT_VALUES, "it prints the values unless --keys-only is given"},
+        {"scan", OPT_SORT, "records always come in order; `quoit get KEY --sort SORT` reads one"},
+        {"get", OPT_FROM, "`quoit scan KEY --from SORT` reads a range of records"},
+        {"get", OPT_ALL, "`quoit scan KEY` prints all records of a key"},
+        {"get", OPT_PREFIX, "`quoit ls PREFIX --values` prints the keys that have a prefix"},
+        {"where", OPT_SORT, "all records of a key lie on the same nodes: `quoit where KEY`"},
+        {"import", OPT_SORT, "JSON records with the members key, sort_key and value have one"},
+    };
+
+    for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {
+        if (hints[i].id == id && !strcmp(hints[i].verb, verb))
+            return hints[i].text;
+    }
+    return NULL;
+}
+
+static int not_taken(const char *verb, const struct opt *o, char *message, size_t size)
+{
+    const char *instead = instead_of(verb, o->id);
+
+    if (instead)
+        snprintf(message, size, "%s does not take --%s: %s", verb, o->name, instead);
+    else
+        snprintf(message, size, "%s does not take --%s; see `quoit %s --help`", verb, o->name,
+                 verb);
+    return -1;
+}
+
 int opt_check(const struct opt_values *v, const char *verb, const enum opt_id *allowed,
               char *message, size_t size)
 {
@@ -255,11 +309,8 @@ int opt_check(const struct opt_values *v, const char *verb, const enum opt_id *a
             continue;
         for (a = allowed; *a != OPT_END && *a != options[i].id; a++)
             ;
-        if (*a == OPT_END) {
-            snprintf(message, size, "%s does not take --%s; see `quoit %s --help`", verb,
-                     options[i].name, verb);
-            return -1;
-        }
+        if (*a == OPT_END)
+            return not_taken(verb, &options[i], message, size);
     }
     return 0;
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "client/command/cli.h"
 #include "client/command/text.h"
@@ -14,7 +15,7 @@
 #define PROGRESS_NS 100000000ull
 #define PROGRESS_CELLS 20
 
-static atomic_bool got_signal;
+static atomic_bool got_signal, ends_at_once;
 
 uint64_t clock_ns(void)
 {
@@ -92,6 +93,8 @@ void progress_clear(struct progress *p)
 static void on_signal(int number)
 {
     (void)number;
+    if (ends_at_once)
+        _exit(CLI_INTERRUPTED);
     got_signal = true;
     signal(SIGINT, SIG_DFL);
     signal(SIGTERM, SIG_DFL);
@@ -111,6 +114,15 @@ void interrupt_catch(void)
 bool interrupted(void)
 {
     return got_signal;
+}
+
+bool interrupt_ends_process(bool at_once)
+{
+    ends_at_once = at_once;
+    if (!got_signal)
+        return true;
+    ends_at_once = false;
+    return false;
 }
 
 /* Signals are unblocked only inside ppoll. One that came between the check of the flag and a plain

@@ -27,6 +27,9 @@ uint64_t clock_ns(void); /* monotonic */
 /* From now on the first SIGINT or SIGTERM only sets the flag; the second ends the process. */
 void interrupt_catch(void);
 bool interrupted(void);
+/* While `at_once` is set, the first signal ends the process too, with exit code 130: for a call
+ * that blocks and cannot be stopped. Returns false, and sets nothing, after a signal. */
+bool interrupt_ends_process(bool at_once);
 /* Waits until fd is readable. False if a signal came first, even before this call. */
 bool interrupt_wait_input(int fd);
 

@@ -124,14 +124,15 @@ int exit_of_result(const char *what, int code)
     return code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(code);
 }
 
-static void report_limit(const char *head, const struct quoit_result *r)
+static void report_limit(const struct cli *cli, const char *head, const struct quoit_result *r)
 {
     bool key = r->code == -QUOIT_ERR_KEY_TOO_LARGE;
+    const char *keys = cli->sort_len ? "key with its sort key" : "key";
     char limit[32], actual[32];
 
     text_show_bytes(r->limit, limit, sizeof(limit));
     text_show_bytes(r->actual, actual, sizeof(actual));
-    report("%s: %s is %s, the limit is %s.%s", head, key ? "key" : "value", actual, limit,
+    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : "value", actual, limit,
            key ? "" : " Split it.");
 }
 
@@ -155,7 +156,7 @@ void report_no_bucket(const char *what, const char *name, bool from_env)
 static void report_unknown(const struct cli *cli, const char *head, const char *key,
                            const struct quoit_result *r)
 {
-    char why[300], look[320] = "";
+    char why[300], look[CLI_SHOWN_KEY_BYTES + 120] = "";
     const char *bucket = cli->opt.of[OPT_BUCKET];
 
     if (strcmp(r->text, "no answer in time") == 0)
@@ -173,9 +174,9 @@ static void report_unknown(const struct cli *cli, const char *head, const char *
 int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
-    char head[256], shown[200], text[300];
+    char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[300];
 
-    text_show(key, shown, sizeof(shown));
+    cli_show_key(cli, key, shown);
     text_show(slice_str(r->text), text, sizeof(text));
     snprintf(head, sizeof(head), "%s%s%s", what, key.len ? " " : "", shown);
     switch (-r->code) {
@@ -199,7 +200,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         break;
     case QUOIT_ERR_KEY_TOO_LARGE:
     case QUOIT_ERR_VALUE_TOO_LARGE:
-        report_limit(head, r);
+        report_limit(cli, head, r);
         break;
     case QUOIT_ERR_NO_SPACE:
         report("%s: %s%s%s. `quoit admin status` says what helps.", head, r->node,

@@ -23,8 +23,11 @@ const struct verb *verb_find(const char *name)
 
 const char *verb_hint(const char *word)
 {
-    static const char listing[] = "`quoit export | cut -f1` lists the keys. It reads every record "
-                                  "of the cluster, and does not sort them.";
+    static const char listing[] = "`quoit ls [PREFIX]` lists the keys. It reads all keys of the "
+                                  "cluster, and does not sort them.";
+    static const char watch[] = "it does not exist yet; a feed of changes is coming. Until then, "
+                                "poll with `quoit scan KEY --from SORT`, from the last sort key "
+                                "that you have seen.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
     static const char expire[] =
@@ -33,10 +36,11 @@ const char *verb_hint(const char *word)
     static const struct {
         const char *word, *hint;
     } hints[] = {
-        {"ls", listing},
         {"list", listing},
         {"keys", listing},
-        {"scan", listing},
+        {"watch", watch},
+        {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order."},
+        {"dbsize", "`quoit count` counts the records of a bucket."},
         {"status", "`quoit admin status` tells how the cluster is."},
         {"rm", "`quoit del KEY...` deletes keys."},
         {"mget", "`quoit get` takes several keys."},

@@ -12,20 +12,22 @@ static const struct verb verbs[] = {
                  "shown in hexadecimal and a newline is added.\n"
                  "With several keys, each that is found gives one line, in the order of the keys:\n"
                  "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
-                 "just one key uses -o jsonl, which prints one line for each key in any case.",
+                 "just one key uses -o jsonl, which prints one line for each key in any case.\n"
+                 "Without --sort, get reads only the record that has no sort key.",
         .examples = "  quoit get user:42\n"
                     "  quoit get photo:7 > photo.jpg\n"
                     "  quoit get user:42 user:43 user:44\n"
+                    "  quoit get room:7 --sort 10:00       one of the records of a key\n"
                     "  quoit get --hex 00ff10              a key that is not text\n"
                     "  quoit get -o json user:42           value, version, replicas that answered\n"
                     "  quoit get -- --odd                  a key that starts with a dash\n",
         .outputs = "raw|json|jsonl|table",
-        .options = OPTIONS(OPT_HEX, OPT_END),
+        .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_END),
         .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
                  "      10 some keys were answered and some failed",
-        .see_also = "quoit put, quoit where, `quoit help exit-codes`",
+        .see_also = "quoit put, quoit scan, quoit where, `quoit help exit-codes`",
         .min_args = 1,
         .max_args = INT_MAX,
         .run = cmd_get,
@@ -38,6 +40,8 @@ static const struct verb verbs[] = {
         .about =
             "Success means that the replicas required by --consistency have synced the value\n"
             "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
+            "With --sort a key has many records, which `quoit scan` reads in order. The\n"
+            "sort key counts towards the 400 bytes.\n"
             "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
             "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
             "same key, the last wins. `quoit set` is another name for put.\n"
@@ -45,6 +49,7 @@ static const struct verb verbs[] = {
             "to live of its bucket, whatever time the value before it had.",
         .examples = "  quoit put user:42 Ada\n"
                     "  quoit put --ttl 10m session:9 Ada   gone in ten minutes\n"
+                    "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
                     "  quoit put -b orders 1001 paid       in the bucket orders\n"
                     "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
                     "  date | quoit put now -              standard input, newline included\n"
@@ -53,13 +58,14 @@ static const struct verb verbs[] = {
                     "  quoit put - < pairs.tsv             many keys, one per line\n"
                     "  quoit put -c all user:42 Ada        only if every replica has it\n",
         .outputs = "raw|json|jsonl",
-        .options = OPTIONS(OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
+        .options =
+            OPTIONS(OPT_SORT, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_END),
         .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
                  "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
                  "      9 --ttl needs `quoit admin upgrade 2` (not stored)",
-        .see_also = "quoit get, quoit ttl, quoit import, `quoit help exit-codes`",
+        .see_also = "quoit get, quoit scan, quoit ttl, quoit import",
         .min_args = 1,
         .max_args = 2,
         .run = cmd_put,
@@ -67,26 +73,120 @@ static const struct verb verbs[] = {
     {
         .name = "del",
         .alias = "delete",
-        .usage = "KEY...|-",
-        .summary = "Delete each KEY.",
+        .usage = "KEY...|-|--prefix P",
+        .summary = "Delete each KEY, or a range of records.",
         .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
                  "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
-                 "as `quoit export` writes them. `quoit delete` is another name for del.",
-        .examples = "  quoit del user:42\n"
-                    "  quoit del user:43 user:44\n"
-                    "  quoit export | cut -f1 | grep -a ^tmp: | quoit del -\n"
-                    "  quoit del -- -                      the key that is a dash\n"
-                    "  quoit del --hex 00ff10              a key that is not text\n",
+                 "as `quoit export` writes them. `quoit delete` is another name for del.\n"
+                 "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
+                 "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
+                 "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
+                 "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
+                 "records, and asks. A range is no transaction: its records go one by one, and\n"
+                 "those written after the start stay. If a node was away, run the command again.",
+        .examples =
+            "  quoit del user:42\n"
+            "  quoit del user:43 user:44\n"
+            "  quoit del room:7 --sort 10:00       one of the records of a key\n"
+            "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
+            "  quoit del room:7 --all              all records of the key\n"
+            "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
+            "  quoit ls user: | grep -a :old$ | quoit del -\n"
+            "  quoit del -- -                      the key that is a dash\n"
+            "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
-        .options = OPTIONS(OPT_HEX, OPT_REPEAT, OPT_END),
+        .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_ALL, OPT_YES, OPT_DRY_RUN,
+                           OPT_HEX, OPT_REPEAT, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
-                          OPT_DIRECT, OPT_END),
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
         .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
-                 "      8 no quorum (not deleted), 10 some deleted",
-        .see_also = "quoit put, `quoit help exit-codes`",
-        .min_args = 1,
+                 "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"
+                 "      was away during the delete of a range",
+        .see_also = "quoit put, quoit scan, quoit ls, `quoit help exit-codes`",
+        .min_args = 0,
         .max_args = INT_MAX,
         .run = cmd_del,
+    },
+    {
+        .name = "scan",
+        .usage = "KEY",
+        .summary = "Print the records of KEY, in the order of their sort keys.",
+        .about = "One line per record: sort key, TAB, value, escaped as `quoit export` does it.\n"
+                 "Sort keys compare byte by byte. --from is the lower bound and is included, --to\n"
+                 "is the upper bound and is not, also with --reverse. All records of a key lie in\n"
+                 "one partition, so a scan is cheap however large the cluster is.\n"
+                 "A scan is no snapshot: records that are written meanwhile may be in it or not.\n"
+                 "When --limit or a failure ends it early, stderr tells a token for --page, which\n"
+                 "does not expire. With -o json the token is in a last line of its own instead;\n"
+                 "-o jsonl prints only records. --timeout applies to each request, --deadline to\n"
+                 "the whole command.",
+        .examples = "  quoit scan room:7\n"
+                    "  quoit scan room:7 --reverse --limit 10            the last ten\n"
+                    "  quoit scan room:7 --from 2026-01 --to 2026-06     January to May\n"
+                    "  quoit scan room:7 --prefix 2026-12-22 --count     how many on that day\n"
+                    "  quoit scan room:7 --limit 100 -o json             records, then the token\n",
+        .outputs = "raw|json|jsonl|table",
+        .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PREFIX, OPT_REVERSE, OPT_LIMIT, OPT_KEYS_ONLY,
+                           OPT_COUNT_ONLY, OPT_PAGE, OPT_DEADLINE, OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 done, also without a record; 10 incomplete; if nothing could be read:\n"
+                 "      5 no node reachable, 6 timed out, 8 no quorum",
+        .see_also = "quoit put, quoit ls, quoit del",
+        .min_args = 0,
+        .max_args = 1,
+        .run = cmd_scan,
+    },
+    {
+        .name = "ls",
+        .usage = "[PREFIX]",
+        .summary = "List the keys that begin with PREFIX; reads all keys.",
+        .about =
+            "It reads all keys of the cluster, whatever PREFIX is, and prints them in no\n"
+            "useful order. For what is asked often, use one key with sort keys, and `scan`.\n"
+            "PREFIX is taken as it is: there are no wildcards.\n"
+            "One line per record: the key, and TAB and the sort key if it has one, escaped as\n"
+            "`quoit export` does it. With --values: key, TAB, sort key, TAB, value; without\n"
+            "it no value leaves its node. --from and --to bound the sort keys, not the keys.\n"
+            "Partitions that cannot be read are named on stderr, and the others are listed.\n"
+            "Tokens for --page, --deadline and JSON are as in `quoit scan`.",
+        .examples = "  quoit ls user: --limit 20\n"
+                    "  quoit ls user: | sort\n"
+                    "  quoit ls room: | cut -f1 | sort -u  each key once\n"
+                    "  quoit ls user: --values -o jsonl    in the format that import reads\n",
+        .outputs = "raw|json|jsonl|table",
+        .options = OPTIONS(OPT_FROM, OPT_TO, OPT_LIMIT, OPT_VALUES, OPT_PAGE, OPT_DEADLINE, OPT_HEX,
+                           OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 done, also without a record; 10 incomplete; if nothing could be read:\n"
+                 "      5 no node reachable, 6 timed out, 8 no quorum",
+        .see_also = "quoit scan, quoit count, quoit del, quoit export",
+        .min_args = 0,
+        .max_args = 1,
+        .run = cmd_ls,
+    },
+    {
+        .name = "count",
+        .usage = "[PREFIX]",
+        .summary = "Count the records whose keys begin with PREFIX.",
+        .about = "Like `quoit ls`, it reads all keys of the cluster, but only numbers are sent to\n"
+                 "the command. Each sort key of a key counts as a record. If some partitions\n"
+                 "cannot be read, the number is that of the others, and --page counts the rest.\n"
+                 "`quoit scan KEY --count` counts the records of one key, and is cheap.",
+        .examples = "  quoit count orders:\n"
+                    "  quoit count -b sessions             all records of a bucket\n"
+                    "  quoit count room: --from 2026-12    by sort key, in all rooms\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PAGE, OPT_DEADLINE, OPT_HEX, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 done, also without a record; 10 incomplete; if nothing could be read:\n"
+                 "      5 no node reachable, 6 timed out, 8 no quorum",
+        .see_also = "quoit ls, quoit scan, quoit admin bucket",
+        .min_args = 0,
+        .max_args = 1,
+        .run = cmd_count,
     },
     {
         .name = "ttl",
@@ -97,7 +197,7 @@ static const struct verb verbs[] = {
         .examples = "  quoit ttl session:9\n"
                     "  quoit ttl session:9 -o json         milliseconds left, and the moment\n",
         .outputs = "raw|json|jsonl",
-        .options = OPTIONS(OPT_HEX, OPT_END),
+        .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_END),
         .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
@@ -129,6 +229,7 @@ static const struct verb verbs[] = {
             "import stops and names the line to go on from. Of several lines with the same\n"
             "key, the last wins. Run an interrupted import again; that overwrites what\n"
             "others have written to the same keys since, as may the retry of a lost request.\n"
+            "Only JSON records have sort keys, in the member sort_key; --key ignores it.\n"
             "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
             "deleted. Other records get --ttl, or else the time to live of the bucket.",
         .examples = "  quoit import people.csv --key email --dry-run\n"
@@ -155,8 +256,9 @@ static const struct verb verbs[] = {
         .about = "Reads partition by partition, each at --consistency. Records written during the\n"
                  "export may or may not be in it. Two exports of one cluster have the same\n"
                  "order. -o json prints the same as -o jsonl: one object per line.\n"
-                 "Only --jsonl keeps the moments at which records expire. One export has one\n"
-                 "bucket: the default one, unless --bucket names another.",
+                 "Only --jsonl keeps sort keys, and the moments at which records expire. Without\n"
+                 "it, records that have a sort key are left out, and the exit code is 10. One\n"
+                 "export has one bucket: the default one, unless --bucket names another.",
         .examples = "  quoit export > backup.tsv\n"
                     "  quoit export -b orders --jsonl > orders.jsonl\n"
                     "  quoit export --jsonl | jq .key\n",
@@ -174,7 +276,8 @@ static const struct verb verbs[] = {
         .name = "where",
         .usage = "KEY",
         .summary = "Show which nodes hold KEY, whether it exists or not.",
-        .about = "Computed from the ring of the first endpoint that answers.",
+        .about = "Computed from the ring of the first endpoint that answers. The same nodes hold\n"
+                 "all records of KEY, whatever their sort keys.",
         .examples = "  quoit where user:42\n"
                     "  quoit where user:42 -o json\n",
         .outputs = "table|json|jsonl",

@@ -165,7 +165,8 @@ static void on_heading(void *ctx, struct slice source)
 
 static void show_record(const struct import *im, const struct line_record *r)
 {
-    char key[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES], moment[64] = "";
+    char key[IMPORT_SHOWN_BYTES], sort[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES];
+    char moment[64] = "";
     struct buf line = {0};
 
     if (cli_is_json(im->cli)) {
@@ -175,10 +176,12 @@ static void show_record(const struct import *im, const struct line_record *r)
         return;
     }
     text_show(r->key, key, sizeof(key));
+    text_show(r->sort_key, sort, sizeof(sort));
     text_show(r->value, value, sizeof(value));
     if (r->expires_ms)
         text_show_moment(r->expires_ms, moment, sizeof(moment));
-    printf("%s = %s%s%s\n", key, value, *moment ? "   expires " : "", moment);
+    printf("%s%s%s = %s%s%s\n", key, *sort ? " --sort " : "", sort, value,
+           *moment ? "   expires " : "", moment);
 }
 
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)

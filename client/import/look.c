@@ -9,7 +9,8 @@
 #include "client/import/reader.h"
 #include "proto/err.h"
 
-#define LOOK_LINES 10u /* enough to detect a table's columns, and the line ends */
+#define LOOK_LINES 10u             /* enough to detect a table's columns, and the line ends */
+#define SORT_KEY_NAME "\"sort_key" /* or sort_key_b64 */
 #define MOMENT_NAME "\"expires_ms\""
 
 __attribute__((format(printf, 2, 3))) static void note(struct look *l, const char *format, ...)
@@ -205,6 +206,17 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
              "a header, name columns of it with --key and --value");
 }
 
+/* Members of an export that mean nothing with --key. */
+static void note_members(struct look *l, struct slice text)
+{
+    if (memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
+        note(l, "with --key the member expires_ms sets no moment of expiry; without --key, as in "
+                "an export, it does");
+    if (memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
+        note(l, "with --key the member sort_key is no sort key, so records of one key replace each "
+                "other; without --key, as in an export, it is");
+}
+
 /* Whether to refuse a file whose trial found only mistakes. Piped input, and a long file with one
  * record per line, get their mistakes reported line by line instead: good lines may follow. */
 static bool is_refused(const struct look *l, const struct format_wish *wish, const struct trial *t,
@@ -265,10 +277,8 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         note_export(l, &t, had_mark, by_at);
     else if (l->format.kind != FORMAT_JSON)
         note_columns(l, &t, wish->columns.no_header);
-    else if (l->format.names.key && text.len > 0 &&
-             memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
-        note(l, "with --key the member expires_ms sets no moment of expiry; without --key, as in "
-                "an export, it does");
+    else if (l->format.names.key && text.len > 0)
+        note_members(l, text);
     return 0;
 }
 

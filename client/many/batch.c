@@ -24,6 +24,8 @@ static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
 {
     struct quoit_options options = cli_key_options(b->outcomes->cli);
 
+    options.sort_key = NULL; /* the records have it */
+    options.sort_key_len = 0;
     if (b->outcomes->op == MANY_GET)
         return quoit_get_many(b->q, &b->records[from], n, &options, ret);
     if (b->outcomes->op == MANY_PUT)
@@ -79,11 +81,14 @@ static size_t send_some(struct batch *b, size_t from, size_t n)
 
 void batch_send(struct batch *b)
 {
+    struct quoit_options options = cli_key_options(b->outcomes->cli);
     const uint8_t *at = b->bytes.data;
     size_t from = 0, n_at_once = BATCH_RECORDS_MAX;
 
     for (size_t i = 0; i < b->n_records; i++) {
         b->records[i].key = at;
+        b->records[i].sort_key = options.sort_key;
+        b->records[i].sort_key_len = options.sort_key_len;
         b->records[i].value = at + b->records[i].key_len;
         at += b->records[i].key_len + b->records[i].value_len;
     }

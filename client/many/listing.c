@@ -20,7 +20,9 @@ static const char *read_key(struct listing *l, struct slice line, struct line_re
 
     /* Taking the part before the TAB might delete a key that was not meant. */
     if (memchr(line.data, '\t', line.len))
-        return "a TAB; `cut -f1` leaves the keys of an export, and a TAB in a key is written \\t";
+        return "a TAB; a line has a key alone, without sort key or value. `quoit del --prefix P` "
+               "deletes what `quoit ls P` lists, `cut -f1` leaves the keys of an export, and a TAB "
+               "in a key is written \\t";
     l->unescaped.len = 0;
     r = text_unescape(line, &l->unescaped);
     if (r < 0)

@@ -51,7 +51,7 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
     if (cli_is_json(o->cli)) {
         json_t *object = json_object();
 
-        cli_json_bytes(object, "key", key);
+        cli_json_key(o->cli, object, key);
         print_json(o, failure_json(object, r->code, r->text));
     }
     if (cli_fails_every_key(r->code)) {
@@ -65,13 +65,13 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
 static void not_found(struct outcomes *o, struct slice key, const struct quoit_result *r,
                       const struct quoit_expiry *e)
 {
-    char shown[200];
+    char shown[CLI_SHOWN_KEY_BYTES];
 
     o->n_not_found++;
     if (cli_is_json(o->cli)) {
-        print_json(o, kv_view_get_json(key, r, e));
+        print_json(o, kv_view_get_json(o->cli, key, r, e));
     } else if (!o->cli->quiet && o->n_not_found <= OUTCOMES_NAMED_MAX) {
-        text_show(key, shown, sizeof(shown));
+        cli_show_key(o->cli, key, shown);
         report("get %s: not found", shown);
     }
 }
@@ -92,12 +92,12 @@ static void done(struct outcomes *o, struct slice key, const struct quoit_result
                  const struct quoit_expiry *e)
 {
     if (cli_is_json(o->cli)) {
-        print_json(o,
-                   o->op == MANY_GET ? kv_view_get_json(key, r, e) : kv_view_write_json(key, r, e));
+        print_json(o, o->op == MANY_GET ? kv_view_get_json(o->cli, key, r, e)
+                                        : kv_view_write_json(o->cli, key, r, e));
     } else if (o->cli->output == OUTPUT_TABLE) {
         if (o->n_done > 0)
             putchar('\n');
-        kv_view_table(key, r, e);
+        kv_view_table(o->cli, key, r, e);
     } else if (o->op == MANY_GET) {
         print_line(o, key, r);
     }

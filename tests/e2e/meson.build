@@ -25,6 +25,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'many': [1, [quoitd, quoit_exe, proto_dir]],
+    'order': [1, [quoitd, quoit_exe, proto_dir]],
+    'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }

@@ -165,7 +165,7 @@ def other_stores_words_work_or_teach(c):
     quoit(c, "delete", "alias")
     quoit(c, "get", "alias", ok=NOT_FOUND)
     has(quoit(c, "help", "set").stdout, "quoit put")
-    for word, hint in ("ls", "quoit export"), ("keys", "quoit export"), ("status", "admin status"):
+    for word, hint in ("list", "quoit ls"), ("keys", "quoit ls"), ("status", "admin status"):
         has(quoit(c, word, ok=USAGE).said, hint)
 
 

@@ -74,6 +74,7 @@ ROOMS = {
     # The verb import: verbs_data.c knows it by name only.
     "client/import": ("client", "client/command"),
     "client/many": ("client", "client/command", "client/import"),
+    "client/range": ("client", "client/command"),
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit",),

@@ -1,0 +1,34 @@
+/* selection: the records that a command line names, as a query of the library.
+ *
+ * The library reads an empty key as "all keys", and an empty prefix or bound as "none". An unset
+ * shell variable gives just these, so an empty KEY is refused, and for del any empty part is.
+ */
+#ifndef QUOIT_CLIENT_SELECTION_H
+#define QUOIT_CLIENT_SELECTION_H
+
+#include "client/command/cli.h"
+
+/* All zero is empty. */
+struct selection {
+    struct quoit_query asked; /* points into the buffers below, and into the command line */
+    struct quoit_options options;
+    struct quoit *q;
+    struct buf key, prefix, from, to;
+    uint32_t partition; /* of the key, set by selection_connect; 0 without a key */
+    char what[256];     /* "scan room:7", for messages */
+};
+
+/* Frees the handle too. */
+void selection_deinit(struct selection *selection);
+
+/* Reads the options, with `key` and `prefix` as they were typed; either may be NULL. CLI_OK, or an
+ * exit code after a message. */
+int selection_read(struct selection *selection, const struct cli *cli, const char *key,
+                   const char *prefix);
+/* Makes the handle, and fails at once if no node answers. Later requests wait for a node that
+ * restarts. CLI_OK, or an exit code after a message. */
+int selection_connect(struct selection *selection, struct cli *cli);
+/* Call when no record was found: tells whoever has typed a wildcard that there are none. */
+void selection_hint_nothing(const struct selection *selection, const struct cli *cli);
+
+#endif
