@@ -11,8 +11,10 @@ EXPIRY_MUTANTS = [
     ("repair loses the moment", "proto",
      "    ret->expires_ms = state->expires_ms;\n    ret->hollow = state->hollow;\n", ""),
     ("a put without a time keeps that of an earlier one", "server/core",
-     "    op->ttl_ms = 0;\n    if (req->op == OP_PUT)\n",
+     "    op->ttl_ms = 0;\n    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
+     "    if (req->op == OP_PUT)\n",
      "    op->ttl_ms *= req->op == OP_PUT;\n"
+     "    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
      "    if (req->op == OP_PUT && (wire_life_is_set(&req->u.life) || !op->ttl_ms))\n"),
     ("the time to live of a bucket is ignored", "server/core",
      "return at < 0 ? 0 : ring->wire.definitions[at].ttl_ms;", "return 0;"),
