@@ -18,6 +18,9 @@ struct version {
 };
 
 #define VERSION_COUNTER_BITS 16
+/* The actor of the tombstones of a range delete: above all others, and the same on every node. Such
+ * a version is shared by many records, so it names a write only together with the whole key. */
+#define VERSION_ACTOR_STAMPED UINT64_MAX
 
 static inline int version_compare(struct version a, struct version b)
 {

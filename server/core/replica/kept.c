@@ -36,7 +36,8 @@ void kept_note(struct worker *w, const struct wire_replica *slot, uint64_t token
 {
     uint64_t print = print_of(slot, token, version);
 
-    w->kept->prints[print % KEPT_MAX] = print;
+    if (version.actor != VERSION_ACTOR_STAMPED)
+        w->kept->prints[print % KEPT_MAX] = print;
 }
 
 bool kept_has(const struct worker *w, const struct wire_replica *slot, uint64_t token,

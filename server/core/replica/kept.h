@@ -8,6 +8,9 @@
  * A write is noted when a slot stores it, and when the slot shows it to a get, since it may have
  * come another way. Writes stored while the slot was being filled are not noted: it may have lacked
  * a newer one then. Only the latest writes are remembered, and none over a restart.
+ *
+ * A delete with a stamp is never noted. It shares token and version with the deletes of other sort
+ * keys, and its coordinator must hear of every newer record, so as not to rise above one.
  */
 #ifndef QUOIT_CORE_KEPT_H
 #define QUOIT_CORE_KEPT_H

@@ -197,7 +197,7 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
 /* The version of a delete with a stamp: above all others of that time. */
 static struct version put_version_at(uint64_t hlc)
 {
-    return (struct version){.hlc = hlc, .actor = UINT64_MAX};
+    return (struct version){.hlc = hlc, .actor = VERSION_ACTOR_STAMPED};
 }
 
 /* No replica's clock guard sees a stamp, so it must pass ours. */
