@@ -262,16 +262,17 @@ static struct version put_above_floors(const struct op *op)
     return put_version_at(hlc);
 }
 
-/* True if a delete with a stamp would, above the floors, cover a record that it must spare. */
+/* True if a delete with a stamp would, above the floors, cover a record that it must spare. A slot
+ * that has that very version has it from an earlier attempt. */
 static bool put_would_overreach(const struct op *op)
 {
-    uint64_t hlc = op->stamp ? put_above_floors(op).hlc : 0;
+    struct version risen = op->stamp ? put_above_floors(op) : (struct version){0};
 
     for (uint32_t i = 0; op->stamp && i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
 
         if (s->phase == PHASE_DONE && s->outcome == OUTCOME_SUPERSEDED &&
-            s->answer.version.hlc <= hlc)
+            version_compare(s->answer.version, risen) < 0)
             return true;
     }
     return false;
