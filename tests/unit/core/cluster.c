@@ -57,6 +57,8 @@ static void reply(struct cluster *c, const struct wire_response *res)
     struct cluster_answer *a = &c->answer;
 
     assert_false(a->done);
+    if (c->on_reply)
+        c->on_reply(c, res);
     *a = (struct cluster_answer){.done = true, .error = res->error.code};
     if (res->type == RESULT_GET) {
         a->found = res->u.get.found;

@@ -351,7 +351,7 @@ void story_put(struct story *s, uint64_t id, enum wire_level level, const char *
 
 void story_del(struct story *s, uint64_t id, enum wire_level level)
 {
-    struct wire_request r = {0};
+    struct wire_request r = {.u.stamp = s->stamp};
 
     request(s, &r, OP_DELETE, id, level);
 }

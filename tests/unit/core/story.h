@@ -33,6 +33,7 @@ struct story {
     uint64_t now_ms, wall_ms;
     uint64_t waited_ms;                    /* of client requests, on this node */
     uint64_t until;                        /* of puts and deletes */
+    uint64_t stamp;                        /* of deletes */
     uint64_t seen;                         /* of client requests: their hlc */
     uint64_t ring_epoch;                   /* of client requests */
     uint32_t bucket;                       /* of client requests */

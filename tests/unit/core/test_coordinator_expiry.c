@@ -278,6 +278,32 @@ static void the_floor_is_asked_before_the_clock(void **state)
     }
 }
 
+/* Two slots have no room for the write-back, so all are read again. n2 answers before the purge
+ * round and n1 after it: the floor of n1 counts as holding the record, and says that it is gone. */
+static void the_floor_is_also_asked_when_a_get_goes_without_its_write_back(void **state)
+{
+    for (int witnesses = CLOCK_BY_NOBODY; witnesses <= CLOCK_BY_SOME; witnesses++) {
+        struct state v, deleted = story_state(5, NULL);
+
+        begin_at(LEVEL_BUCKETS, (enum clock_witnesses)witnesses);
+        v = timed(s->wall_ms + 100); /* by our clock, which is behind */
+        get(&v, &deleted);
+        story_up(s, 2);
+        story_answer_put(s, 1, ERR_NO_SPACE, OUTCOME_NONE, (struct version){0});
+        skip_lines();
+        story_answer_put(s, 2, ERR_NO_SPACE, OUTCOME_NONE, (struct version){0});
+        assert_non_null(strstr(s->lines, "trace NO_ROOM\n"));
+        skip_lines();
+        story_got(s, s->n_gets, 0, &v, 0);
+        story_answer_get(s, 2, 0, &deleted);
+        story_expect(s, "");
+        s->floor = (struct purge_floor){version_hlc_from_ms(v.expires_ms), v.expires_ms};
+        story_answer_get(s, 1, 0, NULL);
+        story_expect(s, "reply 7 absent\n");
+        story_end(s);
+    }
+}
+
 static void a_floor_forgets_nothing_that_was_written_after_it(void **state)
 {
     struct state v;
@@ -371,6 +397,7 @@ int main(void)
         cmocka_unit_test(the_clock_is_read_after_the_write_back),
         cmocka_unit_test(only_a_record_with_a_moment_needs_a_confirmed_clock),
         cmocka_unit_test(the_floor_is_asked_before_the_clock),
+        cmocka_unit_test(the_floor_is_also_asked_when_a_get_goes_without_its_write_back),
         cmocka_unit_test(a_floor_forgets_nothing_that_was_written_after_it),
         cmocka_unit_test(a_record_missing_below_a_floor_is_damage_only_while_it_lives),
         cmocka_unit_test(a_hollow_record_is_expired_whatever_the_clock_says),

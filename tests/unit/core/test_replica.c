@@ -641,6 +641,7 @@ static void test_scan_merges_pages_up_to_where_one_breaks_off(void **state)
     struct event e = {.type = EVENT_REQUEST};
     struct wire_peer m;
     const struct wire_response *res;
+    uint8_t cursor[STORE_CURSOR_BYTES_MAX];
 
     story_start(&s, &(struct story_options){0});
     story_down(&s, 2);
@@ -670,7 +671,9 @@ static void test_scan_merges_pages_up_to_where_one_breaks_off(void **state)
     memset(&m.u, 0, sizeof m.u);
     m.u.scan_reply.records = theirs;
     m.u.scan_reply.n_records = 3;
-    m.u.scan_reply.cursor = slice_str("anything"); /* breaks off after keys[3] */
+    m.u.scan_reply.cursor = slice_of(/* breaks off after keys[3] */
+                                     cursor, store_cursor_encode(ring_token(s.ring, &theirs[2].key),
+                                                                 &theirs[2].key, cursor));
     feed(&s, &m);
     story_expect(&s, "reply 7 ok\n");
     res = &s.effects.list[0].u.reply.response;

@@ -103,6 +103,33 @@ static void every_kind_of_message_is_copied_whole(void **state)
     letter_free(l4);
 }
 
+/* The second time, the key lies in a blob, which the letter shares. */
+static void a_letter_carries_the_bytes_of_a_range(void **state)
+{
+    for (int in_blob = 0; in_blob < 2; in_blob++) {
+        char bytes[] = "kpftc";
+        struct blob *owner = in_blob ? blob_copy(slice_str("k")) : NULL;
+        struct wire_peer msg = {.type = PEER_SCAN};
+
+        msg.u.scan.range = (struct range){.key = owner ? blob_slice(owner) : slice_of(bytes, 1),
+                                          .prefix = slice_of(bytes + 1, 1),
+                                          .from = slice_of(bytes + 2, 1),
+                                          .to = slice_of(bytes + 3, 1)};
+        msg.u.scan.cursor = slice_of(bytes + 4, 1);
+        struct letter *l = letter_peer(0, &msg, owner);
+        memset(bytes, 'x', 5);
+        blob_unref(owner);
+
+        const struct range *copy = &l->u.peer.msg.u.scan.range;
+        assert_true(equal(copy->key, "k"));
+        assert_true(equal(copy->prefix, "p"));
+        assert_true(equal(copy->from, "f"));
+        assert_true(equal(copy->to, "t"));
+        assert_true(equal(l->u.peer.msg.u.scan.cursor, "c"));
+        letter_free(l);
+    }
+}
+
 static void questions_of_comparison_are_copied_whole(void **state)
 {
     char a[] = "a", b[] = "b";
@@ -267,6 +294,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_letter_outlives_the_bytes_it_was_made_from),
         cmocka_unit_test(every_kind_of_message_is_copied_whole),
+        cmocka_unit_test(a_letter_carries_the_bytes_of_a_range),
         cmocka_unit_test(questions_of_comparison_are_copied_whole),
         cmocka_unit_test(a_value_in_a_blob_is_shared_not_copied),
         cmocka_unit_test(letters_arrive_in_order_and_only_the_first_wakes),

@@ -94,6 +94,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__range_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__member_status__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__scan_reply__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__request__descriptor), 0);
@@ -145,7 +146,7 @@ static void field_numbers_never_change(void **state)
                    {"hlc", 4}, {"until", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"put", 11},
                    {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15}, {"plan", 16},
                    {"job", 17}, {"upgrade", 18}, {"timed_put", 19}, {"bucket_scan", 20},
-                   {"bucket", 21});
+                   {"bucket", 21}, {"range", 22}, {"stamped_delete", 23});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
@@ -204,7 +205,7 @@ static void field_numbers_never_change(void **state)
                    {"ring_reply", 25}, {"register_prepare", 26}, {"register_prepare_reply", 27},
                    {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30},
                    {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
-                   {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37});
+                   {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
     ASSERT_NUMBERS(quoit__peer__register_prepare_reply__descriptor, {"ballot", 1}, {"promised", 2},
@@ -269,9 +270,25 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
                    {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7});
-    ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3});
+    ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
+                   {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
+                   {"reverse", 8}, {"limit", 9}, {"brief", 10});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
-                   {"floor_expiry_ms", 4});
+                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6});
+}
+
+static void field_numbers_of_ranges_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__range_request__descriptor, {"bucket", 1}, {"level", 2},
+                   {"partition_key", 3}, {"partition", 4}, {"n_partitions", 5}, {"key_prefix", 6},
+                   {"sort_from", 7}, {"sort_to", 8}, {"reverse", 9}, {"gives", 10}, {"limit", 11},
+                   {"page_bytes", 12}, {"cursor", 13}, {"after", 14}, {"every_replica", 15});
+    ASSERT_NUMBERS(quoit__stamped_delete_request__descriptor, {"key", 1}, {"level", 2},
+                   {"stamp", 3});
+    ASSERT_NUMBERS(quoit__scan_result__descriptor, {"records", 1}, {"cursor", 2}, {"count", 3},
+                   {"unheard", 4});
+    assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);
+    assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
 }
 
 int main(void)
@@ -282,6 +299,7 @@ int main(void)
         cmocka_unit_test(repeated_fields_are_the_known_ones),
         cmocka_unit_test(field_numbers_never_change),
         cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
+        cmocka_unit_test(field_numbers_of_ranges_never_change),
     };
     return cmocka_run_group_tests_name("descriptor", tests, NULL, NULL);
 }

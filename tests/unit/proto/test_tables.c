@@ -28,10 +28,11 @@ static void each_reply_answers_one_request_of_its_thread(void **state)
         assert_int_equal(n_requests[i], peer_table[i].role == PEER_IS_REPLY);
 }
 
-/* Operations of the schema that are a put and a scan to everything but the wire. */
+/* Operations of the schema that are a put, a delete or a scan to everything but the wire. */
 static bool is_a_second_form(const char *name)
 {
-    return strcmp(name, "timed_put") == 0 || strcmp(name, "bucket_scan") == 0;
+    return strcmp(name, "timed_put") == 0 || strcmp(name, "bucket_scan") == 0 ||
+           strcmp(name, "range") == 0 || strcmp(name, "stamped_delete") == 0;
 }
 
 /* So the labels of metrics are as lasting as the protocol. */

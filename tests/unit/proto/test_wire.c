@@ -154,6 +154,31 @@ static void assert_ring(const struct wire_ring *a, const struct wire_ring *b)
     assert_slice(a->extra, b->extra);
 }
 
+static void assert_range(const struct range *a, const struct range *b)
+{
+    assert_slice(a->key, b->key);
+    assert_slice(a->prefix, b->prefix);
+    assert_slice(a->from, b->from);
+    assert_slice(a->to, b->to);
+    assert_int_equal(a->reverse, b->reverse);
+}
+
+static void assert_scan_request(const struct wire_scan_request *a,
+                                const struct wire_scan_request *b)
+{
+    assert_int_equal(a->partition, b->partition);
+    assert_int_equal(a->n_partitions, b->n_partitions);
+    assert_slice(a->cursor, b->cursor);
+    assert_int_equal(a->page_bytes, b->page_bytes);
+    assert_int_equal(a->is_range, b->is_range);
+    assert_int_equal(a->every_replica, b->every_replica);
+    assert_int_equal(a->gives, b->gives);
+    assert_int_equal(a->limit, b->limit);
+    assert_range(&a->range, &b->range);
+    assert_slice(a->after_key, b->after_key);
+    assert_slice(a->after_sort, b->after_sort);
+}
+
 static void assert_request(const struct wire_request *a, const struct wire_request *b)
 {
     assert_true(a->id == b->id);
@@ -202,11 +227,10 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
     }
     if (a->op == OP_SCAN) {
         assert_int_equal(a->key.bucket, b->key.bucket);
-        assert_int_equal(a->u.scan.partition, b->u.scan.partition);
-        assert_int_equal(a->u.scan.n_partitions, b->u.scan.n_partitions);
-        assert_slice(a->u.scan.cursor, b->u.scan.cursor);
-        assert_int_equal(a->u.scan.page_bytes, b->u.scan.page_bytes);
+        assert_scan_request(&a->u.scan, &b->u.scan);
     }
+    if (a->op == OP_DELETE)
+        assert_true(a->u.stamp == b->u.stamp);
 }
 
 static void assert_load(const struct wire_load *a, const struct wire_load *b)
@@ -385,6 +409,8 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_SCAN:
         assert_records(a->u.scan.records, a->u.scan.n_records, b->u.scan.records,
                        b->u.scan.n_records);
+        assert_int_equal(a->u.scan.count, b->u.scan.count);
+        assert_slice(a->u.scan.unheard, b->u.scan.unheard);
         assert_slice(a->u.scan.cursor, b->u.scan.cursor);
         break;
     case RESULT_RING:
@@ -581,10 +607,15 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_slice(a->u.scan.cursor, b->u.scan.cursor);
         assert_int_equal(a->u.scan.page_bytes, b->u.scan.page_bytes);
         assert_int_equal(a->u.scan.bucket, b->u.scan.bucket);
+        assert_int_equal(a->u.scan.is_range, b->u.scan.is_range);
+        assert_int_equal(a->u.scan.brief, b->u.scan.brief);
+        assert_int_equal(a->u.scan.limit, b->u.scan.limit);
+        assert_range(&a->u.scan.range, &b->u.scan.range);
         break;
     case PEER_SCAN_REPLY:
         assert_records(a->u.scan_reply.records, a->u.scan_reply.n_records, b->u.scan_reply.records,
                        b->u.scan_reply.n_records);
+        assert_int_equal(a->u.scan_reply.is_range, b->u.scan_reply.is_range);
         assert_slice(a->u.scan_reply.cursor, b->u.scan_reply.cursor);
         assert_floor(a->u.scan_reply.floor, b->u.scan_reply.floor);
         break;

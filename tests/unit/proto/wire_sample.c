@@ -62,6 +62,35 @@ static void sample_bucket_requests(struct wire_request *out)
     out[6].u.bucket = (struct wire_bucket_request){BUCKET_DROP, {.name = SLICE("9")}};
 }
 
+static void sample_range_requests(struct wire_request *out)
+{
+    out[0].op = out[1].op = OP_SCAN;
+    out[0].level = LEVEL_ALL;
+    out[0].key.bucket = 7;
+    out[0].u.scan = (struct wire_scan_request){
+        .cursor = SLICE("\0cursor"),
+        .page_bytes = 512,
+        .is_range = true,
+        .gives = GIVES_KEYS,
+        .limit = 10,
+        .range = {
+            .key = SLICE("k\0ey"), .from = SLICE("\0"), .to = SLICE("\xff"), .reverse = true}};
+    out[1].level = LEVEL_ONE;
+    out[1].key.bucket = BUCKET_DEFAULT;
+    out[1].u.scan = (struct wire_scan_request){.partition = 63,
+                                               .n_partitions = 64,
+                                               .is_range = true,
+                                               .every_replica = true,
+                                               .gives = GIVES_COUNT,
+                                               .range.prefix = SLICE("user/"),
+                                               .after_key = SLICE("user/ann"),
+                                               .after_sort = SLICE("s")};
+    out[2].op = OP_DELETE;
+    out[2].level = LEVEL_ALL;
+    out[2].key = key_of(7, SLICE("gone"), SLICE("s"));
+    out[2].u.stamp = 0xfedcba9876543211u;
+}
+
 static void sample_admin_requests(struct wire_request *out)
 {
     static const struct wire_change changes[] = {
@@ -114,6 +143,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     out[9].u.status.ring = true;
     sample_admin_requests(&out[10]);
     sample_bucket_requests(&out[14]);
+    sample_range_requests(&out[21]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -381,6 +411,8 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[14].type = RESULT_UPGRADE;
     out[14].u.upgrade = sample_upgrade();
     sample_bucket_responses(&out[15]);
+    out[19].type = RESULT_SCAN;
+    out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
 }
 
 static void sample_forms(struct wire_peer *out)
@@ -589,6 +621,34 @@ static void sample_moments(struct wire_peer *out)
     out[8].u.ring_reply = sample_ring_with_buckets();
 }
 
+static void sample_ranges(struct wire_peer *out)
+{
+    static struct wire_record gone[2];
+
+    out[0].type = out[1].type = PEER_SCAN;
+    out[0].u.scan.is_range = out[1].u.scan.is_range = true;
+    out[0].u.scan.cursor = SLICE("\0cursor");
+    out[0].u.scan.page_bytes = 512;
+    out[0].u.scan.bucket = 7;
+    out[0].u.scan.limit = 10;
+    out[0].u.scan.range = (struct range){
+        .key = SLICE("k\0ey"), .from = SLICE("\0"), .to = SLICE("\xff"), .reverse = true};
+    out[1].u.scan.bucket = BUCKET_DEFAULT;
+    out[1].u.scan.brief = true;
+    out[1].u.scan.range.prefix = SLICE("user/");
+    out[2].type = out[3].type = PEER_SCAN_REPLY;
+    out[2].u.scan_reply.is_range = out[3].u.scan_reply.is_range = true;
+    out[2].u.scan_reply.records = sample_records();
+    out[2].u.scan_reply.n_records = 3;
+    out[2].u.scan_reply.cursor = SLICE("after");
+    out[2].u.scan_reply.floor = (struct purge_floor){0x310000u, 0x30u};
+    gone[0] = (struct wire_record){key_of(1, SLICE("k"), SLICE("")), tombstone_of(9, 8)};
+    gone[1] = (struct wire_record){key_of(7, SLICE("k"), SLICE("s")),
+                                   timed_of(5, true, SLICE("its hash"))};
+    out[3].u.scan_reply.records = gone;
+    out[3].u.scan_reply.n_records = 2;
+}
+
 void sample_peers(struct wire_peer out[SAMPLE_PEERS])
 {
     struct wire_hello hello = {.protocol = 2,
@@ -674,6 +734,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[48].type = PEER_MARK_REPLY;
     out[48].u.mark_level = 4;
     sample_moments(&out[49]);
+    sample_ranges(&out[58]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)

@@ -6,9 +6,9 @@
 
 #include "proto/wire.h"
 
-#define SAMPLE_REQUESTS 21
-#define SAMPLE_RESPONSES 19
-#define SAMPLE_PEERS 58
+#define SAMPLE_REQUESTS 24
+#define SAMPLE_RESPONSES 20
+#define SAMPLE_PEERS 62
 
 /* All bytes are static. */
 void sample_requests(struct wire_request out[SAMPLE_REQUESTS]);
