@@ -63,6 +63,13 @@ many_lib = static_library('quoitmany', ['many/batch.c', 'many/listing.c', 'many/
   dependencies: cli_dep, include_directories: root_inc)
 many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 
+# What the shell is made of, for its tests. Only the command links libedit.
+shell_lib = static_library('quoitshell', [
+    'shell/child.c', 'shell/complete.c', 'shell/editor.c', 'shell/history.c', 'shell/input.c',
+    'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c', 'shell/words.c'],
+  dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
+shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
+
 quoit_exe = executable('quoit', [
     'command/ask.c', 'command/bench_run.c', 'command/bucket_view.c', 'command/cmd_bench.c',
     'command/cmd_bucket.c', 'command/cmd_change.c',
@@ -73,8 +80,8 @@ quoit_exe = executable('quoit', [
     'import/cmd_import.c', 'many/cmd_many.c',
     'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',
     'range/meter.c', 'range/rows.c', 'range/selection.c'],
-  dependencies: [many_dep, import_dep, client_dep, threads_dep], include_directories: root_inc,
-  install: true)
+  dependencies: [shell_dep, many_dep, import_dep, client_dep, threads_dep],
+  include_directories: root_inc, install: true)
 
 # Man pages and completions, generated from the programs, the header and the sample configuration.
 scdoc = find_program('scdoc', required: false)

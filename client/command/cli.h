@@ -127,6 +127,8 @@ int cmd_admin_jobs(struct cli *cli);
 int cmd_admin_recover(struct cli *cli);
 int cmd_admin_job(struct cli *cli);
 int cmd_admin_upgrade(struct cli *cli);
+/* The shell, with the options of `start`. `dispatch` runs one line. Returns the exit code. */
+int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 
 /* ---- report.c: messages ---- */
 

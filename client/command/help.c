@@ -103,6 +103,7 @@ static void help_environment(void)
             printf("  %-20s --%-14s %s\n", opt_find((enum opt_id)id)->env,
                    opt_find((enum opt_id)id)->name, opt_find((enum opt_id)id)->help);
     }
+    printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n");
 }
 
 int help_main(const char *topic)

@@ -1,6 +1,7 @@
-/* quoit: the command. Reads the command line, finds the verb, runs it. */
+/* quoit: the command. Reads the command line, finds the verb, runs it; or starts the shell. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/command/cli.h"
 
@@ -69,11 +70,46 @@ static int help(struct cli *cli)
     return help_main(topic.n_args > 0 ? topic.args[0] : NULL);
 }
 
+/* Runs a parsed command line: that of the program, or one of the shell. */
+static int dispatch(struct cli *cli)
+{
+    const char *word = cli->opt.n_args > 0 ? cli->opt.args[0] : NULL;
+    char joined[64];
+
+    if (cli->opt.of[OPT_VERSION]) {
+        printf("quoit %s\n", quoit_version_string());
+        return cli_finish(CLI_OK);
+    }
+    if (!word && !cli->opt.of[OPT_HELP])
+        return report_usage(NULL, "a verb is missing; `quoit help` lists them");
+    if (!word)
+        return cli_finish(help_main(NULL));
+    if (!strcmp(word, "help"))
+        return cli_finish(help(cli));
+    join_verb(&cli->opt, joined, sizeof(joined));
+    word = cli->opt.args[0];
+    if (verb_is_group(word) && cli->opt.of[OPT_HELP])
+        return cli_finish(help_main(word));
+    cli->verb = verb_find(word);
+    if (!cli->verb)
+        return unknown_verb(word);
+    return cli_finish(run_verb(cli));
+}
+
+/* The help goes to stderr: a script whose verb is an empty variable must not get it as a result. */
+static int missing_verb(void)
+{
+    report("a verb is missing; without one, quoit is a shell only on a terminal");
+    fputc('\n', stderr);
+    if (dup2(STDERR_FILENO, STDOUT_FILENO) >= 0)
+        help_main(NULL);
+    return CLI_USAGE;
+}
+
 int main(int argc, char **argv)
 {
     struct cli cli = {0};
-    char message[256], joined[64];
-    const char *word;
+    char message[256];
 
     if (argc == 2 && !strcmp(argv[1], "__tables"))
         return cli_finish(help_dump());
@@ -81,25 +117,9 @@ int main(int argc, char **argv)
         report("%s", message);
         return CLI_USAGE;
     }
-    if (cli.opt.of[OPT_VERSION]) {
-        printf("quoit %s\n", quoit_version_string());
-        return cli_finish(CLI_OK);
-    }
-    word = cli.opt.n_args > 0 ? cli.opt.args[0] : NULL;
-    if (!word && !cli.opt.of[OPT_HELP]) {
-        report("a verb is missing; `quoit help` lists them");
-        return CLI_USAGE;
-    }
-    if (!word)
-        return cli_finish(help_main(NULL));
-    if (!strcmp(word, "help"))
-        return cli_finish(help(&cli));
-    join_verb(&cli.opt, joined, sizeof(joined));
-    word = cli.opt.args[0];
-    if (verb_is_group(word) && cli.opt.of[OPT_HELP])
-        return cli_finish(help_main(word));
-    cli.verb = verb_find(word);
-    if (!cli.verb)
-        return unknown_verb(word);
-    return cli_finish(run_verb(&cli));
+    if (cli.opt.n_args > 0 || cli.opt.of[OPT_HELP] || cli.opt.of[OPT_VERSION])
+        return dispatch(&cli);
+    if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))
+        return shell_main(&cli, dispatch);
+    return missing_verb();
 }

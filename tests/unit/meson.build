@@ -134,6 +134,9 @@ unit_tests = {
     'import_source': import_dep,
     'import_summary': [import_dep, client_dep],
     'many_listing': many_dep,
+    'shell_history': shell_dep,
+    'shell_line': shell_dep,
+    'shell_words': shell_dep,
   },
 }
 # Those with more than one thread: TSan has nothing to say of the others.

@@ -75,6 +75,7 @@ ROOMS = {
     "client/import": ("client", "client/command"),
     "client/many": ("client", "client/command", "client/import"),
     "client/range": ("client", "client/command"),
+    "client/shell": ("client", "client/command"),
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit",),
@@ -102,6 +103,7 @@ THIRD_PARTY = {
     "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|tests/.*)",
     "zstd.h": r"(server/edge/control/ring_shelf\.c|client/import/unpack\.c|tests/.*)",
     "zlib.h": r"(client/import/unpack\.c|tests/.*)",
+    "histedit.h": r"client/shell/editor\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",

@@ -1,0 +1,21 @@
+/* complete: the words that may stand at the cursor, from the tables of verbs and options. Pure. */
+#ifndef QUOIT_CLIENT_COMPLETE_H
+#define QUOIT_CLIENT_COMPLETE_H
+
+#include "proto/slice.h"
+
+#define COMPLETE_WORDS_MAX 64u
+#define COMPLETE_WORD_BYTES_MAX 32u /* with the 0 at its end */
+
+struct completion {
+    char words[COMPLETE_WORDS_MAX][COMPLETE_WORD_BYTES_MAX];
+    size_t n_words;
+    size_t typed_len;  /* bytes of each word that stand before the cursor already */
+    size_t common_len; /* bytes with which all words begin */
+    bool is_quoted;    /* the cursor is in quotes or behind a backslash: a TAB is data there */
+};
+
+/* `text` is the line up to the cursor. */
+void complete(struct slice text, struct completion *ret);
+
+#endif

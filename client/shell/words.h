@@ -1,0 +1,52 @@
+/* words: splits a typed line into words, as a Unix shell would. Pure.
+ *
+ *   blanks, TABs   separate words
+ *   '...'          every byte stands for itself
+ *   "..."          the escapes \xNN \n \t \r \\ \" \' are read
+ *   outside        the same escapes; a backslash also takes the meaning from a blank or punctuation
+ *   # ...          a comment, if the # begins a word
+ *
+ * Nothing is expanded: $, * and ~ are data. A word may hold any byte, also 0.
+ */
+#ifndef QUOIT_CLIENT_WORDS_H
+#define QUOIT_CLIENT_WORDS_H
+
+#include "proto/slice.h"
+
+#define WORDS_LINE_BYTES_MAX (64u << 10)
+
+enum words_outcome {
+    WORDS_OK,
+    WORDS_OPEN,   /* a quote is open, or a backslash ends the text: it goes on in the next line */
+    WORDS_REFUSED /* `why` has a sentence */
+};
+
+struct words {
+    struct slice *of; /* each is followed by a 0 that is not counted */
+    size_t n;
+    size_t end; /* offset in the text behind the last word */
+    char open;  /* of WORDS_OPEN: the quote, or the backslash */
+    char why[200];
+    struct buf bytes;
+};
+
+/* `ret` needs words_deinit, whatever the outcome. An open text is not refused before it is closed,
+ * so that the later lines of a value are never taken for commands. */
+enum words_outcome words_split(struct slice text, struct words *ret);
+void words_deinit(struct words *w);
+
+/* The number of words before the command proper: the `$` and `quoit` of a pasted example. */
+size_t words_pasted(const struct words *w);
+
+static inline const char *words_text(const struct words *w, size_t index)
+{
+    return (const char *)w->of[index].data;
+}
+
+/* True if the word exists and is this text, to the last byte. */
+static inline bool words_is(const struct words *w, size_t index, const char *text)
+{
+    return index < w->n && slice_equal(w->of[index], slice_str(text));
+}
+
+#endif

@@ -1,0 +1,183 @@
+/* The shell's words, and the wide characters in which they are edited. */
+#include "tests/unit/test.h"
+
+#include "client/shell/wide.h"
+#include "client/shell/words.h"
+
+/* `wanted` has each word in brackets, with unprintable bytes as %NN. */
+static void expect(const char *text, const char *wanted)
+{
+    char told[200] = "";
+    struct words w;
+
+    assert_int_equal(words_split(slice_str(text), &w), WORDS_OK);
+    for (size_t i = 0; i < w.n; i++) {
+        test_note(told, sizeof(told), "[");
+        for (size_t k = 0; k < w.of[i].len; k++) {
+            uint8_t c = w.of[i].data[k];
+
+            test_note(told, sizeof(told), c < 0x20 || c > 0x7e ? "%%%02x" : "%c", c);
+        }
+        test_note(told, sizeof(told), "]");
+        assert_int_equal(w.of[i].data[w.of[i].len], 0);
+    }
+    assert_string_equal(told, wanted);
+    words_deinit(&w);
+}
+
+static void expect_refused(struct slice text, const char *part)
+{
+    struct words w;
+
+    assert_int_equal(words_split(text, &w), WORDS_REFUSED);
+    assert_non_null(strstr(w.why, part));
+    words_deinit(&w);
+}
+
+static void expect_open(const char *text, char open)
+{
+    struct words w;
+
+    assert_int_equal(words_split(slice_str(text), &w), WORDS_OPEN);
+    assert_int_equal(w.open, open);
+    words_deinit(&w);
+}
+
+static void blanks_separate_and_quotes_join(void **state)
+{
+    expect("", "");
+    expect("a b c", "[a][b][c]");
+    expect(" \tput  k\tv ", "[put][k][v]");
+    expect("'a b' \"c d\" e\\ f", "[a b][c d][e f]");
+    expect("a'b'\"c\"d '' \"\"", "[abcd][][]");
+    expect("\"it's\" '\"' it\\'s", "[it's][\"][it's]");
+    expect("$HOME * ~ caf\xc3\xa9 \xff", "[$HOME][*][~][caf%c3%a9][%ff]");
+}
+
+static void escapes_are_read_except_in_single_quotes(void **state)
+{
+    expect("a\\x00b \\xfF\\x41 \\n\\t\\r\\\\", "[a%00b][%ffA][%0a%09%0d\\]");
+    expect("\"\\x00 \\n\\\"\\\\\"", "[%00 %0a\"\\]");
+    expect("'\\x00\\n\\'", "[\\x00\\n\\]");
+    expect("\\x20 \\x27 \\x7c", "[ ]['][|]");
+    expect_refused(slice_str("\\x4"), "two hexadecimal digits");
+    expect_refused(slice_str("\\xg0"), "two hexadecimal digits");
+    expect_refused(slice_str("C:\\data"), "a backslash begins");
+    expect_refused(slice_str("\\0"), "a backslash begins");
+    expect_refused(slice_str("\"a\\.b\""), "a backslash begins");
+}
+
+static void a_comment_begins_only_where_a_word_would(void **state)
+{
+    struct words w;
+
+    expect("# it's | all", "");
+    expect("a#b '#' \\# # c", "[a#b][#][#]");
+    assert_int_equal(words_split(slice_str("get 'k'  # why"), &w), WORDS_OK);
+    assert_int_equal(w.end, 7);
+    words_deinit(&w);
+}
+
+static void pipes_and_lists_of_commands_are_refused_unless_quoted(void **state)
+{
+    expect_refused(slice_str("ls | wc"), "no pipes");
+    expect_refused(slice_str("get k>file"), "no pipes");
+    expect_refused(slice_str("put - <file"), "no pipes");
+    expect_refused(slice_str("del a; get b"), "one command");
+    expect_refused(slice_str("del a && get b"), "one command");
+    expect("'|' \"<>\" \\; \\&", "[|][<>][;][&]");
+}
+
+static void an_open_text_goes_on_in_the_next_line(void **state)
+{
+    expect_open("put k 'a", '\'');
+    expect_open("put k \"a\\\"", '"');
+    expect_open("put k \"a\\", '"');
+    expect_open("put k \\", '\\');
+    expect_open("put k | 'a", '\'');
+    expect("'a\nb' \\\n c\\\nd \"e\\\nf\"", "[a%0ab][cd][ef]");
+}
+
+static void a_line_beyond_the_limit_is_refused(void **state)
+{
+    char *text = malloc(WORDS_LINE_BYTES_MAX + 1);
+    struct words w;
+
+    for (size_t i = 0; i <= WORDS_LINE_BYTES_MAX; i++)
+        text[i] = i % 2 ? ' ' : 'a';
+    assert_int_equal(words_split(slice_of(text, WORDS_LINE_BYTES_MAX), &w), WORDS_OK);
+    assert_int_equal(w.n, WORDS_LINE_BYTES_MAX / 2);
+    words_deinit(&w);
+    expect_refused(slice_of(text, WORDS_LINE_BYTES_MAX + 1), "64 KiB");
+    free(text);
+}
+
+static void any_text_fits_the_memory_taken_for_it(void **state)
+{
+    static const char letters[] = "a0x '\"\\#\n|";
+    struct test_random r = {22};
+
+    for (int round = 0; round < 20000; round++) {
+        size_t len = test_random_below(&r, 12);
+        struct words w;
+        char text[12];
+
+        for (size_t i = 0; i < len; i++)
+            text[i] = letters[test_random_below(&r, sizeof(letters))];
+        words_split(slice_of(text, len), &w);
+        assert_true(w.n <= len / 2 + 1 && w.bytes.len <= len + 1 && w.end <= len);
+        words_deinit(&w);
+    }
+}
+
+static void characters_are_decoded_and_other_bytes_are_marked(void **state)
+{
+    static const wchar_t wanted[] = {'a', 0xe9, 0x20ac, 0x1f600, 0xdce9, 'b', 0xdcc2, 0xdc85, 0};
+    wchar_t *text = wide_from_bytes(slice_str("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80\xe9"
+                                              "b\xc2\x85"));
+
+    assert_memory_equal(text, wanted, sizeof(wanted));
+    free(text);
+    assert_true(wide_is_partial(slice_str("")));
+    assert_true(wide_is_partial(slice_str("\xe2\x82")));
+    assert_false(wide_is_partial(slice_str("\xe2\x82\xac")));
+    assert_false(wide_is_partial(slice_str("\xe9\n")));
+    assert_false(wide_is_partial(slice_str("\xff")));
+}
+
+static void any_bytes_come_back_from_wide_characters(void **state)
+{
+    static const uint8_t letters[] = {0,    'a',  0x80, 0x90, 0xb0, 0xbf, 0xc0,
+                                      0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xff};
+    struct test_random r = {22};
+
+    for (int round = 0; round < 20000; round++) {
+        struct buf back = {0};
+        uint8_t bytes[8];
+        wchar_t *text;
+
+        for (size_t i = 0; i < sizeof(bytes); i++)
+            bytes[i] = letters[test_random_below(&r, sizeof(letters))];
+        text = wide_from_bytes(slice_of(bytes, sizeof(bytes)));
+        assert_int_equal(wide_to_bytes(text, wcslen(text), &back), 0);
+        assert_true(slice_equal(buf_slice(&back), slice_of(bytes, sizeof(bytes))));
+        buf_deinit(&back);
+        free(text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(blanks_separate_and_quotes_join),
+        cmocka_unit_test(escapes_are_read_except_in_single_quotes),
+        cmocka_unit_test(a_comment_begins_only_where_a_word_would),
+        cmocka_unit_test(pipes_and_lists_of_commands_are_refused_unless_quoted),
+        cmocka_unit_test(an_open_text_goes_on_in_the_next_line),
+        cmocka_unit_test(a_line_beyond_the_limit_is_refused),
+        cmocka_unit_test(any_text_fits_the_memory_taken_for_it),
+        cmocka_unit_test(characters_are_decoded_and_other_bytes_are_marked),
+        cmocka_unit_test(any_bytes_come_back_from_wide_characters),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
