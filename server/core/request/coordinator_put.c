@@ -349,6 +349,15 @@ static void put_reply_no_stamp(struct worker *w, struct op *op, int err, uint64_
     op_reply(w, op, &res, out);
 }
 
+static void put_reply_overreach(struct worker *w, struct op *op, struct effects *out)
+{
+    struct wire_response res = {.error = {.code = ERR_NO_QUORUM, .retryable = true}};
+
+    res.error.text = slice_str("the range delete has run for longer than the purge age, and the "
+                               "replicas disagree whether this record was written since it began");
+    op_reply(w, op, &res, out);
+}
+
 static uint32_t put_majority(const struct op *op)
 {
     return quorum_need(LEVEL_QUORUM, op->entry.n_counted);
@@ -420,6 +429,8 @@ static bool put_give_up(struct worker *w, struct op *op, const struct op_tally *
         op_reply_error(w, op, ERR_UNKNOWN_OUTCOME, out);
     else if (t->refusal && !op_refusal_passes(t->refusal))
         op_reply_error(w, op, t->refusal, out);
+    else if (put_would_overreach(op))
+        put_reply_overreach(w, op, out);
     else
         op_reply_error(w, op, ERR_NO_QUORUM, out);
     return true;

@@ -165,18 +165,7 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
     return m->op->all_until_ms ? choose_oldest(m, &copies) : choose_newest(m, &copies);
 }
 
-/* Adds the record, unless it would take the page past what a frame holds. */
-static bool page_add(struct merger *m, const struct wire_record *record)
-{
-    size_t bytes = m->bytes + record_bytes(record);
-
-    if (m->page->n > 0 && bytes > LIMIT_VALUE_BYTES + LIMIT_SCAN_PAGE_BYTES)
-        return false;
-    m->page->records[m->page->n++] = *record;
-    m->bytes = bytes;
-    return true;
-}
-
+/* A page that is not full takes one more record of any size, and still fits a frame. */
 static bool page_is_full(const struct merger *m)
 {
     return m->page->n >= m->op->scan.limit || m->bytes >= m->op->scan.page_bytes;
@@ -189,15 +178,16 @@ static const struct scan_place *merge_run(struct merger *m)
     const struct scan_head *first;
 
     while ((first = merge_first(m))) {
-        struct scan_place place = first->place;
         const struct wire_record *record;
 
         if (page_is_full(m))
             return &m->last;
+        m->last = first->place;
         record = merge_take(m, first);
-        if (record && !page_add(m, record))
-            return &m->last;
-        m->last = place;
+        if (!record)
+            continue;
+        m->page->records[m->page->n++] = *record;
+        m->bytes += record_bytes(record);
     }
     return &m->horizon;
 }
