@@ -43,7 +43,8 @@
  * A delete with a stamp is one step of a range delete, and must spare what is newer than the stamp.
  * Its version is the highest with that time, and it is sent as state: a newer record counts as an
  * ack. Sending it again changes nothing. Only a purge floor makes it rise, to just above the floor,
- * and only after a majority has shown that the key has no version in between.
+ * and only after a majority has shown that the key has no version in between. A slot with a record
+ * above the floor shows nothing: that record may have replaced one that a quorum has acknowledged.
  */
 #include "server/core/request/expiry.h"
 
@@ -278,6 +279,23 @@ static bool put_would_overreach(const struct op *op)
     return false;
 }
 
+/* True if a delete with a stamp need not wait for more slots before it rises: all have replied, or
+ * a majority has nothing above the risen version. */
+static bool put_is_clear_to_rise(const struct op *op, const struct op_tally *t)
+{
+    struct version risen = put_above_floors(op);
+    uint32_t n_clear = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+
+        n_clear += op->entry.slots[i].state == SLOT_READY && s->phase == PHASE_DONE &&
+                   version_compare(s->answer.version, risen) <= 0;
+    }
+    return t->done == op->entry.n_counted ||
+           n_clear >= quorum_need(LEVEL_QUORUM, op->entry.n_counted);
+}
+
 /* Stamps the write above the highest version seen, and not below our own clock. Returns 0, or the
  * error if there is no such version. unseen: no get can have returned the write under its previous
  * version. */
@@ -472,7 +490,7 @@ static bool put_decide(struct worker *w, struct op *op, struct effects *out)
         uint64_t last = op->state.version.hlc;
         int err;
 
-        if (op->stamp && t.done < put_majority(op))
+        if (op->stamp && !put_is_clear_to_rise(op, &t))
             return false;
         if (!put_is_beaten(w, op, &a))
             return false;

@@ -183,14 +183,46 @@ static void it_rises_to_just_above_the_highest_floor(void **state)
 static void a_record_above_the_floor_does_not_make_it_rise_further(void **state)
 {
     begin();
-    story_down(s, 2);
     del(LEVEL_QUORUM);
     has_floor(0, 100);
     has_newer(1, 102);
+    has_floor(2, 100);
     assert_sent_above(101);
     s->lines[0] = '\0';
     stores(0);
     has_newer(1, 102);
+    story_expect(s, "reply 7 ok\n");
+    story_end(s);
+}
+
+/* n1 and n2 have acknowledged a value. On n1 alone, a newer one has replaced it. */
+static void a_record_above_the_floor_may_hide_one_below_it(void **state)
+{
+    begin();
+    del(LEVEL_QUORUM);
+    has_floor(0, 100);
+    has_newer(1, 102);
+    story_pass(s, 200);
+    story_expect(s, "");
+    has_newer(2, 50);
+    story_expect(s, "reply 7 ok\n");
+    assert_sent_above(0);
+    story_end(s);
+}
+
+/* No majority is clear, but no slot is left that could hold something in between. */
+static void it_rises_when_all_slots_have_answered(void **state)
+{
+    begin();
+    del(LEVEL_ALL);
+    has_floor(0, 100);
+    has_newer(1, 102);
+    has_newer(2, 102);
+    assert_sent_above(101);
+    s->lines[0] = '\0';
+    stores(0);
+    has_newer(1, 102);
+    has_newer(2, 102);
     story_expect(s, "reply 7 ok\n");
     story_end(s);
 }
@@ -381,6 +413,8 @@ int main(void)
         cmocka_unit_test(nothing_is_sent_without_a_quorum),
         cmocka_unit_test(it_rises_to_just_above_the_highest_floor),
         cmocka_unit_test(a_record_above_the_floor_does_not_make_it_rise_further),
+        cmocka_unit_test(a_record_above_the_floor_may_hide_one_below_it),
+        cmocka_unit_test(it_rises_when_all_slots_have_answered),
         cmocka_unit_test(it_never_rises_over_a_newer_record),
         cmocka_unit_test(at_level_one_it_rises_only_after_a_majority_has_answered),
         cmocka_unit_test(at_level_one_a_slot_that_is_alone_never_lets_it_rise),
