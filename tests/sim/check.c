@@ -29,6 +29,7 @@
  *   bounded    operations in flight stay within their limit; at the end nothing is in flight
  *
  * expiry.c adds what must hold of records that expire, and of buckets that are dropped.
+ * scans_check.c and scans_delete.c add what must hold of ranges.
  */
 #include "tests/sim/sim.h"
 
@@ -56,13 +57,15 @@ static bool older(struct version a, struct version b)
 uint32_t check_partition(const struct world *w, uint32_t key)
 {
     char text[16];
-    struct key k = client_key(w, key, text);
+    struct key k;
 
+    if (w->scans)
+        return scans_partition(w, key);
+    k = client_key(w, key, text);
     return ring_partition(w->rings[0], ring_token(w->rings[0], &k));
 }
 
-/* The call that a value names, or 0 for what no call wrote. */
-static uint64_t call_of_value(struct slice value)
+uint64_t check_call_of_value(struct slice value)
 {
     uint64_t call = 0;
 
@@ -121,8 +124,10 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version, key, state->deleted, value, state->expires_ms};
+        *x = (struct written){state->version,    key,      state->deleted, value,
+                              state->expires_ms, w->now_us};
         h->n_written++;
+        scans_note_written(w, x);
         if (state->deleted && older(h->tombstone[key], state->version))
             h->tombstone[key] = state->version;
     } else if (x->deleted != state->deleted || x->value != value ||
@@ -136,7 +141,7 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
 void check_stored(struct world *w, uint32_t node, const struct store_op *op, bool kept)
 {
     uint32_t key = (uint32_t)client_key_index(w, &op->key);
-    uint64_t value = op->state.deleted ? 0 : call_of_value(op->state.value);
+    uint64_t value = op->state.deleted ? 0 : check_call_of_value(op->state.value);
     const struct written *whole = find_written(&w->history, op->state.version, key);
     struct call *c;
 
@@ -145,6 +150,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
         value = whole->value;
     }
     note_written(w, key, &op->state, value);
+    scans_note_stored(w, node, key, op, kept);
     if (op->state.deleted)
         return;
     if (value >= w->history.n_calls || w->history.calls[value].key != key) {
@@ -275,6 +281,7 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
     if (res->error.code)
         return;
     expiry_check_reply(w, n, worker, id, needed(w, n->workers[worker], c), res);
+    scans_check_reply(w, n->workers[worker], id, res);
     if (c->op == OP_SCAN || version_is_none(v) || expiry_is_dropped(w, c->key))
         return;
     if (holders(w, c, v) < needed(w, n->workers[worker], c))
@@ -296,8 +303,13 @@ static void check_write(struct world *w, uint64_t id, const struct call *c, stru
     if (!x || x->deleted != (c->op == OP_DELETE) || (!x->deleted && x->value != id))
         sim_fail(w, "call %llu was acknowledged under a version that it was not stored with",
                  (unsigned long long)id);
+    scans_note_acked(w, c, v);
     if (!at_quorum(c))
         return;
+    if (c->stamp) { /* it takes effect in the past, and may be older than the floor */
+        raise_floor(w, c->key, v);
+        return;
+    }
     linear_seen(w, c, v, c->op == OP_PUT ? id : 0);
     if (!older(c->floor, v))
         sim_fail(w, "call %llu was acknowledged, older than what was at a quorum before it began",
@@ -310,7 +322,7 @@ static void check_value(struct world *w, uint64_t id, uint32_t key, struct versi
 {
     const struct written *x = find_written(&w->history, v, key);
 
-    if (found ? !x || x->deleted || call_of_value(value) != x->value
+    if (found ? !x || x->deleted || check_call_of_value(value) != x->value
               : !version_is_none(v) && (!x || (!x->deleted && !x->expires_ms)))
         sim_fail(w, "call %llu returned what was not written", (unsigned long long)id);
 }
@@ -373,6 +385,8 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
 
     w->stats.covers[get->found ? COVER_FOUND : COVER_NOT_FOUND]++;
     check_value(w, id, c->key, get->version, get->found, get->value);
+    if (get->found)
+        scans_check_read(w, id, c->key, get->version);
     if (!at_quorum(c))
         return;
     if (!version_is_none(get->version) ||
@@ -431,7 +445,7 @@ void check_answer(struct world *w, uint64_t id, const struct wire_response *res)
             check_write(w, id, c, res->u.write.version);
         else if (c->op == OP_GET)
             check_get(w, id, c, &res->u.get);
-        else
+        else if (!c->scanner)
             check_scan(w, id, c, &res->u.scan);
         return;
     }

@@ -15,6 +15,8 @@
 
 struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
+    if (w->scans)
+        return scans_key(w, key);
     snprintf(text, 16, "key-%u", key);
     return (struct key){.bucket = expiry_bucket(w, key), .partition = slice_str(text)};
 }
@@ -23,6 +25,8 @@ int client_key_index(const struct world *w, const struct key *key)
 {
     uint32_t i;
 
+    if (w->scans)
+        return scans_key_index(w, key);
     if (key->partition.len != 5 || key->sort.len != 0 ||
         memcmp(key->partition.data, "key-", 4) != 0)
         return -1;
@@ -69,6 +73,10 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
                                  .until = c->until,
                                  .op = c->op,
                                  .level = c->level};
+    if (c->op == OP_SCAN && c->scanner) {
+        scans_fill_request(w, c, req);
+        return;
+    }
     if (c->op == OP_SCAN) {
         req->key.bucket = expiry_bucket(w, c->key);
         req->u.scan.partition = c->partition;
@@ -77,6 +85,8 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
         return;
     }
     req->key = client_key(w, c->key, key_text);
+    if (c->op == OP_DELETE)
+        req->u.stamp = c->stamp;
     if (c->op != OP_PUT)
         return;
     req->value = value_of(id, value_text);
@@ -123,17 +133,20 @@ void client_call(struct world *w, uint32_t client, struct call call)
     if (!n->alive)
         return; /* nobody answers: nothing was sent */
     check_started(w, &call);
-    if (!call.must_succeed && w->history.n_calls % 2) /* as one that may be sent again */
+    /* As one that may be sent again. */
+    if (!call.must_succeed && !call.stamp && w->history.n_calls % 2)
         call.until = version_hlc_from_ms(node_wall_ms(w, n) + w->history.n_calls * 7 % 400);
     id = remember(w, &call);
     w->clients[client].n_open++;
     sim_trace(w, "call %llu: client %u, %s %u (partition %u) at level %d through n%u",
               (unsigned long long)id, client, op_names[call.op], call.key, call.partition,
               call.level, call.node);
+    if (call.stamp)
+        sim_trace(w, "  with the stamp %llx", (unsigned long long)call.stamp);
     send_call(w, id);
 }
 
-static enum wire_level draw_level(struct world *w)
+enum wire_level client_draw_level(struct world *w)
 {
     uint64_t r = sim_below(w, 100);
 
@@ -145,6 +158,8 @@ static enum wire_op draw_op(struct world *w)
     uint64_t r = sim_below(w, 100);
     uint64_t puts_end = w->lurks ? 55 : 85;
 
+    if (w->scans) /* few gets, which would repair what scans are to meet */
+        return r < 20 ? OP_GET : r < 72 ? OP_PUT : OP_DELETE;
     return r < 45 ? OP_GET : r < puts_end ? OP_PUT : r < 95 ? OP_DELETE : OP_SCAN;
 }
 
@@ -159,11 +174,30 @@ static bool in_the_way(const struct world *w, const struct call *call)
     return call->op == OP_SCAN ? any : call->level == LEVEL_ALL && w->rotten[call->key];
 }
 
+/* A stamp from a clock that was ahead is refused. So is one below a floor, while some slot holds a
+ * record between the two. */
+static bool has_bad_stamp(const struct world *w, const struct call *call)
+{
+    return call->stamp &&
+           (version_wall_ms(call->stamp) > verdict_true_ms(w) + SLACK_US / MS || w->purge_age_ms);
+}
+
+void client_draw_deadline(struct world *w, struct call *call)
+{
+    call->deadline_us =
+        (sim_chance(w, 200) ? 5 + sim_below(w, 100) : 500 + sim_below(w, 2000)) * MS;
+    if (!w->demanding)
+        return;
+    call->deadline_us = 3 * SECOND;
+    call->must_succeed =
+        !in_the_way(w, call) && !has_bad_stamp(w, call) && !expiry_is_dropped(w, call->key);
+}
+
 void client_act(struct world *w, uint32_t index)
 {
     struct client *client = &w->clients[index];
     struct call call = {.op = draw_op(w),
-                        .level = draw_level(w),
+                        .level = client_draw_level(w),
                         .node = (uint32_t)sim_below(w, w->n_nodes),
                         .key = (uint32_t)sim_below(w, w->n_keys),
                         .whole = sim_chance(w, 500)};
@@ -172,11 +206,9 @@ void client_act(struct world *w, uint32_t index)
         return;
     call.partition = check_partition(w, call.key);
     call.life = expiry_draw_life(w);
-    call.deadline_us = (sim_chance(w, 200) ? 5 + sim_below(w, 100) : 500 + sim_below(w, 2000)) * MS;
-    if (w->demanding) {
-        call.deadline_us = 3 * SECOND;
-        call.must_succeed = !in_the_way(w, &call) && !expiry_is_dropped(w, call.key);
-    }
+    if (w->scans && call.op == OP_DELETE && sim_chance(w, 500))
+        call.stamp = scans_draw_stamp(w, call.key);
+    client_draw_deadline(w, &call);
     if (client->n_open < client->depth)
         client_call(w, index, call);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 300 * MS : client->pause_us),
@@ -241,6 +273,7 @@ void client_answer(struct world *w, struct item *item)
     else
         finish(w, item->a, code == ERR_UNKNOWN_OUTCOME ? CALL_UNKNOWN : CALL_REFUSED);
     check_answer(w, item->a, &res);
+    scans_answer(w, item->a, &res);
 }
 
 void client_closed(struct world *w, uint64_t id)
@@ -249,6 +282,7 @@ void client_closed(struct world *w, uint64_t id)
         return;
     finish(w, id, CALL_UNKNOWN);
     sim_trace(w, "call %llu: connection closed", (unsigned long long)id);
+    scans_answer(w, id, NULL);
 }
 
 void client_lost_node(struct world *w, uint32_t node)
@@ -281,6 +315,7 @@ void client_init(struct world *w)
 {
     uint64_t pause = w->storm ? 30 * MS : (sim_chance(w, 300) ? 30 : 400) * MS;
 
+    w->clients[SIM_CLIENT_SCANS].active = true;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         struct client *c = &w->clients[i];
 

@@ -317,7 +317,7 @@ void disk_read(struct world *w, struct node *n, uint32_t worker, const struct ef
     } else if (r->scan) {
         r->cookie = e->u.scan.cookie;
         r->what = e->u.scan.what;
-        r->cap = 1 + (uint32_t)sim_below(w, 2 * SIM_KEYS_MAX);
+        r->cap = 1 + (uint32_t)sim_below(w, SIM_PAGE_MAX);
         r->cap = r->cap < e->u.scan.n_max ? r->cap : e->u.scan.n_max;
         r->bytes = blob_new(r->what.cursor.len + r->what.low.len + r->what.high.len);
         at = r->bytes->data;
@@ -357,7 +357,7 @@ static void hand_over(struct world *w, struct node *n, const struct read *r)
 static void scan(struct world *w, struct node *n, const struct read *r)
 {
     struct store *s = n->disk.store;
-    struct wire_record items[2 * SIM_KEYS_MAX];
+    struct wire_record items[SIM_PAGE_MAX];
     struct store_page page = {.items = items, .cap = r->cap};
     struct event in = {.type = EVENT_SCANNED};
 

@@ -17,9 +17,6 @@
 
 #include <stdlib.h>
 
-/* Of four keys, two are in the default bucket and one in each of these. */
-#define BUCKET_DOOMED 2u
-#define BUCKET_SESSIONS 3u
 #define SESSION_TTL_MS 900u
 #define LONG_TTL_MS 3600000u
 
@@ -34,15 +31,17 @@
 
 uint32_t expiry_bucket(const struct world *w, uint32_t key)
 {
-    static const uint32_t buckets[] = {BUCKET_DEFAULT, BUCKET_DOOMED, BUCKET_SESSIONS,
+    static const uint32_t buckets[] = {BUCKET_DEFAULT, SIM_BUCKET_DOOMED, SIM_BUCKET_SESSIONS,
                                        BUCKET_DEFAULT};
 
+    if (w->scans)
+        return scans_key(w, key).bucket;
     return w->options.expiry ? buckets[key % 4] : BUCKET_DEFAULT;
 }
 
 bool expiry_is_dropped(const struct world *w, uint32_t key)
 {
-    return w->has_dropped && expiry_bucket(w, key) == BUCKET_DOOMED;
+    return w->has_dropped && expiry_bucket(w, key) == SIM_BUCKET_DOOMED;
 }
 
 void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena)
@@ -52,19 +51,19 @@ void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena)
         {BUCKET_CREATE, {.name = slice_str("sessions"), .ttl_ms = SESSION_TTL_MS}}};
     uint32_t id;
 
-    if (!w->options.expiry)
+    if (!w->options.expiry && !w->options.scans)
         return;
     first->level = LEVEL_BUCKETS;
     for (size_t i = 0; i < 2; i++)
         if (buckets_change(first, &orders[i], arena, &id) < 0)
             abort();
-    if (sim_chance(w, 500))
+    if (w->options.expiry && sim_chance(w, 500))
         sim_push(w, 2 * SECOND + sim_below(w, 3 * SECOND), (struct item){.type = ITEM_DROP});
 }
 
 void expiry_drop(struct world *w)
 {
-    sim_trace(w, "bucket %u is dropped", BUCKET_DOOMED);
+    sim_trace(w, "bucket %u is dropped", SIM_BUCKET_DOOMED);
     w->has_dropped = true;
     w->stats.covers[COVER_BUCKET_DROPPED]++;
     rings_change_bucket(w,
@@ -92,7 +91,7 @@ static uint64_t ttl_of(const struct world *w, const struct call *c)
 {
     if (wire_life_is_set(&c->life))
         return c->life.ttl_ms;
-    return expiry_bucket(w, c->key) == BUCKET_SESSIONS ? SESSION_TTL_MS : 0;
+    return expiry_bucket(w, c->key) == SIM_BUCKET_SESSIONS ? SESSION_TTL_MS : 0;
 }
 
 void expiry_check_stored(struct world *w, const struct call *c, const struct state *state)
@@ -114,7 +113,7 @@ void expiry_check_purge(struct world *w, const struct node *n, const struct stor
 
     if (floor.expiry_ms > w->history.expired_ms)
         w->history.expired_ms = floor.expiry_ms;
-    if (floor.expiry_ms > verdict_true_ms(w) + AHEAD_SLACK_MS)
+    if (w->options.expiry && floor.expiry_ms > verdict_true_ms(w) + AHEAD_SLACK_MS)
         sim_fail(w, "%s destroys values that have %llu ms to live", n->name,
                  (unsigned long long)(floor.expiry_ms - verdict_true_ms(w)));
 }
@@ -130,16 +129,21 @@ static void check_shown(struct world *w, const struct node *n, const struct call
     w->stats.covers[COVER_JUDGED_OFF] += llabs(n->skew_ms) > 2 * LIMIT_CLOCK_AHEAD_MS;
     if (!c->judged_ms)
         sim_fail(w, "%s judges expiry by a clock that nobody has confirmed", n->name);
-    else if (expires_ms + JUDGED_SLACK_MS < c->judged_ms)
+    else if (!expiry_may_be_live(c->judged_ms, expires_ms))
         sim_fail(w, "%s shows a value that expired %llu ms ago", n->name,
                  (unsigned long long)(c->judged_ms - expires_ms));
 }
 
 /* By the node's time, or by a floor. */
-static bool may_have_expired(const struct world *w, const struct call *c, uint64_t expires_ms)
+bool expiry_may_have_expired(const struct world *w, uint64_t judged_ms, uint64_t expires_ms)
 {
     return expires_ms &&
-           (expires_ms <= c->judged_ms + JUDGED_SLACK_MS || expires_ms <= w->history.expired_ms);
+           (expires_ms <= judged_ms + JUDGED_SLACK_MS || expires_ms <= w->history.expired_ms);
+}
+
+bool expiry_may_be_live(uint64_t judged_ms, uint64_t expires_ms)
+{
+    return !expires_ms || expires_ms + JUDGED_SLACK_MS >= judged_ms;
 }
 
 void expiry_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
@@ -160,7 +164,7 @@ void expiry_check_reply(struct world *w, const struct node *n, uint32_t worker, 
         sim_fail(w, "%s tells another moment than the value has", n->name);
     else if (res->u.get.found)
         check_shown(w, n, c, x->expires_ms);
-    else if (may_have_expired(w, c, x->expires_ms))
+    else if (expiry_may_have_expired(w, c->judged_ms, x->expires_ms))
         w->stats.covers[COVER_EXPIRED]++;
     else
         sim_fail(w, "%s says to call %llu that a live value has expired", n->name,
@@ -172,7 +176,8 @@ bool expiry_explains_absence(const struct world *w, const struct call *c)
     const struct history *h = &w->history;
 
     for (size_t i = 0; w->options.expiry && i < h->cap_written; i++)
-        if (h->written[i].key == c->key && may_have_expired(w, c, h->written[i].expires_ms) &&
+        if (h->written[i].key == c->key &&
+            expiry_may_have_expired(w, c->judged_ms, h->written[i].expires_ms) &&
             version_compare(h->written[i].version, c->floor) >= 0)
             return true;
     return false;

@@ -14,6 +14,7 @@
  * Deletions are writes like others. Tombstones carry no value that names their call, so they are
  * put together by the operation that sends them. What has an unknown outcome, or was written at
  * level one, takes effect at any later time or never: it counts from the first get that returns it.
+ * So does each version of a delete with a stamp, whichever operations have sent it.
  * Gets at level one and scans are not held to any of this, nor are writes that were stamped anew
  * blindly (coordinator_put.c).
  */
@@ -81,6 +82,8 @@ void linear_sent(struct world *w, const struct node *n, uint32_t worker,
     if (msg->type != PEER_PUT || !msg->u.put.state.deleted || msg->u.put.source ||
         id_owner(msg->id) == OWNER_RELAY)
         return; /* neither write-backs nor what is passed on */
+    if (msg->u.put.state.version.actor == VERSION_ACTOR_STAMPED)
+        return;
     key = client_key_index(w, &msg->u.put.key);
     t = key < 0 ? NULL : tombstone_of(w, (uint32_t)key, msg->u.put.state.version);
     if (!t || t->process)

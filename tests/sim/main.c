@@ -6,6 +6,7 @@
  *   sim --minutes M               fresh seeds for so long
  *   --nodes N                     instead of a drawn number
  *   --expiry                      records expire, a bucket is dropped, clocks are judged
+ *   --scans                       keys have sort keys; ranges are scanned and deleted
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -65,7 +66,19 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "reads refused for want of a clock",
                                                     "jumps of all clocks together",
                                                     "buckets dropped",
-                                                    "absences of a node at the end"};
+                                                    "absences of a node at the end",
+                                                    "pages of whole scans",
+                                                    "empty pages before the end",
+                                                    "scans that go on in the middle of a page",
+                                                    "pages with an unheard node",
+                                                    "records without values between nodes",
+                                                    "scans of three pages or more",
+                                                    "scans compared with the model at the end",
+                                                    "range deletes that heard all nodes",
+                                                    "records newer than their range delete",
+                                                    "deletes with a stamp",
+                                                    "deletes that a floor has raised",
+                                                    "deletes just as a floor opens"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -134,8 +147,29 @@ static void run_minutes(struct report *r, double minutes)
 
 /* Seeds that see everything; the rarest things happen in some of them only. */
 #define COVERS_ALL 400
-/* Seeds with --expiry that see everything about expiry. */
+/* Seeds with --expiry, and with --scans, that see everything about their mode. */
 #define COVERS_EXPIRY 100
+#define COVERS_SCANS 60
+
+enum mode {
+    MODE_PLAIN,
+    MODE_EXPIRY,
+    MODE_SCANS
+};
+
+static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS};
+
+static enum mode mode_of_cover(uint32_t cover)
+{
+    if (cover < COVER_EXPIRED || cover >= COVER_TRACE)
+        return MODE_PLAIN;
+    return cover < COVER_PAGE ? MODE_EXPIRY : MODE_SCANS;
+}
+
+static enum mode mode_of(const struct report *r)
+{
+    return r->options.scans ? MODE_SCANS : r->options.expiry ? MODE_EXPIRY : MODE_PLAIN;
+}
 
 /* Prints the table; returns how many of its lines are zero. */
 static int summary(const struct report *r)
@@ -150,16 +184,15 @@ static int summary(const struct report *r)
     }
     for (uint32_t i = 0; i < COVER_TRACE + sizeof(trace_text) / sizeof(trace_text[0]); i++) {
         const char *text = i < COVER_TRACE ? cover_text[i] : trace_text[i - COVER_TRACE];
-        bool of_expiry = i >= COVER_EXPIRED && i < COVER_TRACE;
 
-        if (!text || !text[0] || (of_expiry && !r->options.expiry))
+        if (!text || !text[0] || mode_of_cover(i) > mode_of(r))
             continue;
-        zeros += r->stats.covers[i] == 0 && of_expiry == r->options.expiry;
+        zeros += r->stats.covers[i] == 0 && mode_of_cover(i) == mode_of(r);
         if (!r->quiet)
             printf("  %-45s %8llu\n", text, (unsigned long long)r->stats.covers[i]);
     }
     for (uint32_t i = 0; stages_text(i); i++) {
-        zeros += r->stats.turns[i] == 0 && !r->options.expiry;
+        zeros += r->stats.turns[i] == 0 && mode_of(r) == MODE_PLAIN;
         if (!r->quiet)
             printf("  fill: %-39s %8llu\n", stages_text(i), (unsigned long long)r->stats.turns[i]);
     }
@@ -176,7 +209,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry]\n",
+          "           [--expiry] [--scans]\n",
           stderr);
     return 2;
 }
@@ -192,6 +225,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.moves = true;
     if (strcmp(argv[0], "--expiry") == 0)
         return r->options.expiry = true;
+    if (strcmp(argv[0], "--scans") == 0)
+        return r->options.scans = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -261,7 +296,7 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.n_seeds >= (r.options.expiry ? COVERS_EXPIRY : COVERS_ALL) && zeros > 0) {
+    if (r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");
         return 1;
     }

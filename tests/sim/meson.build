@@ -1,7 +1,8 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'expiry.c', 'fault.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
-  'stages.c', 'verdict.c', 'world.c')
+  'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'stages.c', 'verdict.c',
+  'world.c')
 sim_exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
   include_directories: root_inc)
 
@@ -19,10 +20,14 @@ foreach part : [0, 1]
 endforeach
 test('sim expiry seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--expiry', '--seeds', sim_plain ? '1..100' : '1..5'])
+test('sim scans seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: ['--quiet', '--scans', '--seeds', sim_plain ? '1..60' : '1..3'])
 test('sim kept seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--twice', '--seeds', sim_plain ? '2001..2010' : '2001..2003'])
+test('sim scans repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: ['--quiet', '--twice', '--scans', '--seeds', sim_plain ? '2001..2003' : '2001'])
 
 # Who is there: clusters of membership alone. See gossip.c.
 gossip_exe = executable('gossip', ['gossip.c', 'heap.c'], dependencies: core_dep,

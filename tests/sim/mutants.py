@@ -11,10 +11,11 @@ a failure: the list has to follow the code.
     mutants.py --texts SOURCE_ROOT                    only that: builds and runs nothing
 
 A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
-MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry. Those of UNIT_MUTANTS must be
-caught by a unit test, and those of EXPIRY_STORY_MUTANTS by the test that they name. Those of
-membership (GOSSIP_MUTANTS) by `gossip --check`; those of the register (REGISTER_MUTANTS) within
-REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS) within JOB_SEEDS runs of jobs.
+MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry, those of SCAN_MUTANTS with
+--scans. Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
+the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
+register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
+within JOB_SEEDS runs of jobs.
 """
 
 import concurrent.futures
@@ -27,6 +28,9 @@ import sys
 import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
+from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
+
+STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -524,6 +528,7 @@ ARGUMENTS = {"sim": ["--first", "--quiet", "--seeds", f"1..{SEEDS}"], "gossip": 
 ARGUMENTS["purge"] = ["--purge"] + ARGUMENTS["sim"]
 ARGUMENTS["moves"] = ["--moves"] + ARGUMENTS["sim"]
 ARGUMENTS["expiry"] = ["--expiry"] + ARGUMENTS["sim"]
+ARGUMENTS["scans"] = ["--scans"] + ARGUMENTS["sim"]
 
 
 def try_stories(source, build, work, tests, folder, old, new):
@@ -545,11 +550,11 @@ def try_stories(source, build, work, tests, folder, old, new):
 def try_mutant(source, build, program, folder, old, new):
     """Returns (caught, what happened)."""
     with tempfile.TemporaryDirectory(prefix="mutant-") as work:
-        made = "sim/sim" if program in ("purge", "moves", "expiry") else f"sim/{program}"
+        made = "sim/sim" if program in ("purge", "moves", "expiry", "scans") else f"sim/{program}"
         if program == "unit":
             tests = [f"unit/{test}" for test in UNIT_TESTS]
             return try_stories(source, build, work, tests, folder, old, new)
-        if program in EXPIRY_STORY_MUTANTS:
+        if program in STORY_MUTANTS:
             return try_stories(source, build, work, [program], folder, old, new)
         exe = build_mutant(source, build, work, made, folder, old, new)
         if isinstance(exe, list):
@@ -571,8 +576,8 @@ def try_mutant(source, build, program, folder, old, new):
 def check_texts(source):
     """Whether each mutant's text occurs once, and each name."""
     every = MUTANTS + PURGE_MUTANTS + UNIT_MUTANTS + GOSSIP_MUTANTS + REGISTER_MUTANTS
-    every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS
-    every += [m for mutants in EXPIRY_STORY_MUTANTS.values() for m in mutants]
+    every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS
+    every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
     failed = 0
@@ -592,8 +597,9 @@ def main():
     source, build, names = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2]), sys.argv[3:]
     every = [("sim",) + m for m in MUTANTS] + [("purge",) + m for m in PURGE_MUTANTS]
     every += [("moves",) + m for m in MOVE_MUTANTS] + [("expiry",) + m for m in EXPIRY_MUTANTS]
+    every += [("scans",) + m for m in SCAN_MUTANTS]
     every += [("unit",) + m for m in UNIT_MUTANTS]
-    every += [(test,) + m for test, mutants in EXPIRY_STORY_MUTANTS.items() for m in mutants]
+    every += [(test,) + m for test, mutants in STORY_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]
     every += [("registers",) + m for m in REGISTER_MUTANTS]
     every += [("jobs",) + m for m in JOB_MUTANTS]

@@ -199,6 +199,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         sim_fail(w, "%s tells more than a relaying worker that it dropped a message", n->name);
     check_tenure(w, n, worker, msg);
     linear_sent(w, n, worker, msg);
+    scans_check_sent(w, n, msg);
     if (to->kind != ADDR_WORKER) /* which may be relaying what another node said */
         check_message(w, n, msg);
     if (w->options.trace)

@@ -391,6 +391,7 @@ void node_start(struct world *w, struct node *n)
         config.inflight_bytes_max = 2000;
     }
     n->alive = true;
+    n->started_us = w->now_us;
     n->stopping = false;
     n->wall_most_ms = node_wall_ms(w, n);
     n->set_back = config.clock_bound_ms > node_wall_ms(w, n) + CLOCK_START_MS;

@@ -8,6 +8,7 @@
  *   orders   jobs are paused, cancelled         ambush   faults at a stage of those
  *   members  nodes join, and leave for good     linear   values of a key come and go once
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
+ *   scans    sort keys, and scanners (scans.h)
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -27,8 +28,14 @@
 #define SIM_NODES_MAX 7u
 #define SIM_WORKERS_MAX 3u
 #define SIM_CLIENTS_MAX 6u
-#define SIM_DEPTH_MAX 4u /* requests of one client under way */
-#define SIM_KEYS_MAX 8u
+#define SIM_CLIENT_SCANS SIM_CLIENTS_MAX /* one more client sends all that scanners ask */
+#define SIM_DEPTH_MAX 4u                 /* requests of one client under way */
+#define SIM_KEYS_MAX 48u
+#define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
+#define SIM_PAGE_MAX 16u      /* records in one read of a store */
+/* The buckets beside the default one, in runs with expiry or scans. */
+#define SIM_BUCKET_DOOMED 2u
+#define SIM_BUCKET_SESSIONS 3u
 #define SIM_PARTITIONS 64u
 #define SIM_VALUE_MAX 600u
 #define SIM_NEVER UINT64_MAX
@@ -118,6 +125,18 @@ enum cover {
     COVER_MISLED,
     COVER_BUCKET_DROPPED,
     COVER_AWAY,
+    COVER_PAGE, /* from here on only in runs with scans */
+    COVER_EMPTY_PAGE,
+    COVER_AFTER,
+    COVER_UNHEARD,
+    COVER_BRIEF,
+    COVER_LONG_SCAN,
+    COVER_SETTLED_SCAN,
+    COVER_RANGE_DELETED,
+    COVER_SPARED,
+    COVER_STAMPED,
+    COVER_RAISED,
+    COVER_LATE,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -165,7 +184,9 @@ enum item_type {
     ITEM_AMBUSH,  /* see ambush.c */
     ITEM_MISLEAD, /* all clocks are off by a milliseconds */
     ITEM_DROP,    /* a bucket is dropped */
-    ITEM_FAULT    /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
+    ITEM_FAULT,   /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
+    ITEM_SCANNER, /* a = scanner */
+    ITEM_OVERDUE  /* a = key */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -209,7 +230,7 @@ struct node {
     uint64_t tick_us[SIM_WORKERS_MAX];
     uint64_t mail_us[SIM_WORKERS_MAX + 1][SIM_WORKERS_MAX]; /* last arrival; [0]: of control */
     bool reaping[SIM_WORKERS_MAX];
-    uint64_t paused_us, slow_us;
+    uint64_t started_us, paused_us, slow_us;
     uint64_t disturbed_us;             /* when something last excused late answers */
     uint64_t wall_most_ms;             /* highest seen by this process */
     uint64_t stamp_most, stamp_before; /* highest hlc stamped; and by earlier processes */
@@ -255,6 +276,8 @@ struct call {
     uint32_t generation; /* of the node */
     uint64_t start_us, deadline_us;
     uint64_t until;        /* write: it is to get no version above this hlc; 0: any */
+    uint64_t stamp;        /* delete: versions above this hlc stay; 0: an ordinary one */
+    uint32_t scanner;      /* 1 + the scanner that waits for it; 0: none */
     struct version floor;  /* newest version known to be at a quorum when it started */
     struct wire_life life; /* put */
     uint64_t judged_ms;    /* read: the time that its node may go by, as it answers; 0: none */
@@ -279,6 +302,7 @@ struct written {
     bool deleted;
     uint64_t value; /* the call that wrote it, 0 for a deletion */
     uint64_t expires_ms;
+    uint64_t since_us; /* when the first store was asked */
 };
 
 struct history {
@@ -338,6 +362,7 @@ struct sim_options {
     bool purge;  /* tombstones go in every run, not only in some */
     bool moves;  /* the same of slots that change hands */
     bool expiry; /* records expire, buckets are dropped, and clocks are judged */
+    bool scans;  /* keys have sort keys, and ranges of them are read and deleted */
 };
 
 struct world {
@@ -362,7 +387,8 @@ struct world {
     bool was_silent; /* a node, for longer than a sealed slot is waited for */
     struct heard heard[SIM_PARTITIONS];
     struct tenure tenures[SIM_PARTITIONS][LIMIT_SLOTS_MAX];
-    struct client clients[SIM_CLIENTS_MAX];
+    struct client clients[SIM_CLIENTS_MAX + 1];
+    struct scans *scans; /* NULL in other runs */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -443,6 +469,9 @@ void net_block(struct world *w, uint32_t from, uint32_t to, bool blocked);
 void client_init(struct world *w);
 void client_act(struct world *w, uint32_t index);
 void client_call(struct world *w, uint32_t client, struct call call);
+enum wire_level client_draw_level(struct world *w);
+/* Sets the call's deadline, and whether it must succeed. */
+void client_draw_deadline(struct world *w, struct call *call);
 void client_answer(struct world *w, struct item *item);
 void client_closed(struct world *w, uint64_t id);
 void client_late(struct world *w, uint64_t id);
@@ -493,7 +522,11 @@ void linear_free(struct world *w);
 /* The write of that version, or NULL. */
 const struct written *check_written(const struct world *w, struct version v, uint32_t key);
 
-/* Every function of expiry.c and verdict.c does nothing, and draws nothing, in other runs. */
+/* The call that a value names, or UINT64_MAX. */
+uint64_t check_call_of_value(struct slice value);
+
+/* Every function of expiry.c and verdict.c does nothing, and draws nothing, in other runs. Runs
+ * with scans have the buckets too. */
 uint32_t expiry_bucket(const struct world *w, uint32_t key);
 bool expiry_is_dropped(const struct world *w, uint32_t key);
 /* Adds the buckets to the first ring, and plans the run's drop. */
@@ -505,6 +538,10 @@ void expiry_check_purge(struct world *w, const struct node *n, const struct stor
 /* A node is about to answer with success. n_needed: the slots that the call's level needs. */
 void expiry_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
                         uint32_t n_needed, const struct wire_response *res);
+/* Whether a node that goes by the time judged_ms (0: it has none) may take a value with this moment
+ * for expired, or for live. */
+bool expiry_may_have_expired(const struct world *w, uint64_t judged_ms, uint64_t expires_ms);
+bool expiry_may_be_live(uint64_t judged_ms, uint64_t expires_ms);
 /* True if a write at or above the call's floor had expired for the node that answered it. */
 bool expiry_explains_absence(const struct world *w, const struct call *c);
 /* After some seconds of silence: what has expired or was dropped is on no disk. */
@@ -512,6 +549,37 @@ void expiry_check_gone(struct world *w);
 /* A last story: values expire while a node is away, which returns with a full disk. */
 void expiry_tell_absence(struct world *w);
 void sim_run_for(struct world *w, uint64_t us);
+
+/* Only for runs with scans. */
+struct key scans_key(const struct world *w, uint32_t key);
+int scans_key_index(const struct world *w, const struct key *key);
+uint32_t scans_partition(const struct world *w, uint32_t key);
+void scans_act(struct world *w, uint32_t index);
+void scans_fill_request(const struct world *w, const struct call *c, struct wire_request *req);
+/* Sends a delete whose stamp lies below what the key holds. */
+void scans_delete_late(struct world *w, uint32_t key);
+/* A stamp of the past, often just below what the key holds. */
+uint64_t scans_draw_stamp(struct world *w, uint32_t key);
+
+/* These do nothing, and draw nothing, in other runs. scans_choose adds expiry or purges to the
+ * options of some seeds; scans_init needs the first ring. */
+void scans_choose(struct world *w);
+void scans_init(struct world *w);
+void scans_free(struct world *w);
+void scans_note_written(struct world *w, const struct written *x);
+void scans_note_stored(struct world *w, uint32_t node, uint32_t key, const struct store_op *op,
+                       bool kept);
+void scans_note_acked(struct world *w, const struct call *c, struct version v);
+void scans_check_sent(struct world *w, const struct node *n, const struct wire_peer *msg);
+/* A worker is about to answer with success. */
+void scans_check_reply(struct world *w, const struct worker *worker, uint64_t id,
+                       const struct wire_response *res);
+/* A call has shown the value of that version. */
+void scans_check_read(struct world *w, uint64_t id, uint32_t key, struct version v);
+/* A call has ended. res NULL: without an answer. */
+void scans_answer(struct world *w, uint64_t id, const struct wire_response *res);
+/* After each key was read at all: scans must show exactly what these reads did. */
+void scans_settle(struct world *w);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);

@@ -155,6 +155,12 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_FAULT:
         fault_item(w, item);
         return;
+    case ITEM_OVERDUE:
+        scans_delete_late(w, (uint32_t)item->a);
+        return;
+    case ITEM_SCANNER:
+        scans_act(w, (uint32_t)item->a);
+        return;
     default:
         sim_fail(w, "item %d is nobody's", item->type);
         return;
@@ -216,6 +222,7 @@ void sim_run_for(struct world *w, uint64_t us)
 
 static void build(struct world *w)
 {
+    scans_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -224,7 +231,7 @@ static void build(struct world *w)
     w->replicas = w->replicas < w->n_nodes ? w->replicas : w->n_nodes;
     w->n_clients = 1 + (uint32_t)sim_below(w, SIM_CLIENTS_MAX);
     w->sync_us = sim_chance(w, 700) ? 2 * MS : 60 * MS;
-    w->n_keys = 1 + (uint32_t)sim_below(w, SIM_KEYS_MAX);
+    w->n_keys = 1 + (uint32_t)sim_below(w, SIM_PLAIN_KEYS_MAX);
     /* Much less, and all are always about to compare, and put each other off. */
     w->compare_ms = sim_chance(w, w->moves ? 500 : 250) ? 1500 + (uint32_t)sim_below(w, 1000) : 0;
     if ((w->options.purge || w->options.expiry || w->enabled[FAULT_AMBUSH]) &&
@@ -241,6 +248,7 @@ static void build(struct world *w)
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
     rings_init(w);
+    scans_init(w);
     fault_init(w);
     verdict_init(w);
     net_init(w);
@@ -269,6 +277,7 @@ static void read_all(struct world *w)
 
 static void set_clients(struct world *w, bool active)
 {
+    w->clients[SIM_CLIENT_SCANS].active = active;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         w->clients[i].active = active;
         if (active)
@@ -348,6 +357,7 @@ static void run(struct world *w)
     run_until(w, w->now_us + 4 * SECOND);
     read_all(w);
     run_until(w, w->now_us + 4 * SECOND);
+    scans_settle(w);
     expiry_check_gone(w);
     expiry_tell_absence(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
@@ -378,6 +388,7 @@ static void demolish(struct world *w)
     free(w->heap.items);
     net_deinit(w);
     linear_free(w);
+    scans_free(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_deinit(w, &w->nodes[i]);
     for (uint32_t i = 0; i < w->n_rings; i++)
