@@ -201,7 +201,9 @@ static struct version put_version_at(uint64_t hlc)
     return (struct version){.hlc = hlc, .actor = VERSION_ACTOR_STAMPED};
 }
 
-/* No replica's clock guard sees a stamp, so it must pass ours. */
+/* No replica's clock guard sees a stamp, so it must pass ours. Our clock adopts it, and passes it
+ * on to the slots. A later put then needs no forced version, which no clock would know of and the
+ * next range delete could miss. */
 static void put_start_stamped(struct worker *w, struct op *op, struct effects *out)
 {
     if (!clock_is_trusted(&w->clock) ||
@@ -209,6 +211,7 @@ static void put_start_stamped(struct worker *w, struct op *op, struct effects *o
         op_reply_error(w, op, ERR_CLOCK, out);
         return;
     }
+    clock_adopt(&w->clock, w->wall_ms, op->stamp);
     op->state.version = put_version_at(op->stamp);
     op_move(op, STAGE_WRITE);
     put_review(w, op, out);
