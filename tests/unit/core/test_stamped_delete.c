@@ -371,6 +371,8 @@ static void a_put_after_it_wins_although_the_stamp_was_ahead(void **state)
     cluster_await_answer(r.c);
     for (uint32_t node = 0; node < N_NODES; node++)
         cluster_assert_holds(r.c, node, put.key, "later");
+    /* Its version is one that clocks know of, so the stamp of the next range delete covers it. */
+    assert_true(version_wall_ms(r.c->answer.version.hlc) <= r.c->wall_ms + 400);
     round_deinit(&r);
 }
 
