@@ -99,6 +99,7 @@ bool verb_is_group(const char *word); /* true for the first word of a two-word v
 /* help.c */
 void verb_help(const struct verb *verb);
 int help_main(const char *topic); /* `quoit help [TOPIC]` */
+void help_shell_words(void);
 /* Prints the verb and option tables as JSON, for the generator of man pages and completions. */
 int help_dump(void);
 

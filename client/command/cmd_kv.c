@@ -8,6 +8,8 @@
 #include "client/command/life.h"
 #include "client/command/text.h"
 
+#define HINT_TIMEOUT_MS 500u
+
 /* Of the handle's last result. */
 static struct quoit_expiry expiry_of(const struct quoit *q)
 {
@@ -59,6 +61,44 @@ static int print_ttl(struct cli *cli, struct slice key, const struct quoit_resul
     return CLI_OK;
 }
 
+/* True if a record of the key has a sort key; false also if that is not known in time. */
+static bool has_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
+{
+    struct quoit_query query = {.size = sizeof(query),
+                                .key = key.data,
+                                .key_len = key.len,
+                                .from = "\0", /* the lowest sort key */
+                                .from_len = 1,
+                                .keys_only = true,
+                                .limit = 1,
+                                .deadline_ms = HINT_TIMEOUT_MS};
+    struct quoit_options options = {
+        .timeout_ms = HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
+    struct quoit_iter *it = NULL;
+    struct quoit_record record;
+    bool found = quoit_iter_new(q, &query, &options, &it) == 0 && quoit_iter_next(it, &record) == 0;
+
+    quoit_iter_free(it);
+    return found;
+}
+
+/* Tells a person of the records that a get or del without --sort has passed over. It costs a
+ * request, so scripts are not told. */
+static void hint_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
+{
+    const char *const *of = cli->opt.of;
+    const char *bucket = of[OPT_BUCKET];
+    bool is_del = cli->verb->run == cmd_del;
+
+    if (!cli->err_tty || cli->quiet || cli_is_json(cli) || of[OPT_SORT] ||
+        !has_sort_keys(cli, q, key))
+        return;
+    report("the key %s records with sort keys:\n`quoit %s %s%s%s%s%s%s` %s them.",
+           is_del ? "still has" : "has", is_del ? "del" : "scan", bucket ? "-b " : "",
+           bucket ? bucket : "", bucket ? " " : "", of[OPT_HEX] ? "--hex " : "", cli->opt.args[1],
+           is_del ? " --all" : "", is_del ? "deletes" : "shows");
+}
+
 /* For get and ttl, which differ only in what they print. */
 static int get(struct cli *cli, struct quoit *q, struct slice key)
 {
@@ -83,6 +123,8 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
         else
             report("%s %s: not found", cli->verb->name, shown);
     }
+    if (cli->verb->run == cmd_get)
+        hint_sort_keys(cli, q, key);
     return CLI_NOT_FOUND;
 }
 
@@ -132,10 +174,13 @@ static int del(struct cli *cli, struct quoit *q, struct slice key)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
+    int code;
 
     if (quoit_del(q, key.data, key.len, &options, &r) < 0)
         return report_result(cli, "del", key, &r);
-    return print_written(cli, q, "del", key, &r);
+    code = print_written(cli, q, "del", key, &r);
+    hint_sort_keys(cli, q, key);
+    return code;
 }
 
 static int put_argument(struct cli *cli, struct buf *value)

@@ -19,6 +19,11 @@ static const char exit_codes[] =
     " 11  an assertion failed (bench --assert, admin status --check)\n"
     "130  interrupted\n";
 
+static const char shell_about[] =
+    "`quoit [OPTIONS]` without a verb, on a terminal, is a shell. Options such as\n"
+    "--endpoints and --bucket hold for each of its lines. It has no pipes and no\n"
+    "variables. A line that begins with a space is not kept in the history.\n";
+
 /* ---- help -------------------------------------------------------------------------------- */
 
 static void print_option(enum opt_id id, const char *outputs)
@@ -69,7 +74,7 @@ static void help_overview(void)
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
         printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes` or `environment`.");
+    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes`, `environment` or `shell`.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             print_option((enum opt_id)id, NULL);
@@ -106,6 +111,16 @@ static void help_environment(void)
     printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n");
 }
 
+void help_shell_words(void)
+{
+    printf("\nIn the shell, verbs are typed without `quoit`. Its own words:\n\n"
+           "  use BUCKET     Work in this bucket from now on.\n"
+           "  clear          Clear the screen.\n"
+           "  exit, quit     Leave the shell; so does Ctrl-D.\n\n"
+           "Tab completes verbs and options. Ctrl-C ends a verb, or clears the line.\n"
+           "Quote with '...' or \"...\"; outside '...', \\xNN \\n \\t \\r \\\\ are escapes.\n");
+}
+
 int help_main(const char *topic)
 {
     const struct verb *verb = topic ? verb_find(topic) : NULL;
@@ -120,8 +135,11 @@ int help_main(const char *topic)
         printf("Exit codes, the same for all verbs:\n\n%s", exit_codes);
     } else if (!strcmp(topic, "environment")) {
         help_environment();
+    } else if (!strcmp(topic, "shell")) {
+        fputs(shell_about, stdout);
+        help_shell_words();
     } else {
-        report("no help on %s; there are the verbs, exit-codes and environment", topic);
+        report("no help on %s; there are the verbs, exit-codes, environment and shell", topic);
         return CLI_USAGE;
     }
     return CLI_OK;

@@ -83,7 +83,8 @@ static const struct verb verbs[] = {
                  "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
                  "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
                  "records, and asks. A range is no transaction: its records go one by one, and\n"
-                 "those written after the start stay. If a node was away, run the command again.",
+                 "those written after the start stay. If a node was away, run the command again.\n"
+                 "--dry-run is for ranges only.",
         .examples =
             "  quoit del user:42\n"
             "  quoit del user:43 user:44\n"
@@ -92,6 +93,7 @@ static const struct verb verbs[] = {
             "  quoit del room:7 --all              all records of the key\n"
             "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
             "  quoit ls user: | grep -a :old$ | quoit del -\n"
+            "                                      only for records without sort keys\n"
             "  quoit del -- -                      the key that is a dash\n"
             "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
@@ -119,7 +121,10 @@ static const struct verb verbs[] = {
                  "When --limit or a failure ends it early, stderr tells a token for --page, which\n"
                  "does not expire. With -o json the token is in a last line of its own instead;\n"
                  "-o jsonl prints only records. --timeout applies to each request, --deadline to\n"
-                 "the whole command.",
+                 "the whole command. -q leaves out the token that follows --limit on stderr.\n"
+                 "An empty --page starts from the beginning.\n"
+                 "These lines are not for `quoit import` or `quoit put -`; to copy records, use\n"
+                 "`quoit export --jsonl`.",
         .examples = "  quoit scan room:7\n"
                     "  quoit scan room:7 --reverse --limit 10            the last ten\n"
                     "  quoit scan room:7 --from 2026-01 --to 2026-06     January to May\n"
@@ -149,7 +154,10 @@ static const struct verb verbs[] = {
             "`quoit export` does it. With --values: key, TAB, sort key, TAB, value; without\n"
             "it no value leaves its node. --from and --to bound the sort keys, not the keys.\n"
             "Partitions that cannot be read are named on stderr, and the others are listed.\n"
-            "Tokens for --page, --deadline and JSON are as in `quoit scan`.",
+            "Tokens for --page, --deadline and JSON are as in `quoit scan`. -q leaves out the\n"
+            "token that follows --limit; an empty --page starts from the beginning.\n"
+            "Without -o jsonl, these lines are not for `quoit import` or `quoit put -`;\n"
+            "to copy records, use `quoit export --jsonl`.",
         .examples = "  quoit ls user: --limit 20\n"
                     "  quoit ls user: | sort\n"
                     "  quoit ls room: | cut -f1 | sort -u  each key once\n"
@@ -266,7 +274,8 @@ static const struct verb verbs[] = {
         .options = OPTIONS(OPT_JSONL, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_QUIET, OPT_END),
-        .exits = "0 all printed, 10 incomplete, 5 no node reachable",
+        .exits = "0 all printed, 10 incomplete; if nothing could be read:\n"
+                 "      5 no node reachable, 6 timed out, 8 no quorum",
         .see_also = "quoit import",
         .min_args = 0,
         .max_args = 0,
@@ -316,7 +325,8 @@ static const struct verb verbs[] = {
                  "Without --rate, a client sends its next request when a reply arrives. With\n"
                  "--rate, requests start on a schedule and latency counts from the scheduled\n"
                  "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
-                 "with --rate, that time extends to the last success, but never to a failure.",
+                 "with --rate, that time extends to the last success, but never to a failure.\n"
+                 "The keys begin with `bench:`, unless --prefix gives another start.",
         .examples = "  quoit bench\n"
                     "  quoit bench --mix b --clients 16 --duration 30s\n"
                     "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",

@@ -5,6 +5,7 @@
 #include "proto/err.h"
 
 #define TOO_LONG "longer than the largest key and value"
+#define JSON_START "{\"key" /* of a record in JSON, with key or key_b64 */
 
 void listing_deinit(struct listing *l)
 {
@@ -23,6 +24,9 @@ static const char *read_key(struct listing *l, struct slice line, struct line_re
         return "a TAB; a line has a key alone, without sort key or value. `quoit del --prefix P` "
                "deletes what `quoit ls P` lists, `cut -f1` leaves the keys of an export, and a TAB "
                "in a key is written \\t";
+    if (line.len >= strlen(JSON_START) && !memcmp(line.data, JSON_START, strlen(JSON_START)))
+        return "JSON; a line has a key alone, as `quoit ls` prints it without -o. Give a key that "
+               "really begins with " JSON_START " as an argument";
     l->unescaped.len = 0;
     r = text_unescape(line, &l->unescaped);
     if (r < 0)

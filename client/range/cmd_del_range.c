@@ -24,6 +24,15 @@ static void show_records(uint64_t n, char ret[48])
     snprintf(ret, 48, "%s record%s", count, text_plural(n));
 }
 
+static bool lacks_quorum(const struct ending *e)
+{
+    for (size_t i = 0; i < e->progress.n_gaps; i++) {
+        if (e->progress.gaps[i].code == -QUOIT_ERR_NO_QUORUM)
+            return true;
+    }
+    return e->code == -QUOIT_ERR_NO_QUORUM;
+}
+
 /* ---- the count ----------------------------------------------------------------------------- */
 
 static void print_loss(const struct ending *e)
@@ -71,6 +80,8 @@ static int count(const struct cli *cli, const struct selection *selection)
     else if (talks(cli) && (e.code == 0 || ending_is_partial(&e)))
         print_loss(&e);
     code = ending_report(&e);
+    if (code == CLI_NO_QUORUM)
+        report("Nothing was deleted. Run the command again when all nodes are up.");
     if (code == CLI_OK && e.progress.n_records == 0)
         selection_hint_nothing(selection, cli);
     return code == CLI_OK ? printed : code;
@@ -122,7 +133,7 @@ static int report_rest(const struct ending *e)
                "comes back with them.",
                what, p->unheard);
     report("It is safe to run the command again%s; that also deletes what has been written since.",
-           has_unheard ? ". Do so when all nodes are up" : "");
+           has_unheard || lacks_quorum(e) ? ". Do so when all nodes are up" : "");
     if (code == CLI_OK)
         return CLI_PARTIAL;
     /* From codes like 8, a script would conclude that nothing was deleted. */

@@ -29,6 +29,27 @@ bool ending_is_refusal(const struct ending *e)
 
 /* ---- for people ---------------------------------------------------------------------------- */
 
+/* Names the longest of the parts that count together with the key, or with the keys' prefix. */
+static void report_too_long(const struct selection *s)
+{
+    bool has_key = s->key.len > 0;
+    size_t key_len = has_key ? s->key.len : s->prefix.len;
+    size_t len = s->from.len > s->to.len ? s->from.len : s->to.len;
+    const char *name = s->from.len > s->to.len ? "--from" : "--to";
+    const char *key = has_key ? "key" : "prefix";
+
+    if (has_key && s->prefix.len > len) {
+        len = s->prefix.len;
+        name = "--prefix";
+    }
+    if (len == 0 || key_len > QUOIT_KEY_BYTES_MAX)
+        report("%s: the %s is too long: it has %zu bytes, and a key has at most %u bytes.", s->what,
+               key, key_len, QUOIT_KEY_BYTES_MAX);
+    else
+        report("%s: %s is too long: %s and %s together have at most %u bytes, and these have %zu.",
+               s->what, name, key, name, QUOIT_KEY_BYTES_MAX, key_len + len);
+}
+
 static int report_refusal(const struct ending *e)
 {
     const char *what = e->selection->what, *text = e->progress.text;
@@ -40,8 +61,7 @@ static int report_refusal(const struct ending *e)
                             "and --reverse as the command that printed it",
                             what);
     if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)
-        report("%s: too long: a key has at most %u bytes, together with its sort key.", what,
-               QUOIT_KEY_BYTES_MAX);
+        report_too_long(e->selection);
     else
         report("%s: %s.", what, *text ? text : quoit_error_text(e->code));
     return exit_of_code(e->code);

@@ -45,6 +45,11 @@ int child_run(struct input *input, int (*run)(struct cli *cli), struct cli *cli,
         exit(run(cli));
     }
     status = wait_for(input, child, ret_signal);
+    if (WIFEXITED(status) && WEXITSTATUS(status) == CLI_INTERRUPTED) {
+        /* Nobody sees the exit code here, and a scan that was cut off would look complete. */
+        fputc('\n', stderr);
+        report("interrupted");
+    }
     if (!WIFSIGNALED(status))
         return WEXITSTATUS(status);
     fputc('\n', stderr);

@@ -21,14 +21,6 @@ struct shell {
     int signal; /* that ends the shell */
 };
 
-static const char about[] =
-    "\nIn this shell, verbs are typed without `quoit`. Its own words:\n\n"
-    "  use BUCKET     Work in this bucket from now on.\n"
-    "  clear          Clear the screen.\n"
-    "  exit, quit     Leave the shell; so does Ctrl-D.\n\n"
-    "Tab completes verbs and options. Ctrl-C ends a verb, or clears the line.\n"
-    "Quote with '...' or \"...\"; outside '...', \\xNN \\n \\t \\r \\\\ are escapes.\n";
-
 /* Stand in for a verb where cli.c wants one. */
 static const struct verb verb_shell = {.name = "[OPTIONS]", .usage = "[VERB]"};
 static const struct verb verb_use = {.name = "use", .usage = "BUCKET"};
@@ -124,7 +116,7 @@ static void run_words(struct shell *s, struct slice text, const struct words *w)
     if (words_is(w, first, "help") && (w->n == first + 1 || is_own_word(w, first + 1))) {
         if (w->n == first + 1)
             help_main(NULL);
-        fputs(about, stdout);
+        help_shell_words();
     } else if (!is_own_word(w, first)) {
         run_verb(s, text, w);
     } else if (words_is(w, first, "use")) {

@@ -275,7 +275,7 @@ def help_is_on_stdout_and_80_columns_wide(n):
              *(f"admin {v}" for v in ("status", "add", "drain", "remove", "replace", "weight",
                                       "balance", "job", "jobs", "bucket"))]
     topics += [[*v.split(), "--help"] for v in verbs] + [["help", *v.split()] for v in verbs]
-    topics += [["help", "admin"], ["admin", "--help"]]
+    topics += [["help", "admin"], ["admin", "--help"], ["help", "shell"]]
     for args in topics:
         run = quoit(*args)
         equal(run.err, b"")

@@ -115,6 +115,8 @@ def a_listing_deletes_no_record_that_it_does_not_name(c, _):
     store(c, {(b"pipe1", b""): b"", (b"pipe2", b"s"): b"", (b"pipe2", b""): b""})
     listing = quoit(c, "ls", "pipe1").stdout + quoit(c, "ls", "pipe2", "--from", "s").stdout
     has(quoit(c, "del", "-", stdin=listing, ok=PARTIAL).said, "`quoit del --prefix P` deletes")
+    listing = quoit(c, "ls", "pipe", "-o", "jsonl").stdout
+    has(quoit(c, "del", "-", stdin=listing, ok=ERROR).said, "line 1: JSON")
     equal(quoit(c, "ls", "pipe").stdout, b"pipe2\npipe2\ts\n")
 
 
@@ -313,6 +315,27 @@ def a_wildcard_that_finds_nothing_is_explained(c, _):
     equal((p.stdout, p.stderr), (b"real*\n", b""))
 
 
+def a_person_is_told_of_records_with_sort_keys(c, _):
+    b = bucket(c, "hint")
+    store(c, {(b"sorted", b"\0"): b"", (b"plain", b""): b""}, *b)
+    for verb, wanted, hint in (("get", NOT_FOUND, "`quoit scan -b hint sorted` shows"),
+                               ("del", OK, "`quoit del -b hint sorted --all` deletes")):
+        code, seen = at_a_terminal(c, verb, "sorted", *b)
+        equal(code, wanted)
+        has(seen, hint)
+        for args in "sorted -q", "sorted -o json", "sorted --sort x", "sorted none", "plain":
+            check(b"sort keys" not in at_a_terminal(c, verb, *args.split(), *b)[1], (verb, args))
+        check("sort keys" not in quoit(c, verb, "sorted", *b, ok=wanted).said, "in a script")
+
+
+def a_bound_that_is_too_long_is_named(c, _):
+    for option in "--from", "--to", "--prefix":
+        has(quoit(c, "scan", "k" * 399, option, "aaaa", ok=ERROR).said,
+            f"{option} is too long: key and {option} together have at most 400 bytes")
+    has(quoit(c, "scan", "k" * 401, "--to", "a", ok=ERROR).said, "the key is too long")
+    has(quoit(c, "ls", "k" * 401, ok=ERROR).said, "the prefix is too long")
+
+
 def a_prefix_is_deleted_only_after_a_yes(c, _):
     store(c, spread(b"asked:", 12))
     has(quoit(c, "del", "--prefix", "asked:", "--dry-run").stdout, "12 records")
@@ -362,6 +385,7 @@ TESTS = [the_first_steps_work_as_people_type_them, a_sort_key_names_one_record,
          expired_records_are_left_out, many_tombstones_hide_no_record_behind_them,
          a_token_goes_on_in_another_process, a_token_is_told_to_people_and_fits_only_its_query,
          mistakes_are_refused_before_any_node_is_asked, a_wildcard_that_finds_nothing_is_explained,
+         a_person_is_told_of_records_with_sort_keys, a_bound_that_is_too_long_is_named,
          a_prefix_is_deleted_only_after_a_yes, a_terminal_gets_text_and_valid_json,
          output_that_is_lost_ends_a_scan]
 

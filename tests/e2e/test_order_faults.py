@@ -79,7 +79,10 @@ def one_of_three_is_away_and_brings_nothing_back():
         for words in "INCOMPLETE", f"partition {told(c, 'where', 'room')['partition']}:", "n2":
             has(p.said, words)
         equal(quoit(c, "count", "-c", "all", ok=NO_QUORUM).stdout, b"")
-        has(quoit(c, "del", "room", "--all", "-c", "all", ok=NO_QUORUM).said, "n2")
+        for args in [], ["--dry-run"]:
+            said = quoit(c, "del", "room", "--all", "-c", "all", *args, ok=NO_QUORUM).said
+            has(said, "n2")
+            has(said, "when all nodes are up")
 
         equal(told(c, "del", "room", "--to", "00050", ok=PARTIAL)["deleted"], 50)
         equal(told(c, "del", "--prefix", "k", "--yes", ok=PARTIAL)["deleted"], 60)

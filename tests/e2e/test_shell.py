@@ -242,6 +242,18 @@ def ctrl_c_ends_the_verb_or_the_line_and_not_the_shell(c):
     equal((stored(c, "behind"), stored(c, "cleared")), (None, None))
 
 
+def a_scan_that_is_cut_off_says_so(c):
+    value = new_home() / "value"
+    value.write_bytes(b"v" * 200_000)  # more than a terminal holds, so the scan waits for us
+    with shell(c) as t:
+        for sort in "ab":
+            t.enter(f"put long --sort {sort} @{value}")
+        t.type("scan long\r")
+        t.until(b"vvvv")
+        t.type(CTRL_C)
+        has(t.until(PROMPT)[-200:], "\nquoit: interrupted\n")
+
+
 def every_way_out_restores_the_terminal(c):
     for word in "exit", "quit":
         with shell(c) as t:
@@ -322,6 +334,7 @@ def the_daemon_and_the_library_do_without_libedit(c):
 
 
 TESTS = [without_a_terminal_it_is_the_help_on_stderr, verbs_run_and_mistakes_cost_one_line,
+         a_scan_that_is_cut_off_says_so,
          options_of_the_start_hold_for_each_line, escapes_give_any_byte,
          the_byte_0_stands_in_sort_keys_and_bounds,
          typed_bytes_arrive_in_any_locale_and_terminal, a_paste_is_run_line_by_line,
