@@ -13,10 +13,11 @@ const struct verb *verb_at(size_t index)
 
 const struct verb *verb_find(const char *name)
 {
-    for (size_t i = 0; verb_at(i); i++) {
-        if (!strcmp(verb_at(i)->name, name) ||
-            (verb_at(i)->alias && !strcmp(verb_at(i)->alias, name)))
-            return verb_at(i);
+    const struct verb *verb;
+
+    for (size_t i = 0; (verb = verb_at(i)); i++) {
+        if (!strcmp(verb->name, name) || (verb->alias && !strcmp(verb->alias, name)))
+            return verb;
     }
     return NULL;
 }
@@ -64,10 +65,11 @@ const char *verb_hint(const char *word)
 const char *verb_suggest(const char *word)
 {
     const char *names[VERBS_MAX + 1];
+    const struct verb *verb;
     size_t n;
 
-    for (n = 0; n < VERBS_MAX && verb_at(n); n++)
-        names[n] = verb_at(n)->name;
+    for (n = 0; n < VERBS_MAX && (verb = verb_at(n)); n++)
+        names[n] = verb->name;
     names[n] = "help";
     return opt_suggest(word, names, n + 1);
 }
@@ -75,9 +77,10 @@ const char *verb_suggest(const char *word)
 bool verb_is_group(const char *word)
 {
     size_t len = strlen(word);
+    const struct verb *verb;
 
-    for (size_t i = 0; verb_at(i); i++) {
-        if (!strncmp(verb_at(i)->name, word, len) && verb_at(i)->name[len] == ' ')
+    for (size_t i = 0; (verb = verb_at(i)); i++) {
+        if (!strncmp(verb->name, word, len) && verb->name[len] == ' ')
             return true;
     }
     return false;

@@ -59,7 +59,9 @@ static struct slice peek(struct lmdb_walk *w)
 
     if (move_on(w, &next) == 0)
         move_back(w, &here);
-    return lmdb_env_is_stray(w->env, next) ? (struct slice){0} : next;
+    if (lmdb_env_is_stray(w->env, next))
+        return (struct slice){0};
+    return next;
 }
 
 /* Decodes the cursor's entry into w. 0 or negative; w->broken if the record cannot be reached. */

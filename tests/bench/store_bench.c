@@ -397,7 +397,7 @@ static void fill_sorted(struct bench *b, struct store_item *items, char (*names)
     static const uint8_t value[SORTED_VALUE_BYTES];
 
     for (unsigned i = 0; i < SORTED_BATCH; i++) {
-        snprintf(names[i], NAME_BYTES, "moved%012llu", (unsigned long long)(first + i));
+        snprintf(names[i], NAME_BYTES, "moved%012llu", (unsigned long long)first + i);
         items[i] = (struct store_item){
             .token = token + (first + i) * SORTED_STEP,
             .key = {.bucket = BUCKET_DEFAULT, .partition = slice_str(names[i])},
@@ -466,6 +466,9 @@ static void fill_tables(struct bench *b)
             left -= (unsigned)reap(b, dones, left);
         n += LOAD_BATCH;
     }
+    free(ops);
+    free(dones);
+    free(names);
     printf("%llu puts, %llu MB anonymous: killed\n", (unsigned long long)n,
            (unsigned long long)proc_number("status", "RssAnon") / 1024);
     fflush(stdout);
