@@ -57,7 +57,7 @@ static const struct opt options[] = {
     {OPT_WARMUP, 0, "warmup", "1s", NULL, "how long to run before measuring [1s]"},
     {OPT_THREADS, 0, "threads", "N", NULL, "threads to spread the clients over [1]"},
     {OPT_SEED, 0, "seed", "N", NULL, "seed of the random choices [1]"},
-    {OPT_PREFIX, 0, "prefix", "TEXT", NULL, "start of the keys or sort keys"},
+    {OPT_PREFIX, 0, "prefix", "TEXT", NULL, "start of (sort) keys; in bench [bench:]"},
     {OPT_NO_LOAD, 0, "no-load", NULL, NULL, "reuse the keys of an earlier run"},
     {OPT_ASSERT, 0, "assert", "'p99_us<5000,...'", NULL, "exit 11 unless all assertions hold"},
     {OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless it is HEALTHY, for monitors"},
