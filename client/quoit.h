@@ -560,6 +560,10 @@ QUOIT_API int quoit_count(struct quoit *q, const struct quoit_query *query,
  * transaction: readers see the records go one by one, and a failure leaves some. Calling it again
  * is safe, and deletes what has been written since as well.
  *
+ * Exceptions: where the nodes' clocks differ, a write within half a second of the start may count
+ * on either side of it. A record that a wrong clock has dated in the future is deleted. A delete
+ * that outlasts the nodes' --purge-age may take a later write that no quorum has.
+ *
  * Returns 0 if all replicas were read and all deletes succeeded. Returns QUOIT_UNHEARD_REPLICAS if
  * all deletes succeeded but a replica was away: a record that it alone holds will come back with
  * it. Otherwise -QUOIT_ERR_x of the first failure; *ret says how far it got, but has no token.

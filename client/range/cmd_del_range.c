@@ -1,9 +1,9 @@
 /* cmd_del_range: `quoit del --prefix P` deletes the records of all keys that have a prefix, and
  * `quoit del KEY` with bounds or --all those of one key.
  *
- * The first form counts and asks. It asks after a count of 0 too: a count reads as many replicas as
- * the level needs, and the delete also finds what only one replica holds. With --yes nothing is
- * counted, which would read all keys of the cluster once more.
+ * The first form counts and asks. It asks after a count of 0 too: a count at quorum reads two of
+ * three replicas, and the delete also finds records that only the third holds. With --yes nothing
+ * is counted, which would read all keys of the cluster once more.
  */
 #include "client/command/ask.h"
 #include "client/command/text.h"
