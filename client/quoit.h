@@ -88,6 +88,7 @@ extern "C" {
 /* Later outcomes lie above all numbers of errors. */
 #define QUOIT_END 1000              /* quoit_iter_next: all records of the query have been given */
 #define QUOIT_UNHEARD_REPLICAS 1001 /* quoit_del_range: done, but a replica was away */
+#define QUOIT_CONFLICT 1002 /* quoit_update: the condition does not hold; nothing was written */
 
 /* The same numbers as on the wire; calls return them negated. */
 enum quoit_error {
@@ -126,8 +127,12 @@ enum quoit_error {
     QUOIT_ERR_STALE_PLAN = 33, /* another plan was committed since this one was made */
     QUOIT_ERR_REFUSED = 34,    /* by a safety check; nothing was changed */
     QUOIT_ERR_NO_JOB = 35,
-    QUOIT_ERR_LEVEL = 36,    /* the node, or some member, does not know the cluster level */
-    QUOIT_ERR_LEVEL_LOW = 37 /* the request needs a higher cluster level: see quoit_upgrade */
+    QUOIT_ERR_LEVEL = 36,      /* the node, or some member, does not know the cluster level */
+    QUOIT_ERR_LEVEL_LOW = 37,  /* the request needs a higher cluster level: see quoit_upgrade */
+    QUOIT_ERR_NOT_STRONG = 38, /* the request needs a strong bucket */
+    QUOIT_ERR_NOT_NUMBER = 39, /* add: the value is no whole number of 64 bits */
+    QUOIT_ERR_OVERFLOW = 40,   /* add: the sum does not fit 64 bits */
+    QUOIT_ERR_TERM = 41
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive
@@ -366,7 +371,8 @@ QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);
  * twice: after a drop, requests with the id fail with -QUOIT_ERR_UNKNOWN_BUCKET, also if a new
  * bucket has the name. */
 enum quoit_bucket_kind {
-    QUOIT_BUCKET_LWW = 0 /* of two writes to a key, the later one wins */
+    QUOIT_BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
+    QUOIT_BUCKET_STRONG = 1 /* each key is linearizable, and takes quoit_update */
 };
 
 struct quoit_bucket {
@@ -416,6 +422,80 @@ QUOIT_API int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order
 QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
                             const struct quoit_bucket *bucket, struct quoit_buckets *told,
                             const struct quoit_options *options, struct quoit_result *ret);
+
+/* ---- strong buckets ------------------------------------------------------------------------ */
+
+/* In a strong bucket the requests for one key take effect one after the other, each between its
+ * call and its result. Only a read at QUOIT_ONE is exempt. The hlc of a key's version grows with
+ * each write, also over a delete: it serves as a fencing token.
+ *
+ * The library sends a write to such a bucket again by itself when its answer is lost, and the write
+ * takes effect once at most. It ends with -QUOIT_ERR_UNKNOWN_OUTCOME only if the timeout has passed
+ * without an answer, or if others have written the key meanwhile, so that nobody can tell. Any
+ * other failure means that nothing was written. This holds for quoit_put and quoit_del too, if the
+ * handle knows the bucket's kind: from its ring, quoit_bucket_id or quoit_buckets. */
+
+enum quoit_update_kind {
+    QUOIT_UPDATE_PUT = 0,
+    QUOIT_UPDATE_DEL = 1,
+    QUOIT_UPDATE_ADD = 2,   /* the value is decimal text of 64 bits; a missing key counts as 0 */
+    QUOIT_UPDATE_EXPIRE = 3 /* gives the value that is there a new life */
+};
+
+enum quoit_condition {
+    QUOIT_IF_ANY = 0,
+    QUOIT_IF_ABSENT = 1,
+    QUOIT_IF_PRESENT = 2,
+    QUOIT_IF_VERSION = 3, /* the key has a value, and that has if_version */
+    QUOIT_IF_VALUE = 4    /* the key has the value if_value */
+};
+
+struct quoit_update {
+    size_t size; /* sizeof(struct quoit_update), set by the program */
+    enum quoit_update_kind kind;
+    enum quoit_condition condition;
+    const void *value; /* PUT; together with if_value at most QUOIT_VALUE_BYTES_MAX */
+    size_t value_len;
+    int64_t amount;                  /* ADD */
+    struct quoit_version if_version; /* if its actor is 0, only the hlc is compared */
+    const void *if_value;
+    size_t if_value_len;
+    /* Not for DEL; needed for EXPIRE. NULL: as the bucket says, but ADD keeps a key's moment. */
+    const struct quoit_life *life;
+    bool keeps_life; /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
+    bool gives_old;  /* PUT, DEL: the result has the value that was replaced (get-and-set) */
+};
+
+/* Looks at the key and writes it, in one step. quoit_expiry tells the moment that the key has then.
+ *
+ * 0: done. The result has the new version, and as its value the sum or the old value.
+ * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version.
+ * QUOIT_NOT_FOUND: EXPIRE without a condition found no key.
+ * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: nothing was written.
+ * -QUOIT_ERR_UNSUPPORTED: the node is too old.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, or a field does not go with the kind. */
+QUOIT_API int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
+                                 const struct quoit_update *update,
+                                 const struct quoit_options *options, quoit_callback callback,
+                                 void *ctx);
+QUOIT_API int quoit_update(struct quoit *q, const void *key, size_t key_len,
+                           const struct quoit_update *update, const struct quoit_options *options,
+                           struct quoit_result *ret);
+
+/* quoit_update with ADD, and the sum as a number. `ret_sum` may be NULL. */
+QUOIT_API int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount,
+                        int64_t *ret_sum, const struct quoit_options *options,
+                        struct quoit_result *ret);
+
+enum quoit_existed {
+    QUOIT_EXISTED_NOT_KNOWN = 0, /* the bucket is not strong, or the call did not look */
+    QUOIT_EXISTED_NO = 1,
+    QUOIT_EXISTED_YES = 2
+};
+
+/* Tells whether the key had a value before a quoit_del or quoit_update. Belongs to a result as
+ * quoit_expiry does, and sends no request. */
+QUOIT_API enum quoit_existed quoit_existed(const struct quoit *q);
 
 /* ---- many keys at once ---------------------------------------------------------------------- */
 

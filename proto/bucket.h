@@ -11,7 +11,8 @@
 #define BUCKET_DEFAULT_NAME "default"
 
 enum bucket_kind {
-    BUCKET_LWW = 0 /* of two writes to a key, the later one wins */
+    BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
+    BUCKET_STRONG = 1 /* each key is linearizable: one leader orders its writes */
 };
 
 struct bucket {

@@ -53,7 +53,11 @@
     X(REFUSED, 34, false, "refused by a safety check; nothing was changed")                        \
     X(NO_JOB, 35, false, "there is no such job under way")                                         \
     X(LEVEL, 36, false, "this version of quoit does not know the cluster's level")                 \
-    X(LEVEL_LOW, 37, false, "the cluster's level is too low for this request")
+    X(LEVEL_LOW, 37, false, "the cluster's level is too low for this request")                     \
+    X(NOT_STRONG, 38, false, "this needs a strong bucket; nothing was written")                    \
+    X(NOT_NUMBER, 39, false, "the value is no whole number of 64 bits; nothing was written")       \
+    X(OVERFLOW, 40, false, "the sum does not fit 64 bits; nothing was written")                    \
+    X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")
 
 enum err {
     ERR_OK = 0,

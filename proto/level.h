@@ -11,6 +11,8 @@
 #define LEVEL_FIRST 1u
 /* Adds buckets and expiry: records and summaries of format 2, and the moment of a purge floor. */
 #define LEVEL_BUCKETS 2u
+/* Adds strong buckets: their records, the promises of slots, and the messages of leaders. */
+#define LEVEL_STRONG 3u
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

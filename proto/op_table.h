@@ -24,7 +24,8 @@ enum wire_result {
     RESULT_PLAN,
     RESULT_JOB,
     RESULT_UPGRADE,
-    RESULT_BUCKET
+    RESULT_BUCKET,
+    RESULT_UPDATE
 };
 
 enum op_handler {
@@ -54,7 +55,8 @@ enum op_access {
     X(PLAN, "plan", PLAN, ADMIN, NO_RECORD)                                                        \
     X(JOB, "job", JOB, ADMIN, NO_RECORD)                                                           \
     X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD)                                               \
-    X(BUCKET, "bucket", BUCKET, ADMIN, NO_RECORD)
+    X(BUCKET, "bucket", BUCKET, ADMIN, NO_RECORD)                                                  \
+    X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY)
 
 enum wire_op {
 #define OP_ENUM(name, label, result, handler, access) OP_##name,

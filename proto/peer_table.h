@@ -54,7 +54,11 @@ enum peer_role {
     X(REPORT, CONTROL, REQUEST, REPORT_REPLY)                                                      \
     X(REPORT_REPLY, CONTROL, REPLY, NONE)                                                          \
     X(MARK, CONTROL, REQUEST, MARK_REPLY)                                                          \
-    X(MARK_REPLY, CONTROL, REPLY, NONE)
+    X(MARK_REPLY, CONTROL, REPLY, NONE)                                                            \
+    X(PROMISE, WORKER, REQUEST, PROMISE_REPLY)                                                     \
+    X(PROMISE_REPLY, WORKER, REPLY, NONE)                                                          \
+    X(LEAD, WORKER, REQUEST, LEAD_REPLY)                                                           \
+    X(LEAD_REPLY, WORKER, REPLY, NONE)
 
 enum wire_peer_type {
 #define PEER_ENUM(name, thread, role, reply) PEER_##name,

@@ -22,7 +22,8 @@ struct key {
 enum state_kind {
     STATE_NONE = 0, /* absent */
     STATE_LWW = 1,  /* last writer wins: the newer version */
-    /* 2 (siblings) and 3 (strong) are reserved for other bucket kinds */
+    /* 2 is reserved for siblings */
+    STATE_STRONG = 3 /* of a strong bucket: version.hlc is a term, version.actor a time in it */
 };
 
 /* Length of the hash that stands for the value in a hollow record. */
@@ -37,7 +38,26 @@ struct state {
     struct version version;
     uint64_t expires_ms; /* its moment: from then on it is absent. Since 1970; 0: never */
     struct slice value;  /* borrowed */
+    /* STATE_STRONG only, else zero. A leader may store the same write again under a newer version.
+     * `origin` is the version that the client's write got first. Neither is in the digest. */
+    struct version origin;
+    uint64_t request_id; /* of that write; 0: it had none */
 };
+
+/* When the record was stamped, as an hlc; never below version.hlc. */
+static inline uint64_t state_stamp(const struct state *state)
+{
+    return state->kind == STATE_STRONG ? state->version.actor : state->version.hlc;
+}
+
+/* The version that clients see, and put conditions on. Its hlc is a time in buckets of either kind,
+ * and in a strong bucket it grows with each write of the key. */
+static inline struct version state_shown_version(const struct state *state)
+{
+    if (state->kind != STATE_STRONG)
+        return state->version;
+    return (struct version){.hlc = state->origin.actor, .actor = state->origin.hlc};
+}
 
 /* True for a tombstone and a hollow record: no reader ever gets a value from it, whatever its clock
  * says, and a full disk takes it. */
@@ -57,7 +77,7 @@ struct purge_floor {
  * deletion or has expired by the floor's moment. No clock takes part. */
 static inline bool purge_floor_forgets(struct purge_floor floor, const struct state *state)
 {
-    return state->version.hlc <= floor.hlc &&
+    return state_stamp(state) <= floor.hlc &&
            (state->deleted || (state->expires_ms && state->expires_ms <= floor.expiry_ms));
 }
 
@@ -79,6 +99,12 @@ static inline bool purge_floor_covers(struct purge_floor floor, struct purge_flo
 {
     return floor.hlc >= other.hlc && floor.expiry_ms >= other.expiry_ms;
 }
+
+/* What a slot has promised to the leaders of its partition (server/core/upkeep/promise.h). */
+struct promise {
+    uint64_t term; /* it refuses lower terms; 0: none */
+    uint64_t high; /* an hlc: it has taken no strong record that was stamped later */
+};
 
 /* True if flags, moment and length of the value fit together, and the moment is within its limit.
  * Does not look at the kind or at the limit of values. */

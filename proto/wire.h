@@ -19,6 +19,7 @@
 #include "proto/slice.h"
 #include "proto/state.h"
 #include "proto/token.h"
+#include "proto/update.h"
 #include "proto/version.h"
 #include "proto/wire_ring.h"
 
@@ -99,18 +100,6 @@ struct wire_scan_request {
     struct slice after_key, after_sort; /* instead of a cursor, if after_key is not empty */
 };
 
-/* When a put's value expires. At most one field is set; none: as its bucket says. */
-struct wire_life {
-    uint64_t ttl_ms;     /* from now; at most LIMIT_TTL_MS */
-    uint64_t expires_ms; /* since 1970; at most LIMIT_EXPIRES_MS */
-    bool forever;
-};
-
-static inline bool wire_life_is_set(const struct wire_life *life)
-{
-    return life->ttl_ms || life->expires_ms || life->forever;
-}
-
 enum wire_bucket_order {
     BUCKET_LIST = 0,
     BUCKET_FIND = 1,
@@ -132,11 +121,12 @@ struct wire_request {
     uint32_t deadline_ms; /* as sent: 0 = default */
     uint64_t ring_epoch;
     uint64_t hlc;
-    uint64_t until; /* put, delete: no version above it; 0 = any */
+    uint64_t until;              /* put, delete: no version above it; 0 = any */
+    struct wire_attempt attempt; /* put, delete, update in a strong bucket */
     enum wire_op op;
-    enum wire_level level; /* get, put, delete, scan */
-    struct key key;        /* get, put, delete; scan: its bucket alone. Bucket 0 is the default */
-    struct slice value;    /* put */
+    enum wire_level level; /* get, put, delete, update, scan */
+    struct key key;        /* of a scan its bucket alone. Bucket 0 is the default */
+    struct slice value;    /* put, update */
     union {
         struct wire_hello_request hello;
         struct wire_scan_request scan;
@@ -153,6 +143,7 @@ struct wire_request {
         struct wire_life life;  /* put */
         uint64_t stamp;         /* delete: versions above it stay; 0: an ordinary delete */
         struct wire_bucket_request bucket;
+        struct wire_update update;
     } u;
     const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
 };
@@ -190,10 +181,17 @@ struct wire_get_result {
     uint64_t expires_ms, ttl_ms; /* the value's moment, and the time left; 0: it never expires */
 };
 
+enum wire_existed {
+    EXISTED_NOT_KNOWN = 0,
+    EXISTED_NO = 1,
+    EXISTED_YES = 2
+};
+
 struct wire_write_result {
     struct version version;
     uint32_t replicas;
-    uint64_t expires_ms; /* the value's moment; 0: it never expires */
+    enum wire_existed existed; /* delete in a strong bucket: whether the key had a value */
+    uint64_t expires_ms;       /* the value's moment; 0: it never expires */
 };
 
 struct wire_scan_result {
@@ -411,6 +409,7 @@ struct wire_response {
         const struct wire_job_result *job;
         const struct wire_upgrade_result *upgrade;
         struct wire_bucket_result bucket;
+        struct wire_update_result update;
     } u;
 };
 
@@ -592,6 +591,23 @@ struct wire_known {
     struct version version;
 };
 
+/* A request that is handed to the leader of its partition. It is never sent twice. */
+struct wire_lead {
+    struct key key;
+    struct slice value;
+    struct wire_update update;
+    struct wire_attempt attempt;
+    uint64_t until; /* as in wire_request */
+    enum wire_level level;
+};
+
+/* The leader's answer for the client. An error in the envelope means instead that the node has not
+ * begun the request, and that another may be asked. */
+struct wire_lead_reply {
+    struct wire_error error;
+    struct wire_update_result result; /* GET: `existed` says that the key was found */
+};
+
 struct wire_peer {
     enum wire_peer_type type;
     uint64_t id;
@@ -600,6 +616,10 @@ struct wire_peer {
     uint64_t ring_epoch;
     struct wire_replica replica;
     int error; /* positive err number, 0 = none; replies only */
+    /* GET: the asking leader's term; 0: a plain read. PROMISE and its granting reply: the term.
+     * GET_REPLY, PUT_REPLY, PROMISE_REPLY with ERR_TERM: the lowest term that the slot serves.
+     * Otherwise 0. */
+    uint64_t term;
     union {
         struct wire_hello hello; /* PEER_HELLO and PEER_HELLO_REPLY */
         struct {
@@ -657,6 +677,7 @@ struct wire_peer {
             const uint32_t *parts; /* pairs of them; at most LIMIT_COMPARE_PARTS */
             size_t n_parts;
             struct purge_floor closed;
+            struct promise promise; /* to a slot that is being filled */
         } compare_reply;
         struct {
             uint32_t slot;
@@ -704,6 +725,9 @@ struct wire_peer {
             const struct wire_filling *fillings; /* at most LIMIT_FILLINGS_MAX */
             size_t n_fillings;
         } report;
+        uint64_t promise_reply_high; /* as in struct promise */
+        struct wire_lead lead;
+        struct wire_lead_reply lead_reply;
         uint32_t report_reply_seal_ms;
         uint32_t mark_level; /* PEER_MARK and PEER_MARK_REPLY */
     } u;

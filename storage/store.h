@@ -122,6 +122,7 @@ struct store_op {
      * same or a newer version is stored already, the outcome is DUPLICATE or SUPERSEDED as
      * usual. */
     const uint64_t *floor;
+    bool overtakes;     /* META: may be stored before earlier merges. Engines ignore it */
     uint64_t clock;     /* CLOCK: milliseconds since 1970 */
     struct slice name;  /* META */
     struct slice value; /* META: at most LIMIT_VALUE_BYTES */

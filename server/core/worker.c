@@ -617,6 +617,11 @@ uint32_t worker_n_behind(const struct worker *w)
     return antientropy_n_behind(w);
 }
 
+void worker_strong_stats(const struct worker *w, struct worker_strong_stats *ret)
+{
+    *ret = (struct worker_strong_stats){.longest_node = UINT32_MAX};
+}
+
 void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret)
 {
     *ret = w->purge->stats;

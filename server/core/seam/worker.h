@@ -67,6 +67,32 @@ struct worker_purge_stats {
     uint64_t n_closed, n_abandoned;
 };
 
+/* What a request to a strong bucket waits for. */
+enum strong_wait {
+    STRONG_WAIT_LEADER,   /* the answer of the leader, to which it was handed */
+    STRONG_WAIT_TERM,     /* this node's election as leader */
+    STRONG_WAIT_KEY,      /* earlier requests for the same key */
+    STRONG_WAIT_REPLICAS, /* the answers of a majority */
+    STRONG_WAITS
+};
+
+/* Strong buckets. The counters are since start. */
+struct worker_strong_stats {
+    uint64_t n_terms;   /* terms taken */
+    uint64_t n_settled; /* reads that a leader answered, as the replicas differed or time was up */
+    uint64_t n_restamped; /* records that were written again to settle them */
+    uint64_t n_conflicts; /* conditions that failed */
+    uint64_t n_repeats;   /* writes that a client sent again after an unknown outcome */
+    uint64_t n_handed;    /* requests handed to another node */
+    uint32_t n_led;       /* partitions that this worker leads now */
+    uint32_t n_waiting[STRONG_WAITS];
+    /* The request that has waited longest: its time so far (0: there is none), what it waits for,
+     * and the handle of a node that has not answered it (UINT32_MAX: none). */
+    uint64_t longest_ms;
+    enum strong_wait longest_for;
+    uint32_t longest_node;
+};
+
 struct worker_stats {
     uint64_t n_peer_in, n_restamped, n_read_repairs, n_hedges, n_clock_refused, n_corrupt;
     uint64_t n_dropped; /* peers' requests dropped because their deadline had passed */
@@ -85,6 +111,8 @@ uint64_t worker_deadline_ms(struct worker *w);
  * (floor_facts.h). */
 const struct ring *worker_ring(const struct worker *w);
 void worker_stats(const struct worker *w, struct worker_stats *ret);
+/* Walks over all partitions and requests, if a strong bucket has been used. */
+void worker_strong_stats(const struct worker *w, struct worker_strong_stats *ret);
 void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret);
 /* The purge floors of this node's slot of a partition; 0 where the worker has none. */
 void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,
