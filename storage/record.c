@@ -19,10 +19,12 @@
 #define RECORD_FLAG_DELETED 0x01u
 #define RECORD_FLAG_MOMENT 0x02u
 #define RECORD_FLAG_HOLLOW 0x04u
-#define RECORD_FLAG_VALUE_VERSION 0x08u
+#define RECORD_FLAG_ORIGIN 0x08u
 #define RECORD_FLAG_REQUEST_ID 0x10u
-/* The longest header that the format allows: all optional fields. */
-#define RECORD_ANY_HEADER_BYTES (RECORD_HEADER_BYTES_MAX + 16u + 16u)
+#define RECORD_FLAGS_STRONG (RECORD_FLAG_ORIGIN | RECORD_FLAG_REQUEST_ID)
+#define RECORD_FLAGS_FIELDS (RECORD_FLAG_MOMENT | RECORD_FLAGS_STRONG)
+/* The longest header of any format, also of a newer one. */
+#define RECORD_ANY_HEADER_BYTES 64u
 #define CRC_OFFSET 4u
 #define CRC_END 8u
 
@@ -82,50 +84,94 @@ int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret)
     return 0;
 }
 
+static uint8_t flags_of(const struct state *state)
+{
+    return (uint8_t)((state->deleted ? RECORD_FLAG_DELETED : 0) |
+                     (state->expires_ms ? RECORD_FLAG_MOMENT : 0) |
+                     (state->hollow ? RECORD_FLAG_HOLLOW : 0) |
+                     (record_has_origin(state) ? RECORD_FLAG_ORIGIN : 0) |
+                     (state->request_id ? RECORD_FLAG_REQUEST_ID : 0));
+}
+
+static uint8_t format_of(uint8_t flags)
+{
+    return flags & RECORD_FLAGS_FIELDS ? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN;
+}
+
+static uint8_t *put_number(uint8_t *at, uint64_t number)
+{
+    bytes_put_le(at, number, 8);
+    return at + 8;
+}
+
 void record_header_encode(struct slice store_key, const struct state *state, uint8_t *out)
 {
-    out[0] = RECORD_FORMAT_PLAIN;
+    uint8_t flags = flags_of(state), *at = out + CRC_END;
+
+    out[0] = format_of(flags);
     out[1] = state->kind;
-    out[2] = state->deleted ? RECORD_FLAG_DELETED : 0;
+    out[2] = flags;
     out[3] = 0;
-    bytes_put_le(out + 8, state->version.hlc, 8);
-    bytes_put_le(out + 16, state->version.actor, 8);
-    if (state->expires_ms) {
-        out[0] = RECORD_FORMAT_FIELDS;
-        out[2] |= RECORD_FLAG_MOMENT | (state->hollow ? RECORD_FLAG_HOLLOW : 0);
-        bytes_put_le(out + RECORD_HEADER_BYTES, state->expires_ms, 8);
-    }
-    bytes_put_le(out + CRC_OFFSET,
-                 checksum(store_key, out, record_header_bytes(state), state->value), 4);
+    at = put_number(put_number(at, state->version.hlc), state->version.actor);
+    if (flags & RECORD_FLAG_MOMENT)
+        at = put_number(at, state->expires_ms);
+    if (flags & RECORD_FLAG_ORIGIN)
+        at = put_number(put_number(at, state->origin.hlc), state->origin.actor);
+    if (flags & RECORD_FLAG_REQUEST_ID)
+        at = put_number(at, state->request_id);
+    bytes_put_le(out + CRC_OFFSET, checksum(store_key, out, (size_t)(at - out), state->value), 4);
+}
+
+static size_t claimed_header_bytes(uint8_t flags)
+{
+    return RECORD_HEADER_BYTES + (flags & RECORD_FLAG_MOMENT ? RECORD_MOMENT_BYTES : 0) +
+           (flags & RECORD_FLAG_ORIGIN ? RECORD_ORIGIN_BYTES : 0) +
+           (flags & RECORD_FLAG_REQUEST_ID ? RECORD_REQUEST_ID_BYTES : 0);
+}
+
+static struct version get_version(const uint8_t *at)
+{
+    return (struct version){.hlc = bytes_get_le(at, 8), .actor = bytes_get_le(at + 8, 8)};
 }
 
 bool record_peek(struct slice record, struct state *ret)
 {
-    const uint8_t *h = record.data;
+    const uint8_t *h = record.data, *at;
 
-    if (record.len < RECORD_HEADER_BYTES ||
-        ((h[2] & RECORD_FLAG_MOMENT) && record.len < RECORD_HEADER_BYTES_MAX))
+    if (record.len < RECORD_HEADER_BYTES || record.len < claimed_header_bytes(h[2]))
         return false;
     *ret = (struct state){
         .kind = h[1],
         .deleted = h[2] & RECORD_FLAG_DELETED,
         .hollow = h[2] & RECORD_FLAG_HOLLOW,
-        .version = {.hlc = bytes_get_le(h + 8, 8), .actor = bytes_get_le(h + 16, 8)},
-        .expires_ms = h[2] & RECORD_FLAG_MOMENT ? bytes_get_le(h + RECORD_HEADER_BYTES, 8) : 0,
+        .version = get_version(h + CRC_END),
     };
+    at = h + RECORD_HEADER_BYTES;
+    if (h[2] & RECORD_FLAG_MOMENT) {
+        ret->expires_ms = bytes_get_le(at, 8);
+        at += RECORD_MOMENT_BYTES;
+    }
+    if (h[2] & RECORD_FLAG_ORIGIN) {
+        ret->origin = get_version(at);
+        at += RECORD_ORIGIN_BYTES;
+    } else if (ret->kind == STATE_STRONG) {
+        ret->origin = ret->version;
+    }
+    if (h[2] & RECORD_FLAG_REQUEST_ID)
+        ret->request_id = bytes_get_le(at, 8);
     return true;
 }
 
 static bool is_newer(const uint8_t *h)
 {
-    return h[0] > RECORD_FORMAT_FIELDS || h[1] > STATE_LWW ||
-           (h[0] == RECORD_FORMAT_FIELDS &&
-            (h[2] & (RECORD_FLAG_VALUE_VERSION | RECORD_FLAG_REQUEST_ID)));
+    if (h[0] > RECORD_FORMAT_FIELDS)
+        return true;
+    return h[1] != STATE_STRONG &&
+           (h[1] > STATE_LWW || (h[0] == RECORD_FORMAT_FIELDS && (h[2] & RECORD_FLAGS_STRONG)));
 }
 
 int record_decode(struct slice store_key, struct slice record, struct state *ret)
 {
-    const unsigned known = RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT | RECORD_FLAG_HOLLOW;
     const uint8_t *h = record.data;
     struct state state;
     size_t len;
@@ -137,13 +183,13 @@ int record_decode(struct slice store_key, struct slice record, struct state *ret
         return -ERR_CORRUPT;
     if (is_newer(h))
         return -ERR_FORMAT;
-    if (h[1] == STATE_NONE || (h[2] & ~known) || h[3] || !record_peek(record, &state))
+    if (h[1] == STATE_NONE || h[3] || !record_peek(record, &state))
         return -ERR_CORRUPT;
-    len = record_header_bytes(&state);
+    len = claimed_header_bytes(h[2]);
     state.value = slice_of(h + len, record.len - len);
-    if (h[0] != (state.expires_ms ? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN) ||
-        !(h[2] & RECORD_FLAG_MOMENT) != !state.expires_ms || state.value.len > LIMIT_VALUE_BYTES ||
-        !state_is_sound(&state))
+    /* A state has one encoding: no unknown flag, and no field that would have been left out. */
+    if (h[2] != flags_of(&state) || h[0] != format_of(h[2]) ||
+        state.value.len > LIMIT_VALUE_BYTES || !state_is_sound(&state))
         return -ERR_CORRUPT;
     *ret = state;
     return 0;

@@ -2,20 +2,20 @@
  *
  *   record   offset 0  u8   format: 2 if the record has an optional field, else 1
  *                   1  u8   kind (enum state_kind)
- *                   2  u8   flags: 1 deleted. In format 2 also: 2 moment, 4 hollow, 8 version of
- *                           the value, 16 request id
+ *                   2  u8   flags: 1 deleted. In format 2 also: 2 moment, 4 hollow, 8 origin,
+ *                           16 request id
  *                   3  u8   0
  *                   4  u32  CRC-32C over the store key, then the record with these 4 bytes zero
  *                   8  u64  version.hlc
  *                  16  u64  version.actor
  *                  24  ...  optional fields, each present if its flag is set, in this order:
  *                           u64       moment of expiry
- *                           u64, u64  version of the write that made the value
- *                           16 bytes  id of the request that wrote the record
+ *                           u64, u64  origin; left out if it equals the version
+ *                           u64       request id; left out if it is 0
  *                      ...  value                              all little-endian
  *
- * The version of the value and the request id are for kinds of buckets that this version does not
- * have: a record with one of them reads as newer.
+ * Only strong records have an origin and a request id. A record of another kind with one of them
+ * reads as newer.
  *
  *   key      offset 0  u64  token, big-endian: the order of keys is the order of the ring, so a
  *                           vnode, each half of it after a split and each leaf of its tree is one
@@ -41,9 +41,13 @@
 
 #define RECORD_FORMAT_PLAIN 1u /* of facts too */
 #define RECORD_FORMAT_FIELDS 2u
-/* The header without optional fields, and the longest one that this version writes. */
+/* The header without optional fields, each of those, and the header with all of them. */
 #define RECORD_HEADER_BYTES 24u
-#define RECORD_HEADER_BYTES_MAX (RECORD_HEADER_BYTES + 8u)
+#define RECORD_MOMENT_BYTES 8u
+#define RECORD_ORIGIN_BYTES 16u
+#define RECORD_REQUEST_ID_BYTES 8u
+#define RECORD_HEADER_BYTES_MAX                                                                    \
+    (RECORD_HEADER_BYTES + RECORD_MOMENT_BYTES + RECORD_ORIGIN_BYTES + RECORD_REQUEST_ID_BYTES)
 #define STORE_KEY_HEADER_BYTES 14u
 #define STORE_KEY_BYTES_MAX (STORE_KEY_HEADER_BYTES + LIMIT_KEY_BYTES)
 
@@ -53,9 +57,17 @@ size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out);
 /* 0 or -ERR_CORRUPT; ret's slices borrow from bytes. */
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret);
 
+/* True for a strong record that a leader has stamped anew: its origin has to be stored. */
+static inline bool record_has_origin(const struct state *state)
+{
+    return state->kind == STATE_STRONG && version_compare(state->origin, state->version) != 0;
+}
+
 static inline size_t record_header_bytes(const struct state *state)
 {
-    return state->expires_ms ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
+    return RECORD_HEADER_BYTES + (state->expires_ms ? RECORD_MOMENT_BYTES : 0) +
+           (record_has_origin(state) ? RECORD_ORIGIN_BYTES : 0) +
+           (state->request_id ? RECORD_REQUEST_ID_BYTES : 0);
 }
 
 /* Writes the record_header_bytes() in front of the value, checksum included. */

@@ -1,13 +1,20 @@
 /* store_check: limits of keys, values and names, and the kinds of state that engines know. */
 #include "storage/store_check.h"
 
+static bool kind_is_known(const struct state *state)
+{
+    if (state->kind == STATE_LWW)
+        return !state->origin.hlc && !state->origin.actor && !state->request_id;
+    return state->kind == STATE_STRONG;
+}
+
 int store_check_record(const struct key *key, const struct state *state)
 {
     int r = key_check(key);
 
     if (r < 0)
         return r;
-    if (state->kind != STATE_LWW || !state_is_sound(state))
+    if (!kind_is_known(state) || !state_is_sound(state))
         return -ERR_BAD_REQUEST;
     return state->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
 }

@@ -40,7 +40,7 @@
 #define NO_INSERTION (2 * NODE_WIDTH)
 #define CHUNK_BYTES ((1u << 20) - 64u) /* in all, with room for malloc's own header */
 #define WORD_BYTES 8u
-#define MOMENT_BYTES sizeof(uint64_t)
+#define FIELDS_BYTES_MAX (RECORD_HEADER_BYTES_MAX - RECORD_HEADER_BYTES)
 #define ALIGN_BYTES 8u
 #define CACHE_LINE_BYTES 64u
 /* Entries by which a walk asks for memory in advance. */
@@ -152,7 +152,7 @@ static size_t put_overhead(const struct memtable *m)
 {
     size_t levels = m->n_levels ? m->n_levels : 1;
 
-    return sizeof(struct memtable_entry) + MOMENT_BYTES + ALIGN_BYTES + sizeof(struct ref) +
+    return sizeof(struct memtable_entry) + FIELDS_BYTES_MAX + ALIGN_BYTES + sizeof(struct ref) +
            sizeof(struct leaf) + levels * sizeof(struct inner);
 }
 
@@ -442,11 +442,31 @@ static const uint8_t *take_reference(struct memtable *m, struct blob *owner, str
     return value.data;
 }
 
+/* Writes the optional fields behind the key. They have the sizes that they have in a record. */
+static void entry_set_fields(struct memtable_entry *e, const struct state *state)
+{
+    uint8_t *at = e->key + e->key_len;
+
+    e->has_moment = state->expires_ms != 0;
+    e->has_origin = record_has_origin(state);
+    e->has_request_id = state->request_id != 0;
+    if (e->has_moment) {
+        memcpy(at, &state->expires_ms, RECORD_MOMENT_BYTES);
+        at += RECORD_MOMENT_BYTES;
+    }
+    if (e->has_origin) {
+        memcpy(at, &state->origin, RECORD_ORIGIN_BYTES);
+        at += RECORD_ORIGIN_BYTES;
+    }
+    if (e->has_request_id)
+        memcpy(at, &state->request_id, RECORD_REQUEST_ID_BYTES);
+}
+
 static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
                                         const struct state *state, uint64_t lsn, struct blob *owner)
 {
     bool by_reference = owner && state->value.len >= MEMTABLE_REF_BYTES_MIN;
-    size_t value_at = key.len + (state->expires_ms ? MOMENT_BYTES : 0);
+    size_t value_at = key.len + record_header_bytes(state) - RECORD_HEADER_BYTES;
     struct memtable_entry *e =
         take(m, sizeof(*e) + value_at + (by_reference ? 0 : state->value.len));
 
@@ -457,10 +477,8 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
     e->kind = state->kind;
     e->deleted = state->deleted;
     e->hollow = state->hollow;
-    e->has_moment = state->expires_ms != 0;
     memcpy(e->key, key.data, key.len);
-    if (e->has_moment)
-        memcpy(e->key + key.len, &state->expires_ms, MOMENT_BYTES);
+    entry_set_fields(e, state);
     if (by_reference) {
         e->value = take_reference(m, owner, state->value);
     } else {

@@ -26,8 +26,10 @@ struct memtable_entry {
     uint32_t value_len;
     uint16_t key_len;
     uint8_t kind; /* enum state_kind */
-    bool deleted : 1, hollow : 1, has_moment : 1;
-    uint8_t key[]; /* the store key; behind it the moment, if there is one, and a copied value */
+    bool deleted : 1, hollow : 1, has_moment : 1, has_origin : 1, has_request_id : 1;
+    /* The store key. Behind it moment, origin and request id, each if the entry has it, and then a
+     * copied value. */
+    uint8_t key[];
 };
 
 /* Position of a walk; entry NULL: past the end. A write to the table invalidates it. */
@@ -80,9 +82,20 @@ static inline struct state memtable_state(const struct memtable_entry *e)
                           .hollow = e->hollow,
                           .version = e->version,
                           .value = slice_of(e->value, e->value_len)};
+    const uint8_t *at = e->key + e->key_len;
 
-    if (e->has_moment)
-        memcpy(&state.expires_ms, e->key + e->key_len, sizeof(state.expires_ms));
+    if (e->has_moment) {
+        memcpy(&state.expires_ms, at, sizeof(state.expires_ms));
+        at += sizeof(state.expires_ms);
+    }
+    if (e->has_origin) {
+        memcpy(&state.origin, at, sizeof(state.origin));
+        at += sizeof(state.origin);
+    } else if (e->kind == STATE_STRONG) {
+        state.origin = e->version;
+    }
+    if (e->has_request_id)
+        memcpy(&state.request_id, at, sizeof(state.request_id));
     return state;
 }
 

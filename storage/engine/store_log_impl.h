@@ -85,7 +85,7 @@ struct table {
     } wipes_of[ZONES];
     uint64_t lsn_last;
     uint64_t disk_bytes;       /* estimate of the entries' size on disk */
-    uint64_t oldest_tombstone; /* clock of the oldest tombstone put in; UINT64_MAX: none */
+    uint64_t oldest_tombstone; /* stamp of the oldest tombstone put in; UINT64_MAX: none */
     /* The lowest clock and the earliest moment among entries with a moment; UINT64_MAX: none. */
     uint64_t oldest_expiring, first_end_ms;
 };
@@ -379,9 +379,9 @@ void apply_look_at_space(struct store_log *s);
 struct table *table_new(void); /* or NULL */
 void table_free(struct table *t);
 /* Estimated size of a record on disk, allowing for partly filled pages and overflow pages. */
-uint64_t table_disk_bytes(size_t key_len, size_t value_len);
+uint64_t table_disk_bytes(size_t key_len, const struct state *state);
 /* Owner: accounts for an entry that was put into the active table. */
-void part_count_entry(struct part *p, size_t key_len, size_t value_len);
+void part_count_entry(struct part *p, size_t key_len, const struct state *state);
 bool table_is_empty(const struct table *t);
 size_t table_count(const struct table *t);
 /* Memory to reserve with table_reserve (0 or -ERR_NO_MEMORY): n[i] puts with bytes[i] of keys and

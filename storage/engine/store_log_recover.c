@@ -68,7 +68,7 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
         table_put(p->active, store_key, &state, lsn, NULL);
     else if (!table_put_newer(p->active, store_key, &state, lsn))
         return 0;
-    part_count_entry(p, store_key.len, state.value.len);
+    part_count_entry(p, store_key.len, &state);
     note_entry(p, lsn);
     return 0;
 }

@@ -281,7 +281,7 @@ static int apply_entries(struct slice_run *run, const struct table *t, struct pa
         if (run_is_full(run))
             return 0;
         pass->n_applied++;
-        pass->written += table_disk_bytes(store_key.len, state.value.len);
+        pass->written += table_disk_bytes(store_key.len, &state);
         if (t->n_wipes == 0 || it.entry->lsn > table_wiped(t, token, &done)) {
             rc = merge_record(run, token, &key, store_key, &state);
             if (rc != 0)

@@ -288,7 +288,7 @@ static int store_state(struct submit *m, struct slice store_key, const struct st
     /* The LSN is known when the log has taken the list: see number_entries. */
     m->p->made[m->n_made++] = (struct memtable_entry *)(uintptr_t)table_put(
         m->p->active, store_key, &op->state, LSN_NONE, op->owner);
-    part_count_entry(m->p, store_key.len, op->state.value.len);
+    part_count_entry(m->p, store_key.len, &op->state);
     zone_saw(m->s, zone_of(op->token), op->state.version);
     return 0;
 }

@@ -84,10 +84,12 @@ int table_reserve(struct table *t, const struct table_need *need)
 /* Notes from which floor on a purge has to wait for this table. */
 static void note_purgeable(struct table *t, const struct state *state)
 {
-    if (state->deleted && state->version.hlc < t->oldest_tombstone)
-        t->oldest_tombstone = state->version.hlc;
-    if (state->expires_ms && state->version.hlc < t->oldest_expiring)
-        t->oldest_expiring = state->version.hlc;
+    uint64_t stamp = state_stamp(state);
+
+    if (state->deleted && stamp < t->oldest_tombstone)
+        t->oldest_tombstone = stamp;
+    if (state->expires_ms && stamp < t->oldest_expiring)
+        t->oldest_expiring = stamp;
     if (state->expires_ms && state->expires_ms < t->first_end_ms)
         t->first_end_ms = state->expires_ms;
 }
@@ -190,18 +192,18 @@ void table_give_back(struct table *t, uint32_t n)
 /* Pages in the middle of a tree are about three quarters full. */
 #define FILL_PART 3u
 
-uint64_t table_disk_bytes(size_t key_len, size_t value_len)
+uint64_t table_disk_bytes(size_t key_len, const struct state *state)
 {
-    uint64_t record = RECORD_HEADER_BYTES + value_len, entry = key_len + record + 16;
+    uint64_t record = record_header_bytes(state) + state->value.len, entry = key_len + record + 16;
 
     if (entry <= ENTRY_BYTES_MAX)
         return entry + entry / FILL_PART;
     return key_len + 32 + (record + PAGE_HEADER_BYTES + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
 }
 
-void part_count_entry(struct part *p, size_t key_len, size_t value_len)
+void part_count_entry(struct part *p, size_t key_len, const struct state *state)
 {
-    uint64_t bytes = table_disk_bytes(key_len, value_len);
+    uint64_t bytes = table_disk_bytes(key_len, state);
 
     p->active->disk_bytes += bytes;
     atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
