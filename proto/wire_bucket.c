@@ -97,7 +97,7 @@ int pb_read_bucket_request(const Quoit__BucketRequest *pb, struct wire_request *
 
     ret->op = OP_BUCKET;
     if ((unsigned int)pb->order > BUCKET_DROP ||
-        (bucket && ((unsigned int)bucket->kind != BUCKET_LWW || bucket->base.n_unknown_fields)))
+        (bucket && ((unsigned int)bucket->kind > BUCKET_STRONG || bucket->base.n_unknown_fields)))
         return -ERR_UNSUPPORTED;
     ret->u.bucket.order = (enum wire_bucket_order)pb->order;
     if (ret->u.bucket.order == BUCKET_LIST)

@@ -35,11 +35,23 @@ uint32_t buckets_next_id(const struct wire_ring *ring)
     return ring->next_bucket ? ring->next_bucket : BUCKET_DEFAULT + 1;
 }
 
+static uint32_t level_of_kind(uint32_t kind)
+{
+    return kind == BUCKET_STRONG ? LEVEL_STRONG : LEVEL_BUCKETS;
+}
+
+static bool kind_is_sound(const struct wire_ring *ring, const struct bucket *b)
+{
+    if (b->id == BUCKET_DEFAULT)
+        return b->kind == BUCKET_LWW;
+    return b->kind <= BUCKET_STRONG && ring->level >= level_of_kind(b->kind);
+}
+
 static bool definition_is_sound(const struct wire_ring *ring, size_t i)
 {
     const struct bucket *b = &ring->definitions[i];
 
-    return b->id == ring->buckets[i] && b->id < ring->next_bucket && b->kind == BUCKET_LWW &&
+    return b->id == ring->buckets[i] && b->id < ring->next_bucket && kind_is_sound(ring, b) &&
            b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
            wire_ring_find_bucket(ring, b->name) == (int)i && !bucket_ids_have(ring->dropped, b->id);
 }
@@ -119,12 +131,28 @@ static int judge_new(const struct wire_ring *ring, const char **ret_why)
     return BUCKETS_TO_CHANGE;
 }
 
+/* CREATE under the name of a bucket that exists. */
+static int judge_taken(struct bucket held, const struct bucket *ordered, const char **ret_why)
+{
+    if (held.kind != ordered->kind)
+        return refuse(held.kind == BUCKET_STRONG
+                          ? "a bucket of this name exists and is strong, and a bucket's kind "
+                            "cannot be changed: choose another name"
+                          : "a bucket of this name exists and is not strong, and a bucket's kind "
+                            "cannot be changed: choose another name",
+                      ret_why);
+    if (held.ttl_ms != ordered->ttl_ms)
+        return refuse("a bucket of this name exists, with another time to live: "
+                      "`quoit admin bucket set` changes that",
+                      ret_why);
+    return 0;
+}
+
 /* As buckets_judge, whatever the level. */
 static int judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
                  const char **ret_why)
 {
     int at = find_ordered(ring, order);
-    bool is_same = at >= 0 && wire_ring_bucket(ring, (size_t)at).ttl_ms == order->bucket.ttl_ms;
 
     if (at < 0 && order->order == BUCKET_CREATE)
         return judge_new(ring, ret_why);
@@ -134,12 +162,11 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                    : -ERR_UNKNOWN_BUCKET;
     switch (order->order) {
     case BUCKET_CREATE:
-        return is_same ? 0
-                       : refuse("a bucket of this name exists, with another time to live: "
-                                "`quoit admin bucket set` changes that",
-                                ret_why);
+        return judge_taken(wire_ring_bucket(ring, (size_t)at), &order->bucket, ret_why);
     case BUCKET_SET:
-        return is_same ? 0 : BUCKETS_TO_CHANGE;
+        return wire_ring_bucket(ring, (size_t)at).ttl_ms == order->bucket.ttl_ms
+                   ? 0
+                   : BUCKETS_TO_CHANGE;
     case BUCKET_DROP:
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
@@ -151,12 +178,17 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     return 0;
 }
 
+uint32_t buckets_order_level(const struct wire_bucket_request *order)
+{
+    return order->order == BUCKET_CREATE ? level_of_kind(order->bucket.kind) : LEVEL_BUCKETS;
+}
+
 int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
                   const char **ret_why)
 {
     int r = judge(ring, order, ret_why);
 
-    return r == BUCKETS_TO_CHANGE && ring->level < LEVEL_BUCKETS ? -ERR_LEVEL_LOW : r;
+    return r == BUCKETS_TO_CHANGE && ring->level < buckets_order_level(order) ? -ERR_LEVEL_LOW : r;
 }
 
 int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
@@ -176,8 +208,10 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
             list[n++] = wire_ring_bucket(ring, i);
     ring->next_bucket = buckets_next_id(ring) + (at < 0);
     if (at < 0)
-        list[n++] =
-            (struct bucket){.id = id, .name = order->bucket.name, .ttl_ms = order->bucket.ttl_ms};
+        list[n++] = (struct bucket){.id = id,
+                                    .kind = order->bucket.kind,
+                                    .name = order->bucket.name,
+                                    .ttl_ms = order->bucket.ttl_ms};
     else if (order->order == BUCKET_DROP)
         ring->dropped = bucket_ids_add(ring->dropped, id, dropped);
     else

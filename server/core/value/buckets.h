@@ -13,11 +13,14 @@ uint32_t buckets_next_id(const struct wire_ring *ring);
 /* Checks whether the buckets of `next` may follow those of `held`. NULL if so, else the reason. */
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next);
 
+/* The level that a ring needs before the order may change it. */
+uint32_t buckets_order_level(const struct wire_bucket_request *order);
+
 #define BUCKETS_TO_CHANGE 1
 
 /* Compares the ring with an order other than LIST. 0: the ring is as ordered. BUCKETS_TO_CHANGE:
  * buckets_change will make it so. -ERR_UNKNOWN_BUCKET, -ERR_LEVEL_LOW, or -ERR_REFUSED with a
- * static sentence in *ret_why. */
+ * static sentence in *ret_why. Only CREATE looks at the order's kind: a bucket keeps its own. */
 int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
                   const char **ret_why);
 /* Carries out an order that was judged BUCKETS_TO_CHANGE, with arrays in the arena; the name is

@@ -23,7 +23,9 @@
 #include "server/edge/control/admin.h"
 
 #include "proto/err.h"
+#include "proto/level.h"
 #include "server/core/seam/worker.h"
+#include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/control.h"
@@ -46,7 +48,8 @@ struct admin_order {
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
     enum rebalancer_order order;
-    bool done; /* the next three fields are set */
+    uint32_t level; /* ORDER_BUCKET: the level that the order needs */
+    bool done;      /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
     uint32_t job;
@@ -182,7 +185,7 @@ static void answer(struct control *c, struct admin_order *o)
                         slice_str("too few voters are up to decide; `quoit admin status` says what "
                                   "to do"));
     } else if (o->error == -ERR_LEVEL_LOW) {
-        levels_refuse_low(c, o->letter);
+        levels_refuse_low(c, o->letter, o->level);
     } else if (o->error) {
         question_refuse(c, o->letter, o->error, slice_str(o->why));
     } else if (o->planned) {
@@ -252,7 +255,8 @@ static void order(struct admin *a, struct control *c, struct letter *letter,
                               .until_ms = until_ms,
                               .letter = letter,
                               .planned = planned,
-                              .order = event->u.order.order};
+                              .order = event->u.order.order,
+                              .level = buckets_order_level(&event->u.order.bucket)};
     a->orders = o;
     event->u.order.id = o->id;
     event->u.order.until_ms = until_ms;
@@ -393,7 +397,7 @@ static void refuse_put(struct control *c, struct letter *letter, const struct wi
     if (req->ring_epoch > ring_epoch(c->decided) || !worker_lacks_level(c->decided, req))
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     else
-        levels_refuse_low(c, letter);
+        levels_refuse_low(c, letter, LEVEL_BUCKETS);
 }
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

@@ -16,8 +16,9 @@ static bool find(const struct wire_ring *ring, uint32_t id, struct bucket *ret)
 
 static void tell(struct logger *log, const char *what, const struct bucket *b, uint64_t epoch)
 {
-    log_info(log, what, "bucket=%s id=%u ttl_ms=%" PRIu64 " epoch=%" PRIu64, LOG_SLICE(b->name),
-             b->id, b->ttl_ms, epoch);
+    log_info(log, what, "bucket=%s id=%u ttl_ms=%" PRIu64 " epoch=%" PRIu64 " kind=%s",
+             LOG_SLICE(b->name), b->id, b->ttl_ms, epoch,
+             b->kind == BUCKET_STRONG ? "strong" : "lww");
 }
 
 void bucket_log_changes(struct logger *log, const struct wire_ring *before,

@@ -117,16 +117,17 @@ bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_
     return n == 0;
 }
 
-void levels_refuse_low(struct control *c, struct letter *letter)
+void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
 {
     char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
-    bool allowed = levels_allow(c, LEVEL_BUCKETS, old);
+    bool allowed = levels_allow(c, level, old);
 
     snprintf(text, sizeof(text),
-             "buckets and expiry need level %u, and the cluster has level %u. %.512s%s "
+             "%s need level %u, and the cluster has level %u. %.512s%s "
              "`quoit admin upgrade %u` raises it",
-             LEVEL_BUCKETS, ring_wire(c->decided)->level, allowed ? "" : old,
-             allowed ? "The command" : "; then", LEVEL_BUCKETS);
+             level == LEVEL_STRONG ? "strong buckets" : "buckets and expiry", level,
+             ring_wire(c->decided)->level, allowed ? "" : old, allowed ? "The command" : "; then",
+             level);
     question_refuse(c, letter, ERR_LEVEL_LOW, slice_str(text));
 }
 
