@@ -244,7 +244,7 @@ static int parts_init(struct store_log *s)
 {
     int r = 0;
 
-    s->zone_max = calloc(ZONES, sizeof(*s->zone_max));
+    s->zone_max = calloc(BUCKET_GROUPS, sizeof(*s->zone_max));
     s->zone_loading = calloc(ZONES, sizeof(*s->zone_loading));
     s->zone_unsettled = calloc(ZONES, sizeof(*s->zone_unsettled));
     s->zone_raised = calloc(ZONES, sizeof(*s->zone_raised));

@@ -394,6 +394,7 @@ static void pass_end(struct store_log *s, struct pass *pass)
 {
     store_log_resize(s);
     facts_written(s, pass->durable);
+    s->apply.facts_ticks = 0;
     log_release(s->log, pass->seq);
     s->apply.seq_applied = pass->seq;
     s->apply.passing = false;

@@ -101,7 +101,7 @@ enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t c
 
     if (!p->cold.on)
         return STORE_FETCH_NOW;
-    if (put && version_compare(*put, s->zone_max[zone_of(token)]) > 0)
+    if (put && put_is_blind(s, token, key, *put))
         return STORE_FETCH_NOW;
     store_key = slice_of(bytes, store_key_encode(token, key, bytes));
     if (!part_needs_disk(s, queue, token, store_key))

@@ -3,20 +3,23 @@
  * Each fact written since the start stays in memory: its newest durable value, and later values
  * that are not durable yet. So reading a fact needs no matching snapshot, and the apply thread may
  * write all dirty facts in any one transaction. The clock bound is a fact like the others, except
- * that it never falls. A node has some dozens of facts; FACTS_MAX stops a bug from adding them
- * without end.
+ * that it never falls. A node has up to one fact per partition and may write each every second, so
+ * facts are found by a hash of their name, and the dirty ones are kept in a list. FACTS_MAX stops a
+ * bug from adding facts without end.
  *
  * A fact is appended to the log and set here under one lock. So facts are set in LSN order,
  * whatever queue they come from, and a thread that reads `durable` before it takes the lock finds
  * every fact up to that LSN. The apply thread therefore never counts a fact as written that it has
  * not seen.
  *
- * That lock is held for a few assignments, or for the apply thread's few insertions.
+ * The apply thread does not hold that lock while it writes to the data file, which may wait for the
+ * disk. It alone takes facts off the dirty list; other threads only add at the head.
  */
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "storage/bytes.h"
 
@@ -48,11 +51,16 @@ void facts_deinit(struct facts *f)
     pthread_mutex_destroy(&f->lock);
 }
 
+static uint32_t *chain_of(struct facts *f, struct slice name)
+{
+    return &f->chains[XXH3_64bits(name.data, name.len) % FACTS_CHAINS];
+}
+
 static struct fact *find(struct facts *f, struct slice name)
 {
-    for (size_t i = 0; i < f->n; i++)
-        if (slice_equal(slice_of(f->fact[i].name, f->fact[i].name_len), name))
-            return &f->fact[i];
+    for (uint32_t at = *chain_of(f, name); at; at = f->fact[at - 1].next_in_chain)
+        if (slice_equal(slice_of(f->fact[at - 1].name, f->fact[at - 1].name_len), name))
+            return &f->fact[at - 1];
     return NULL;
 }
 
@@ -92,7 +100,8 @@ static struct fact *find_or_add(struct facts *f, struct slice name)
         f->cap = cap;
     }
     fact = &f->fact[f->n++];
-    *fact = (struct fact){.name_len = name.len};
+    *fact = (struct fact){.name_len = name.len, .next_in_chain = *chain_of(f, name)};
+    *chain_of(f, name) = (uint32_t)f->n;
     memcpy(fact->name, name.data, name.len);
     return fact;
 }
@@ -105,6 +114,17 @@ static void append(struct fact *fact, struct fact_value *value)
         end = &(*end)->next;
     value->next = *end;
     *end = value;
+}
+
+static void make_dirty(struct facts *f, struct fact *fact, uint64_t lsn)
+{
+    if (!fact->dirty) {
+        fact->dirty = true;
+        fact->next_dirty = f->dirty;
+        f->dirty = (uint32_t)(fact - f->fact) + 1;
+    }
+    if (atomic_load(&f->first) > lsn)
+        atomic_store(&f->first, lsn);
 }
 
 static uint64_t number_of(struct slice value)
@@ -169,9 +189,7 @@ static void set(struct store_log *s, const struct store_op *op, uint64_t lsn,
         raise_clock(s, fact, value);
     settle(fact, log_durable(s->log));
     append(fact, value);
-    fact->dirty = true;
-    if (atomic_load(&f->first) > lsn)
-        atomic_store(&f->first, lsn);
+    make_dirty(f, fact, lsn);
 }
 
 uint64_t facts_append(struct store_log *s, struct log_list *list, uint32_t queue,
@@ -205,9 +223,7 @@ int facts_replay(struct store_log *s, struct slice name, struct slice value, uin
         raise_clock(s, fact, v);
     append(fact, v);
     settle(fact, lsn);
-    fact->dirty = true;
-    if (atomic_load(&f->first) > lsn)
-        atomic_store(&f->first, lsn);
+    make_dirty(f, fact, lsn);
     return 0;
 }
 
@@ -253,64 +269,77 @@ uint64_t store_log_clock_bound(struct store *store)
     return clock;
 }
 
-int facts_write(struct store_log *s, struct lmdb_txn *t, uint64_t durable)
+/* Writes the durable value of the dirty fact at *at, if it has one, and moves *at to the next. A
+ * value that was replaced after `durable` may be gone: the log still holds its successor. */
+static int write_next(struct store_log *s, struct lmdb_txn *t, uint64_t durable, uint32_t *at)
 {
     struct facts *f = &s->facts;
-    int rc = 0;
+    uint8_t name_bytes[META_NAME_BYTES_MAX];
+    struct fact_value *v;
+    struct fact *fact;
+    struct blob *bytes;
+    struct slice name;
+    uint64_t clock;
+    bool is_clock;
+    int rc;
 
     pthread_mutex_lock(&f->lock);
-    for (size_t i = 0; rc == 0 && i < f->n; i++) {
-        struct fact *fact = &f->fact[i];
-        struct slice name = slice_of(fact->name, fact->name_len);
-        struct fact_value *v = fact->dirty ? durable_value(fact, durable) : NULL;
-
-        if (v && slice_equal(name, slice_str(META_NAME_CLOCK)))
-            rc = lmdb_txn_number_put(t, META_NAME_CLOCK, clock_of(s, fact, durable));
-        else if (v)
-            rc = lmdb_txn_fact_put(t, name, blob_slice(v->bytes));
-    }
+    fact = &f->fact[*at - 1];
+    *at = fact->next_dirty;
+    name = slice_of(memcpy(name_bytes, fact->name, fact->name_len), fact->name_len);
+    v = durable_value(fact, durable);
+    bytes = v ? blob_ref(v->bytes) : NULL;
+    is_clock = slice_equal(name, slice_str(META_NAME_CLOCK));
+    clock = is_clock ? clock_of(s, fact, durable) : 0;
     pthread_mutex_unlock(&f->lock);
+    if (!bytes)
+        return 0;
+    rc = is_clock ? lmdb_txn_number_put(t, META_NAME_CLOCK, clock)
+                  : lmdb_txn_fact_put(t, name, blob_slice(bytes));
+    blob_unref(bytes);
     return rc;
 }
 
-static uint64_t first_after(const struct facts *f, uint64_t durable)
+int facts_write(struct store_log *s, struct lmdb_txn *t, uint64_t durable)
 {
-    uint64_t first = LSN_NONE;
-
-    for (size_t i = 0; i < f->n; i++) {
-        const struct fact_value *v = f->fact[i].value;
-
-        while (v && v->lsn <= durable)
-            v = v->next;
-        if (v && v->lsn < first)
-            first = v->lsn;
-    }
-    return first;
-}
-
-uint64_t facts_first_after(struct store_log *s, uint64_t durable)
-{
-    uint64_t first;
+    uint32_t at;
+    int rc = 0;
 
     pthread_mutex_lock(&s->facts.lock);
-    first = first_after(&s->facts, durable);
+    at = s->facts.dirty;
     pthread_mutex_unlock(&s->facts.lock);
-    return first;
+    while (rc == 0 && at)
+        rc = write_next(s, t, durable, &at);
+    return rc;
+}
+
+/* The LSN of the fact's first value after `durable`, or LSN_NONE. */
+static uint64_t first_after(const struct fact *fact, uint64_t durable)
+{
+    const struct fact_value *v = fact->value;
+
+    while (v && v->lsn <= durable)
+        v = v->next;
+    return v ? v->lsn : LSN_NONE;
 }
 
 void facts_written(struct store_log *s, uint64_t durable)
 {
     struct facts *f = &s->facts;
+    uint64_t first = LSN_NONE;
 
     pthread_mutex_lock(&f->lock);
-    for (size_t i = 0; i < f->n; i++) {
-        struct fact *fact = &f->fact[i];
-        const struct fact_value *v = fact->value;
+    for (uint32_t *at = &f->dirty; *at;) {
+        struct fact *fact = &f->fact[*at - 1];
+        uint64_t lsn = first_after(fact, durable);
 
-        while (v && v->lsn <= durable)
-            v = v->next;
-        fact->dirty = fact->dirty && v;
+        first = lsn < first ? lsn : first;
+        fact->dirty = lsn != LSN_NONE;
+        if (fact->dirty)
+            at = &fact->next_dirty;
+        else
+            *at = fact->next_dirty;
     }
-    atomic_store(&f->first, first_after(f, durable));
+    atomic_store(&f->first, first);
     pthread_mutex_unlock(&f->lock);
 }

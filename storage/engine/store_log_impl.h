@@ -54,8 +54,14 @@
 #define TABLE_RANGE_BITS 4u
 #define TABLE_RANGES (1u << TABLE_RANGE_BITS)
 #define TABLE_RANGE_ZONES (ZONES / TABLE_RANGES)
-/* Most distinct facts. A node has some dozens, never one per key. */
-#define FACTS_MAX 4096u
+/* Most distinct facts. A node has one for each partition and some dozens more, never one per key. */
+#define FACTS_MAX (LIMIT_PARTITIONS_MAX + 1024u)
+/* Lists in the hash table of facts. */
+#define FACTS_CHAINS 2048u
+/* The highest version of a zone is kept for each group of buckets, by id modulo this number. The
+ * clock of a strong version is its leader's term, which lies below the clock of any recent put to
+ * another bucket: with one version per zone, strong puts would never be blind. */
+#define BUCKET_GROUPS 8u
 
 /* A wiped range within one zone. It hides the table's entries with a lower LSN. */
 struct table_wipe {
@@ -86,7 +92,7 @@ struct table {
     uint64_t lsn_last;
     uint64_t disk_bytes;       /* estimate of the entries' size on disk */
     uint64_t oldest_tombstone; /* stamp of the oldest tombstone put in; UINT64_MAX: none */
-    /* The lowest clock and the earliest moment among entries with a moment; UINT64_MAX: none. */
+    /* The lowest stamp and the earliest moment among entries with a moment; UINT64_MAX: none. */
     uint64_t oldest_expiring, first_end_ms;
 };
 
@@ -197,13 +203,16 @@ struct fact {
     size_t name_len;
     /* List by LSN: the newest durable value, then those not yet durable. */
     struct fact_value *value;
-    bool dirty; /* has a value that is not in the data file */
+    bool dirty;                         /* has a value that is not in the data file */
+    uint32_t next_in_chain, next_dirty; /* a fact's index + 1, or 0 */
 };
 
 struct facts {
     pthread_mutex_t lock;
     struct fact *fact; /* [n], in no order */
     size_t n, cap;
+    /* Heads of lists, each a fact's index + 1, or 0: by the hash of the name, and the dirty ones. */
+    uint32_t chains[FACTS_CHAINS], dirty;
     _Atomic uint64_t first; /* lower bound of the first LSN that is not in the data file */
 };
 
@@ -255,10 +264,10 @@ struct apply {
     uint64_t *lsn_applied;     /* [n_parts]: last LSN of the last table written to disk */
     uint64_t *lsn_seen;        /* [n_parts]: active_last at the last tick */
     uint32_t *ticks_unchanged; /* [n_parts] */
-    uint32_t facts_ticks;
-    uint64_t rest_seen;   /* sum of all parts' active_last when a pass last paused */
-    uint64_t seq_applied; /* the last pass's `seq`, as on disk */
-    struct zone *zone;    /* scratch */
+    uint32_t facts_ticks;      /* ticks since the last pass at which facts were dirty */
+    uint64_t rest_seen;        /* sum of all parts' active_last when a pass last paused */
+    uint64_t seq_applied;      /* the last pass's `seq`, as on disk */
+    struct zone *zone;         /* scratch */
 };
 
 enum scrub_state {
@@ -296,8 +305,8 @@ struct store_log {
     struct reader_pool pool;
     struct part *parts; /* [n_parts], one per queue */
     uint32_t n_parts, n_owners;
-    /* [ZONES], owner only: highest version seen (zone_saw); never falls. */
-    struct version *zone_max;
+    /* [BUCKET_GROUPS][ZONES], owner only: highest version seen (zone_saw); never falls. */
+    struct version (*zone_max)[ZONES];
     struct version *zone_raised; /* [ZONES], under the part's lock: raise zone_max to this */
     uint32_t *zone_loading;      /* [ZONES], owner only: records in loads not yet reaped */
     uint64_t *zone_wiped; /* [ZONES], apply thread only: each summary's `wiped`, or WIPE_UNKNOWN */
@@ -329,15 +338,41 @@ static inline struct store_log *log_of(struct store *s)
 }
 
 /* Owner: raises zone_max to this version, and in any case above {0, 0}. So {0, 0} means that the
- * zone has never had a record, in tables, on disk or on the way there. */
-static inline void zone_saw(struct store_log *s, uint32_t zone, struct version version)
+ * bucket has never had a record in the zone, in tables, on disk or on the way there. */
+static inline void zone_saw(struct store_log *s, uint32_t zone, uint32_t bucket,
+                            struct version version)
 {
-    struct version least = {0, 1};
+    struct version least = {0, 1}, *max = &s->zone_max[bucket % BUCKET_GROUPS][zone];
 
     if (version_compare(version, least) < 0)
         version = least;
-    if (version_compare(version, s->zone_max[zone]) > 0)
-        s->zone_max[zone] = version;
+    if (version_compare(version, *max) > 0)
+        *max = version;
+}
+
+/* Like zone_saw, for a version from a summary, which does not name the bucket. */
+static inline void zone_saw_in_any(struct store_log *s, uint32_t zone, struct version version)
+{
+    for (uint32_t group = 0; group < BUCKET_GROUPS; group++)
+        zone_saw(s, zone, group, version);
+}
+
+/* Owner: the highest version that the zone has seen in any bucket. */
+static inline struct version zone_highest(const struct store_log *s, uint32_t zone)
+{
+    struct version max = {0};
+
+    for (uint32_t group = 0; group < BUCKET_GROUPS; group++)
+        if (version_compare(s->zone_max[group][zone], max) > 0)
+            max = s->zone_max[group][zone];
+    return max;
+}
+
+/* Owner: true if the version is above any that the key can have, so that a put needs no lookup. */
+static inline bool put_is_blind(const struct store_log *s, uint64_t token, const struct key *key,
+                                struct version version)
+{
+    return version_compare(version, s->zone_max[key->bucket % BUCKET_GROUPS][zone_of(token)]) > 0;
 }
 
 /* The part that owns a token. */
@@ -509,8 +544,6 @@ uint64_t store_log_clock_bound(struct store *store);
 /* Writes to the transaction all facts up to the LSN `durable` that are not on disk. Returns an LMDB
  * code. */
 int facts_write(struct store_log *s, struct lmdb_txn *t, uint64_t durable);
-/* A lower bound of the first LSN that facts_write did not write. */
-uint64_t facts_first_after(struct store_log *s, uint64_t durable);
 /* Call when the transaction of facts_write has committed. */
 void facts_written(struct store_log *s, uint64_t durable);
 

@@ -513,9 +513,12 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
  * damaged are skipped: only their records are known. */
 static void raise_to_zones(const struct store_log *s, struct store_range range, struct version *max)
 {
-    for (uint32_t n = zone_of(range.first); n <= zone_of(range.last); n++)
-        if (s->zone_max[n].hlc != UINT64_MAX && version_compare(s->zone_max[n], *max) > 0)
-            *max = s->zone_max[n];
+    for (uint32_t n = zone_of(range.first); n <= zone_of(range.last); n++) {
+        struct version highest = zone_highest(s, n);
+
+        if (highest.hlc != UINT64_MAX && version_compare(highest, *max) > 0)
+            *max = highest;
+    }
 }
 
 int store_log_bucket_info(struct store *store, uint32_t queue, struct store_range range,

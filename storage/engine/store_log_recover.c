@@ -53,7 +53,7 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
     if (r < 0)
         return r;
     p = &s->parts[part_of(s, token)];
-    zone_saw(s, zone_of(token), state.version);
+    zone_saw(s, zone_of(token), key.bucket, state.version);
     if (pass_place_is_behind(&s->apply.pass.place, token, seq))
         return 0;
     note_record(s, zone_of(token), lsn);
@@ -159,14 +159,14 @@ static int read_zone(struct store_log *s, uint32_t number)
         return r < 0 ? r : 0;
     r = zone_decode_info(bytes, number, &info, &wiped);
     if (r == -ERR_CORRUPT) {
-        s->zone_max[number] = (struct version){UINT64_MAX, UINT64_MAX};
+        zone_saw_in_any(s, number, (struct version){UINT64_MAX, UINT64_MAX});
         s->zone_wiped[number] = WIPE_UNKNOWN;
         return 0;
     }
     if (r < 0)
         return r;
     if (info.n_records + info.n_tombstones > 0 || version_compare(info.max_version, none) > 0)
-        zone_saw(s, number, info.max_version);
+        zone_saw_in_any(s, number, info.max_version);
     atomic_store_explicit(&s->zone_tombstones[number], info.n_tombstones, memory_order_relaxed);
     s->zone_wiped[number] = wiped;
     if (wiped > atomic_load(&s->wipe_number))

@@ -335,7 +335,8 @@ static int apply_zone(struct slice_run *run, const struct table *t, struct pass 
 }
 
 /* The LSN up to which a crash needs no replay: all operations are durable and, in every part, on
- * disk. `durable` is read first, because later operations get higher LSNs. */
+ * disk. `durable` is read first, because later operations get higher LSNs. Facts up to `durable`
+ * are written in the same transaction. */
 static uint64_t applied_lsn(struct store_log *s, const struct pass *pass)
 {
     uint64_t lsn = pass->durable, first;
@@ -346,8 +347,7 @@ static uint64_t applied_lsn(struct store_log *s, const struct pass *pass)
         first = pass->tables[q] ? LSN_NONE : atomic_load(&s->parts[q].frozen_first);
         lsn = first <= lsn ? first - 1 : lsn;
     }
-    first = facts_first_after(s, pass->durable);
-    return first <= lsn ? first - 1 : lsn;
+    return lsn;
 }
 
 static int finish_pass(struct slice_run *run, struct pass *pass)

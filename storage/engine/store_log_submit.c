@@ -6,10 +6,10 @@
  *                                                          v
  *   log_append: LSNs for all of the submit ----> dones (in LSN order) --durable--> reap
  *
- * A version above all that its zone has ever seen needs no lookup (a *blind* put), so the usual
- * case costs one insertion. Only the owner uses zone_max, and a load raises it before any loaded
- * record is visible. A blind put at or below its purge floor is refused without a lookup too, since
- * it would otherwise be stored.
+ * A version above all that its zone has ever seen in its bucket needs no lookup (a *blind* put), so
+ * the usual case costs one insertion. Only the owner uses zone_max, and a load raises it before any
+ * loaded record is visible. A blind put at or below its purge floor is refused without a lookup
+ * too, since it would otherwise be stored.
  *
  * An operation that stores nothing also gets an LSN and waits for it, because its outcome may
  * depend on an entry that is not durable yet. Such an entry has a lower LSN.
@@ -131,8 +131,8 @@ static void take_raised(struct store_log *s, uint32_t queue)
     atomic_store(&p->has_raised, false);
     for (uint32_t z = 0; z < ZONES; z++) {
         if (part_of(s, zone_range(z).first) == queue &&
-            version_compare(s->zone_raised[z], s->zone_max[z]) > 0)
-            s->zone_max[z] = s->zone_raised[z];
+            version_compare(s->zone_raised[z], (struct version){0}) > 0)
+            zone_saw_in_any(s, z, s->zone_raised[z]);
     }
     pthread_mutex_unlock(&p->lock);
 }
@@ -289,7 +289,7 @@ static int store_state(struct submit *m, struct slice store_key, const struct st
     m->p->made[m->n_made++] = (struct memtable_entry *)(uintptr_t)table_put(
         m->p->active, store_key, &op->state, LSN_NONE, op->owner);
     part_count_entry(m->p, store_key.len, &op->state);
-    zone_saw(m->s, zone_of(op->token), op->state.version);
+    zone_saw(m->s, zone_of(op->token), op->key.bucket, op->state.version);
     return 0;
 }
 
@@ -302,7 +302,7 @@ static void submit_merge(struct submit *m, const struct store_op *op, struct sto
 
     assert(part_of(m->s, op->token) == m->queue);
     m->p->made[m->n_made] = NULL;
-    if (version_compare(op->state.version, m->s->zone_max[zone_of(op->token)]) <= 0) {
+    if (!put_is_blind(m->s, op->token, &op->key, op->state.version)) {
         done->error = part_find(m->s, m->queue, op->token, store_key, &old, &lsn);
         /* No heal if the page itself is unreadable (the snapshot is then broken): it could not be
          * written either. */
@@ -639,7 +639,7 @@ int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
     for (size_t i = 0; i < n; i++) {
         uint32_t zone = zone_of(items[i].token);
 
-        zone_saw(s, zone, items[i].state.version);
+        zone_saw(s, zone, items[i].key.bucket, items[i].state.version);
         s->zone_loading[zone]++;
         atomic_store(&s->zone_unsettled[zone], LSN_NONE);
     }
@@ -656,7 +656,7 @@ static bool is_untouched(const struct store_log *s, struct store_range range)
     struct version none = {0};
 
     for (uint32_t z = zone_of(range.first); z <= zone_of(range.last); z++)
-        if (version_compare(s->zone_max[z], none) > 0)
+        if (version_compare(zone_highest(s, z), none) > 0)
             return false;
     return true;
 }

@@ -17,6 +17,7 @@ model_tests = {
   'store_crash': store_rig_dep,
   'store_memory': [store_rig_dep, wrap_malloc_dep,
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
+  'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],
   'store_twin': store_rig_dep,
   'store_wipes': store_rig_dep,
 }

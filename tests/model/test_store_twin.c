@@ -2,7 +2,8 @@
  * agree in every answer: outcomes, reads, scans with random bounds, directions, cursors and
  * budgets, facts, counts, leaves, before and after restarts. Few keys and few versions, so that
  * merges meet; few tokens, so that ranges do. Keys lie in three buckets; some records have a
- * moment, and some arrive hollow. A scrub between any two operations has nothing to complain of.
+ * moment, and some arrive hollow. The last bucket is strong. A scrub between any two operations has
+ * nothing to complain of.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,6 +50,19 @@ static struct key key_of(const struct twins *t, unsigned i)
     return (struct key){.bucket = 1 + i % N_BUCKETS, .partition = slice_str(t->keys[i])};
 }
 
+/* The stamp lies up to 20 above the term, so that floors fall between the two. Origin and request
+ * id follow from the version. */
+static void make_strong(struct state *state)
+{
+    uint64_t at = state->version.hlc * 3 + state->version.actor;
+
+    state->kind = STATE_STRONG;
+    state->version.actor = state->version.hlc + 10 * state->version.actor;
+    state->origin = state->version;
+    state->origin.hlc -= at % 2;
+    state->request_id = at % 13 < 4 ? 0 : ~at;
+}
+
 static struct store_op random_op(struct twins *t, uint64_t cookie)
 {
     unsigned i = (unsigned)below(t, N_KEYS);
@@ -75,6 +89,8 @@ static struct store_op random_op(struct twins *t, uint64_t cookie)
             op.owner = NULL;
         }
     }
+    if (op.key.bucket == N_BUCKETS)
+        make_strong(&op.state);
     if (below(t, 4) == 0)
         op.floor = &t->floors[below(t, ARRAY_LEN(t->floors))];
     if (below(t, 12) == 0)
@@ -104,6 +120,8 @@ static void assert_same_state(const struct state *a, const struct state *b)
     assert_int_equal(a->hollow, b->hollow);
     assert_int_equal(a->expires_ms, b->expires_ms);
     assert_int_equal(version_compare(a->version, b->version), 0);
+    assert_int_equal(version_compare(a->origin, b->origin), 0);
+    assert_int_equal(a->request_id, b->request_id);
     assert_true(slice_equal(a->value, b->value));
 }
 

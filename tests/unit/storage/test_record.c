@@ -177,6 +177,7 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
     assert_int_equal(decode_with(0, 2), -ERR_CORRUPT); /* format 2 without any field */
     assert_int_equal(decode_with(0, 0), -ERR_CORRUPT);
     assert_int_equal(decode_with(1, 2), -ERR_FORMAT); /* a bucket kind of the future */
+    assert_int_equal(decode_with(1, 4), -ERR_FORMAT);
     assert_int_equal(decode_with(1, 0), -ERR_CORRUPT);
     assert_int_equal(decode_with(2, 2), -ERR_CORRUPT);
     assert_int_equal(decode_with(2, 1), -ERR_CORRUPT); /* a tombstone with a value */
@@ -205,6 +206,7 @@ static void facts_are_checked_like_records(void **state)
 
 /* ---- format 2 ------------------------------------------------------------------------------ */
 
+#define TIMED_HEADER_BYTES 32u
 #define TIMED_BYTES 40u
 
 /* Without its checksum. */
@@ -216,7 +218,7 @@ static const uint8_t timed[TIMED_BYTES + 1] = "\x02\x01\x02\x00\x00\x00\x00\x00"
 
 static void a_record_with_a_moment_has_this_layout(void **state)
 {
-    uint8_t key[STORE_KEY_BYTES_MAX], golden[TIMED_BYTES], header[RECORD_HEADER_BYTES_MAX];
+    uint8_t key[STORE_KEY_BYTES_MAX], golden[TIMED_BYTES], header[TIMED_HEADER_BYTES];
     struct slice store_key = slice_of(key, store_key_encode(42, &sample_key, key));
     struct state s;
 
@@ -248,7 +250,7 @@ static void every_flipped_bit_of_format_2_is_noticed(void **state)
     }
 }
 
-static void reserved_fields_read_as_newer_and_nonsense_as_damage(void **state)
+static void strong_fields_in_other_kinds_read_as_newer_and_nonsense_as_damage(void **state)
 {
     static const struct {
         uint8_t format, flags, len;
@@ -288,7 +290,7 @@ static void a_peek_needs_the_whole_header(void **state)
     struct state s;
 
     for (size_t len = 0; len <= TIMED_BYTES; len++)
-        assert_int_equal(record_peek(slice_of(timed, len), &s), len >= RECORD_HEADER_BYTES_MAX);
+        assert_int_equal(record_peek(slice_of(timed, len), &s), len >= TIMED_HEADER_BYTES);
     assert_true(s.expires_ms == 0x212223242526u && s.version.hlc == 0x0102030405060708u);
 }
 
@@ -299,12 +301,98 @@ static void the_readme_shows_a_record_with_a_moment(void **state)
                             .version = {0x019b76daa8000001u, 0x0102030405060000u},
                             .expires_ms = 1767226200000u,
                             .value = slice_str("hello")};
-    uint8_t key[STORE_KEY_BYTES_MAX], record[RECORD_HEADER_BYTES_MAX + 5];
+    uint8_t key[STORE_KEY_BYTES_MAX], record[TIMED_HEADER_BYTES + 5];
 
     record_header_encode(slice_of(key, store_key_encode(0xfbaf295e42a58153u, &user, key)), &s,
                          record);
-    memcpy(record + RECORD_HEADER_BYTES_MAX, s.value.data, s.value.len);
+    memcpy(record + TIMED_HEADER_BYTES, s.value.data, s.value.len);
     assert_in_readme("storage/README.md", record, sizeof(record));
+}
+
+/* ---- strong records ------------------------------------------------------------------------ */
+
+#define STRONG_BYTES 64u
+
+/* With all fields, and without its checksum. */
+static const uint8_t strong[STRONG_BYTES + 1] = "\x02\x03\x1a\x00\x00\x00\x00\x00"
+                                                "\x08\x07\x06\x05\x04\x03\x02\x01"
+                                                "\x18\x17\x16\x15\x14\x13\x12\x11"
+                                                "\x26\x25\x24\x23\x22\x21\x00\x00"
+                                                "\x38\x37\x36\x35\x34\x33\x32\x31"
+                                                "\x48\x47\x46\x45\x44\x43\x42\x41"
+                                                "\x58\x57\x56\x55\x54\x53\x52\x51"
+                                                "8 bytes!";
+
+static void a_strong_record_has_this_layout(void **state)
+{
+    uint8_t key[STORE_KEY_BYTES_MAX], golden[STRONG_BYTES], header[RECORD_HEADER_BYTES_MAX];
+    struct state s;
+
+    memcpy(golden, strong, STRONG_BYTES);
+    assert_int_equal(seal_and_decode(golden, STRONG_BYTES, &s), 0);
+    assert_int_equal(s.kind, STATE_STRONG);
+    assert_true(s.version.hlc == 0x0102030405060708u && s.version.actor == 0x1112131415161718u);
+    assert_true(s.origin.hlc == 0x3132333435363738u && s.origin.actor == 0x4142434445464748u);
+    assert_true(s.expires_ms == 0x212223242526u && s.request_id == 0x5152535455565758u);
+    assert_true(slice_equal(s.value, slice_str("8 bytes!")));
+    assert_int_equal(record_header_bytes(&s), sizeof(header));
+    record_header_encode(slice_of(key, store_key_encode(42, &sample_key, key)), &s, header);
+    assert_memory_equal(header, golden, sizeof(header));
+    for (size_t len = 0; len <= STRONG_BYTES; len++)
+        assert_int_equal(record_peek(slice_of(golden, len), &s), len >= sizeof(header));
+}
+
+static void a_strong_record_has_only_the_fields_that_say_something(void **state)
+{
+    static const struct {
+        struct state s;
+        uint8_t format, flags, header_bytes;
+    } cases[] = {
+        {{.origin = {5, 9}}, 1, 0, 24},
+        {{.origin = {5, 9}, .deleted = true}, 1, 1, 24},
+        {{.origin = {5, 9}, .request_id = 7}, 2, 16, 32},
+        {{.origin = {5, 8}}, 2, 8, 40},
+        {{.origin = {0, 0}}, 2, 8, 40},
+        {{.origin = {4, 9}, .request_id = 7, .deleted = true}, 2, 1 | 8 | 16, 48},
+        {{.origin = {5, 9}, .request_id = 7, .expires_ms = 3}, 2, 2 | 16, 40},
+        {{.origin = {4, 6}, .expires_ms = 3}, 2, 2 | 8, 48},
+    };
+    uint8_t key[STORE_KEY_BYTES_MAX], record[RECORD_HEADER_BYTES_MAX];
+    struct slice store_key = slice_of(key, store_key_encode(42, &sample_key, key));
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct state s = cases[i].s, read;
+
+        s.kind = STATE_STRONG;
+        s.version = (struct version){5, 9};
+        assert_int_equal(record_header_bytes(&s), cases[i].header_bytes);
+        record_header_encode(store_key, &s, record);
+        assert_int_equal(record[0], cases[i].format);
+        assert_int_equal(record[2], cases[i].flags);
+        assert_int_equal(record_decode(store_key, slice_of(record, cases[i].header_bytes), &read),
+                         0);
+        assert_int_equal(version_compare(read.origin, s.origin), 0);
+        assert_int_equal(read.request_id, s.request_id);
+        assert_int_equal(read.expires_ms, s.expires_ms);
+        assert_int_equal(read.value.len, 0);
+    }
+}
+
+static void a_strong_record_that_no_writer_makes_is_damaged(void **state)
+{
+    uint8_t record[STRONG_BYTES];
+    struct state s;
+
+    memcpy(record, strong, STRONG_BYTES);
+    assert_int_equal(seal_and_decode(record, RECORD_HEADER_BYTES_MAX - 1, &s), -ERR_CORRUPT);
+    record[0] = RECORD_FORMAT_PLAIN;
+    assert_int_equal(seal_and_decode(record, STRONG_BYTES, &s), -ERR_CORRUPT);
+    memcpy(record, strong, STRONG_BYTES);
+    memcpy(record + 32, strong + 8, RECORD_ORIGIN_BYTES); /* the version as origin */
+    assert_int_equal(seal_and_decode(record, STRONG_BYTES, &s), -ERR_CORRUPT);
+    memcpy(record, strong, STRONG_BYTES);
+    memset(record + 48, 0, RECORD_REQUEST_ID_BYTES);
+    assert_int_equal(seal_and_decode(record, STRONG_BYTES, &s), -ERR_CORRUPT);
 }
 
 int main(void)
@@ -321,9 +409,12 @@ int main(void)
         cmocka_unit_test(facts_are_checked_like_records),
         cmocka_unit_test(a_record_with_a_moment_has_this_layout),
         cmocka_unit_test(every_flipped_bit_of_format_2_is_noticed),
-        cmocka_unit_test(reserved_fields_read_as_newer_and_nonsense_as_damage),
+        cmocka_unit_test(strong_fields_in_other_kinds_read_as_newer_and_nonsense_as_damage),
         cmocka_unit_test(a_peek_needs_the_whole_header),
         cmocka_unit_test(the_readme_shows_a_record_with_a_moment),
+        cmocka_unit_test(a_strong_record_has_this_layout),
+        cmocka_unit_test(a_strong_record_has_only_the_fields_that_say_something),
+        cmocka_unit_test(a_strong_record_that_no_writer_makes_is_damaged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
