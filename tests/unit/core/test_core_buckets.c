@@ -14,7 +14,8 @@ static struct {
     struct wire_member member;
     struct wire_ring ring;
     const char *why;
-    uint32_t id; /* that the last change concerned */
+    uint32_t id;           /* that the last change concerned */
+    enum bucket_kind kind; /* that orders name */
 } rig;
 
 static void begin(uint32_t level)
@@ -27,6 +28,7 @@ static void begin(uint32_t level)
                                  .cluster_id.b = {1}};
 
     rig.member = (struct wire_member){.id = {{1}}, .name = slice_str("n1"), .weight = 1};
+    rig.kind = BUCKET_LWW;
     arena_init(&rig.arena, ARENA_BYTES);
     assert_int_equal(ring_form(&in, &rig.arena, &rig.ring), 0);
 }
@@ -73,8 +75,8 @@ static void take_packed(struct slice packed)
 /* Returns the judgement. After a change, the same order must find nothing left to do. */
 static int order_id(enum wire_bucket_order kind, const char *name, uint64_t ttl_ms, uint32_t id)
 {
-    struct wire_bucket_request order = {kind,
-                                        {.id = id, .name = slice_str(name), .ttl_ms = ttl_ms}};
+    struct wire_bucket_request order = {
+        kind, {.id = id, .kind = rig.kind, .name = slice_str(name), .ttl_ms = ttl_ms}};
     struct wire_ring next = rig.ring;
     int r = buckets_judge(&rig.ring, &order, &rig.why);
     struct buf packed;
@@ -194,6 +196,41 @@ static void nothing_changes_at_level_one(void **state)
     end();
 }
 
+static void a_strong_bucket_needs_level_three(void **state)
+{
+    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_STRONG; level++) {
+        begin(level);
+        rig.kind = BUCKET_STRONG;
+        assert_int_equal(order(BUCKET_CREATE, "a", 0),
+                         level < LEVEL_STRONG ? -ERR_LEVEL_LOW : BUCKETS_TO_CHANGE);
+        /* Only CREATE looks at the kind. */
+        assert_int_equal(order(BUCKET_SET, "default", 5),
+                         level < LEVEL_BUCKETS ? -ERR_LEVEL_LOW : BUCKETS_TO_CHANGE);
+        end();
+    }
+}
+
+static void a_bucket_keeps_its_kind(void **state)
+{
+    begin(LEVEL_STRONG);
+    rig.kind = BUCKET_STRONG;
+    change(BUCKET_CREATE, "a", 0);
+    change(BUCKET_SET, "default", 5);
+    assert_int_equal(order(BUCKET_CREATE, "default", 5), -ERR_REFUSED);
+    assert_non_null(strstr(rig.why, "exists and is not strong"));
+    rig.kind = BUCKET_LWW;
+    assert_int_equal(order(BUCKET_CREATE, "a", 9), -ERR_REFUSED);
+    assert_non_null(strstr(rig.why, "exists and is strong"));
+    change(BUCKET_SET, "a", 9);
+    assert_string_equal(told(), "1:default:5 2:a:9 | | 3");
+    assert_int_equal(wire_ring_bucket(&rig.ring, 0).kind, BUCKET_LWW);
+    assert_int_equal(wire_ring_bucket(&rig.ring, 1).kind, BUCKET_STRONG);
+    change(BUCKET_DROP, "a", 0);
+    change(BUCKET_CREATE, "a", 0);
+    assert_int_equal(wire_ring_bucket(&rig.ring, 1).kind, BUCKET_LWW);
+    end();
+}
+
 /* ---- limits -------------------------------------------------------------------------------- */
 
 static void the_number_of_buckets_is_limited(void **state)
@@ -269,7 +306,9 @@ static void a_ring_whose_buckets_disagree_is_refused(void **state)
     ASSERT_UNSOUND(b[1].id = ids[1] = 1);
     ASSERT_UNSOUND(b[1].name = b[0].name);
     ASSERT_UNSOUND(b[1].name = slice_str("a b"));
-    ASSERT_UNSOUND(b[1].kind = 1);
+    ASSERT_UNSOUND(b[1].kind = BUCKET_STRONG);
+    ASSERT_UNSOUND((w.level = LEVEL_STRONG, b[1].kind = BUCKET_STRONG + 1));
+    ASSERT_UNSOUND((w.level = LEVEL_STRONG, b[0].kind = BUCKET_STRONG));
     ASSERT_UNSOUND(b[1].ttl_ms = LIMIT_TTL_MS + 1);
     ASSERT_UNSOUND((w.buckets++, w.definitions++, w.n_buckets--)); /* no default */
     ASSERT_UNSOUND(dropped[0] = 1);
@@ -331,6 +370,18 @@ static void a_recovery_skips_ids_and_drops_none(void **state)
     end();
 }
 
+static void a_recovery_keeps_the_kinds(void **state)
+{
+    begin(LEVEL_STRONG);
+    change(BUCKET_CREATE, "a", 0);
+    rig.kind = BUCKET_STRONG;
+    change(BUCKET_CREATE, "b", 0);
+    recover();
+    assert_int_equal(wire_ring_bucket(&rig.ring, 1).kind, BUCKET_LWW);
+    assert_int_equal(wire_ring_bucket(&rig.ring, 2).kind, BUCKET_STRONG);
+    end();
+}
+
 static void a_recovery_at_level_one_writes_no_next_id(void **state)
 {
     begin(1);
@@ -347,12 +398,15 @@ int main(void)
         cmocka_unit_test(dropped_ids_are_listed_and_never_used_again),
         cmocka_unit_test(an_order_with_an_id_spares_a_later_bucket_of_the_name),
         cmocka_unit_test(nothing_changes_at_level_one),
+        cmocka_unit_test(a_strong_bucket_needs_level_three),
+        cmocka_unit_test(a_bucket_keeps_its_kind),
         cmocka_unit_test(the_number_of_buckets_is_limited),
         cmocka_unit_test(ids_do_not_wrap),
         cmocka_unit_test(no_bucket_is_made_that_could_not_be_dropped),
         cmocka_unit_test(a_ring_whose_buckets_disagree_is_refused),
         cmocka_unit_test(no_ring_takes_a_bucket_or_a_drop_back),
         cmocka_unit_test(a_recovery_skips_ids_and_drops_none),
+        cmocka_unit_test(a_recovery_keeps_the_kinds),
         cmocka_unit_test(a_recovery_at_level_one_writes_no_next_id),
     };
 

@@ -158,7 +158,10 @@ static void orders_of_a_later_version_are_unsupported(void **state)
 {
     const struct slice name = slice_str("a");
 
-    assert_int_equal(send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = 1}),
+    assert_int_equal(
+        send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = BUCKET_STRONG}), 0);
+    assert_int_equal(request.u.bucket.bucket.kind, BUCKET_STRONG);
+    assert_int_equal(send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = 2}),
                      -ERR_UNSUPPORTED);
     assert_int_equal(read_request(BYTES("\xaa\x01\x02\x08\x05")), -ERR_UNSUPPORTED); /* order 5 */
     /* bucket { CREATE, bucket { name "a" } }, then with one more field */
