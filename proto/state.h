@@ -117,6 +117,15 @@ static inline bool state_is_sound(const struct state *state)
     return state->expires_ms <= LIMIT_EXPIRES_MS;
 }
 
+/* True if the kind is one that a record can have, and version, origin and request_id go with it. */
+static inline bool state_kind_is_sound(const struct state *state)
+{
+    if (state->kind == STATE_STRONG)
+        return state->version.actor >= state->version.hlc &&
+               version_compare(state->origin, state->version) <= 0;
+    return state->kind == STATE_LWW && version_is_none(state->origin) && state->request_id == 0;
+}
+
 /* 0, or -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE. */
 int key_check(const struct key *key);
 

@@ -148,6 +148,12 @@ struct wire_request {
     const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
 };
 
+/* Bytes of the request that count towards LIMIT_VALUE_BYTES. */
+static inline size_t wire_request_value_bytes(const struct wire_request *req)
+{
+    return req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
+}
+
 struct wire_error {
     int code; /* positive err number, 0 = success */
     struct slice text;
@@ -422,7 +428,7 @@ int wire_response_pack(const struct wire_response *res, struct buf *out);
  *
  * A request can also fail for its content: -ERR_KEY_TOO_LARGE, -ERR_KEY_EMPTY,
  * -ERR_VALUE_TOO_LARGE, or -ERR_UNSUPPORTED for an unknown op. Then ret->id is valid, so that the
- * request can be answered, and ret->key and ret->value hold the offending lengths.
+ * request can be answered, and ret->key and wire_request_value_bytes tell the offending lengths.
  *
  * Every BAD_REQUEST of a request sets ret->wrong. If the request could be parsed (level or scan out
  * of range, no op), ret->id is valid too; otherwise the rest of *ret is zero.

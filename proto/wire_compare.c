@@ -37,6 +37,8 @@ void pb_write_compare_reply(const struct wire_peer *msg, Quoit__Peer__CompareRep
     ret->parts = lend(msg->u.compare_reply.parts);
     ret->closed = msg->u.compare_reply.closed.hlc;
     ret->closed_expiry_ms = msg->u.compare_reply.closed.expiry_ms;
+    ret->promised = msg->u.compare_reply.promise.term;
+    ret->high = msg->u.compare_reply.promise.high;
 }
 
 void pb_write_pull(const struct wire_peer *msg, Quoit__Peer__Pull *ret)
@@ -121,6 +123,7 @@ int pb_read_compare_reply(const Quoit__Peer__CompareReply *pb, struct wire_peer 
     ret->u.compare_reply.later = pb->later;
     ret->u.compare_reply.parts = pb->parts;
     ret->u.compare_reply.n_parts = pb->n_parts;
+    ret->u.compare_reply.promise = (struct promise){.term = pb->promised, .high = pb->high};
     return pb_read_floor(pb->closed, pb->closed_expiry_ms, &ret->u.compare_reply.closed);
 }
 

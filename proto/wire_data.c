@@ -16,10 +16,15 @@
  *             PUT        u64 hlc, actor; key; value
  *             PUT_REPLY  u64 hlc, actor, missing_bytes
  *             TIMED_GET_REPLY, TIMED_PUT   u64 moment; then as GET_REPLY, PUT
+ *             STRONG_GET, STRONG_PUT_REPLY u64 term; then as GET, PUT_REPLY
+ *             STRONG_GET_REPLY, STRONG_PUT u64 term, moment, origin's hlc, origin's actor,
+ *                                          request_id; then as GET_REPLY, PUT
+ *             LEAD, LEAD_REPLY             wire_lead.c
  *    key      u32 bucket; u16 length of the partition key, of the sort key; both
  *
  * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for
- * an absent key that of the floor.
+ * an absent key that of the floor. The strong forms belong to level 3, and are sent only for a term
+ * or a strong state.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as
@@ -27,30 +32,14 @@
  */
 #include "proto/wire_data.h"
 
-#include <endian.h>
-#include <limits.h>
+#include "proto/wire_fixed.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
-
-enum form {
-    FORM_GET = 1,
-    FORM_GET_REPLY = 2,
-    FORM_PUT = 3,
-    FORM_PUT_REPLY = 4,
-    FORM_TIMED_GET_REPLY = 5,
-    FORM_TIMED_PUT = 6
-};
-
-#define HEAD_BYTES 56u
-#define KEY_HEAD_BYTES 8u
 #define MOMENT_BYTES 8u
+#define TERM_BYTES 8u
+#define STRONG_BYTES 40u
 #define GET_REPLY_BYTES 24u
 #define PUT_BYTES 16u
 #define PUT_REPLY_BYTES 24u
-
-_Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX && LIMIT_SLOTS_MAX <= UINT8_MAX,
-               "lengths of keys and numbers of slots fit their fields");
 
 #define KIND_BITS 4u
 #define GET_BRIEF 1u
@@ -59,85 +48,7 @@ _Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX && LIMIT_SLOTS_MAX <= UINT8_MAX,
 #define PUT_NEEDED 4u
 #define STATE_HOLLOW 8u
 
-/* ---- numbers ------------------------------------------------------------------------------- */
-
-static uint8_t *put_u16(uint8_t *to, size_t v)
-{
-    uint16_t le = htole16((uint16_t)v);
-
-    memcpy(to, &le, sizeof(le));
-    return to + sizeof(le);
-}
-
-static uint8_t *put_u32(uint8_t *to, uint32_t v)
-{
-    uint32_t le = htole32(v);
-
-    memcpy(to, &le, sizeof(le));
-    return to + sizeof(le);
-}
-
-static uint8_t *put_u64(uint8_t *to, uint64_t v)
-{
-    uint64_t le = htole64(v);
-
-    memcpy(to, &le, sizeof(le));
-    return to + sizeof(le);
-}
-
-static uint16_t take_u16(const uint8_t **from)
-{
-    uint16_t le;
-
-    memcpy(&le, *from, sizeof(le));
-    *from += sizeof(le);
-    return le16toh(le);
-}
-
-static uint32_t take_u32(const uint8_t **from)
-{
-    uint32_t le;
-
-    memcpy(&le, *from, sizeof(le));
-    *from += sizeof(le);
-    return le32toh(le);
-}
-
-static uint64_t take_u64(const uint8_t **from)
-{
-    uint64_t le;
-
-    memcpy(&le, *from, sizeof(le));
-    *from += sizeof(le);
-    return le64toh(le);
-}
-
 /* ---- packing ------------------------------------------------------------------------------- */
-
-static uint8_t *put_bytes(uint8_t *to, struct slice s)
-{
-    if (s.len)
-        memcpy(to, s.data, s.len);
-    return to + s.len;
-}
-
-static size_t key_bytes(const struct key *key)
-{
-    return KEY_HEAD_BYTES + key->partition.len + key->sort.len;
-}
-
-static uint8_t *put_key(uint8_t *to, const struct key *key)
-{
-    to = put_u32(to, key->bucket);
-    to = put_u16(to, key->partition.len);
-    to = put_u16(to, key->sort.len);
-    return put_bytes(put_bytes(to, key->partition), key->sort);
-}
-
-static uint8_t *put_version(uint8_t *to, struct version version)
-{
-    return put_u64(put_u64(to, version.hlc), version.actor);
-}
 
 /* The moment that the message carries; 0: none. */
 static uint64_t moment_of(const struct wire_peer *msg)
@@ -150,7 +61,26 @@ static uint64_t moment_of(const struct wire_peer *msg)
                                                   : msg->u.get_reply.state.expires_ms;
 }
 
-/* Without the moment. */
+/* True if the message needs a strong form. */
+static bool is_strong(const struct wire_peer *msg)
+{
+    if (msg->term)
+        return true;
+    if (msg->type == PEER_PUT)
+        return msg->u.put.state.kind == STATE_STRONG;
+    return msg->type == PEER_GET_REPLY && msg->u.get_reply.found != FOUND_ABSENT &&
+           msg->u.get_reply.state.kind == STATE_STRONG;
+}
+
+/* Bytes that a timed or strong form has between head and body. */
+static size_t prefix_bytes(const struct wire_peer *msg, bool strong, uint64_t moment)
+{
+    if (!strong)
+        return moment ? MOMENT_BYTES : 0;
+    return msg->type == PEER_GET || msg->type == PEER_PUT_REPLY ? TERM_BYTES : STRONG_BYTES;
+}
+
+/* Without the prefix. */
 static size_t body_bytes(const struct wire_peer *msg)
 {
     switch (msg->type) {
@@ -166,128 +96,110 @@ static size_t body_bytes(const struct wire_peer *msg)
     }
 }
 
-static uint8_t *put_head(uint8_t *to, const struct wire_peer *msg, enum form form, unsigned flags,
-                         unsigned small)
-{
-    const struct wire_replica *r = &msg->replica;
-
-    *to++ = 0;
-    *to++ = (uint8_t)form;
-    *to++ = (uint8_t)flags;
-    *to++ = (uint8_t)small;
-    to = put_u32(put_u32(put_u32(to, r->partition), r->slot), r->fence);
-    to = put_u64(put_u64(to, r->incarnation), msg->id);
-    to = put_u64(put_u64(to, msg->hlc), msg->ring_epoch);
-    return put_u32(put_u32(to, msg->deadline_ms), (uint32_t)msg->error);
-}
-
 static unsigned state_flags(const struct state *state)
 {
     return (state->deleted ? STATE_DELETED : 0) | (state->hollow ? STATE_HOLLOW : 0) |
            (unsigned)state->kind << KIND_BITS;
 }
 
-static void put_get(uint8_t *to, const struct wire_peer *msg)
+static uint8_t *put_prefix(uint8_t *to, const struct wire_peer *msg, const struct state *state,
+                           bool strong, uint64_t moment)
 {
-    to = put_head(to, msg, FORM_GET, msg->u.get.brief ? GET_BRIEF : 0, 0);
-    put_key(to, &msg->u.get.key);
+    if (!strong)
+        return moment ? put_u64(to, moment) : to;
+    to = put_u64(put_u64(to, msg->term), moment);
+    return put_u64(put_version(to, state->origin), state->request_id);
 }
 
-static void put_get_reply(uint8_t *to, const struct wire_peer *msg, uint64_t moment)
+static void put_get(uint8_t *to, const struct wire_peer *msg)
+{
+    to = put_head(to, msg, msg->term ? FORM_STRONG_GET : FORM_GET, msg->u.get.brief ? GET_BRIEF : 0,
+                  0);
+    put_key(msg->term ? put_u64(to, msg->term) : to, &msg->u.get.key);
+}
+
+static void put_get_reply(uint8_t *to, const struct wire_peer *msg, bool strong, uint64_t moment)
 {
     static const struct state nothing;
     enum wire_found found = msg->u.get_reply.found;
     const struct state *state = found == FOUND_ABSENT ? &nothing : &msg->u.get_reply.state;
+    enum form form = moment ? FORM_TIMED_GET_REPLY : FORM_GET_REPLY;
 
-    to = put_head(to, msg, moment ? FORM_TIMED_GET_REPLY : FORM_GET_REPLY, state_flags(state),
-                  found);
-    to = put_version(moment ? put_u64(to, moment) : to, state->version);
+    to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form, state_flags(state), found);
+    to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_u64(to, msg->u.get_reply.floor.hlc);
     if (found == FOUND_STATE)
         put_bytes(to, state->value);
 }
 
-static void put_put(uint8_t *to, const struct wire_peer *msg, uint64_t moment)
+static void put_put(uint8_t *to, const struct wire_peer *msg, bool strong, uint64_t moment)
 {
     const struct state *state = &msg->u.put.state;
     unsigned flags = state_flags(state) | (msg->u.put.first_hand ? PUT_FIRST_HAND : 0) |
                      (msg->u.put.needed ? PUT_NEEDED : 0);
+    enum form form = moment ? FORM_TIMED_PUT : FORM_PUT;
 
-    to = put_head(to, msg, moment ? FORM_TIMED_PUT : FORM_PUT, flags, msg->u.put.source);
-    to = put_version(moment ? put_u64(to, moment) : to, state->version);
+    to = put_head(to, msg, strong ? FORM_STRONG_PUT : form, flags, msg->u.put.source);
+    to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_key(to, &msg->u.put.key);
     put_bytes(to, state->value);
 }
 
 static void put_put_reply(uint8_t *to, const struct wire_peer *msg)
 {
-    to = put_head(to, msg, FORM_PUT_REPLY, 0, msg->u.put_reply.outcome);
+    to = put_head(to, msg, msg->term ? FORM_STRONG_PUT_REPLY : FORM_PUT_REPLY, 0,
+                  msg->u.put_reply.outcome);
+    if (msg->term)
+        to = put_u64(to, msg->term);
     put_u64(put_version(to, msg->u.put_reply.version), msg->u.put_reply.missing_bytes);
 }
 
 int wire_data_pack(const struct wire_peer *msg, struct buf *out)
 {
     uint64_t moment = moment_of(msg);
-    size_t len = HEAD_BYTES + (moment ? MOMENT_BYTES : 0) + body_bytes(msg);
+    bool strong = is_strong(msg);
     uint8_t *to;
+    int r = put_frame(out, HEAD_BYTES + prefix_bytes(msg, strong, moment) + body_bytes(msg), &to);
 
-    if (len > LIMIT_FRAME_BYTES)
-        return -ERR_FRAME_TOO_LARGE;
-    if (buf_reserve(out, LIMIT_FRAME_HEADER_BYTES + len) < 0)
-        return -ERR_NO_MEMORY;
-    to = out->data + out->len;
-    frame_header(to, (uint32_t)len);
-    to += LIMIT_FRAME_HEADER_BYTES;
+    if (r < 0)
+        return r;
     if (msg->type == PEER_GET)
         put_get(to, msg);
     else if (msg->type == PEER_GET_REPLY)
-        put_get_reply(to, msg, moment);
+        put_get_reply(to, msg, strong, moment);
     else if (msg->type == PEER_PUT)
-        put_put(to, msg, moment);
+        put_put(to, msg, strong, moment);
     else
         put_put_reply(to, msg);
-    out->len += LIMIT_FRAME_HEADER_BYTES + len;
     return 0;
 }
 
 /* ---- unpacking ----------------------------------------------------------------------------- */
 
-static struct version take_version(const uint8_t **from)
-{
-    uint64_t hlc = take_u64(from);
-
-    return (struct version){.hlc = hlc, .actor = take_u64(from)};
-}
-
-/* Reads a key from the bytes between *from and end. */
-static int take_key(const uint8_t **from, const uint8_t *end, struct key *ret)
-{
-    size_t partition, sort;
-
-    if ((size_t)(end - *from) < KEY_HEAD_BYTES)
-        return -ERR_BAD_REQUEST;
-    ret->bucket = take_u32(from);
-    partition = take_u16(from);
-    sort = take_u16(from);
-    if ((size_t)(end - *from) < partition + sort)
-        return -ERR_BAD_REQUEST;
-    ret->partition = slice_of(*from, partition);
-    ret->sort = slice_of(*from + partition, sort);
-    *from += partition + sort;
-    return ret->bucket == 0 || key_check(ret) < 0 ? -ERR_BAD_REQUEST : 0;
-}
+/* What a timed or strong form says about its state before the body. */
+struct prefix {
+    bool strong;
+    uint64_t moment;
+    struct version origin;
+    uint64_t request_id;
+};
 
 /* All but the value. */
-static int take_header(struct version version, unsigned flags, uint64_t moment, struct state *ret)
+static int take_header(struct version version, unsigned flags, const struct prefix *prefix,
+                       struct state *ret)
 {
-    *ret = (struct state){.kind = STATE_LWW,
+    *ret = (struct state){.kind = (uint8_t)(flags >> KIND_BITS),
                           .deleted = flags & STATE_DELETED,
                           .hollow = flags & STATE_HOLLOW,
                           .version = version,
-                          .expires_ms = moment};
-    if (flags >> KIND_BITS != STATE_LWW || moment > LIMIT_EXPIRES_MS)
+                          .expires_ms = prefix->moment,
+                          .origin = prefix->origin,
+                          .request_id = prefix->request_id};
+    if (prefix->strong ? !state_kind_is_sound(ret) : ret->kind != STATE_LWW)
         return -ERR_BAD_REQUEST;
-    return (moment ? ret->deleted : ret->hollow) ? -ERR_BAD_REQUEST : 0;
+    if (prefix->moment > LIMIT_EXPIRES_MS)
+        return -ERR_BAD_REQUEST;
+    return (prefix->moment ? ret->deleted : ret->hollow) ? -ERR_BAD_REQUEST : 0;
 }
 
 /* The value takes the rest of the frame. */
@@ -309,7 +221,7 @@ static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, str
 }
 
 static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned found,
-                          uint64_t moment, struct wire_peer *ret)
+                          const struct prefix *prefix, struct wire_peer *ret)
 {
     struct version version;
 
@@ -322,16 +234,16 @@ static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flag
     if (found != FOUND_STATE && from != end)
         return -ERR_BAD_REQUEST;
     if (found == FOUND_ABSENT) {
-        ret->u.get_reply.floor.expiry_ms = moment;
+        ret->u.get_reply.floor.expiry_ms = prefix->moment;
         return purge_floor_is_sound(ret->u.get_reply.floor) ? 0 : -ERR_BAD_REQUEST;
     }
-    if (take_header(version, flags, moment, &ret->u.get_reply.state) < 0)
+    if (take_header(version, flags, prefix, &ret->u.get_reply.state) < 0)
         return -ERR_BAD_REQUEST;
     return found == FOUND_STATE ? take_value(from, end, &ret->u.get_reply.state) : 0;
 }
 
 static int take_put(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned source,
-                    uint64_t moment, struct wire_peer *ret)
+                    const struct prefix *prefix, struct wire_peer *ret)
 {
     struct version version;
 
@@ -339,7 +251,7 @@ static int take_put(const uint8_t *from, const uint8_t *end, unsigned flags, uns
         return -ERR_BAD_REQUEST;
     version = take_version(&from);
     if (take_key(&from, end, &ret->u.put.key) < 0 ||
-        take_header(version, flags, moment, &ret->u.put.state) < 0)
+        take_header(version, flags, prefix, &ret->u.put.state) < 0)
         return -ERR_BAD_REQUEST;
     ret->type = PEER_PUT;
     ret->u.put.first_hand = flags & PUT_FIRST_HAND;
@@ -362,53 +274,69 @@ static int take_put_reply(const uint8_t *from, const uint8_t *end, unsigned outc
     return 0;
 }
 
-static int take_head(const uint8_t **from, struct wire_peer *ret)
+/* Reads the prefix that the form has, if any. */
+static int take_prefix(const uint8_t **from, const uint8_t *end, unsigned form,
+                       struct prefix *prefix, struct wire_peer *ret)
 {
-    uint32_t error;
+    size_t left = (size_t)(end - *from);
 
-    ret->replica.partition = take_u32(from);
-    ret->replica.slot = take_u32(from);
-    ret->replica.fence = take_u32(from);
-    ret->replica.incarnation = take_u64(from);
-    ret->id = take_u64(from);
-    ret->hlc = take_u64(from);
-    ret->ring_epoch = take_u64(from);
-    ret->deadline_ms = take_u32(from);
-    error = take_u32(from);
-    ret->error = (int)error;
-    return error > INT_MAX ? -ERR_BAD_REQUEST : 0;
+    switch (form) {
+    case FORM_TIMED_GET_REPLY:
+    case FORM_TIMED_PUT:
+        prefix->moment = left >= MOMENT_BYTES ? take_u64(from) : 0;
+        return prefix->moment ? 0 : -ERR_BAD_REQUEST;
+    case FORM_STRONG_GET:
+    case FORM_STRONG_PUT_REPLY:
+        ret->term = left >= TERM_BYTES ? take_u64(from) : 0;
+        return ret->term ? 0 : -ERR_BAD_REQUEST;
+    case FORM_STRONG_GET_REPLY:
+    case FORM_STRONG_PUT:
+        if (left < STRONG_BYTES)
+            return -ERR_BAD_REQUEST;
+        prefix->strong = true;
+        ret->term = take_u64(from);
+        prefix->moment = take_u64(from);
+        prefix->origin = take_version(from);
+        prefix->request_id = take_u64(from);
+        return 0;
+    default:
+        return 0;
+    }
 }
 
 int wire_data_unpack(struct slice body, struct wire_peer *ret)
 {
     const uint8_t *from, *end;
     unsigned flags, small;
-    uint64_t moment = 0;
+    struct prefix prefix = {0};
 
     if (body.len < HEAD_BYTES)
         return -ERR_BAD_REQUEST;
     from = body.data + 4;
     end = body.data + body.len;
-    if (take_head(&from, ret) < 0)
+    if (take_head(&from, ret) < 0 || take_prefix(&from, end, body.data[1], &prefix, ret) < 0)
         return -ERR_BAD_REQUEST;
     flags = body.data[2];
     small = body.data[3];
-    if (body.data[1] == FORM_TIMED_GET_REPLY || body.data[1] == FORM_TIMED_PUT) {
-        moment = body.len >= HEAD_BYTES + MOMENT_BYTES ? take_u64(&from) : 0;
-        if (moment == 0)
-            return -ERR_BAD_REQUEST;
-    }
     switch (body.data[1]) {
     case FORM_GET:
+    case FORM_STRONG_GET:
         return take_get(from, end, flags, ret);
     case FORM_GET_REPLY:
     case FORM_TIMED_GET_REPLY:
-        return take_get_reply(from, end, flags, small, moment, ret);
+    case FORM_STRONG_GET_REPLY:
+        return take_get_reply(from, end, flags, small, &prefix, ret);
     case FORM_PUT:
     case FORM_TIMED_PUT:
-        return take_put(from, end, flags, small, moment, ret);
+    case FORM_STRONG_PUT:
+        return take_put(from, end, flags, small, &prefix, ret);
     case FORM_PUT_REPLY:
+    case FORM_STRONG_PUT_REPLY:
         return take_put_reply(from, end, small, ret);
+    case FORM_LEAD:
+        return wire_lead_take(from, end, flags, small, ret);
+    case FORM_LEAD_REPLY:
+        return wire_lead_take_reply(from, end, flags, ret);
     default:
         return 0;
     }

@@ -10,8 +10,8 @@
  *     4  u16  length of the sort key
  *     6  u32  length of the value
  *    10  u64  hlc, actor
- *    26       u64 moment, if it has one; u32 bucket and partition key, unless left out; sort key;
- *             value
+ *    26       u64 moment, if it has one; u64 origin's hlc and actor, request_id, if it is strong;
+ *             u32 bucket and partition key, unless left out; sort key; value
  */
 #include "proto/wire_pb.h"
 
@@ -22,6 +22,7 @@
 #define RECORD_MORE_BYTES 64u
 
 #define HEAD_BYTES 26u
+#define STRONG_BYTES 24u
 #define FLAG_DELETED 1u
 #define FLAG_HOLLOW 2u
 #define FLAG_MOMENT 4u
@@ -106,7 +107,8 @@ static uint8_t *put_fixed_field(uint8_t *to, uint8_t tag, uint64_t v)
 static uint8_t *put_client_record(uint8_t *to, const struct key *key, const struct state *state)
 {
     size_t key_size = varint_size(key->bucket) + bytes_size(key->partition) + bytes_size(key->sort);
-    size_t version_size = (state->version.hlc ? 9 : 0) + (state->version.actor ? 9 : 0);
+    struct version version = state_shown_version(state);
+    size_t version_size = (version.hlc ? 9 : 0) + (version.actor ? 9 : 0);
     size_t size = head_size(key_size) + key_size + head_size(version_size) + version_size +
                   bytes_size(state->value) + varint_size(state->expires_ms);
 
@@ -116,8 +118,8 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     to = put_bytes_field(to, TAG_BYTES(2), key->partition);
     to = put_bytes_field(to, TAG_BYTES(3), key->sort);
     to = put_head(to, TAG_BYTES(2), version_size);
-    to = put_fixed_field(to, TAG_FIXED(1), state->version.hlc);
-    to = put_fixed_field(to, TAG_FIXED(2), state->version.actor);
+    to = put_fixed_field(to, TAG_FIXED(1), version.hlc);
+    to = put_fixed_field(to, TAG_FIXED(2), version.actor);
     to = put_bytes_field(to, TAG_BYTES(3), state->value);
     return put_varint_field(to, TAG_VARINT(4), state->expires_ms);
 }
@@ -153,6 +155,10 @@ static uint8_t *put_peer_record(uint8_t *to, const struct wire_record *r, const 
     to = put_number(put_number(to, state->version.hlc, 8), state->version.actor, 8);
     if (state->expires_ms)
         to = put_number(to, state->expires_ms, 8);
+    if (state->kind == STATE_STRONG) {
+        to = put_number(put_number(to, state->origin.hlc, 8), state->origin.actor, 8);
+        to = put_number(to, state->request_id, 8);
+    }
     if (!same)
         to = put_bytes(put_number(to, r->key.bucket, 4), r->key.partition);
     return put_bytes(put_bytes(to, r->key.sort), state->value);
@@ -193,6 +199,7 @@ static struct slice take_bytes(const uint8_t **from, size_t len)
 static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wire_record *r)
 {
     uint64_t flags, key_len, sort_len, value_len;
+    bool strong;
 
     if ((size_t)(end - *from) < HEAD_BYTES)
         return false;
@@ -200,23 +207,31 @@ static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wi
     key_len = take_number(from, 2);
     sort_len = take_number(from, 2);
     value_len = take_number(from, 4);
-    r->state = (struct state){
-        .kind = STATE_LWW, .deleted = flags & FLAG_DELETED, .hollow = flags & FLAG_HOLLOW};
+    strong = flags >> KIND_BITS == STATE_STRONG;
+    r->state = (struct state){.kind = strong ? STATE_STRONG : STATE_LWW,
+                              .deleted = flags & FLAG_DELETED,
+                              .hollow = flags & FLAG_HOLLOW};
     r->state.version.hlc = take_number(from, 8);
     r->state.version.actor = take_number(from, 8);
-    if ((uint64_t)(end - *from) <
-        (flags & FLAG_MOMENT ? 8 : 0) + (key_len ? 4 + key_len : 0) + sort_len + value_len)
+    if ((uint64_t)(end - *from) < (flags & FLAG_MOMENT ? 8 : 0) + (strong ? STRONG_BYTES : 0) +
+                                      (key_len ? 4 + key_len : 0) + sort_len + value_len)
         return false;
     if (flags & FLAG_MOMENT)
         r->state.expires_ms = take_number(from, 8);
+    if (strong) {
+        r->state.origin.hlc = take_number(from, 8);
+        r->state.origin.actor = take_number(from, 8);
+        r->state.request_id = take_number(from, 8);
+    }
     if (key_len) {
         r->key.bucket = (uint32_t)take_number(from, 4);
         r->key.partition = take_bytes(from, (size_t)key_len);
     }
     r->key.sort = take_bytes(from, (size_t)sort_len);
     r->state.value = take_bytes(from, (size_t)value_len);
-    return flags >> KIND_BITS == STATE_LWW && r->key.bucket != 0 && key_check(&r->key) == 0 &&
-           value_len <= LIMIT_VALUE_BYTES && state_is_sound(&r->state);
+    return flags >> KIND_BITS == r->state.kind && state_kind_is_sound(&r->state) &&
+           r->key.bucket != 0 && key_check(&r->key) == 0 && value_len <= LIMIT_VALUE_BYTES &&
+           state_is_sound(&r->state);
 }
 
 int pb_read_peer_page(struct slice bytes, size_t n, struct arena *arena,

@@ -63,6 +63,12 @@ void pb_write_extra(struct slice extra, ProtobufCMessageUnknownField *field, Pro
 struct key pb_read_key(const Quoit__Key *pb);
 void pb_write_key(const struct key *key, Quoit__Key *ret);
 
+/* pb may be NULL. */
+static inline struct version pb_read_version(const Quoit__Version *pb)
+{
+    return (struct version){.hlc = pb ? pb->hlc : 0, .actor = pb ? pb->actor : 0};
+}
+
 /* 0 or -ERR_BAD_REQUEST. */
 static inline int pb_read_floor(uint64_t hlc, uint64_t expiry_ms, struct purge_floor *ret)
 {
@@ -146,6 +152,24 @@ int pb_read_buckets(Quoit__Bucket *const *pb, size_t n, struct arena *arena,
                     const struct bucket **ret);
 /* As wire_request_unpack. */
 int pb_read_bucket_request(const Quoit__BucketRequest *pb, struct wire_request *ret);
+
+/* wire_update.c. Packing borrows from *parts and *version. */
+struct pb_update {
+    Quoit__UpdateRequest request;
+    Quoit__Version if_version;
+};
+void pb_write_update(const struct wire_request *req, Quoit__Key *key, struct pb_update *parts);
+void pb_write_update_result(const struct wire_update_result *from, Quoit__UpdateResult *ret,
+                            Quoit__Version *version);
+/* Returns NULL if there is no attempt, else ret. */
+Quoit__Attempt *pb_write_attempt(const struct wire_attempt *from, Quoit__Attempt *ret);
+/* Reads all but op, key and level, which must be in *ret. Results as for wire_request_unpack. */
+int pb_read_update(const Quoit__UpdateRequest *pb, struct wire_request *ret);
+/* 0 or -ERR_BAD_REQUEST. */
+int pb_read_update_result(const Quoit__UpdateResult *pb, struct wire_update_result *ret);
+/* Each returns NULL, or the text for a BAD_REQUEST. */
+const char *pb_read_attempt(const Quoit__Attempt *pb, struct wire_attempt *ret);
+const char *pb_life_wrong(const struct wire_life *life);
 
 /* wire_gossip.c. Packing: free() *ret_block afterwards. 0 or -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
 int pb_write_gossip(const struct wire_gossip *gossip, Quoit__Peer__Gossip *ret, void **ret_block);

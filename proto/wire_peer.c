@@ -6,8 +6,9 @@
  * versions can add messages.
  *
  * A reply that carries an error has its type and nothing else: its other fields read as zero.
+ * Only ERR_TERM comes with a term.
  *
- * Gets and puts have a form of their own: wire_data.c.
+ * Gets, puts and requests for a leader have forms of their own: wire_data.c, wire_lead.c.
  */
 #include "proto/wire_data.h"
 #include "proto/wire_pb.h"
@@ -41,6 +42,8 @@ struct peer_parts {
         Quoit__Peer__ReportReply report_reply;
         Quoit__Peer__Mark mark;
         Quoit__Peer__MarkReply mark_reply;
+        Quoit__Peer__Promise promise;
+        Quoit__Peer__PromiseReply promise_reply;
     } body;
     Quoit__Member self;
     ProtobufCMessageUnknownField self_extra;
@@ -59,6 +62,11 @@ static void peer_write_state(const struct state *state, Quoit__Peer__State *ret)
     ret->value = pb_bytes(state->value);
     ret->expires_ms = state->expires_ms;
     ret->hollow = state->hollow;
+    if (state->kind != STATE_STRONG)
+        return;
+    ret->origin_hlc = state->origin.hlc;
+    ret->origin_actor = state->origin.actor;
+    ret->request_id = state->request_id;
 }
 
 static void peer_write_replica(const struct wire_replica *from, struct peer_parts *parts,
@@ -214,6 +222,8 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
     case PEER_GET_REPLY:
     case PEER_PUT:
     case PEER_PUT_REPLY:
+    case PEER_LEAD: /* wire_lead.c */
+    case PEER_LEAD_REPLY:
         return -ERR_BAD_REQUEST;
     case PEER_HELLO:
         peer_write_hello(&msg->u.hello, &parts->body.hello);
@@ -329,6 +339,19 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_MARK_REPLY;
         pb->mark_reply = &parts->body.mark_reply;
         return 0;
+    case PEER_PROMISE:
+        quoit__peer__promise__init(&parts->body.promise);
+        parts->body.promise.term = msg->term;
+        pb->body_case = QUOIT__PEER__MESSAGE__BODY_PROMISE;
+        pb->promise = &parts->body.promise;
+        return 0;
+    case PEER_PROMISE_REPLY:
+        quoit__peer__promise_reply__init(&parts->body.promise_reply);
+        parts->body.promise_reply.term = msg->term;
+        parts->body.promise_reply.high = msg->u.promise_reply_high;
+        pb->body_case = QUOIT__PEER__MESSAGE__BODY_PROMISE_REPLY;
+        pb->promise_reply = &parts->body.promise_reply;
+        return 0;
     }
     return -ERR_BAD_REQUEST;
 }
@@ -340,6 +363,10 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out)
 
     if (wire_data_is(msg->type))
         return wire_data_pack(msg, out);
+    if (msg->type == PEER_LEAD)
+        return wire_lead_pack(msg, out);
+    if (msg->type == PEER_LEAD_REPLY)
+        return wire_lead_pack_reply(msg, out);
     parts.block = parts.ring.members = parts.ring.steps = parts.ring.jobs = parts.ring.buckets =
         NULL;
     pb.id = msg->id;
@@ -360,15 +387,17 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out)
 
 static int peer_read_state(const Quoit__Peer__State *pb, struct state *ret)
 {
-    if (!pb || pb->kind != STATE_LWW || pb->value.len > LIMIT_VALUE_BYTES)
+    if (!pb || pb->kind > STATE_STRONG || pb->value.len > LIMIT_VALUE_BYTES)
         return -ERR_BAD_REQUEST;
-    *ret = (struct state){.kind = STATE_LWW,
+    *ret = (struct state){.kind = (uint8_t)pb->kind,
                           .deleted = pb->deleted,
                           .hollow = pb->hollow,
                           .version = {.hlc = pb->hlc, .actor = pb->actor},
                           .expires_ms = pb->expires_ms,
-                          .value = pb_slice(pb->value)};
-    return state_is_sound(ret) ? 0 : -ERR_BAD_REQUEST;
+                          .value = pb_slice(pb->value),
+                          .origin = {.hlc = pb->origin_hlc, .actor = pb->origin_actor},
+                          .request_id = pb->request_id};
+    return state_kind_is_sound(ret) && state_is_sound(ret) ? 0 : -ERR_BAD_REQUEST;
 }
 
 static int peer_read_key(const Quoit__Key *pb, struct key *ret)
@@ -594,6 +623,15 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
     case QUOIT__PEER__MESSAGE__BODY_MARK_REPLY:
         ret->type = PEER_MARK_REPLY;
         ret->u.mark_level = pb->mark_reply->level;
+        return 0;
+    case QUOIT__PEER__MESSAGE__BODY_PROMISE:
+        ret->type = PEER_PROMISE;
+        ret->term = pb->promise->term;
+        return ret->term ? 0 : -ERR_BAD_REQUEST;
+    case QUOIT__PEER__MESSAGE__BODY_PROMISE_REPLY:
+        ret->type = PEER_PROMISE_REPLY;
+        ret->term = pb->promise_reply->term;
+        ret->u.promise_reply_high = pb->promise_reply->high;
         return 0;
     default:
         return 0;

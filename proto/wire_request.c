@@ -10,6 +10,8 @@
  *   no op, but an unknown field    -> UNSUPPORTED: an op of a newer client
  *   level, cursor, partition wrong -> BAD_REQUEST
  *   key, then value                -> KEY_EMPTY, KEY_TOO_LARGE, VALUE_TOO_LARGE
+ *   an update's kind or condition  -> UNSUPPORTED, if it is unknown
+ *   its other fields, the attempt  -> BAD_REQUEST (wire_update.c)
  *
  * Whether a bucket exists, whether a partition count is the ring's and how long a deadline may be
  * is judged where the ring and the clock are.
@@ -113,6 +115,7 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
 {
     Quoit__Request pb = QUOIT__REQUEST__INIT;
     Quoit__Key key;
+    Quoit__Attempt attempt;
     Quoit__Level level = (Quoit__Level)req->level;
     union {
         Quoit__HelloRequest hello;
@@ -125,6 +128,7 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         struct scan_parts scan;
         struct range_parts range;
         struct bucket_parts bucket;
+        struct pb_update update;
         Quoit__RingRequest ring;
         Quoit__StatusRequest status;
         Quoit__JobRequest job;
@@ -139,6 +143,7 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
     pb.ring_epoch = req->ring_epoch;
     pb.hlc = req->hlc;
     pb.until = req->until;
+    pb.attempt = pb_write_attempt(&req->attempt, &attempt);
     pb_write_key(&req->key, &key);
 
     switch (req->op) {
@@ -235,6 +240,11 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.op_case = QUOIT__REQUEST__OP_BUCKET;
         pb.bucket = &op.bucket.request;
         break;
+    case OP_UPDATE:
+        pb_write_update(req, &key, &op.update);
+        pb.op_case = QUOIT__REQUEST__OP_UPDATE;
+        pb.update = &op.update.request;
+        break;
     }
     if (r == 0)
         r = pb_pack_frame(&pb.base, out);
@@ -283,12 +293,16 @@ static int request_read_timed_put(const Quoit__TimedPutRequest *pb, struct wire_
         return r;
     if ((pb->ttl_ms != 0) + (pb->expires_ms != 0) + (pb->forever != 0) != 1)
         return request_wrong(ret, WIRE_MALFORMED "set one of ttl_ms, expires_ms and forever");
-    if (pb->ttl_ms > LIMIT_TTL_MS)
-        return request_wrong(ret, WIRE_MALFORMED "ttl_ms is more than 100 years");
-    if (pb->expires_ms > LIMIT_EXPIRES_MS)
-        return request_wrong(ret, WIRE_MALFORMED "expires_ms is not below 2^48");
     ret->u.life = (struct wire_life){pb->ttl_ms, pb->expires_ms, pb->forever != 0};
-    return 0;
+    ret->wrong = pb_life_wrong(&ret->u.life);
+    return ret->wrong ? -ERR_BAD_REQUEST : 0;
+}
+
+static int request_read_update(const Quoit__UpdateRequest *pb, struct wire_request *ret)
+{
+    int r = request_read_keyed(OP_UPDATE, pb->key, pb->level, ret);
+
+    return r < 0 ? r : pb_read_update(pb, ret);
 }
 
 static int request_read_hello(const Quoit__HelloRequest *pb, struct wire_request *ret)
@@ -419,6 +433,8 @@ static int request_read_op(const Quoit__Request *pb, struct arena *arena, struct
         return request_read_range(pb->range, ret);
     case QUOIT__REQUEST__OP_STAMPED_DELETE:
         return request_read_stamped_delete(pb->stamped_delete, ret);
+    case QUOIT__REQUEST__OP_UPDATE:
+        return request_read_update(pb->update, ret);
     case QUOIT__REQUEST__OP_BUCKET:
         return pb_read_bucket_request(pb->bucket, ret);
     case QUOIT__REQUEST__OP_RING:
@@ -461,7 +477,11 @@ int wire_request_unpack(struct slice body, struct arena *arena, struct wire_requ
     ret->ring_epoch = pb->ring_epoch;
     ret->hlc = pb->hlc;
     ret->until = pb->until;
-    return request_read_op(pb, arena, ret);
+    r = request_read_op(pb, arena, ret);
+    if (r < 0 || !pb->attempt || !op_writes(ret->op))
+        return r;
+    ret->wrong = pb_read_attempt(pb->attempt, &ret->attempt);
+    return ret->wrong ? -ERR_BAD_REQUEST : 0;
 }
 
 /* Takes a varint off the front. False: it is incomplete. */

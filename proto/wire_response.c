@@ -5,7 +5,8 @@
  * retryable flag and text say what to do), and an unknown result reads as RESULT_NONE. An error
  * text that is too long or not printable is replaced by the sentence from err.h.
  *
- * A page omits deleted and expired records, so each one is a last-writer-wins state with a value.
+ * A page omits deleted and expired records, and has the versions that clients see. So in a bucket
+ * of either kind each record reads as a last-writer-wins state with a value.
  */
 #include "proto/wire_pb.h"
 
@@ -22,6 +23,7 @@ struct response_parts {
         Quoit__PingResult ping;
         Quoit__GetResult get;
         Quoit__WriteResult write;
+        Quoit__UpdateResult update;
         Quoit__ScanResult scan;
         Quoit__RingResult ring;
         Quoit__StatusResult status;
@@ -153,6 +155,7 @@ static int response_write_result(const struct wire_response *res, struct respons
         parts->result.write.version = &parts->version;
         parts->result.write.replicas = res->u.write.replicas;
         parts->result.write.expires_ms = res->u.write.expires_ms;
+        parts->result.write.existed = (Quoit__Existed)res->u.write.existed;
         pb->result_case = QUOIT__RESPONSE__RESULT_WRITE;
         pb->write = &parts->result.write;
         break;
@@ -191,6 +194,11 @@ static int response_write_result(const struct wire_response *res, struct respons
         pb->result_case = QUOIT__RESPONSE__RESULT_BUCKET;
         pb->bucket = &parts->admin.body.bucket;
         break;
+    case RESULT_UPDATE:
+        pb_write_update_result(&res->u.update, &parts->result.update, &parts->version);
+        pb->result_case = QUOIT__RESPONSE__RESULT_UPDATE;
+        pb->update = &parts->result.update;
+        break;
     }
     return r;
 }
@@ -220,11 +228,6 @@ int wire_response_pack(const struct wire_response *res, struct buf *out)
 }
 
 /* ---- unpacking ---------------------------------------------------------------------------  */
-
-static struct version response_read_version(const Quoit__Version *pb)
-{
-    return pb ? (struct version){.hlc = pb->hlc, .actor = pb->actor} : (struct version){0};
-}
 
 static int response_read_error(const Quoit__Error *pb, struct wire_error *ret)
 {
@@ -268,7 +271,7 @@ static int response_read_get(const Quoit__GetResult *pb, struct wire_get_result 
         return -ERR_BAD_REQUEST;
     ret->found = pb->found;
     ret->value = pb_slice(pb->value);
-    ret->version = response_read_version(pb->version);
+    ret->version = pb_read_version(pb->version);
     ret->replicas = pb->replicas;
     ret->expires_ms = pb->expires_ms;
     ret->ttl_ms = pb->ttl_ms;
@@ -289,7 +292,7 @@ static int response_read_scan(const Quoit__ScanResult *pb, struct arena *arena,
         const Quoit__Record *from = pb->records[i];
         records[i].key = pb_read_key(from->key);
         records[i].state = (struct state){.kind = STATE_LWW,
-                                          .version = response_read_version(from->version),
+                                          .version = pb_read_version(from->version),
                                           .expires_ms = from->expires_ms,
                                           .value = pb_slice(from->value)};
         if (key_check(&records[i].key) < 0 || from->value.len > LIMIT_VALUE_BYTES)
@@ -330,10 +333,15 @@ static int response_read_result(const Quoit__Response *pb, struct arena *arena,
         return response_read_get(pb->get, &ret->u.get);
     case QUOIT__RESPONSE__RESULT_WRITE:
         ret->type = RESULT_WRITE;
-        ret->u.write.version = response_read_version(pb->write->version);
+        ret->u.write.version = pb_read_version(pb->write->version);
         ret->u.write.replicas = pb->write->replicas;
         ret->u.write.expires_ms = pb->write->expires_ms;
+        if ((unsigned int)pb->write->existed <= EXISTED_YES) /* else of a later version */
+            ret->u.write.existed = (enum wire_existed)pb->write->existed;
         return 0;
+    case QUOIT__RESPONSE__RESULT_UPDATE:
+        ret->type = RESULT_UPDATE;
+        return pb_read_update_result(pb->update, &ret->u.update);
     case QUOIT__RESPONSE__RESULT_SCAN:
         ret->type = RESULT_SCAN;
         return response_read_scan(pb->scan, arena, &ret->u.scan);

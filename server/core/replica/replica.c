@@ -124,6 +124,7 @@ void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wi
     reply->id = id;
     reply->replica = *replica;
     reply->error = error;
+    reply->term = 0;
     reply->hlc = w->clock.last;
     reply->ring_epoch = w->ring ? ring_epoch(w->ring) : 0;
     reply->deadline_ms = 0;

@@ -180,6 +180,7 @@ void op_address(const struct worker *w, const struct op *op, uint32_t slot, stru
     msg->hlc = w->clock.last;
     msg->ring_epoch = ring_epoch(w->ring);
     msg->error = 0;
+    msg->term = 0;
     msg->replica = (struct wire_replica){.partition = op->partition,
                                          .slot = slot,
                                          .incarnation = op->entry.slots[slot].incarnation,

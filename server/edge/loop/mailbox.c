@@ -10,7 +10,7 @@
  * Only requests can be refused (MAILBOX_REQUESTS_MAX). Replies always fit: each answers a request
  * that the reader has in flight, and refusing one would turn a full queue into a lost reply. The
  * writer limits their total size by sending a small refusal in place of a value
- * (MAILBOX_PAYLOAD_MAX).
+ * (MAILBOX_PAYLOAD_MAX), unless the reply tells what became of a write.
  */
 #include "server/edge/loop/mailbox.h"
 #include "server/core/value/ring.h"
@@ -230,6 +230,15 @@ static void copy_peer(struct copier *c, struct wire_peer *msg)
     case PEER_PURGE_REPLY:
         msg->u.purge_reply.digests = copy_array(c, msg->u.purge_reply.digests,
                                                 msg->u.purge_reply.n_digests * sizeof(uint64_t));
+        break;
+    case PEER_LEAD:
+        copy_key(c, &msg->u.lead.key);
+        copy_slice(c, &msg->u.lead.value);
+        copy_slice(c, &msg->u.lead.update.if_value);
+        break;
+    case PEER_LEAD_REPLY:
+        copy_slice(c, &msg->u.lead_reply.error.text);
+        copy_slice(c, &msg->u.lead_reply.result.value);
         break;
     default: /* no bytes outside the struct, or never sent between workers */
         break;

@@ -75,6 +75,8 @@ static struct label label(struct slice s)
 
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_FOUND] = "not_found",
+                                                          [METER_CONFLICT] = "conflict",
+                                                          [METER_NEW_TERM] = "new_term",
                                                           [METER_NO_QUORUM] = "no_quorum",
                                                           [METER_UNKNOWN] = "unknown_outcome",
                                                           [METER_DEADLINE] = "deadline",

@@ -66,7 +66,7 @@ static void refuse(struct conn *c, const struct wire_request *req, int rc)
         actual = req->key.partition.len + req->key.sort.len;
     } else if (rc == -ERR_VALUE_TOO_LARGE) {
         limit = LIMIT_VALUE_BYTES;
-        actual = req->value.len;
+        actual = wire_request_value_bytes(req);
     }
     meter_refused(&((struct client *)c)->wl->meters, req->op, meter_outcome_of(rc));
     send_refusal(c, req->id, rc, req->wrong ? req->wrong : err_text(rc), limit, actual);

@@ -59,7 +59,19 @@ size_t peer_payload(const struct wire_peer *msg)
         return records_size(msg->u.scan_reply.records, msg->u.scan_reply.n_records);
     if (msg->type == PEER_PULL_REPLY)
         return records_size(msg->u.pull_reply.records, msg->u.pull_reply.n_records);
+    if (msg->type == PEER_LEAD)
+        return msg->u.lead.value.len + msg->u.lead.update.if_value.len;
+    if (msg->type == PEER_LEAD_REPLY)
+        return msg->u.lead_reply.result.value.len;
     return 0;
+}
+
+bool peer_reply_is_refusable(const struct wire_peer *msg)
+{
+    if (msg->type == PEER_LEAD_REPLY)
+        return !msg->u.lead_reply.result.done && !msg->u.lead_reply.error.code;
+    return msg->type == PEER_GET_REPLY || msg->type == PEER_SCAN_REPLY ||
+           msg->type == PEER_PULL_REPLY;
 }
 
 void peer_refusal(const struct wire_peer *request, int error, struct wire_peer *ret)

@@ -48,6 +48,9 @@ void dones_refuse(struct dones *d, const struct addr *from, uint32_t node,
                   const struct wire_peer *request);
 /* Bytes of records in a message: the bytes saved by sending a refusal instead. */
 size_t peer_payload(const struct wire_peer *msg);
+/* True for a reply that OVERLOADED may replace: its request has only read. A refusal tells the
+ * requester that nothing was begun, which is false after a leader's write, and after its errors. */
+bool peer_reply_is_refusable(const struct wire_peer *msg);
 /* Builds the reply to `request` that carries only the error. */
 void peer_refusal(const struct wire_peer *request, int error, struct wire_peer *ret);
 /* Builds the reply message of a queued refusal. */

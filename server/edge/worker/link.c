@@ -25,14 +25,14 @@ static bool link_pack(struct link *link, const struct wire_peer *msg)
 
 bool link_send(struct link *link, const struct wire_peer *msg)
 {
-    bool read_reply =
-        msg->type == PEER_GET_REPLY || msg->type == PEER_SCAN_REPLY || msg->type == PEER_PULL_REPLY;
+    bool read_reply = peer_reply_is_refusable(msg);
     struct wire_peer refusal;
 
     if (!conn_out(&link->conn))
         return false;
     if (conn_unsent(&link->conn) > LINK_OUT_BYTES_MAX &&
-        (peer_asks_slot(msg->type) || peer_payload(msg) > CONN_ANSWER_SMALL_BYTES)) {
+        (peer_asks_slot(msg->type) ||
+         (read_reply && peer_payload(msg) > CONN_ANSWER_SMALL_BYTES))) {
         log_warn(link->conn.loop->log, "a peer reads messages too slowly: some are refused",
                  "worker=%u", link->wl->index);
     } else if (link_pack(link, msg)) {

@@ -67,6 +67,8 @@ enum meter_outcome meter_outcome_of(int code)
     switch (code < 0 ? -code : code) {
     case 0:
         return METER_OK;
+    case ERR_TERM:
+        return METER_NEW_TERM;
     case ERR_NO_QUORUM:
         return METER_NO_QUORUM;
     case ERR_UNKNOWN_OUTCOME:
@@ -92,6 +94,9 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_KEY_EMPTY:
     case ERR_VALUE_TOO_LARGE:
     case ERR_UNKNOWN_BUCKET:
+    case ERR_NOT_STRONG:
+    case ERR_NOT_NUMBER:
+    case ERR_OVERFLOW:
         return METER_BAD_REQUEST;
     default:
         return METER_ERROR;

@@ -6,8 +6,8 @@
  * submitted once per wake-up, in the flush, so that one sync covers them all.
  *
  * A get or merge that would block on the disk is announced to the store and parked until the store
- * reports that its data is in memory. Merges may therefore overtake each other. A META never
- * overtakes a merge, because it may say that no more merges are accepted.
+ * reports that its data is in memory. Merges may therefore overtake each other. A META
+ * overtakes a merge only if it says so itself: others may say that no more merges are accepted.
  *
  * A read or merge that has waited here (parked, or for room in the store) past its until_ms is not
  * carried out: its done event says DEADLINE.
@@ -42,11 +42,19 @@ static size_t payload_size(const struct wire_response *res)
         return 0;
     if (res->type == RESULT_GET)
         return res->u.get.value.len;
+    if (res->type == RESULT_UPDATE)
+        return res->u.update.value.len;
     for (size_t i = 0; res->type == RESULT_SCAN && i < res->u.scan.n_records; i++) {
         const struct wire_record *r = &res->u.scan.records[i];
         size += r->key.partition.len + r->key.sort.len + r->state.value.len;
     }
     return size;
+}
+
+static bool tells_of_write(const struct wire_response *res)
+{
+    return !res->error.code &&
+           (res->type == RESULT_WRITE || (res->type == RESULT_UPDATE && res->u.update.done));
 }
 
 /* Packs the response, or an error in its place. Returns the code that the client gets. */
@@ -57,7 +65,7 @@ static int pack_reply(struct conn *c, const struct wire_response *res, size_t si
     if (!out)
         return -ERR_CLOSED;
     int rc = conn_takes_answer(c, size) ? wire_response_pack(res, out) : -ERR_OVERLOADED;
-    if (rc < 0 && res->type == RESULT_WRITE && !res->error.code)
+    if (rc < 0 && tells_of_write(res))
         rc = -ERR_UNKNOWN_OUTCOME; /* the write is stored, so the client must not retry blindly */
     if (rc < 0) {
         client_send_error(c, res->id, rc, 0, 0);
@@ -80,11 +88,13 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     }
     if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)
         outcome = METER_NOT_FOUND;
+    if (outcome == METER_OK && res->type == RESULT_UPDATE && !res->u.update.done)
+        outcome = METER_CONFLICT;
     meter_answered(&wl->meters, e->u.reply.tag, outcome);
 }
 
-/* The letter for a sibling. While too many bytes are on their way there, a large reply becomes a
- * refusal. NULL: no memory, or no room for a request. */
+/* The letter for a sibling. While too many bytes are on their way there, a large reply to a
+ * read becomes a refusal. NULL: no memory, or no room for a request. */
 static struct letter *sibling_letter(struct worker_loop *wl, uint32_t to,
                                      const struct wire_peer *msg, struct blob *owner)
 {
@@ -95,9 +105,10 @@ static struct letter *sibling_letter(struct worker_loop *wl, uint32_t to,
 
     if (payload <= CONN_ANSWER_SMALL_BYTES) /* bounded by the number of requests */
         return letter_peer(wl->index, msg, owner);
-    if (atomic_load(on_the_way) > MAILBOX_PAYLOAD_MAX) {
-        if (peer_asks_slot(msg->type))
-            return NULL;
+    bool crowded = atomic_load(on_the_way) > MAILBOX_PAYLOAD_MAX;
+    if (crowded && peer_asks_slot(msg->type))
+        return NULL;
+    if (crowded && peer_reply_is_refusable(msg)) {
         peer_refusal(msg, ERR_OVERLOADED, &refusal);
         return letter_peer(wl->index, &refusal, NULL);
     }
@@ -474,7 +485,7 @@ static void run_store(struct worker_loop *wl, const struct effect *e)
         store_failed(wl, op.cookie, rc);
         return;
     }
-    if (op.type == STORE_OP_META)
+    if (op.type == STORE_OP_META && !op.overtakes)
         hurry_merges(wl);
     enum store_fetch when =
         op.type == STORE_OP_MERGE ? park(wl, PARKED_MERGE, &op) : STORE_FETCH_NOW;

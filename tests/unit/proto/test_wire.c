@@ -45,6 +45,44 @@ static void assert_state(const struct state *a, const struct state *b)
     assert_int_equal(a->expires_ms, b->expires_ms);
     assert_version(a->version, b->version);
     assert_slice(a->value, b->value);
+    assert_version(a->origin, b->origin);
+    assert_true(a->request_id == b->request_id);
+}
+
+static void assert_update(const struct wire_update *a, const struct wire_update *b)
+{
+    assert_true(a->kind == b->kind && a->condition == b->condition && a->amount == b->amount);
+    assert_true(a->gives_old == b->gives_old && a->keeps_life == b->keeps_life);
+    assert_version(a->if_version, b->if_version);
+    assert_slice(a->if_value, b->if_value);
+    assert_true(a->life.ttl_ms == b->life.ttl_ms && a->life.expires_ms == b->life.expires_ms);
+    assert_int_equal(a->life.forever, b->life.forever);
+}
+
+static void assert_update_result(const struct wire_update_result *a,
+                                 const struct wire_update_result *b)
+{
+    assert_true(a->done == b->done && a->existed == b->existed && a->replicas == b->replicas);
+    assert_version(a->version, b->version);
+    assert_slice(a->value, b->value);
+    assert_true(a->expires_ms == b->expires_ms && a->ttl_ms == b->ttl_ms);
+}
+
+static void assert_lead(const struct wire_lead *a, const struct wire_lead *b)
+{
+    assert_key(&a->key, &b->key);
+    assert_slice(a->value, b->value);
+    assert_update(&a->update, &b->update);
+    assert_memory_equal(&a->attempt, &b->attempt, sizeof(a->attempt));
+    assert_true(a->until == b->until && a->level == b->level);
+}
+
+static void assert_lead_reply(const struct wire_lead_reply *a, const struct wire_lead_reply *b)
+{
+    assert_true(a->error.code == b->error.code && a->error.retryable == b->error.retryable);
+    assert_true(a->error.limit == b->error.limit && a->error.actual == b->error.actual);
+    assert_slice(a->error.text, b->error.text);
+    assert_update_result(&a->result, &b->result);
 }
 
 static void assert_floor(struct purge_floor a, struct purge_floor b)
@@ -189,8 +227,11 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
     assert_int_equal(a->op, b->op);
     assert_int_equal(a->level, b->level);
     assert_slice(a->value, b->value);
-    if (a->op == OP_GET || a->op == OP_PUT || a->op == OP_DELETE)
+    assert_memory_equal(&a->attempt, &b->attempt, sizeof(a->attempt));
+    if (op_has_key(a->op))
         assert_key(&a->key, &b->key);
+    if (a->op == OP_UPDATE)
+        assert_update(&a->u.update, &b->u.update);
     if (a->op == OP_HELLO) {
         assert_int_equal(a->u.hello.protocol, b->u.hello.protocol);
         assert_slice(a->u.hello.client, b->u.hello.client);
@@ -405,6 +446,10 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_version(a->u.write.version, b->u.write.version);
         assert_int_equal(a->u.write.replicas, b->u.write.replicas);
         assert_int_equal(a->u.write.expires_ms, b->u.write.expires_ms);
+        assert_int_equal(a->u.write.existed, b->u.write.existed);
+        break;
+    case RESULT_UPDATE:
+        assert_update_result(&a->u.update, &b->u.update);
         break;
     case RESULT_SCAN:
         assert_records(a->u.scan.records, a->u.scan.n_records, b->u.scan.records,
@@ -696,12 +741,24 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_MARK_REPLY:
         assert_int_equal(a->u.mark_level, b->u.mark_level);
         break;
+    case PEER_PROMISE:
+        break;
+    case PEER_PROMISE_REPLY:
+        assert_true(a->u.promise_reply_high == b->u.promise_reply_high);
+        break;
+    case PEER_LEAD:
+        assert_lead(&a->u.lead, &b->u.lead);
+        break;
+    case PEER_LEAD_REPLY:
+        assert_lead_reply(&a->u.lead_reply, &b->u.lead_reply);
+        break;
     }
 }
 
 static void assert_peer(const struct wire_peer *a, const struct wire_peer *b)
 {
     assert_int_equal(a->type, b->type);
+    assert_true(a->term == b->term);
     assert_true(a->id == b->id);
     assert_int_equal(a->deadline_ms, b->deadline_ms);
     assert_true(a->hlc == b->hlc);

@@ -407,10 +407,11 @@ static void readme_shows_a_timed_put_and_its_get(void **state)
                                        .key = key,
                                        .value = value,
                                        .u.life.ttl_ms = 600000});
-    show_response((struct wire_response){.id = 3,
-                                         .ring_epoch = 2,
-                                         .type = RESULT_WRITE,
-                                         .u.write = {EXAMPLE_VERSION, 1, EXAMPLE_EXPIRES_MS}});
+    show_response((struct wire_response){
+        .id = 3,
+        .ring_epoch = 2,
+        .type = RESULT_WRITE,
+        .u.write = {.version = EXAMPLE_VERSION, .replicas = 1, .expires_ms = EXAMPLE_EXPIRES_MS}});
     show_request((struct wire_request){.id = 4, .ring_epoch = 2, .op = OP_GET, .key = key});
     show_response((struct wire_response){
         .id = 4,

@@ -373,7 +373,8 @@ static void sample_bucket_responses(struct wire_response *out)
     out[2].type = RESULT_RING;
     out[2].u.ring = sample_ring_with_buckets();
     out[3].type = RESULT_WRITE;
-    out[3].u.write = (struct wire_write_result){{13, 14}, 2, 1767226200000u};
+    out[3].u.write = (struct wire_write_result){
+        .version = {13, 14}, .replicas = 2, .expires_ms = 1767226200000u};
 }
 
 void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
