@@ -117,10 +117,10 @@ struct store_op {
     bool heal;
     /* MERGE: a read fails unless this is stored. May use half of the space kept for deletes. */
     bool needed;
-    /* MERGE: a purge floor (a version's clock), read during submit, or NULL. A state at or below
-     * the floor is not stored: the outcome is SUPERSEDED_FLOOR with version {*floor, 0}. If the
-     * same or a newer version is stored already, the outcome is DUPLICATE or SUPERSEDED as
-     * usual. */
+    /* MERGE: a purge floor (a version's clock), read during submit, or NULL. A state whose
+     * version.hlc, of a strong one its term, is at or below the floor is not stored: the outcome is
+     * SUPERSEDED_FLOOR with version {*floor, 0}. If the same or a newer version is stored already,
+     * the outcome is DUPLICATE or SUPERSEDED as usual. */
     const uint64_t *floor;
     bool overtakes;     /* META: may be stored before earlier merges. Engines ignore it */
     uint64_t clock;     /* CLOCK: milliseconds since 1970 */

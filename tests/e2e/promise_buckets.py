@@ -2,15 +2,18 @@
 
 import functools
 import json
+import re
 import signal
 import subprocess
 from types import SimpleNamespace
 
 import promise_data as data
+from client import QuoitError
 from expiry_nodes import HOUR_MS, LEVEL_LOW, Cluster, code_of, group
 from harness import START_S, equal, has, wait_until
 
 NOT_FOUND, REFUSED = 3, 9  # exit codes
+LWW, STRONG = 0, 1  # kinds of buckets
 
 
 def refuses_what_needs_the_level(c):
@@ -23,6 +26,39 @@ def refuses_what_needs_the_level(c):
     with c.client(1) as client:
         equal(code_of(client.timed_put, b"k", b"v", ttl_ms=HOUR_MS), LEVEL_LOW, "a timed put")
     c.run(2, "get", "k", code=NOT_FOUND)
+
+
+def create_strong(c):
+    """The kinds of all buckets afterwards, or the error."""
+    with c.client(0) as client:
+        try:
+            result = client.call(bucket={
+                "order": "BUCKET_CREATE", "bucket": {"name": b"locks", "kind": STRONG}})
+        except QuoitError as error:
+            return error.code, error.text
+    return {bucket.name: bucket.kind for bucket in result.buckets}
+
+
+def refuses_strong_buckets(c, level):
+    equal(create_strong(c),
+          (LEVEL_LOW, f"strong buckets need level 3, and the cluster has level {level}. The "
+           "command `quoit admin upgrade 3` raises it"))
+
+
+def raise_level(c, level):
+    wait_until(f"the level is raised to {level}", lambda: c.quoit(
+        0, "admin", "upgrade", str(level), "--yes").returncode == 0)
+
+
+def gets_strong_buckets_later(c):
+    c.stop([1])
+    c.start([1])  # on a directory of level 2
+    c.wait_all_up()
+    refuses_strong_buckets(c, 2)
+    raise_level(c, 3)
+    equal(create_strong(c), {b"default": LWW, b"orders": LWW, b"locks": STRONG})
+    wait_until("the log names the kind", lambda: re.search(
+        "bucket was created.* bucket=locks .* kind=strong", c.log(1)))
 
 
 def upgrade_programs(p, c):
@@ -85,14 +121,15 @@ def an_upgraded_cluster_gets_buckets_and_expiry(p):
         c.put(0, group(b"same:%d"))
         upgrade_programs(p, c)
         refuses_what_needs_the_level(c)
-        wait_until("the level is raised", lambda: c.quoit(
-            0, "admin", "upgrade", "2", "--yes").returncode == 0)
+        refuses_strong_buckets(c, 1)
+        raise_level(c, 2)
         for i in c.nodes(None):
             with c.client(i) as client:
                 equal(data.identity(client)[2:], who[2:], f"ring of n{i}")
         c.has_only(group(b"same:%d"), [])
         use_both(c, len(live))
         released_command_works(p, c, exported)
+        gets_strong_buckets_later(c)
         for i in c.nodes(None):
             with c.client(i) as client:
                 data.compare(client, live, versions)

@@ -123,5 +123,6 @@ def knows_the_others(p, node):
 def raise_level(p, node):
     """To the highest that all nodes know, which ends the upgrade."""
     highest = ask(p, node, "upgrade")["possible"]
+    check(highest >= 3, f"one raise from level 1 to {highest} skips no level")
     ask(p, node, "upgrade", str(highest), "--yes")
     equal(ask(p, node, "upgrade")["level"], highest, "level of the cluster")

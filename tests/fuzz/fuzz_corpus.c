@@ -2,6 +2,7 @@
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
 #include "storage/log/log_group.h"
+#include "storage/record.h"
 #include "tests/unit/proto/wire_sample.h"
 
 #include <stdio.h>
@@ -63,6 +64,24 @@ static void write_log(void)
     log_group_encode(&g, &iov, 1, group);
     write_file("log", 0, 1, slice_of(records, g.length));
     write_file("log", 1, 0, slice_of(group, sizeof(group)));
+}
+
+/* A record without optional fields, and one with all of them. The fuzzer makes their checksums. */
+static void write_records(void)
+{
+    static const struct state states[] = {{.kind = STATE_LWW, .version = {5, 9}},
+                                          {.kind = STATE_STRONG,
+                                           .version = {5, 9},
+                                           .expires_ms = 3,
+                                           .origin = {4, 6},
+                                           .request_id = 7}};
+    uint8_t record[RECORD_HEADER_BYTES_MAX + STATE_HASH_BYTES] = {0};
+
+    for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
+        record_header_encode(slice_str("k"), &states[i], record);
+        write_file("record", i, 1,
+                   slice_of(record, record_header_bytes(&states[i]) + STATE_HASH_BYTES));
+    }
 }
 
 /* A file of each format. */
@@ -136,6 +155,7 @@ int main(int argc, char **argv)
     write_file("frame", 1, 7, slice_of(stream.data, stream.len / 2));
     write_file("frame", 2, 255, buf_slice(&stream));
     write_log();
+    write_records();
     write_import();
     write_tokens();
     buf_deinit(&frame);

@@ -8,6 +8,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   endforeach
   executable('fuzz_log', 'fuzz_log.c', dependencies: storage_pure_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+  executable('fuzz_record', 'fuzz_record.c', dependencies: storage_pure_dep,
+    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_token', 'fuzz_token.c', dependencies: client_dep,
