@@ -12,7 +12,8 @@ endforeach
 
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
-  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/iter.c', 'library/many.c',
+  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/iter.c', 'library/kinds.c',
+  'library/many.c', 'library/mark.c', 'library/session_strong.c', 'library/update.c',
   'library/page.c', 'library/page_token.c', 'library/patience.c', 'library/pool.c',
   'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',

@@ -35,15 +35,17 @@
  *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times
  *     only after NO_QUORUM;
  *   - retries a put or del in the same way if it was certainly not sent, or got such a refusal;
- *   - NEVER resends a put or del that may have been received: the call ends with
+ *   - resends a write to a strong bucket whose answer was lost, so that it is done once at most;
+ *   - NEVER resends another put or del that may have been received: the call ends with
  *     QUOIT_ERR_UNKNOWN_OUTCOME, and the write may have been stored or may still be. Where writing
  *     the same value twice does no harm, QUOIT_REPEAT in the call's options allows resending.
  *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade, quoit_buckets) are not resent
  *     either, even with QUOIT_REPEAT.
  *
- * Calls return 0 for success, QUOIT_NOT_FOUND (positive) for a missing key, and -QUOIT_ERR_x for a
- * failure. Bytes in a result are borrowed: in a callback until it returns, after a blocking call
- * until the next call with the same handle.
+ * Calls return 0 for success, QUOIT_NOT_FOUND (positive) for a missing key, QUOIT_CONFLICT
+ * (positive) for a condition that does not hold, and -QUOIT_ERR_x for a failure. Bytes in a result
+ * are borrowed: in a callback until it returns, after a blocking call until the next call with the
+ * same handle.
  */
 #ifndef QUOIT_H
 #define QUOIT_H
@@ -103,7 +105,7 @@ enum quoit_error {
     QUOIT_ERR_OVERLOADED = 9,
     QUOIT_ERR_TOO_MANY_CONNECTIONS = 10,
     QUOIT_ERR_DEADLINE = 11,        /* no reply in time; nothing was written */
-    QUOIT_ERR_UNKNOWN_OUTCOME = 12, /* put, del: may have been stored, or may still be */
+    QUOIT_ERR_UNKNOWN_OUTCOME = 12, /* a write may have been stored, or may still be */
     QUOIT_ERR_NO_QUORUM = 13,       /* too few replicas are up; nothing was written */
     QUOIT_ERR_NO_SPACE = 14,        /* writes are refused; reads and deletes work */
     QUOIT_ERR_CLOCK = 15,
@@ -132,7 +134,7 @@ enum quoit_error {
     QUOIT_ERR_NOT_STRONG = 38, /* the request needs a strong bucket */
     QUOIT_ERR_NOT_NUMBER = 39, /* add: the value is no whole number of 64 bits */
     QUOIT_ERR_OVERFLOW = 40,   /* add: the sum does not fit 64 bits */
-    QUOIT_ERR_TERM = 41
+    QUOIT_ERR_TERM = 41        /* the library asks again by itself; no call returns it */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive
@@ -226,7 +228,7 @@ struct quoit_record {
 
 /* Fields that the call does not fill are zero. */
 struct quoit_result {
-    int code;                     /* 0, QUOIT_NOT_FOUND or -QUOIT_ERR_x: what the call returns */
+    int code;                     /* 0, an outcome or -QUOIT_ERR_x: what the call returns */
     const char *text;             /* the failure in a sentence; never NULL, "" on success */
     const char *node;             /* address that answered, or was tried last; never NULL */
     uint64_t limit, actual;       /* where a limit was exceeded: the limit, the actual size */
@@ -234,7 +236,7 @@ struct quoit_result {
     uint32_t replicas;            /* get: replies counted; put, del: replicas that had synced it */
     struct quoit_version version; /* get: of the value, or of its deletion; put, del: written */
 
-    const void *value; /* get */
+    const void *value; /* get, update */
     size_t value_len;
 
     const struct quoit_record *records; /* scan: one page, in key order */
@@ -354,8 +356,8 @@ QUOIT_API int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, 
 /* A moment of 0 means that the value never expires, or that the result has no value. */
 struct quoit_expiry {
     size_t size;         /* sizeof(struct quoit_expiry), set by the program */
-    uint64_t expires_ms; /* get, put: the value's moment */
-    uint64_t ttl_ms;     /* get: time left by the node's clock; at least 1 if there is a moment */
+    uint64_t expires_ms; /* get, put, update: the value's moment */
+    uint64_t ttl_ms;     /* get, update: time left by the node's clock; with a moment 1 or more */
     /* scan: the moment of each of the result's records; borrowed like them */
     const uint64_t *records_expires_ms;
 };
@@ -404,14 +406,15 @@ struct quoit_buckets {
     size_t n_buckets;
 };
 
-/* Lists or changes the buckets. `bucket` gives the name, and for CREATE and SET the ttl_ms. If it
- * has an id, SET and DROP touch only that bucket, never a later one of the same name. *told is
- * written on success, before the callback runs, so it must stay valid until then; it may be NULL.
+/* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for
+ * CREATE the kind, which never changes. If it has an id, SET and DROP touch only that bucket, never
+ * a later one of the same name. *told is written on success, before the callback runs, so it must
+ * stay valid until then; it may be NULL.
  *
  * -QUOIT_ERR_UNKNOWN_BUCKET: FIND, SET or DROP of a name that no bucket has.
  * -QUOIT_ERR_REFUSED: the name is taken by another definition, there are 256 buckets, or the bucket
  * to drop is "default"; the text says which.
- * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 2; the text says what to do.
+ * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 2, a strong bucket level 3; see the text.
  * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: it is safe to give the order again.
  * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
  * -QUOIT_ERR_BAD_REQUEST: the name or ttl_ms is not valid, or the size was not set. */
@@ -430,10 +433,12 @@ QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
  * each write, also over a delete: it serves as a fencing token.
  *
  * The library sends a write to such a bucket again by itself when its answer is lost, and the write
- * takes effect once at most. It ends with -QUOIT_ERR_UNKNOWN_OUTCOME only if the timeout has passed
- * without an answer, or if others have written the key meanwhile, so that nobody can tell. Any
- * other failure means that nothing was written. This holds for quoit_put and quoit_del too, if the
- * handle knows the bucket's kind: from its ring, quoit_bucket_id or quoit_buckets. */
+ * takes effect once at most. It ends with -QUOIT_ERR_UNKNOWN_OUTCOME if no node has told its fate
+ * within the timeout (also with QUOIT_FAIL_FAST), or if others have written the key meanwhile, so
+ * that nobody can tell. Any other failure means that nothing was written. This holds for all puts
+ * and deletes too, if the handle knows the bucket's kind: from its ring, quoit_bucket_id or
+ * quoit_buckets. With QUOIT_REPEAT these are begun anew when nobody can tell; an update never is.
+ * A request leaves a node that has answered nothing, not even a ping, for 0.9 s. */
 
 enum quoit_update_kind {
     QUOIT_UPDATE_PUT = 0,
@@ -469,11 +474,14 @@ struct quoit_update {
 /* Looks at the key and writes it, in one step. quoit_expiry tells the moment that the key has then.
  *
  * 0: done. The result has the new version, and as its value the sum or the old value.
- * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version.
+ * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version, and
+ * quoit_existed tells whether there is a value.
  * QUOIT_NOT_FOUND: EXPIRE without a condition found no key.
  * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: nothing was written.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME: as above; also if it was done, but the old value was lost on its way.
  * -QUOIT_ERR_UNSUPPORTED: the node is too old.
- * -QUOIT_ERR_BAD_REQUEST: the size was not set, or a field does not go with the kind. */
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, a field does not go with the kind, or if_version or
+ * if_value is set with QUOIT_IF_ANY. Other conditions ignore what they do not need. */
 QUOIT_API int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
                                  const struct quoit_update *update,
                                  const struct quoit_options *options, quoit_callback callback,
@@ -488,7 +496,7 @@ QUOIT_API int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_
                         struct quoit_result *ret);
 
 enum quoit_existed {
-    QUOIT_EXISTED_NOT_KNOWN = 0, /* the bucket is not strong, or the call did not look */
+    QUOIT_EXISTED_NOT_KNOWN = 0, /* not a strong bucket; a blind put; or that answer was lost */
     QUOIT_EXISTED_NO = 1,
     QUOIT_EXISTED_YES = 2
 };

@@ -4,6 +4,7 @@
  * Its callback copies the result into the handle, so that the result outlives the turn.
  */
 #include "client/library/handle.h"
+#include "client/library/update.h"
 
 /* A larger buffer of a blocking result is not reused. */
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
@@ -49,6 +50,7 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
         q->kept_moments[i] = q->moments[i];
     }
     out->records = r->n_records ? q->kept_records : NULL;
+    q->kept_existed = q->existed;
     q->kept_expiry = q->expiry;
     q->kept_expiry.records_expires_ms = r->n_records ? q->kept_moments : NULL;
     return 0;
@@ -69,7 +71,7 @@ static void on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
     struct quoit_result *out = &w->result;
 
     *out = *r;
-    q->kept_expiry = (struct quoit_expiry){0};
+    handle_forget(q);
     if (r->status)
         keep_arena(&q->status, &q->kept_status);
     if (r->plan)
@@ -100,6 +102,22 @@ static void on_buckets(struct quoit *q, const struct quoit_result *r, void *ctx)
     if (r->code == 0)
         keep_arena(&q->buckets, &q->kept_buckets);
     on_waited(q, r, ctx);
+}
+
+/* Any other failure would say that nothing was written. */
+static void lose_value(struct quoit_result *result)
+{
+    result->code = -ERR_UNKNOWN_OUTCOME;
+    result->text = "the update was done, but the value in its answer is lost";
+}
+
+static void on_updated(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    struct waiting *w = ctx;
+
+    on_waited(q, r, ctx);
+    if (r->code == 0 && w->result.code < 0)
+        lose_value(&w->result);
 }
 
 static int wait_for(struct quoit *q, struct waiting *w, struct quoit_result *ret)
@@ -153,6 +171,40 @@ int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quo
         q->in_turn ? -ERR_BAD_REQUEST : quoit_del_async(q, key, key_len, options, on_waited, &w);
 
     return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+}
+
+/* The bytes that count towards the limit of a value. */
+static size_t update_bytes(const struct quoit_update *update)
+{
+    struct session_request req = {0};
+
+    return update_read(update, &req) ? 0 : req.value.len + req.update.if_value.len;
+}
+
+int quoit_update(struct quoit *q, const void *key, size_t key_len,
+                 const struct quoit_update *update, const struct quoit_options *options,
+                 struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_update_async(q, key, key_len, update, options, on_updated, &w);
+
+    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), update_bytes(update), ret)
+                 : wait_for(q, &w, ret);
+}
+
+int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, int64_t *ret_sum,
+              const struct quoit_options *options, struct quoit_result *ret)
+{
+    struct quoit_update add = {.size = sizeof(add), .kind = QUOIT_UPDATE_ADD, .amount = amount};
+    struct quoit_result result;
+
+    if (quoit_update(q, key, key_len, &add, options, &result) == 0 && ret_sum &&
+        !update_read_sum(slice_of(result.value, result.value_len), ret_sum))
+        lose_value(&result);
+    if (ret)
+        *ret = result;
+    return result.code;
 }
 
 int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
@@ -259,7 +311,7 @@ int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
 
     if (id) {
         *ret_id = id;
-        q->kept_expiry = (struct quoit_expiry){0};
+        handle_forget(q);
         if (ret)
             *ret = (struct quoit_result){.text = "", .node = "", .name = "", .software = ""};
         return 0;

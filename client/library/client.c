@@ -15,6 +15,7 @@
 #include "client/library/reader.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
+#include "client/library/update.h"
 #include "proto/address.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
@@ -348,6 +349,14 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->replicas = res->u.write.replicas;
         q->expiry.expires_ms = res->u.write.expires_ms;
         return 0;
+    case RESULT_UPDATE:
+        out->value = res->u.update.value.data;
+        out->value_len = res->u.update.value.len;
+        out->version = version_out(res->u.update.version);
+        out->replicas = res->u.update.replicas;
+        q->expiry.expires_ms = res->u.update.expires_ms;
+        q->expiry.ttl_ms = res->u.update.ttl_ms;
+        return update_outcome(done);
     case RESULT_PING:
         memcpy(out->node_id, res->u.ping.node_id.b, WIRE_ID_BYTES);
         out->name = handle_copy_text(q->name, sizeof(q->name), res->u.ping.name);
@@ -401,6 +410,7 @@ static void on_done(void *ctx, const struct session_done *done)
     if (!done->callback)
         return;
     q->expiry = (struct quoit_expiry){0};
+    q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;
     if (out.code == 0)
         out.code = fill_success(q, done, &out);
     if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
@@ -417,6 +427,17 @@ int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
         return -ERR_BAD_REQUEST;
     sized_write(ret, q->in_turn ? &q->expiry : &q->kept_expiry, sizeof(q->expiry));
     return 0;
+}
+
+enum quoit_existed quoit_existed(const struct quoit *q)
+{
+    return q->in_turn ? q->existed : q->kept_existed;
+}
+
+void handle_forget(struct quoit *q)
+{
+    q->kept_expiry = (struct quoit_expiry){0};
+    q->kept_existed = QUOIT_EXISTED_NOT_KNOWN;
 }
 
 /* ---- asynchronous ------------------------------------------------------------------------ */
@@ -444,7 +465,7 @@ int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
         out.actual = value_len;
     }
     if (!q->in_turn)
-        q->kept_expiry = (struct quoit_expiry){0};
+        handle_forget(q);
     if (ret)
         *ret = out;
     return code;
@@ -537,6 +558,16 @@ int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
     struct session_request req = {.op = OP_DELETE, .key.partition = slice_of(key, key_len)};
 
     return submit(q, &req, options, callback, ctx);
+}
+
+int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
+                       const struct quoit_update *update, const struct quoit_options *options,
+                       quoit_callback callback, void *ctx)
+{
+    struct session_request req = {.key.partition = slice_of(key, key_len)};
+    const char *why = update_read(update, &req);
+
+    return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
 }
 
 int quoit_ping_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,

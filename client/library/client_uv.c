@@ -590,6 +590,10 @@ static void act(struct client_uv *e)
         case SESSION_SEND:
             send_one(e, &a);
             break;
+        case SESSION_PROBE:
+            if (session_probe(&e->links[a.conn]->out) == 0)
+                mark_dirty(e->links[a.conn]);
+            break;
         case SESSION_DONE:
             e->n_done++;
             e->done(e->ctx, &a.done);
@@ -732,7 +736,7 @@ uint64_t client_uv_seed(void)
     uint64_t seed;
 
     if (uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL) < 0)
-        seed = uv_hrtime();
+        seed = uv_hrtime() ^ (uint64_t)getpid() << 42;
     return seed;
 }
 

@@ -40,7 +40,7 @@ uint64_t client_uv_now(const struct client_uv *e); /* ms, as of the last turn or
 void client_uv_refresh(struct client_uv *e);
 uint64_t client_uv_clock(void); /* ms on the same clock, not cached */
 int client_uv_fd(const struct client_uv *e);
-/* A seed for jitter: not secret. */
+/* A seed for jitter and for ids: another in each call and each process, but not secret. */
 uint64_t client_uv_seed(void);
 
 #endif

@@ -15,6 +15,8 @@ const char *quoit_error_name(int code)
         return "END";
     case QUOIT_UNHEARD_REPLICAS:
         return "UNHEARD_REPLICAS";
+    case QUOIT_CONFLICT:
+        return "CONFLICT";
     default:
         return err_name(code);
     }
@@ -29,6 +31,8 @@ const char *quoit_error_text(int code)
         return "all records of the query have been given";
     case QUOIT_UNHEARD_REPLICAS:
         return "a replica was away, and records that it alone holds will come back with it";
+    case QUOIT_CONFLICT:
+        return "the condition does not hold; nothing was written";
     default:
         return err_text(code);
     }

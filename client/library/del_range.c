@@ -72,8 +72,8 @@ static void take_delete(const struct session_done *done)
     d->n_in_flight--;
     if (done->code == 0)
         sweep_deleted(&d->sweep);
-    else if (done->code == -ERR_DEADLINE && done->attempts > 0) /* it was retried like a read */
-        note_failure(d, -ERR_UNKNOWN_OUTCOME, done->text);
+    else if (done->code == -ERR_DEADLINE && done->attempts > 0 && !done->is_strong)
+        note_failure(d, -ERR_UNKNOWN_OUTCOME, done->text); /* it was retried like a read */
     else
         note_failure(d, done->code, done->text);
 }

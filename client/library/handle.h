@@ -26,6 +26,7 @@ struct quoit {
     size_t records_cap;
     /* Of the result handed to a callback, and of the last blocking one. */
     struct quoit_expiry expiry, kept_expiry;
+    enum quoit_existed existed, kept_existed;
     char text[SESSION_TEXT_BYTES];
     char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
     struct buf kept; /* bytes of the last blocking result */
@@ -49,6 +50,8 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
 /* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */
 int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
                   struct quoit_result *ret);
+/* Forgets what belongs to the last blocking result: its expiry, and whether its key existed. */
+void handle_forget(struct quoit *q);
 /* Converts a life (may be NULL) for the wire. Returns why it is not valid, or NULL. Static. */
 const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *ret);
 /* Grows a list of records and the list of their moments to at least n. 0 or -ERR_NO_MEMORY. */

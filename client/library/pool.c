@@ -121,7 +121,7 @@ bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms)
         return false;
     c->state = POOL_CONNECTING;
     c->blocked = false;
-    c->suspect = false;
+    c->suspect = c->is_probed = false;
     c->now = c->answer_ms = 0;
     c->flight_bytes_max = POOL_FLIGHT_BYTES_FIRST;
     c->eased_ms = 0;
@@ -189,7 +189,7 @@ void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_m
 
     if (c->state == POOL_CONNECTING)
         p->n_connecting--;
-    c->suspect = false;
+    c->suspect = c->want_probe = false;
     /* Nodes close idle connections. That is no failure, even with a request queued, provided that
      * the connection has served one: otherwise reconnecting at once could loop forever. */
     if (idle) {

@@ -59,16 +59,23 @@ struct pool_list {
     uint32_t head, tail, n;
 };
 
+/* What a node's clock (an hlc) has read, and our time then. */
+struct pool_reading {
+    uint64_t hlc, at_ms;
+};
+
 struct pool_conn {
     uint8_t state; /* enum pool_state */
     bool suspect;
-    bool served;                             /* has answered a request since it came up */
-    bool blocked;                            /* the edge's write buffer is full */
+    bool is_probed, want_probe; /* nothing has arrived since the ping of probed_ms; it is unsent */
+    bool served;                /* has answered a request since it came up */
+    bool blocked;               /* the edge's write buffer is full */
     bool want_connect, want_close, in_dirty; /* actions that the session has to hand out */
     uint32_t dirty_next;
-    uint32_t worker;         /* the node's worker that serves this connection */
-    uint64_t timeout_ms;     /* CONNECTING, or suspect: when to give up */
-    uint64_t rx_ms;          /* when something last arrived */
+    uint32_t worker;     /* the node's worker that serves this connection */
+    uint64_t timeout_ms; /* CONNECTING, or suspect: when to give up */
+    uint64_t rx_ms;      /* when something last arrived */
+    uint64_t probed_ms;
     uint64_t answer_ms;      /* latency of the last reply */
     uint64_t now, now_ms;    /* the node's clock (hlc) in its last reply, and our time then */
     struct pool_list queued; /* requests not packed yet: certainly not sent */
@@ -83,13 +90,14 @@ struct pool_target {
     bool configured;
     bool known; /* node_id is valid: it said Hello, or the ring names it */
     struct wire_id node_id;
-    uint32_t n_workers;   /* 0: not known yet */
-    uint32_t failures;    /* in a row */
-    uint64_t failed_ms;   /* when it failed last */
-    uint64_t retry_at_ms; /* no attempt before this time, while failures > 0 */
-    uint64_t leaving_ms;  /* LEAVING until this time */
-    uint64_t unready_ms;  /* UNREADY until this time */
-    char reason[96];      /* of the last failure, for people */
+    uint32_t n_workers;        /* 0: not known yet */
+    uint32_t failures;         /* in a row */
+    uint64_t failed_ms;        /* when it failed last */
+    uint64_t retry_at_ms;      /* no attempt before this time, while failures > 0 */
+    uint64_t leaving_ms;       /* LEAVING until this time */
+    uint64_t unready_ms;       /* UNREADY until this time */
+    struct pool_reading clock; /* in its last reply on any connection */
+    char reason[96];           /* of the last failure, for people */
     struct pool_conn *conns;
 };
 

@@ -89,6 +89,7 @@ void slot_wake_at(struct session *s, uint64_t ms)
 int session_init(struct session *s, const struct session_config *config)
 {
     *s = (struct session){.config = *config,
+                          .id_state = config->seed,
                           .free = list_empty,
                           .wait = list_empty,
                           .done = list_empty,
@@ -185,6 +186,10 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
                                  .address = address_of(s, r),
                                  .attempts = r->attempts,
                                  .change = r->change,
+                                 .is_strong = r->is_strong,
+                                 .was_in_doubt = r->lost,
+                                 .may_be_second = r->is_strong ? r->is_anew : r->lost,
+                                 .update = &r->update,
                                  .callback = r->callback,
                                  .take = r->take,
                                  .ctx = r->ctx,
@@ -194,6 +199,10 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
 
 void slot_fail(struct session *s, struct session_slot *r, int code, const char *text)
 {
+    if (r->lost && r->is_strong && code != ERR_UNKNOWN_OUTCOME) {
+        strong_tell_doubt(r, code);
+        text = r->text;
+    }
     if (r->lost && slot_is_write(r)) {
         code = ERR_UNKNOWN_OUTCOME;
         if (slot_may_repeat(r)) /* the `until` of its lost attempts has passed */
@@ -257,15 +266,18 @@ static void slot_route(struct session *s, struct session_slot *r, uint64_t now_m
     slot_wake_at(s, wake < r->deadline_ms ? wake : r->deadline_ms);
 }
 
-void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms)
+/* No limit on attempts after refusals for a newer record: each means that another write got
+ * through. Nor for a strong write, which gives up a doubt only at its deadline. */
+static bool slot_is_spent(const struct session_slot *r)
+{
+    return r->attempts >= SESSION_ATTEMPTS_MAX && !r->needs && !(r->is_strong && slot_is_write(r));
+}
+
+void slot_retry(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms)
 {
     slot_renew(r);
-    if (r->conn != POOL_NONE)
-        r->avoid = r->conn / s->pool.lanes;
     slot_move(s, r, SLOT_WAIT, POOL_NONE);
-    /* No limit on attempts after refusals for a newer record: each means that another write got
-     * through. */
-    if ((r->attempts >= SESSION_ATTEMPTS_MAX && !r->needs) || now_ms + delay_ms >= r->deadline_ms) {
+    if (slot_is_spent(r) || now_ms + delay_ms >= r->deadline_ms) {
         if (!r->above || now_ms >= r->deadline_ms) {
             slot_expire(s, r);
             return;
@@ -282,8 +294,19 @@ void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint
     slot_wake_at(s, r->attempt_ms);
 }
 
+void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms)
+{
+    if (r->conn != POOL_NONE)
+        r->avoid = r->conn / s->pool.lanes;
+    slot_retry(s, r, now_ms, delay_ms);
+}
+
 uint32_t slot_doubt(struct session_slot *r, uint64_t now_ms)
 {
+    if (r->is_strong) {
+        strong_doubt(r, 0);
+        return 0;
+    }
     r->lost = true;
     if (r->until > r->above)
         r->above = r->until;
@@ -322,7 +345,10 @@ static int request_check(const struct session_request *req)
         if (r < 0)
             return r;
     }
-    return req->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
+    if (req->value.len > LIMIT_VALUE_BYTES ||
+        req->update.if_value.len > LIMIT_VALUE_BYTES - req->value.len)
+        return -ERR_VALUE_TOO_LARGE;
+    return 0;
 }
 
 static size_t scan_bytes(const struct wire_scan_request *scan)
@@ -347,7 +373,7 @@ static void slot_keep_scan(struct session_slot *r)
 static int slot_fill(struct session_slot *r, const struct session_request *req)
 {
     int e = buf_reserve(&r->bytes, req->key.partition.len + req->key.sort.len + req->value.len +
-                                       scan_bytes(&req->scan));
+                                       req->update.if_value.len + scan_bytes(&req->scan));
 
     if (e < 0)
         return e;
@@ -362,6 +388,11 @@ static int slot_fill(struct session_slot *r, const struct session_request *req)
     r->scan = req->scan;
     if (req->op == OP_SCAN)
         slot_keep_scan(r);
+    if (req->op == OP_UPDATE) {
+        buf_append_slice(&r->bytes, req->update.if_value);
+        r->update = req->update;
+        r->update.if_value.data = NULL;
+    }
     r->stamp = req->stamp;
     r->life = req->life;
     r->with_ring = req->with_ring;
@@ -379,7 +410,10 @@ static int slot_fill(struct session_slot *r, const struct session_request *req)
 static void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms)
 {
     r->lost = r->late = r->delayed = r->wide = r->has_token = false;
-    r->attempts = r->no_quorum = 0;
+    r->is_strong = r->is_anew = false;
+    r->attempts = r->no_quorum = r->n_terms = r->n_unknown = 0;
+    r->attempt = (struct wire_attempt){0};
+    r->named.hlc = 0;
     r->conn = r->avoid = POOL_NONE;
     r->code = 0;
     r->until = r->above = r->needs = 0;
@@ -461,8 +495,11 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
         return e;
     if (s->closed)
         return -ERR_CLOSED;
-    if (!session_has_room(s, req->key.partition.len + req->value.len))
+    if (!session_has_room(s, req->key.partition.len + req->value.len + req->update.if_value.len))
         return -ERR_FULL;
+    if (!s->route && (req->op == OP_PUT || req->op == OP_DELETE) &&
+        kinds_find(&s->kinds, req->key.bucket) == KINDS_NOT_KNOWN)
+        session_ring_want(s, now_ms); /* it tells whether the write can be repeated */
     s->n_pending++;
     e = submit(s, now_ms, req);
     if (e < 0) {
@@ -555,6 +592,11 @@ static bool next_of_conn(struct session *s, uint32_t conn, uint64_t now_ms,
         ret->address = pool_target_of(&s->pool, conn)->address;
         return true;
     }
+    if (c->want_probe) {
+        c->want_probe = false;
+        ret->type = SESSION_PROBE;
+        return true;
+    }
     drop_in_vain(s, c, now_ms);
     if (c->queued.n > 0 && conn_has_room(c)) {
         ret->type = SESSION_SEND;
@@ -578,8 +620,7 @@ bool session_next(struct session *s, uint64_t now_ms, struct session_action *ret
 
 /* ---- time -------------------------------------------------------------------------------- */
 
-/* Chooses a connection anew for each request queued on a silent one: none of them was sent. */
-static void route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c)
+void session_route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c)
 {
     struct session_slot *r;
     uint32_t n;
@@ -636,6 +677,10 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
     }
     if (now_ms < r->attempt_ms)
         return;
+    if (r->is_strong) {
+        strong_tick(s, r, now_ms);
+        return;
+    }
     r->attempt_ms = r->deadline_ms;
     other = session_has_other(s, r, now_ms);
     if (silent && !c->suspect) {
@@ -643,7 +688,7 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
         c->timeout_ms = now_ms + SESSION_SUSPECT_MS;
     }
     if (silent && other)
-        route_queued(s, now_ms, c);
+        session_route_queued(s, now_ms, c);
     if (slot_may_move(r) && other)
         slot_lose(s, r, now_ms);
     else if (silent && session_start_others(s, r, now_ms))

@@ -27,6 +27,8 @@
  * the node may stamp it with (`until`). The next attempt waits until that time has passed, and
  * succeeds only with a higher version. proto/README.md has the full argument.
  *
+ * A write to a strong bucket is always retried, by other rules: session_strong.c has them.
+ *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
  * late reply to an abandoned attempt never matches another request.
  *
@@ -36,6 +38,8 @@
 #ifndef QUOIT_CLIENT_SESSION_H
 #define QUOIT_CLIENT_SESSION_H
 
+#include "client/library/kinds.h"
+#include "client/library/mark.h"
 #include "client/library/pool.h"
 #include "client/library/route.h"
 #include "client/quoit.h"
@@ -67,6 +71,12 @@
  * millisecond that it needs, since nodes go on counting within it. The bound is no higher, so that
  * a single later write still wins over this attempt if it is lost. */
 #define SESSION_NEEDS_MASK ((1u << VERSION_COUNTER_BITS) - 1)
+/* A request to a strong bucket leaves a node from which nothing has arrived for this time, or for
+ * the request's share if that is less. */
+#define SESSION_SILENT_MS 900u
+/* Answers TERM, and UNKNOWN_OUTCOME, after which a strong write is sent again without a pause. */
+#define SESSION_QUICK_TERMS 4u
+#define SESSION_QUICK_UNKNOWN 2u
 /* A request that has no connection after this time, or after its share, tries all nodes. */
 #define SESSION_WIDEN_MS 250u
 /* Interval at which a request on a silent connection checks whether another one has come up. */
@@ -85,14 +95,19 @@
 #define SESSION_NO_RANGES                                                                          \
     "the node runs an older quoitd, which has no scans of ranges and no range deletes: upgrade "   \
     "every node"
+#define SESSION_NO_UPDATES                                                                         \
+    "the node runs an older quoitd, which has no strong buckets: upgrade every node, then run "    \
+    "`quoit admin upgrade 3`"
+#define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
 #define SESSION_WAIT_FOREVER UINT64_MAX
-#define SESSION_HELLO_ID UINT64_MAX /* no slot has it */
+#define SESSION_HELLO_ID UINT64_MAX       /* no slot has it */
+#define SESSION_PROBE_ID (UINT64_MAX - 1) /* nor this */
 
 struct session_config {
     uint32_t requests_max, lanes;
     size_t bytes_max;
     bool direct;
-    uint64_t seed;
+    uint64_t seed;      /* random: the ids of strong writes come from it */
     const char *client; /* name sent in Hello; must outlive the session */
 };
 
@@ -113,10 +128,11 @@ struct session_request {
     enum wire_op op; /* any but HELLO */
     enum wire_level level;
     struct key key;
-    struct slice value;    /* PUT; an OP_BY_ADMIN: the request, packed, without its header */
+    struct slice value;    /* PUT, UPDATE; an OP_BY_ADMIN: the request, packed, without header */
     struct wire_life life; /* PUT */
     uint64_t stamp;        /* DELETE: versions above it stay; 0: an ordinary delete */
     struct wire_scan_request scan;
+    struct wire_update update;
     bool with_ring; /* STATUS */
     bool change;    /* an OP_BY_ADMIN: it may change the cluster, so it is a write */
     uint32_t timeout_ms, lane, flags;
@@ -137,6 +153,10 @@ struct session_done {
     const char *address; /* of the last node tried; "" if there was none */
     uint32_t attempts;
     bool change;                          /* an OP_BY_ADMIN: may have changed the cluster */
+    bool is_strong;                       /* it was known to go to a strong bucket */
+    bool was_in_doubt;                    /* write: an attempt's outcome was unknown */
+    bool may_be_second;                   /* write: REPEAT may have stored it twice */
+    const struct wire_update *update;     /* UPDATE: what was asked, without if_value */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
     session_take take;
@@ -147,6 +167,7 @@ enum session_action_type {
     SESSION_CONNECT, /* conn, address: report with session_connected or session_lost */
     SESSION_CLOSE,   /* conn: close it and report nothing; the session has forgotten it */
     SESSION_SEND,    /* conn, slot: call session_pack at once */
+    SESSION_PROBE,   /* conn: call session_probe at once */
     SESSION_DONE     /* done */
 };
 
@@ -173,6 +194,9 @@ struct session {
     uint64_t wake_ms;
     struct wire_id cluster_id; /* zero: none met yet */
     uint64_t hlc, epoch_seen;
+    struct kinds kinds;
+    struct mark mark;
+    uint64_t id_state; /* of the generator of ids */
     uint64_t n_submitted;
     uint32_t repeat_credit; /* retry budget after OVERLOADED, counted in successes */
     uint64_t ring_next_ms;  /* the ring is not fetched before this time */
@@ -215,6 +239,8 @@ void session_close(struct session *s);
 bool session_next(struct session *s, uint64_t now_ms, struct session_action *ret);
 /* Appends the frame of a SEND. 0, or a negative error, with which the request is then DONE. */
 int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out);
+/* Appends the ping of a PROBE. 0 or -ERR_NO_MEMORY. */
+int session_probe(struct buf *out);
 /* True if a connection may have an action pending. */
 bool session_has_to_send(const struct session *s);
 /* Time in ms at which session_tick is due, or SESSION_WAIT_FOREVER. */

@@ -40,7 +40,7 @@ void session_received(struct session *s, uint64_t now_ms, uint32_t conn)
     struct pool_conn *c = pool_conn(&s->pool, conn);
 
     c->rx_ms = now_ms;
-    c->suspect = false;
+    c->suspect = c->is_probed = false;
 }
 
 /* A handle stays with the first cluster it meets, so that keys of two clusters are never mixed. */
@@ -139,6 +139,8 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
     free(s->member_target);
     s->route = route;
     s->member_target = map;
+    kinds_note_ring(&s->kinds, ring);
+    strong_note_kinds(s);
     if (ring->epoch > s->epoch_seen)
         s->epoch_seen = ring->epoch;
     return 0;
@@ -198,7 +200,7 @@ static void repeat_earn(struct session *s)
         s->repeat_credit++;
 }
 
-static uint32_t refusal_pause(struct session *s, const struct session_slot *r)
+uint32_t slot_pause_ms(struct session *s, const struct session_slot *r)
 {
     uint32_t shift = r->attempts < 8 ? r->attempts : 8;
     uint32_t pause = SESSION_BACKOFF_FIRST_MS << shift;
@@ -221,6 +223,8 @@ static bool needs_more(const struct session_slot *r, const struct wire_error *e)
 /* The text of an UNSUPPORTED: for operations that a node of 0.1.0 does not know, what to do. */
 static const char *why_unsupported(const struct session_slot *r)
 {
+    if (r->op == OP_UPDATE)
+        return SESSION_NO_UPDATES;
     if (r->scan.is_range || r->stamp)
         return SESSION_NO_RANGES;
     if (r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
@@ -229,13 +233,26 @@ static const char *why_unsupported(const struct session_slot *r)
     return r->text;
 }
 
+void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
+{
+    size_t n = e->text.len < sizeof(r->text) - 1 ? e->text.len : sizeof(r->text) - 1;
+
+    r->code = e->code;
+    r->limit = e->limit;
+    r->actual = e->actual;
+    memcpy(r->text, e->text.data ? e->text.data : (const uint8_t *)"", n);
+    r->text[n] = '\0';
+}
+
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                            const struct wire_error *e)
 {
     bool more = needs_more(r, e);
     uint32_t pause_ms = 0;
-    int repeats, n;
+    int repeats;
 
+    if (strong_refused(s, now_ms, r, e))
+        return;
     if (more) {
         r->needs = e->actual | SESSION_NEEDS_MASK;
         r->until = e->limit; /* the version that this finished attempt got */
@@ -248,12 +265,9 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if (r->late)
         pool_ease(&s->pool, r->conn, r->sent_ms, now_ms);
     repeats = refusal_repeats(r, e);
-    r->code = e->code;
-    r->limit = e->limit;
-    r->actual = e->actual;
-    n = e->text.len < sizeof(r->text) - 1 ? (int)e->text.len : (int)sizeof(r->text) - 1;
-    memcpy(r->text, e->text.data ? e->text.data : (const uint8_t *)"", (size_t)n);
-    r->text[n] = '\0';
+    if (repeats < 0 && r->is_strong && r->lost && err_retryable(e->code))
+        repeats = 1; /* a later answer may still lift the doubt */
+    slot_note_refusal(r, e);
     if ((e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_INTERNAL) && slot_is_write(r))
         pause_ms = slot_doubt(r, now_ms);
     if (more) { /* no pause: another write to the key would raise the version needed */
@@ -279,7 +293,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
         slot_again(s, r, now_ms, 0);
         return;
     }
-    slot_again(s, r, now_ms, pause_ms + refusal_pause(s, r));
+    slot_again(s, r, now_ms, pause_ms + slot_pause_ms(s, r));
 }
 
 /* The node is shutting down and has answered every request that it accepted on this connection.
@@ -300,6 +314,14 @@ static bool write_is_beaten(const struct session_slot *r, const struct wire_resp
     return r->above && res->type == RESULT_WRITE && res->u.write.version.hlc <= r->above;
 }
 
+static void note_buckets(struct session *s, const struct wire_bucket_result *list)
+{
+    if (list->epoch > s->epoch_seen)
+        s->epoch_seen = list->epoch;
+    kinds_note_list(&s->kinds, list);
+    strong_note_kinds(s);
+}
+
 static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
                      const struct wire_response *res, struct session_done *ret)
 {
@@ -312,15 +334,17 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     if (r->op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
         pool_unready(&s->pool, r->conn, now_ms);
-    if (r->op == OP_BUCKET && res->u.bucket.epoch > s->epoch_seen)
-        s->epoch_seen = res->u.bucket.epoch;
+    if (r->op == OP_BUCKET)
+        note_buckets(s, &res->u.bucket);
+    if (r->is_strong)
+        strong_answered(s, now_ms, r, res);
     if (internal) {
         s->ring_fetching = false;
         slot_free(s, r);
         return 0;
     }
     if (write_is_beaten(r, res)) {
-        slot_again(s, r, now_ms, refusal_pause(s, r));
+        slot_again(s, r, now_ms, slot_pause_ms(s, r));
         return 0;
     }
     repeat_earn(s);
@@ -342,6 +366,7 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     if (res->now) {
         pool_conn(&s->pool, conn)->now = res->now;
         pool_conn(&s->pool, conn)->now_ms = now_ms;
+        pool_target_of(&s->pool, conn)->clock = (struct pool_reading){res->now, now_ms};
     }
     if (res->ring_epoch > s->epoch_seen)
         s->epoch_seen = res->ring_epoch;

@@ -14,6 +14,11 @@ int session_hello(struct session *s, uint32_t conn, struct buf *out)
     return wire_request_pack(&req, out);
 }
 
+int session_probe(struct buf *out)
+{
+    return wire_request_pack(&(struct wire_request){.id = SESSION_PROBE_ID, .op = OP_PING}, out);
+}
+
 /* Sets the latest time at which the node may stamp this attempt of a write: until_ms on our clock,
  * `until` on the node's. The node's clock is estimated from its last reply; the reply's travel time
  * makes the estimate a little early. */
@@ -71,6 +76,15 @@ static uint64_t epoch_to_send(const struct session *s, const struct session_slot
     return s->route ? route_ring(s->route)->epoch : 0;
 }
 
+static void fill_update(const struct session_slot *r, struct wire_request *req)
+{
+    struct slice rest = slot_rest(r);
+
+    req->value = slice_of(rest.data, rest.len - r->update.if_value.len);
+    req->u.update = r->update;
+    req->u.update.if_value.data = rest.data + req->value.len;
+}
+
 int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out)
 {
     struct session_slot *r = &s->slots[slot];
@@ -85,10 +99,17 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     };
     int e;
 
+    if (r->bucket > BUCKET_DEFAULT || r->op == OP_UPDATE) {
+        strong_prepare(s, r, now_ms);
+        req.attempt = r->attempt;
+    }
     if (slot_is_write(r)) {
-        slot_bound(s, r, now_ms);
+        if (!r->is_strong)
+            slot_bound(s, r, now_ms);
         req.until = r->until;
     }
+    if (r->op == OP_UPDATE)
+        fill_update(r, &req);
     if (r->op == OP_PUT) {
         req.value = slot_rest(r);
         req.u.life = r->life;
@@ -113,6 +134,9 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     if (r->scan.every_replica) /* the node waits for a silent replica for half of the time */
         r->attempt_ms += slot_share_ms(r);
     slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
-    slot_wake_at(s, r->attempt_ms);
+    if (r->is_strong)
+        strong_watch(s, r);
+    else
+        slot_wake_at(s, r->attempt_ms);
     return 0;
 }

@@ -24,10 +24,13 @@ struct session_slot {
     bool delayed; /* WAIT: stays until attempt_ms, even if a connection comes up */
     bool has_token;
     bool with_ring;
-    bool change; /* an OP_BY_ADMIN: it may change the cluster */
-    bool wide;   /* has waited too long for a connection: try all nodes */
+    bool change;    /* an OP_BY_ADMIN: it may change the cluster */
+    bool wide;      /* has waited too long for a connection: try all nodes */
+    bool is_strong; /* the rules of session_strong.c apply; decided when it is packed */
+    bool is_anew;   /* strong write: begun again with a new id */
     uint32_t flags, lane;
     uint32_t attempts, no_quorum;
+    uint32_t n_terms, n_unknown; /* answers TERM and UNKNOWN_OUTCOME */
     uint32_t conn;  /* QUEUED, FLIGHT: its connection; else its last one, or POOL_NONE */
     uint32_t avoid; /* target of the last failed attempt, or POOL_NONE */
     uint32_t timeout_ms;
@@ -43,6 +46,9 @@ struct session_slot {
     struct wire_scan_request scan; /* points into `bytes` */
     uint64_t stamp;                /* delete */
     struct wire_life life;         /* put */
+    struct wire_update update;     /* its if_value is the end of `bytes`; only the length is set */
+    struct wire_attempt attempt;   /* as sent last, and the doubts since; id 0: it has none */
+    struct pool_reading named;     /* the mark that a leader has named for the next attempt */
     size_t held;
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
@@ -53,24 +59,24 @@ struct session_slot {
 };
 
 /* A delete with a stamp has the same effect whenever and however often it arrives, so it is retried
- * like a read. */
+ * like a read, but in a strong bucket like any write. */
 static inline bool slot_is_write(const struct session_slot *r)
 {
-    return (op_writes((enum wire_op)r->op) && !r->stamp) || r->change;
+    return (op_writes((enum wire_op)r->op) && (!r->stamp || r->is_strong)) || r->change;
 }
 
 /* A change of the cluster is never repeated: the repeat would be a second change, or be refused
  * although the first attempt succeeded. */
 static inline bool slot_may_repeat(const struct session_slot *r)
 {
-    return !slot_is_write(r) || (!r->change && (r->flags & SESSION_REPEAT));
+    return !slot_is_write(r) || r->is_strong || (!r->change && (r->flags & SESSION_REPEAT));
 }
 
 /* True if a request in flight may be retried. A write without `until` may not: its node could stamp
  * it at any later time. */
 static inline bool slot_may_move(const struct session_slot *r)
 {
-    return slot_may_repeat(r) && (!slot_is_write(r) || r->until);
+    return slot_may_repeat(r) && (!slot_is_write(r) || r->is_strong || r->until);
 }
 
 /* The request's share: how long one attempt may take before another node is tried. */
@@ -123,6 +129,8 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
 /* Fails the request; session_next hands it out as DONE. `text` may be the slot's own. */
 void slot_fail(struct session *s, struct session_slot *r, int code, const char *text);
 /* Retries after delay_ms, if the deadline allows. */
+void slot_retry(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms);
+/* Like slot_retry, but prefers another node. */
 void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms);
 /* Notes that the current attempt of a write may have been stored, or may still be. Returns the ms
  * to wait until the next attempt is sure to get a higher version. */
@@ -134,10 +142,16 @@ void slot_lose(struct session *s, struct session_slot *r, uint64_t now_ms);
  * error reply arrives before the client's timer fires. */
 uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms);
 void session_route_waiting(struct session *s, uint64_t now_ms);
+/* Chooses a connection anew for each request queued on a silent one: none of them was sent. */
+void session_route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c);
 void session_ring_want(struct session *s, uint64_t now_ms);
 
 /* session_answer.c: closes a connection from our side, because it is silent or unusable. */
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
+/* Keeps a refusal, as the outcome if no better one comes. */
+void slot_note_refusal(struct session_slot *r, const struct wire_error *e);
+/* The pause after the refusal that was kept. */
+uint32_t slot_pause_ms(struct session *s, const struct session_slot *r);
 
 /* session_choose.c: returns the connection to use now, and starts connecting to better nodes. With
  * POOL_NONE, *ret_wake is the time to choose again, or 0 if every node has failed already. */
@@ -151,5 +165,26 @@ uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t
 bool session_start_others(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
+
+/* ---- session_strong.c: strong buckets ---- */
+
+/* Before a request is packed: sets is_strong, `attempt`, and with an attempt `until`. */
+void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* The kinds have changed: writes in flight may turn out to be strong. */
+void strong_note_kinds(struct session *s);
+/* Sets the time at which a request in flight needs strong_tick. */
+void strong_watch(struct session *s, struct session_slot *r);
+/* Probes a quiet connection, and leaves a silent one. */
+void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* The attempt in flight is in doubt. `first` stands for its mark in doubt_first, unless it is 0. */
+void strong_doubt(struct session_slot *r, uint64_t first);
+/* Sees every refusal first. True if it has retried or failed the request. */
+bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
+                    const struct wire_error *e);
+void strong_answered(struct session *s, uint64_t now_ms, const struct session_slot *r,
+                     const struct wire_response *res);
+/* Sets the text of a write that ends in doubt after the failure `code`, whose own text may claim
+ * that nothing was written. */
+void strong_tell_doubt(struct session_slot *r, int code);
 
 #endif

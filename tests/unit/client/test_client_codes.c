@@ -49,6 +49,8 @@ static void outcomes_that_are_no_errors_have_theirs(void **state)
     assert_string_equal(quoit_error_name(QUOIT_NOT_FOUND), "NOT_FOUND");
     assert_string_equal(quoit_error_name(QUOIT_END), "END");
     assert_string_equal(quoit_error_name(QUOIT_UNHEARD_REPLICAS), "UNHEARD_REPLICAS");
+    assert_string_equal(quoit_error_name(QUOIT_CONFLICT), "CONFLICT");
+    assert_own_text(QUOIT_CONFLICT);
     assert_own_text(QUOIT_END);
     assert_own_text(QUOIT_UNHEARD_REPLICAS);
     assert_own_text(0);
@@ -58,7 +60,7 @@ static void outcomes_that_are_no_errors_have_theirs(void **state)
 /* Programs also pass the numbers of the enum as they stand there. */
 static void the_sign_matters_only_for_one(void **state)
 {
-    for (int code = 2; code <= QUOIT_ERR_LEVEL_LOW; code++)
+    for (int code = 2; code <= QUOIT_ERR_TERM; code++)
         assert_string_equal(quoit_error_name(code), quoit_error_name(-code));
 }
 

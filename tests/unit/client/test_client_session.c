@@ -129,6 +129,9 @@ static void run(struct story *t)
         case SESSION_SEND:
             note_send(t, &a);
             break;
+        case SESSION_PROBE:
+            note(t, "probe %c", letter(t, a.conn));
+            break;
         case SESSION_DONE:
             note_done(t, &a.done);
             break;

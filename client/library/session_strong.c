@@ -1,0 +1,257 @@
+/* session_strong: requests to strong buckets: how a write is sent again without being done twice,
+ * and when a silent node is given up. proto/README.md has the rules of attempts.
+ *
+ * All attempts of a write carry one random id, and each its own mark (mark.h). An attempt whose
+ * outcome is unknown is *in doubt*. Later attempts name the marks of those in doubt, and the leader
+ * then either finds that the write was done, or makes sure that they never will be and does it now.
+ * Only such an answer lifts the doubt; after any other the request can only end as UNKNOWN_OUTCOME.
+ * A late reply to an attempt that was given up is ignored: even if it says that nothing was
+ * written, the next attempt may have been.
+ *
+ * A repeat makes the leader take a new term, and fails if others have written the key meanwhile. So
+ * a node is left only if it is silent, not if it is slow. When nothing has arrived for half of
+ * SESSION_SILENT_MS, the connection is *probed* with a ping. The node is silent if nothing arrives
+ * in the other half either.
+ *
+ * A handle that routes may write to a bucket before its ring has told the bucket's kind. Such a
+ * write carries an attempt too, which other buckets ignore, and follows these rules as soon as the
+ * bucket turns out to be strong.
+ */
+#include <stdio.h>
+
+#include "client/library/session_slot.h"
+
+static uint32_t target_of(const struct session *s, const struct session_slot *r)
+{
+    return r->conn / s->pool.lanes;
+}
+
+/* ---- silence ------------------------------------------------------------------------------- */
+
+/* The time without bytes before a probe, and the time that the probe gets. */
+static uint32_t quiet_ms(const struct session_slot *r)
+{
+    return (slot_share_ms(r) < SESSION_SILENT_MS ? slot_share_ms(r) + 1 : SESSION_SILENT_MS) / 2;
+}
+
+/* When the request's connection is due for a probe or, if it has one, counts as silent. A probe
+ * travels behind the bytes in flight. */
+static uint64_t watch_ms(const struct session *s, const struct session_slot *r)
+{
+    const struct pool_conn *c = pool_conn(&s->pool, r->conn);
+
+    if (c->is_probed)
+        return c->probed_ms + quiet_ms(r) + c->flight_bytes / SESSION_STAMP_BYTES_PER_MS;
+    return (c->rx_ms > r->sent_ms ? c->rx_ms : r->sent_ms) + quiet_ms(r);
+}
+
+void strong_watch(struct session *s, struct session_slot *r)
+{
+    r->attempt_ms = watch_ms(s, r);
+    slot_wake_at(s, r->attempt_ms);
+}
+
+static void probe(struct session *s, struct session_slot *r, uint64_t now_ms)
+{
+    struct pool_conn *c = pool_conn(&s->pool, r->conn);
+
+    c->is_probed = c->want_probe = true;
+    c->probed_ms = now_ms;
+    session_mark(s, r->conn);
+}
+
+/* Keeps new requests from every connection to the node that has been silent since the probe. */
+static void suspect_node(struct session *s, const struct session_slot *r, uint64_t now_ms)
+{
+    const struct pool_target *t = pool_target_of(&s->pool, r->conn);
+    uint64_t probed_ms = pool_conn(&s->pool, r->conn)->probed_ms;
+
+    for (uint32_t lane = 0; lane < s->pool.lanes; lane++) {
+        struct pool_conn *c = &t->conns[lane];
+
+        if (c->state == POOL_UP && !c->suspect && c->rx_ms <= probed_ms) {
+            c->suspect = true;
+            c->timeout_ms = now_ms + SESSION_SUSPECT_MS;
+        }
+    }
+}
+
+void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
+{
+    struct pool_conn *c = pool_conn(&s->pool, r->conn);
+    bool is_due = now_ms >= watch_ms(s, r), is_silent = is_due && c->is_probed;
+    /* A read costs nothing to repeat, so it leaves a slow node too. */
+    bool is_slow = !slot_is_write(r) && now_ms >= r->sent_ms + slot_share_ms(r);
+
+    if (is_silent)
+        suspect_node(s, r, now_ms);
+    else if (is_due)
+        probe(s, r, now_ms);
+    if ((is_silent || is_slow) && session_has_other(s, r, now_ms)) {
+        if (is_silent)
+            session_route_queued(s, now_ms, c);
+        slot_lose(s, r, now_ms);
+    } else if (is_silent) {
+        r->attempt_ms =
+            now_ms + (session_start_others(s, r, now_ms) ? SESSION_LOOK_AGAIN_MS : quiet_ms(r));
+    } else {
+        if (is_due) /* so that another node is ready if this one stays silent */
+            session_start_others(s, r, now_ms);
+        strong_watch(s, r);
+    }
+}
+
+/* ---- attempts ------------------------------------------------------------------------------ */
+
+/* splitmix64: no id comes twice from one handle, and handles begin at random places. */
+static uint64_t next_id(struct session *s)
+{
+    uint64_t id;
+
+    do {
+        id = s->id_state += 0x9e3779b97f4a7c15ull;
+        id = (id ^ id >> 30) * 0xbf58476d1ce4e5b9ull;
+        id = (id ^ id >> 27) * 0x94d049bb133111ebull;
+        id ^= id >> 31;
+    } while (id == 0);
+    return id;
+}
+
+/* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */
+static bool classify(const struct session *s, struct session_slot *r)
+{
+    enum kinds_answer kind = r->op == OP_UPDATE ? KINDS_STRONG : kinds_find(&s->kinds, r->bucket);
+
+    if (r->is_strong)
+        return slot_is_write(r);
+    /* An attempt that was given up under the rules of other buckets cannot be asked about. */
+    if (!op_has_key((enum wire_op)r->op) || r->lost || (r->stamp && r->attempts > 0))
+        return false;
+    r->is_strong = kind == KINDS_STRONG;
+    return slot_is_write(r) && (r->is_strong || (kind == KINDS_NOT_KNOWN && !s->config.direct));
+}
+
+void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
+{
+    uint64_t mark;
+
+    if (!classify(s, r)) {
+        r->attempt = (struct wire_attempt){0};
+        return;
+    }
+    if (!r->attempt.id)
+        r->attempt.id = next_id(s);
+    mark = r->named.hlc ? mark_advance(r->named, now_ms)
+                        : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
+    r->named.hlc = 0;
+    r->attempt.mark = mark ? mark : 1;
+    /* An attempt that lies in a stopped node is not carried out long after the call has ended. */
+    r->until_ms = r->deadline_ms;
+    r->until = mark ? mark + version_hlc_from_ms(r->deadline_ms - now_ms) : 0;
+    if (r->until && r->until < r->needs)
+        r->until = r->needs;
+}
+
+void strong_note_kinds(struct session *s)
+{
+    for (uint32_t i = 0; i < s->n_used; i++) {
+        struct session_slot *r = &s->slots[i];
+
+        if (r->state == SLOT_FLIGHT && r->attempt.id && !r->is_strong &&
+            kinds_find(&s->kinds, r->bucket) == KINDS_STRONG) {
+            r->is_strong = true;
+            strong_watch(s, r);
+        }
+    }
+}
+
+void strong_doubt(struct session_slot *r, uint64_t first)
+{
+    struct wire_attempt *a = &r->attempt;
+
+    if (!first)
+        first = a->mark;
+    if (!a->doubt_first || first < a->doubt_first)
+        a->doubt_first = first;
+    if (a->mark > a->doubt_last)
+        a->doubt_last = a->mark;
+    if (a->doubt_first > a->doubt_last) /* nodes refuse that; a higher bound only fences more */
+        a->doubt_last = a->doubt_first;
+    r->lost = true;
+    r->flags &= ~(uint32_t)SESSION_FAIL_FAST; /* a node that comes back can still tell */
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+static uint32_t pause_ms(struct session *s, const struct session_slot *r, uint32_t n, uint32_t free)
+{
+    return n > free ? slot_pause_ms(s, r) : 0;
+}
+
+/* The node is fine, so the request stays with it. */
+static void recv_term(struct session *s, uint64_t now_ms, struct session_slot *r,
+                      const struct wire_error *e)
+{
+    if (r->attempt.id && e->limit) {
+        r->is_strong = true; /* no other bucket answers this */
+        r->named = (struct pool_reading){.hlc = e->limit, .at_ms = now_ms};
+        mark_note_leader(&s->mark, &s->pool, target_of(s, r), now_ms, e->limit);
+    }
+    slot_note_refusal(
+        r, &(struct wire_error){.code = ERR_DEADLINE, .text = slice_str(SESSION_NO_LEADER)});
+    slot_retry(s, r, now_ms, pause_ms(s, r, ++r->n_terms, SESSION_QUICK_TERMS));
+}
+
+static void recv_unknown(struct session *s, uint64_t now_ms, struct session_slot *r,
+                         const struct wire_error *e)
+{
+    slot_note_refusal(r, &(struct wire_error){.code = e->code, .text = e->text});
+    strong_doubt(r, e->retryable ? e->limit : 0);
+    if (!e->retryable) {
+        if (r->op == OP_UPDATE || !(r->flags & SESSION_REPEAT)) {
+            slot_fail(s, r, e->code, r->text);
+            return;
+        }
+        r->attempt = (struct wire_attempt){0}; /* a new write; `lost` remembers the old one */
+        r->is_anew = true;
+    }
+    slot_again(s, r, now_ms, pause_ms(s, r, ++r->n_unknown, SESSION_QUICK_UNKNOWN));
+}
+
+bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
+                    const struct wire_error *e)
+{
+    if (e->code == ERR_TERM) {
+        recv_term(s, now_ms, r, e);
+        return true;
+    }
+    if (!r->is_strong || !slot_is_write(r))
+        return false;
+    if (e->code == ERR_UNKNOWN_OUTCOME) {
+        recv_unknown(s, now_ms, r, e);
+        return true;
+    }
+    /* The first two come from a leader that has ruled out the earlier attempts. The third holds for
+     * those as well. */
+    if (r->op == OP_UPDATE &&
+        (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW || e->code == ERR_NOT_STRONG))
+        r->lost = false;
+    return false;
+}
+
+void strong_answered(struct session *s, uint64_t now_ms, const struct session_slot *r,
+                     const struct wire_response *res)
+{
+    const struct version *version = res->type == RESULT_GET     ? &res->u.get.version
+                                    : res->type == RESULT_WRITE ? &res->u.write.version
+                                                                : &res->u.update.version;
+
+    mark_note_version(&s->mark, &s->pool, target_of(s, r), now_ms, version->hlc);
+}
+
+void strong_tell_doubt(struct session_slot *r, int code)
+{
+    snprintf(r->text, sizeof(r->text),
+             "the write may have been stored, and asking again has failed with %s", err_name(code));
+    r->limit = r->actual = 0;
+}
