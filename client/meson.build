@@ -42,7 +42,8 @@ import('pkgconfig').generate(
 jansson_dep = dependency('jansson')
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
-    'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/histogram.c',
+    'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/condition.c',
+    'command/histogram.c',
     'command/job_view.c', 'command/kv_view.c', 'command/life.c', 'command/lines.c',
     'command/opt.c', 'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
@@ -77,6 +78,8 @@ quoit_exe = executable('quoit', [
     'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
+    'command/update.c',
+    'lock/cmd_lock.c', 'lock/family.c', 'lock/keeper.c', 'lock/lease.c',
     'command/help.c', 'command/verbs.c', 'command/verbs_admin.c', 'command/verbs_data.c',
     'import/cmd_import.c', 'many/cmd_many.c',
     'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',

@@ -1,7 +1,8 @@
 /* bench: the load that `quoit bench` makes, and what it measures.
  *
  * A client is one connection to each node, with `depth` operations in flight. Clients are spread
- * over threads, each with its own handle; running threads share only the counter of inserted keys.
+ * over threads, each with its own handle; running threads share only the counter of inserted keys,
+ * and the versions for compare-and-set.
  *
  * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
  * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its
@@ -25,6 +26,12 @@
 #define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
 #define BENCH_ERROR_CODES 64
 
+enum bench_write {
+    BENCH_PUT,
+    BENCH_ADD,
+    BENCH_CAS /* a put on the condition that the key has the version which was seen last */
+};
+
 struct bench_config {
     char mix;       /* a b c d f, or 0 */
     uint64_t reads; /* percent */
@@ -32,12 +39,13 @@ struct bench_config {
     uint64_t rate; /* operations per second, 0 = closed loop */
     uint64_t duration_us, warmup_us;
     enum bench_distribution distribution;
+    enum bench_write write;
     const char *prefix;
     bool no_load, repeat;
 };
 
 struct bench_stats {
-    uint64_t errors, not_found;
+    uint64_t errors, not_found, conflicts;
     uint64_t error_codes[BENCH_ERROR_CODES];
     struct histogram reads, writes; /* nanoseconds */
     uint64_t last_ns;               /* of the last success that counts */
@@ -50,6 +58,7 @@ struct bench {
     struct bench_zipf zipf;
     uint8_t *values;               /* random bytes; each value is a slice of them */
     struct bench_inserts *inserts; /* the keys that exist */
+    atomic_uint_fast64_t *seen;    /* BENCH_CAS: for each key the hlc seen last; 0: absent */
     uint64_t start_ns, stop_ns;    /* the window */
     atomic_uint_fast64_t n_done;   /* for the progress line */
 };

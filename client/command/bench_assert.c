@@ -68,9 +68,9 @@ static bool one_of(const char *name, const char *const *names, size_t n)
 static bool name_known(const char *name)
 {
     static const char *const plain[] = {
-        "seconds",       "errors", "not_found",  "client_cpu_seconds",
-        "reads_percent", "keys",   "value_size", "clients",
-        "depth",         "rate"};
+        "seconds",       "errors", "not_found",  "conflicts", "client_cpu_seconds",
+        "reads_percent", "keys",   "value_size", "clients",   "depth",
+        "rate"};
     static const char *const sides[] = {"ops",    "ops_per_s", "p50_us",
                                         "p99_us", "p999_us",   "max_us"};
     int code;

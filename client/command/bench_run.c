@@ -79,6 +79,39 @@ static const void *choose_value(struct bench_thread *t)
     return t->bench->values + bench_random_next(&t->random) % BENCH_VALUE_SPREAD;
 }
 
+static int send_update(struct hand *h, const struct quoit_options *o)
+{
+    struct bench_thread *t = h->thread;
+    const struct bench *b = t->bench;
+    struct quoit_update u = {.size = sizeof(u)};
+
+    if (b->cli->opt.of[OPT_TTL])
+        u.life = &b->cli->life;
+    if (b->config->write == BENCH_ADD) {
+        u.kind = QUOIT_UPDATE_ADD;
+        u.amount = 1;
+    } else {
+        u.value = choose_value(t);
+        u.value_len = b->config->value_size;
+        u.if_version.hlc = atomic_load_explicit(&b->seen[h->key], memory_order_relaxed);
+        u.condition = u.if_version.hlc ? QUOIT_IF_VERSION : QUOIT_IF_ABSENT;
+    }
+    return quoit_update_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, &u, o, finish, h);
+}
+
+/* Notes the version of a key, for its next compare-and-set. */
+static void see(const struct hand *h, const struct quoit_result *r)
+{
+    const struct bench_thread *t = h->thread;
+    bool has_value;
+
+    if (t->bench->config->write != BENCH_CAS || r->code < 0)
+        return;
+    has_value = r->code == 0 || quoit_existed(t->q) == QUOIT_EXISTED_YES;
+    atomic_store_explicit(&t->bench->seen[h->key], has_value ? r->version.hlc : 0,
+                          memory_order_relaxed);
+}
+
 static int send(struct hand *h)
 {
     struct bench_thread *t = h->thread;
@@ -90,6 +123,8 @@ static int send(struct hand *h)
     bench_key_write(t->key + t->prefix_len, h->key);
     if (h->kind == OP_READ || h->kind == OP_RMW_READ)
         return quoit_get_async(t->q, t->key, key_len, &o, finish, h);
+    if (c->write != BENCH_PUT)
+        return send_update(h, &o);
     return quoit_put_timed_async(t->q, t->key, key_len, choose_value(t), c->value_size,
                                  &t->bench->cli->life, &o, finish, h);
 }
@@ -108,6 +143,10 @@ static void count(struct bench_thread *t, const struct hand *h, int code)
     if (code < 0) {
         s->errors++;
         s->error_codes[-code < BENCH_ERROR_CODES ? -code : 0]++;
+        return;
+    }
+    if (code == QUOIT_CONFLICT) {
+        s->conflicts++;
         return;
     }
     s->last_ns = t->now_ns;
@@ -145,6 +184,7 @@ static void finish(struct quoit *q, const struct quoit_result *r, void *ctx)
     (void)q;
     t->now_ns = clock_ns();
     count(t, h, r->code);
+    see(h, r);
     if (h->kind == OP_INSERT)
         bench_inserts_stored(t->bench->inserts, h->key); /* a failed one will be "not found" */
     if (t->stopping) {
@@ -281,6 +321,7 @@ static void on_loaded(struct quoit *q, const struct quoit_result *r, void *ctx)
     struct bench_thread *t = h->thread;
 
     (void)q;
+    see(h, r);
     idle(h);
     if (++t->n_counted % PROGRESS_BATCH == 0)
         atomic_fetch_add_explicit(&t->bench->n_done, PROGRESS_BATCH, memory_order_relaxed);
@@ -292,14 +333,16 @@ static void load_one(struct bench_thread *t, uint64_t key)
 {
     struct quoit_options o = {.flags = QUOIT_REPEAT, .bucket = t->bench->cli->bucket};
     struct quoit_result refused = {.node = "", .limit = QUOIT_KEY_BYTES_MAX};
+    bool is_counter = t->bench->config->write == BENCH_ADD;
     struct hand *h = t->idle;
     int r;
 
     o.lane = h->lane;
     h->key = key;
     bench_key_write(t->key + t->prefix_len, key);
-    r = quoit_put_timed_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, choose_value(t),
-                              t->bench->config->value_size, &t->bench->cli->life, &o, on_loaded, h);
+    r = quoit_put_timed_async(
+        t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, is_counter ? "0" : choose_value(t),
+        is_counter ? 1 : t->bench->config->value_size, &t->bench->cli->life, &o, on_loaded, h);
     if (r < 0) {
         refused.code = r;
         refused.text = quoit_error_text(r);
@@ -331,6 +374,22 @@ int bench_thread_load(struct bench_thread *t, uint64_t first, uint64_t n)
 
 /* ---- life -------------------------------------------------------------------------------- */
 
+/* Before any key is loaded. A failure to find out shows in the requests that follow. */
+static int check_strong(const struct cli *cli, struct quoit *q)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    uint32_t id = cli->bucket ? cli->bucket : QUOIT_BUCKET_DEFAULT;
+
+    quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &told, NULL, NULL);
+    for (size_t i = 0; i < told.n_buckets; i++) {
+        if (told.buckets[i].id == id && told.buckets[i].kind == QUOIT_BUCKET_LWW) {
+            report_not_strong(cli, "bench --write");
+            return CLI_ERROR;
+        }
+    }
+    return CLI_OK;
+}
+
 static int connect_thread(struct bench_thread *t, uint64_t clients)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
@@ -349,7 +408,9 @@ static int connect_thread(struct bench_thread *t, uint64_t clients)
         quoit_ping(t->q, &options, &r);
     else
         quoit_ring(t->q, &options, &r);
-    return r.code < 0 ? report_result(&cli, "bench", slice_of(NULL, 0), &r) : CLI_OK;
+    if (r.code < 0)
+        return report_result(&cli, "bench", slice_of(NULL, 0), &r);
+    return t->bench->config->write == BENCH_PUT ? CLI_OK : check_strong(&cli, t->q);
 }
 
 int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **ret)

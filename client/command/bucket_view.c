@@ -26,7 +26,7 @@ struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct q
 
 static const char *kind_word(uint32_t kind)
 {
-    return kind == QUOIT_BUCKET_LWW ? "lww" : "other";
+    return kind == QUOIT_BUCKET_LWW ? "lww" : kind == QUOIT_BUCKET_STRONG ? "strong" : "other";
 }
 
 json_t *bucket_view_json(const struct bucket_view *v)
@@ -53,7 +53,8 @@ void bucket_view_records(const struct bucket_view *v, char *ret, size_t size)
 
 void bucket_view_heading(int width)
 {
-    printf("%-*s  %4s  %-12s  %18s  %10s\n", width, "BUCKET", "ID", "TTL", "RECORDS", "SIZE");
+    printf("%-*s  %4s  %-6s  %-12s  %18s  %10s\n", width, "BUCKET", "ID", "KIND", "TTL", "RECORDS",
+           "SIZE");
 }
 
 void bucket_view_row(const struct bucket_view *v, int width)
@@ -64,6 +65,6 @@ void bucket_view_row(const struct bucket_view *v, int width)
     bucket_view_records(v, records, sizeof(records));
     if (v->is_counted)
         text_show_bytes(v->n_bytes, size, sizeof(size));
-    printf("%-*s  %4u  %-12s  %18s  %10s\n", width, v->bucket.name, v->bucket.id, ttl, records,
-           size);
+    printf("%-*s  %4u  %-6s  %-12s  %18s  %10s\n", width, v->bucket.name, v->bucket.id,
+           kind_word(v->bucket.kind), ttl, records, size);
 }

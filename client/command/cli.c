@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/command/condition.h"
 #include "client/command/life.h"
 #include "client/command/text.h"
 #include "proto/bucket.h"
@@ -457,7 +458,7 @@ void cli_json_version(json_t *object, const struct quoit_version *version)
 
     if (version->hlc == 0 && version->actor == 0)
         return;
-    snprintf(text, sizeof(text), "%016" PRIx64 "-%016" PRIx64, version->hlc, version->actor);
+    condition_show_version(version, text);
     cli_json_text(object, "version", text);
     text_show_moment(version->hlc >> 16, text, sizeof(text));
     cli_json_text(object, "written", text);

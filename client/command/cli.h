@@ -19,12 +19,14 @@ enum cli_exit {
     CLI_ERROR = 1,
     CLI_USAGE = 2,
     CLI_NOT_FOUND = 3,
+    CLI_CONFLICT = 4,    /* a condition does not hold, or a lock is held */
     CLI_UNREACHABLE = 5, /* no node, or none that serves */
     CLI_UNKNOWN = 6,     /* a read: no answer in time; a write: outcome unknown */
     CLI_NO_QUORUM = 8,   /* refused, nothing was written */
     CLI_SAFETY = 9,
     CLI_PARTIAL = 10,
     CLI_ASSERTION = 11,
+    CLI_LOCK_LOST = 12,
     CLI_INTERRUPTED = 130
 };
 
@@ -108,6 +110,10 @@ int cmd_get(struct cli *cli);
 int cmd_put(struct cli *cli);
 int cmd_del(struct cli *cli);
 int cmd_ttl(struct cli *cli);
+int cmd_add(struct cli *cli);
+int cmd_expire(struct cli *cli);
+int cmd_persist(struct cli *cli);
+int cmd_lock(struct cli *cli);
 /* Get, put or del of the keys that are arguments, or of the lines of standard input. */
 int cmd_many(struct cli *cli, bool from_input);
 int cmd_scan(struct cli *cli);
@@ -145,6 +151,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
 /* Says that no bucket has the name, and what to do. */
 void report_no_bucket(const char *what, const char *name, bool from_env);
+/* Says that `what` needs a strong bucket, and how to get one. */
+void report_not_strong(const struct cli *cli, const char *what);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
 int exit_of_result(const char *what, int code);

@@ -79,6 +79,25 @@ static int parse_distribution(const struct cli *cli, struct bench_config *c)
     return CLI_OK;
 }
 
+static const char *const writes[] = {[BENCH_PUT] = "put", [BENCH_ADD] = "add", [BENCH_CAS] = "cas"};
+
+static int parse_write(const struct cli *cli, struct bench_config *c)
+{
+    const char *name = cli->opt.of[OPT_WRITE];
+
+    if (!name || !strcmp(name, writes[BENCH_PUT]))
+        return CLI_OK;
+    if (!strcmp(name, writes[BENCH_ADD]))
+        c->write = BENCH_ADD;
+    else if (!strcmp(name, writes[BENCH_CAS]))
+        c->write = BENCH_CAS;
+    else
+        return report_usage(cli, "--write %s: it is put, add or cas", name);
+    if (c->mix == 'd')
+        return report_usage(cli, "the writes of --mix d are inserts; leave out --write");
+    return CLI_OK;
+}
+
 static int parse_numbers(const struct cli *cli, struct bench_config *c)
 {
     const struct {
@@ -109,6 +128,8 @@ static int parse_config(const struct cli *cli, struct bench_config *c)
 
     if (code == CLI_OK)
         code = parse_distribution(cli, c);
+    if (code == CLI_OK)
+        code = parse_write(cli, c);
     if (code == CLI_OK)
         code = parse_numbers(cli, c);
     if (code == CLI_OK)
@@ -227,6 +248,7 @@ static void merge(struct team *team)
         s = bench_thread_stats(team->threads[i]);
         all->errors += s->errors;
         all->not_found += s->not_found;
+        all->conflicts += s->conflicts;
         for (j = 0; j < BENCH_ERROR_CODES; j++)
             all->error_codes[j] += s->error_codes[j];
         histogram_merge(&all->reads, &s->reads);
@@ -275,6 +297,7 @@ static void set_config(json_t *o, const struct bench_config *c)
     if (c->mix)
         cli_json_text(o, "mix", mix);
     json_object_set_new(o, "reads_percent", json_integer((json_int_t)c->reads));
+    cli_json_text(o, "write", writes[c->write]);
     json_object_set_new(o, "keys", json_integer((json_int_t)c->keys));
     json_object_set_new(o, "value_size", json_integer((json_int_t)c->value_size));
     json_object_set_new(o, "clients", json_integer((json_int_t)c->clients));
@@ -298,6 +321,7 @@ static json_t *result_json(const struct team *team)
     json_object_set_new(o, "ops_per_s", json_real((double)all->count / team->seconds));
     json_object_set_new(o, "errors", json_integer((json_int_t)s->errors));
     json_object_set_new(o, "not_found", json_integer((json_int_t)s->not_found));
+    cli_json_int(o, "conflicts", s->conflicts);
     set_latency(o, all);
     json_object_set_new(o, "reads", side_json(team, &s->reads));
     json_object_set_new(o, "writes", side_json(team, &s->writes));
@@ -353,6 +377,10 @@ static void print_table(const struct team *team, const json_t *o)
            text_plural(c->clients), c->depth, c->reads);
     if (c->rate)
         printf(", open loop at %" PRIu64 "/s", c->rate);
+    if (c->write != BENCH_PUT)
+        printf("\nwrites are %s", writes[c->write]);
+    if (c->write == BENCH_CAS)
+        printf("; %" PRIu64 " more met a conflict", s->conflicts);
     printf("\nthis client used %.1f s of CPU\n", team->client_cpu);
     for (i = 0; i < BENCH_ERROR_CODES; i++) {
         if (s->error_codes[i])
@@ -407,7 +435,8 @@ static int prepare(struct team *team)
     team->stats = calloc(1, sizeof(*team->stats));
     team->bench.values = malloc(n + sizeof(uint64_t));
     team->bench.inserts = calloc(1, sizeof(*team->bench.inserts));
-    if (!team->stats || !team->bench.values || !team->bench.inserts) {
+    team->bench.seen = calloc(c->write == BENCH_CAS ? c->keys : 1, sizeof(*team->bench.seen));
+    if (!team->stats || !team->bench.values || !team->bench.inserts || !team->bench.seen) {
         report("bench: out of memory");
         return CLI_ERROR;
     }
@@ -477,6 +506,7 @@ int cmd_bench(struct cli *cli)
         bench_thread_free(team.threads[i]);
     free(team.bench.values);
     free(team.bench.inserts);
+    free(team.bench.seen);
     free(team.stats);
     return code;
 }

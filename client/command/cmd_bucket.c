@@ -12,8 +12,9 @@
 struct task {
     struct cli *cli;
     struct quoit *q;
-    const char *name; /* NULL for list */
-    char what[128];   /* "admin bucket drop orders", for messages */
+    const char *name;            /* NULL for list */
+    char what[128];              /* "admin bucket drop orders", for messages */
+    enum quoit_bucket_kind kind; /* of --kind */
     struct quoit_buckets told;
 };
 
@@ -45,7 +46,8 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
 static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
-    struct quoit_bucket bucket = {.id = id, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
+    struct quoit_bucket bucket = {
+        .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
     struct quoit_result r;
 
     if (quoit_buckets(t->q, order, &bucket, &t->told, &options, &r) < 0)
@@ -155,7 +157,8 @@ static int define(struct task *t, enum quoit_bucket_order order)
     if (t->cli->quiet)
         return CLI_OK;
     life_show(bucket.ttl_ms, ttl, sizeof(ttl));
-    printf("Bucket %s is %s: values put without --ttl %s%s.\n", t->name,
+    printf("%s %s is %s: values put without --ttl %s%s.\n",
+           bucket.kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", t->name,
            order == QUOIT_BUCKET_SET ? "set" : "ready",
            bucket.ttl_ms ? "expire after " : "never expire", bucket.ttl_ms ? ttl : "");
     if (order == QUOIT_BUCKET_SET)
@@ -237,7 +240,7 @@ static const struct action {
     int (*run)(struct task *t);
     enum opt_id options[3];
 } actions[] = {
-    {"create", create, {OPT_TTL}},
+    {"create", create, {OPT_TTL, OPT_KIND}},
     {"list", list, {OPT_END}},
     {"show", show, {OPT_END}},
     {"set", set, {OPT_TTL}},
@@ -276,6 +279,17 @@ static int check_line(const struct task *t, const struct action *action)
     return CLI_OK;
 }
 
+static int parse_kind(struct task *t)
+{
+    const char *word = t->cli->opt.of[OPT_KIND];
+
+    if (word && !strcmp(word, "strong"))
+        t->kind = QUOIT_BUCKET_STRONG;
+    else if (word && strcmp(word, "lww") != 0)
+        return report_usage(t->cli, "--kind %s: it is lww or strong", word);
+    return CLI_OK;
+}
+
 int cmd_admin_bucket(struct cli *cli)
 {
     const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : "list";
@@ -290,6 +304,8 @@ int cmd_admin_bucket(struct cli *cli)
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);
+    if (code == CLI_OK)
+        code = parse_kind(&t);
     if (code == CLI_OK)
         code = cli_connect(cli, &t.q);
     if (code == CLI_OK)

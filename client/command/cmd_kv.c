@@ -1,12 +1,15 @@
 /* cmd_kv: get, put, del, ttl: one key each. Many keys are handed to ../many/, ranges to
- * ../range/. */
+ * ../range/, writes with a condition to update.c. */
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/command/condition.h"
 #include "client/command/kv_view.h"
 #include "client/command/life.h"
+#include "client/command/progress.h"
 #include "client/command/text.h"
+#include "client/command/update.h"
 
 #define HINT_TIMEOUT_MS 500u
 
@@ -24,19 +27,15 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
 {
     if (cli_is_json(cli))
         return cli_json_print(cli, kv_view_get_json(cli, key, r, e));
+    if (cli->output != OUTPUT_TABLE)
+        kv_view_version_line(cli, r->code == 0 ? &r->version : NULL);
     if (r->code != 0)
         return CLI_OK;
     if (cli->output == OUTPUT_TABLE) {
         kv_view_table(cli, key, r, e);
         return CLI_OK;
     }
-    if (cli_write(cli, slice_of(r->value, r->value_len)) == -QUOIT_ERR_NO_MEMORY) {
-        report("get: out of memory");
-        return CLI_ERROR;
-    }
-    if (cli->out_tty)
-        putchar('\n');
-    return CLI_OK; /* cli_finish reports errors of stdout */
+    return kv_view_value(cli, slice_of(r->value, r->value_len));
 }
 
 static int print_ttl(struct cli *cli, struct slice key, const struct quoit_result *r,
@@ -128,9 +127,16 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
     return CLI_NOT_FOUND;
 }
 
+static int many(struct cli *cli, bool from_input)
+{
+    int code = update_refuse_many(cli, from_input ? "the lines of standard input" : "several");
+
+    return code == CLI_OK ? cmd_many(cli, from_input) : code;
+}
+
 int cmd_get(struct cli *cli)
 {
-    return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, get);
+    return cli->opt.n_args > 2 ? many(cli, false) : cli_with_key(cli, get);
 }
 
 int cmd_ttl(struct cli *cli)
@@ -144,18 +150,18 @@ static int print_written(struct cli *cli, const struct quoit *q, const char *wha
                          const struct quoit_result *r)
 {
     struct quoit_expiry e = expiry_of(q);
-    char shown[CLI_SHOWN_KEY_BYTES], moment[64] = "";
+    bool is_del = cli->verb->run == cmd_del;
+    enum quoit_existed existed = is_del ? quoit_existed(q) : QUOIT_EXISTED_NOT_KNOWN;
 
-    if (cli_is_json(cli))
-        return cli_json_print(cli, kv_view_write_json(cli, key, r, &e));
-    if (cli->verbose || (cli->err_tty && !cli->quiet)) {
-        cli_show_key(cli, key, shown);
-        if (e.expires_ms)
-            text_show_moment(e.expires_ms, moment, sizeof(moment));
-        report("%s %s: synced on %u %s (%s)%s%s", what, shown, r->replicas,
-               r->replicas == 1 ? "replica" : "replicas", r->node, *moment ? "; expires " : "",
-               moment);
+    if (cli_is_json(cli)) {
+        json_t *object = kv_view_write_json(cli, key, r, &e);
+
+        if (existed != QUOIT_EXISTED_NOT_KNOWN)
+            json_object_set_new(object, "existed", json_boolean(existed == QUOIT_EXISTED_YES));
+        return cli_json_print(cli, object);
     }
+    kv_view_version_line(cli, is_del ? NULL : &r->version);
+    kv_view_say_written(cli, what, key, r, &e, existed);
     return CLI_OK;
 }
 
@@ -164,8 +170,10 @@ static int put(struct cli *cli, struct quoit *q, struct slice key, const struct 
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
 
-    if (quoit_put_timed(q, key.data, key.len, value->data, value->len, &cli->life, &options, &r) <
-        0)
+    interrupt_in_write(true);
+    quoit_put_timed(q, key.data, key.len, value->data, value->len, &cli->life, &options, &r);
+    interrupt_in_write(false);
+    if (r.code < 0)
         return report_result(cli, "put", key, &r);
     return print_written(cli, q, "put", key, &r);
 }
@@ -176,7 +184,10 @@ static int del(struct cli *cli, struct quoit *q, struct slice key)
     struct quoit_result r;
     int code;
 
-    if (quoit_del(q, key.data, key.len, &options, &r) < 0)
+    interrupt_in_write(true);
+    quoit_del(q, key.data, key.len, &options, &r);
+    interrupt_in_write(false);
+    if (r.code < 0)
         return report_result(cli, "del", key, &r);
     code = print_written(cli, q, "del", key, &r);
     hint_sort_keys(cli, q, key);
@@ -202,22 +213,27 @@ static int put_argument(struct cli *cli, struct buf *value)
 int cmd_put(struct cli *cli)
 {
     struct buf key, value;
-    struct quoit *q;
+    struct quoit *q = NULL;
     int code;
 
     if (cli_is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
-        return cmd_many(cli, true);
+        return many(cli, true);
     buf_init(&key);
     buf_init(&value);
     code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
         code = put_argument(cli, &value);
-    if (code == CLI_OK)
+    if (code == CLI_OK && condition_option(&cli->opt)) {
+        struct quoit_update update = {
+            .kind = QUOIT_UPDATE_PUT, .value = value.data, .value_len = value.len};
+
+        code = update_run(cli, "put", &update);
+    } else if (code == CLI_OK) {
         code = cli_connect_bucket(cli, &q);
-    if (code == CLI_OK) {
-        code = put(cli, q, buf_slice(&key), &value);
-        quoit_free(q);
+        if (code == CLI_OK)
+            code = put(cli, q, buf_slice(&key), &value);
     }
+    quoit_free(q);
     buf_deinit(&key);
     buf_deinit(&value);
     return code;
@@ -235,8 +251,10 @@ int cmd_del(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
 
+    if (of[OPT_HEX_VALUE] && !of[OPT_IF_VALUE])
+        return report_usage(cli, "del takes --hex-value only with --if-value; --hex is for keys");
     if (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX] || of[OPT_ALL])
-        return cmd_del_range(cli);
+        return update_refuse_many(cli, "a range") == CLI_OK ? cmd_del_range(cli) : CLI_USAGE;
     if (cli->opt.n_args < 2)
         return report_usage(cli, "del needs KEY..., `-` for a list of keys, or --prefix");
     if (of[OPT_DRY_RUN] || of[OPT_YES])
@@ -246,6 +264,10 @@ int cmd_del(struct cli *cli)
                             of[OPT_DRY_RUN] ? "dry-run" : "yes");
     /* In 0.1.0, `del -` deleted the key "-". It still does where no list can be meant. */
     if (cli_is_dash_alone(cli) && input_may_be_list())
-        return cmd_many(cli, true);
-    return cli->opt.n_args > 2 ? cmd_many(cli, false) : cli_with_key(cli, del);
+        return many(cli, true);
+    if (cli->opt.n_args > 2)
+        return many(cli, false);
+    if (condition_option(&cli->opt))
+        return update_run(cli, "del", &(struct quoit_update){.kind = QUOIT_UPDATE_DEL});
+    return cli_with_key(cli, del);
 }

@@ -11,13 +11,15 @@ static const char exit_codes[] =
     "  1  error; for a write: nothing was written\n"
     "  2  wrong command line; nothing was done\n"
     "  3  not found\n"
+    "  4  a condition does not hold, or a lock is held; nothing was written\n"
     "  5  no node could be reached, or none serves; nothing was written\n"
     "  6  a read: no answer in time; a write: sent, and its OUTCOME is UNKNOWN\n"
     "  8  refused for lack of a quorum; nothing was written\n"
     "  9  refused by a safety check; nothing was done\n"
     " 10  done in part\n"
     " 11  an assertion failed (bench --assert, admin status --check)\n"
-    "130  interrupted\n";
+    " 12  a lock was lost while its command ran; else `lock` exits as its command\n"
+    "130  interrupted; a write that was sent: its OUTCOME is UNKNOWN\n";
 
 static const char shell_about[] =
     "`quoit [OPTIONS]` without a verb, on a terminal, is a shell. Options such as\n"
@@ -108,7 +110,9 @@ static void help_environment(void)
             printf("  %-20s --%-14s %s\n", opt_find((enum opt_id)id)->env,
                    opt_find((enum opt_id)id)->name, opt_find((enum opt_id)id)->help);
     }
-    printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n");
+    printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n"
+           "`quoit lock` sets QUOIT_LOCK, QUOIT_FENCING_TOKEN and QUOIT_LOCK_VERSION for its\n"
+           "command.\n");
 }
 
 void help_shell_words(void)

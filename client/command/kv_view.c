@@ -1,8 +1,7 @@
 /* kv_view: see kv_view.h. */
 #include "client/command/kv_view.h"
 
-#include <inttypes.h>
-
+#include "client/command/condition.h"
 #include "client/command/life.h"
 #include "client/command/text.h"
 
@@ -54,11 +53,58 @@ void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_r
     text_show_bytes(r->value_len, size, sizeof(size));
     printf("VALUE      %s\n", shown);
     printf("SIZE       %s\n", size);
-    printf("VERSION    %016" PRIx64 "-%016" PRIx64 "\n", r->version.hlc, r->version.actor);
+    condition_show_version(&r->version, shown);
+    printf("VERSION    %s\n", shown);
     if (e->expires_ms) {
         text_show_moment(e->expires_ms, shown, sizeof(shown));
         life_show(e->ttl_ms, left, sizeof(left));
         printf("EXPIRES    %s, in %s\n", shown, left);
     }
     printf("REPLICAS   %u answered\n", r->replicas);
+}
+
+void kv_view_version_line(const struct cli *cli, const struct quoit_version *version)
+{
+    char text[CONDITION_VERSION_BYTES] = "";
+
+    if (version)
+        condition_show_version(version, text);
+    if (cli->opt.of[OPT_WITH_VERSION])
+        puts(text);
+}
+
+int kv_view_value(const struct cli *cli, struct slice value)
+{
+    if (cli_write(cli, value) == -QUOIT_ERR_NO_MEMORY) {
+        report("%s: out of memory", cli->verb->name);
+        return CLI_ERROR;
+    }
+    if (cli->out_tty)
+        putchar('\n');
+    return CLI_OK; /* cli_finish reports errors of stdout */
+}
+
+void kv_view_say_written(const struct cli *cli, const char *what, struct slice key,
+                         const struct quoit_result *r, const struct quoit_expiry *e,
+                         enum quoit_existed existed)
+{
+    char shown[CLI_SHOWN_KEY_BYTES], moment[64] = "";
+    bool is_del = !strcmp(what, "del");
+    const char *before = "";
+
+    if (cli_is_json(cli) || !(cli->verbose || (cli->err_tty && !cli->quiet)))
+        return;
+    cli_show_key(cli, key, shown);
+    if (is_del && existed == QUOIT_EXISTED_NO) {
+        report("del %s: the key did not exist", shown);
+        return;
+    }
+    if (is_del && existed == QUOIT_EXISTED_YES)
+        before = "the key existed, and is deleted; ";
+    else if (existed == QUOIT_EXISTED_NO)
+        before = "the key is new; ";
+    if (e->expires_ms)
+        text_show_moment(e->expires_ms, moment, sizeof(moment));
+    report("%s %s: %ssynced on %u %s (%s)%s%s", what, shown, before, r->replicas,
+           r->replicas == 1 ? "replica" : "replicas", r->node, *moment ? "; expires " : "", moment);
 }

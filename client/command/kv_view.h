@@ -1,4 +1,4 @@
-/* kv_view: the result of a get, put or del of one key, as JSON and as a table. */
+/* kv_view: the result of a get, put or del of one key, as JSON, as a table and as it is. */
 #ifndef QUOIT_CLIENT_KV_VIEW_H
 #define QUOIT_CLIENT_KV_VIEW_H
 
@@ -13,5 +13,13 @@ json_t *kv_view_write_json(const struct cli *cli, struct slice key, const struct
 /* Prints a value that was found, on stdout. */
 void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_result *r,
                    const struct quoit_expiry *e);
+/* With --with-version, prints the version as a line on stdout; NULL, for no value: an empty line. */
+void kv_view_version_line(const struct cli *cli, const struct quoit_version *version);
+/* Prints the bytes on stdout, and on a terminal a newline. CLI_OK, or CLI_ERROR after a message. */
+int kv_view_value(const struct cli *cli, struct slice value);
+/* Tells a person of a write that succeeded: on a terminal, or with --verbose. */
+void kv_view_say_written(const struct cli *cli, const char *what, struct slice key,
+                         const struct quoit_result *r, const struct quoit_expiry *e,
+                         enum quoit_existed existed);
 
 #endif

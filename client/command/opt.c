@@ -19,10 +19,20 @@ static const struct opt options[] = {
     {OPT_HELP, 'h', "help", NULL, NULL, "explain the verb"},
     {OPT_VERSION, 0, "version", NULL, NULL, "print the version"},
     {OPT_HEX, 0, "hex", NULL, NULL, "keys, sort keys and bounds are hexadecimal"},
-    {OPT_HEX_VALUE, 0, "hex-value", NULL, NULL, "VALUE is hexadecimal: no @ and no -"},
+    {OPT_HEX_VALUE, 0, "hex-value", NULL, NULL, "values are hexadecimal: no @ and no -"},
     {OPT_VALUE, 0, "value", "TEXT", NULL, "put: literal value; import: its column"},
     {OPT_TTL, 0, "ttl", "TIME", NULL, "time to live: 90s, 10m, 12h, 30d or never"},
     {OPT_REPEAT, 0, "repeat", NULL, NULL, "retry a lost write; it may be done twice"},
+    {OPT_IF_ABSENT, 0, "if-absent", NULL, NULL, "only if the key does not exist"},
+    {OPT_IF_PRESENT, 0, "if-present", NULL, NULL, "only if the key exists"},
+    {OPT_IF_VERSION, 0, "if-version", "V", NULL, "only if it has this version, or token"},
+    {OPT_IF_VALUE, 0, "if-value", "TEXT", NULL, "only if it has exactly this value"},
+    {OPT_GET, 0, "get", NULL, NULL, "print the value that the key had"},
+    {OPT_KEEP_TTL, 0, "keep-ttl", NULL, NULL, "a key that exists keeps its time to live"},
+    {OPT_WITH_VERSION, 0, "with-version", NULL, NULL, "print the key's version as a first line"},
+    {OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]"},
+    {OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held"},
+    {OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]"},
     {OPT_SORT, 0, "sort", "SORT", NULL, "the record of KEY that has this sort key"},
     {OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT"},
     {OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT"},
@@ -45,7 +55,8 @@ static const struct opt options[] = {
     {OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "end after this many bad lines"},
     {OPT_REJECTS, 0, "rejects", "FILE", NULL, "write lines that were not stored to FILE"},
     {OPT_MIX, 0, "mix", "a|b|c|d|f", NULL, "YCSB workload"},
-    {OPT_READS, 0, "reads", "PERCENT", NULL, "share of reads; the rest are puts [50]"},
+    {OPT_READS, 0, "reads", "PERCENT", NULL, "share of reads; the rest are writes [50]"},
+    {OPT_WRITE, 0, "write", "put|add|cas", NULL, "what a write is [put]"},
     {OPT_KEYS, 0, "keys", "N", NULL, "number of keys, loaded first [100000]"},
     {OPT_VALUE_SIZE, 0, "value-size", "BYTES", NULL, "size of each value [100]"},
     {OPT_CLIENTS, 0, "clients", "N", NULL, "connections to each node [50]"},
@@ -229,6 +240,18 @@ static void from_environment(struct opt_values *ret)
     }
 }
 
+/* True for the -5 of `add KEY -5`. No option has a digit as its letter. */
+static bool is_negative_number(const struct opt_values *v, const char *text)
+{
+    static const char *const verbs[] = {"add", "put", "set", "expire"};
+
+    for (size_t i = 0; v->n_args == 2 && i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+        if (!strcmp(v->args[0], verbs[i]))
+            return text[1] >= '0' && text[1] <= '9';
+    }
+    return false;
+}
+
 int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size_t size)
 {
     struct cursor c = {.argc = argc, .at = 1, .argv = argv};
@@ -239,7 +262,7 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
     *ret = (struct opt_values){.args = (const char **)(void *)(argv + 1)};
     for (; c.at < argc && r == 0; c.at++) {
         text = argv[c.at];
-        if (only_args || text[0] != '-' || !text[1]) {
+        if (only_args || text[0] != '-' || !text[1] || is_negative_number(ret, text)) {
             ret->args[ret->n_args++] = text;
             ret->n_plain += !only_args;
         } else if (!strcmp(text, "--")) {
@@ -257,6 +280,7 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
 /* What to type instead of an option that a verb does not take, or NULL. */
 static const char *instead_of(const char *verb, enum opt_id id)
 {
+    static const char nodes[] = "nodes are added with `quoit admin add NODE...`";
     static const struct {
         const char *verb;
         enum opt_id id;
@@ -276,6 +300,13 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"get", OPT_PREFIX, "`quoit ls PREFIX --values` prints the keys that have a prefix"},
         {"where", OPT_SORT, "all records of a key lie on the same nodes: `quoit where KEY`"},
         {"import", OPT_SORT, "JSON records with the members key, sort_key and value have one"},
+        {"add", OPT_YES, nodes},
+        {"add", OPT_DRY_RUN, nodes},
+        {"add", OPT_DETACH, nodes},
+        {"add", OPT_REPEAT, "it is sent again by itself, and never done twice"},
+        {"expire", OPT_TTL, "the time is its argument: `quoit expire KEY 10m`"},
+        {"admin bucket set", OPT_KIND,
+         "a kind cannot be changed; make a new bucket, and copy with export and import"},
     };
 
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {

@@ -2,8 +2,9 @@
  *
  * Every option has one entry in the table in opt.c, and each verb lists the options it takes. Help,
  * man page and completions are generated from the same table, so they cannot go out of date.
- * Options may come before or after the verb; `--` ends them; a lone `-` is an argument. A common
- * option that is not given is taken from the environment.
+ * Options may come before or after the verb; `--` ends them; a lone `-` is an argument, and so is a
+ * negative number behind the key of add, put and expire. A common option that is not given is taken
+ * from the environment.
  */
 #ifndef QUOIT_CLIENT_OPT_H
 #define QUOIT_CLIENT_OPT_H
@@ -29,6 +30,16 @@ enum opt_id {
     OPT_VALUE,
     OPT_TTL,
     OPT_REPEAT,
+    OPT_IF_ABSENT,
+    OPT_IF_PRESENT,
+    OPT_IF_VERSION,
+    OPT_IF_VALUE,
+    OPT_GET,
+    OPT_KEEP_TTL,
+    OPT_WITH_VERSION,
+    OPT_WAIT,
+    OPT_NO_WAIT,
+    OPT_KIND,
     OPT_SORT,
     OPT_FROM,
     OPT_TO,
@@ -52,6 +63,7 @@ enum opt_id {
     OPT_REJECTS,
     OPT_MIX,
     OPT_READS,
+    OPT_WRITE,
     OPT_KEYS,
     OPT_VALUE_SIZE,
     OPT_CLIENTS,

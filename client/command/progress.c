@@ -125,6 +125,29 @@ bool interrupt_ends_process(bool at_once)
     return false;
 }
 
+static void on_signal_in_write(int number)
+{
+    static const char text[] =
+        "quoit: interrupted. OUTCOME UNKNOWN: the write may have been stored, or may\n"
+        "       still be. Look first (`quoit get`), then decide.\n";
+    ssize_t n = write(STDERR_FILENO, text, sizeof(text) - 1);
+
+    (void)n;
+    signal(number, SIG_DFL);
+    raise(number); /* a shell leaves its loop only if the signal ends the process */
+}
+
+void interrupt_in_write(bool is_open)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    struct sigaction old;
+
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (sigaction(numbers[i], NULL, &old) == 0 && old.sa_handler != SIG_IGN)
+            signal(numbers[i], is_open ? on_signal_in_write : SIG_DFL);
+    }
+}
+
 /* Signals are unblocked only inside ppoll. One that came between the check of the flag and a plain
  * read would leave the reader waiting forever. */
 bool interrupt_wait_input(int fd)

@@ -30,6 +30,9 @@ bool interrupted(void);
 /* While `at_once` is set, the first signal ends the process too, with exit code 130: for a call
  * that blocks and cannot be stopped. Returns false, and sets nothing, after a signal. */
 bool interrupt_ends_process(bool at_once);
+/* While `is_open` is set, SIGINT and SIGTERM say that the outcome of a write is unknown, and then
+ * end the process as they do otherwise. Not together with interrupt_catch. */
+void interrupt_in_write(bool is_open);
 /* Waits until fd is readable. False if a signal came first, even before this call. */
 bool interrupt_wait_input(int fd);
 

@@ -34,7 +34,9 @@ static int run_verb(struct cli *cli)
     if (n < cli->verb->min_args)
         return report_usage(cli, "%s needs %s", cli->verb->name, cli->verb->usage);
     if (n > cli->verb->max_args && !strcmp(cli->verb->name, "ttl"))
-        return report_usage(cli, "ttl takes one KEY; %s", verb_hint("expire"));
+        return report_usage(
+            cli, "ttl takes one KEY. In a strong bucket `quoit expire KEY 10m` sets a time; in "
+                 "others a new time comes with the value: `quoit put --ttl 10m KEY VALUE`");
     if (n > cli->verb->max_args)
         return report_usage(cli, "%s: too many arguments; quote what belongs together",
                             cli->verb->name);

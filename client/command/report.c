@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/command/cli.h"
+#include "client/command/condition.h"
 #include "client/command/text.h"
 
 #define REPORT_BYTES_MAX 2048
@@ -88,7 +89,14 @@ int report_usage(const struct cli *cli, const char *format, ...)
 /* Sentences and exit codes differ for what writes. */
 static bool is_write(const char *what)
 {
-    return !strcmp(what, "put") || !strcmp(what, "del") || !strncmp(what, "bench: loading", 14);
+    static const char *const writes[] = {"put",     "del",  "add",           "expire",
+                                         "persist", "lock", "bench: loading"};
+
+    for (size_t i = 0; i < sizeof(writes) / sizeof(writes[0]); i++) {
+        if (!strcmp(what, writes[i]))
+            return true;
+    }
+    return false;
 }
 
 int exit_of_code(int code)
@@ -153,6 +161,24 @@ void report_no_bucket(const char *what, const char *name, bool from_env)
            what, name, from_env ? " (QUOIT_BUCKET names it)" : "", name);
 }
 
+void report_not_strong(const struct cli *cli, const char *what)
+{
+    const char *bucket = cli->opt.of[OPT_BUCKET], *verb = cli->verb->name;
+    const char *option = condition_option(&cli->opt), *in_lww = "";
+    bool is_lock = !strcmp(verb, "lock");
+    const char *name = is_lock ? "locks" : "NAME";
+
+    if (!strcmp(verb, "expire"))
+        in_lww = "\nHere a new time comes with the value: `quoit put --ttl 10m KEY VALUE`.";
+    if (!strcmp(verb, "persist"))
+        in_lww = "\nHere a new time comes with the value: `quoit put --ttl never KEY VALUE`.";
+    report("%s: refused, nothing was written: %s%s needs a strong bucket, and the bucket %s is of "
+           "the kind lww. Make one, and name it:\n"
+           "quoit admin bucket create %s --kind strong\nquoit %s -b %s ...%s",
+           what, option ? "--" : "", option ? option : "this", bucket ? bucket : "default", name,
+           verb, name, in_lww);
+}
+
 static void report_unknown(const struct cli *cli, const char *head, const char *key,
                            const struct quoit_result *r)
 {
@@ -194,6 +220,11 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report("%s: the bucket was dropped meanwhile; `quoit admin bucket list` shows the buckets.",
                head);
         break;
+    case QUOIT_ERR_NOT_STRONG:
+        report_not_strong(cli, head);
+        break;
+    case QUOIT_ERR_NOT_NUMBER:
+    case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:
         report("%s: refused%s: %s.", head, is_write(what) ? ", nothing was written" : "", text);
@@ -211,7 +242,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                head, *r->node ? r->node : "the node", text);
         break;
     default:
-        report("%s: %s%s%s%s.", head, text, *r->node ? " (" : "", r->node, *r->node ? ")" : "");
+        report("%s: %s%s%s%s.%s", head, text, *r->node ? " (" : "", r->node, *r->node ? ")" : "",
+               is_write(what) ? " Nothing was written." : "");
     }
     if (cli->verbose)
         report("error %s, sent %u time%s, last to %s", quoit_error_name(r->code), r->attempts,

@@ -31,9 +31,8 @@ const char *verb_hint(const char *word)
                                 "that you have seen.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
-    static const char expire[] =
-        "a new time comes with the value: `quoit put --ttl 10m KEY VALUE`. "
-        "A time alone could bring back a value that was just deleted.";
+    static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
+                                   "be negative.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -49,9 +48,16 @@ const char *verb_hint(const char *word)
         {"bucket", buckets},
         {"buckets", buckets},
         {"admin buckets", buckets},
-        {"expire", expire},
+        {"incr", counters},
+        {"incrby", counters},
+        {"decr", counters},
+        {"decrby", counters},
+        {"getset", "`quoit put --get KEY VALUE` prints the value that it replaces."},
+        {"getdel", "`quoit del --get KEY` prints the value that it deletes."},
+        {"setnx", "`quoit put --if-absent KEY VALUE` stores a value only under a new key."},
+        {"cas", "`quoit put --if-value OLD KEY NEW` compares and sets; so does --if-version."},
+        {"unlock", "a lock ends with its command, or expires. `quoit del NAME` breaks it."},
         {"setex", "`quoit put --ttl 10m KEY VALUE` stores a value that expires."},
-        {"persist", "a new time comes with the value: `quoit put --ttl never KEY VALUE`."},
         {"pttl", "`quoit ttl KEY -o json` tells the milliseconds that are left."},
     };
 

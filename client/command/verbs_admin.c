@@ -53,22 +53,27 @@ static const struct verb verbs[] = {
         .name = "admin bucket",
         .usage = "[list|create|show|set|drop] [NAME]",
         .summary = "Make, list, change and drop buckets: named key spaces.",
-        .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
-                 "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
-                 "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
-                 "is the time to live of values that are put without one; `set` changes it for\n"
-                 "later puts only. Creating a bucket that exists with the same --ttl succeeds.\n"
-                 "`drop` tells how many records it deletes, and asks; only `drop` takes --yes and\n"
-                 "--dry-run. Until a purge, counts include expired records, and sizes also\n"
-                 "deleted keys.",
+        .about =
+            "The same key in two buckets is two records. Commands use the bucket `default`\n"
+            "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
+            "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
+            "is the time to live of values that are put without one; `set` changes it for\n"
+            "later puts only. Creating a bucket that exists, with the same options, succeeds.\n"
+            "`drop` tells how many records it deletes, and asks; only `drop` takes --yes and\n"
+            "--dry-run. Until a purge, counts include expired records, and sizes also\n"
+            "deleted keys.\n"
+            "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
+            "kind strong takes the requests for a key in turn, and has conditions, counters\n"
+            "and locks; it needs `quoit admin upgrade 3`. A kind cannot be changed.",
         .examples = "  quoit admin bucket create orders\n"
                     "  quoit admin bucket create sessions --ttl 30d\n"
+                    "  quoit admin bucket create accounts --kind strong\n"
                     "  quoit admin bucket list\n"
                     "  quoit admin bucket show sessions -o json\n"
                     "  quoit admin bucket set sessions --ttl never\n"
                     "  quoit admin bucket drop sessions --yes\n",
         .outputs = "table|json|jsonl",
-        .options = OPTIONS(OPT_TTL, OPT_YES, OPT_DRY_RUN, OPT_END),
+        .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_YES, OPT_DRY_RUN, OPT_END),
         .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_QUIET, OPT_END),
         .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
                  "      6 outcome unknown (run it again), 8 no quorum, 9 refused",

@@ -3,6 +3,11 @@
 
 #include "client/command/verbs.h"
 
+#define CONDITIONS OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE
+#define EXITS_OF_EXPIRE                                                                            \
+    "0 done, 3 not found, 4 the condition does not hold, 6 outcome unknown;\n"                     \
+    "      not done: 5 no node reachable, 8 no quorum, 1 other refusals"
+
 static const struct verb verbs[] = {
     {
         .name = "get",
@@ -14,15 +19,17 @@ static const struct verb verbs[] = {
                  "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
                  "just one key uses -o jsonl, which prints one line for each key in any case.\n"
                  "Without --sort, get reads only the record that has no sort key.",
-        .examples = "  quoit get user:42\n"
-                    "  quoit get photo:7 > photo.jpg\n"
-                    "  quoit get user:42 user:43 user:44\n"
-                    "  quoit get room:7 --sort 10:00       one of the records of a key\n"
-                    "  quoit get --hex 00ff10              a key that is not text\n"
-                    "  quoit get -o json user:42           value, version, replicas that answered\n"
-                    "  quoit get -- --odd                  a key that starts with a dash\n",
+        .examples =
+            "  quoit get user:42\n"
+            "  quoit get photo:7 > photo.jpg\n"
+            "  quoit get user:42 user:43 user:44\n"
+            "  quoit get room:7 --sort 10:00       one of the records of a key\n"
+            "  quoit get --hex 00ff10              a key that is not text\n"
+            "  quoit get -o json user:42           value, version, replicas that answered\n"
+            "  quoit get --with-version user:42    a line with the version, then the value\n"
+            "  quoit get -- --odd                  a key that starts with a dash\n",
         .outputs = "raw|json|jsonl|table",
-        .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_END),
+        .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_WITH_VERSION, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_END),
         .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
@@ -46,7 +53,10 @@ static const struct verb verbs[] = {
             "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
             "same key, the last wins. `quoit set` is another name for put.\n"
             "After --ttl the key is not found any more. Without --ttl the value gets the time\n"
-            "to live of its bucket, whatever time the value before it had.",
+            "to live of its bucket, whatever time the value before it had.\n"
+            "The --if options, --get and --keep-ttl need a strong bucket, and one key. After\n"
+            "a condition that does not hold, stderr tells the present value and version;\n"
+            "--get prints that value on stdout, and --with-version both.",
         .examples = "  quoit put user:42 Ada\n"
                     "  quoit put --ttl 10m session:9 Ada   gone in ten minutes\n"
                     "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
@@ -56,16 +66,21 @@ static const struct verb verbs[] = {
                     "  quoit put at --value @home          literally: no @ and no -\n"
                     "  quoit put --hex-value flags 00ff    bytes that are not text\n"
                     "  quoit put - < pairs.tsv             many keys, one per line\n"
-                    "  quoit put -c all user:42 Ada        only if every replica has it\n",
+                    "  quoit put -c all user:42 Ada        only if every replica has it\n"
+                    "  quoit put -b seats 14C Ada --if-absent            only if the seat is free\n"
+                    "  quoit put -b seats 14C Bob --if-value Ada         compare and set\n"
+                    "  quoit put -b seats 14C Eve --get                  prints Bob\n",
         .outputs = "raw|json|jsonl",
         .options =
-            OPTIONS(OPT_SORT, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_REPEAT, OPT_END),
+            OPTIONS(OPT_SORT, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_IF_ABSENT, CONDITIONS,
+                    OPT_GET, OPT_KEEP_TTL, OPT_WITH_VERSION, OPT_REPEAT, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_END),
         .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
                  "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
-                 "      9 --ttl needs `quoit admin upgrade 2` (not stored)",
-        .see_also = "quoit get, quoit scan, quoit ttl, quoit import",
+                 "      9 --ttl needs `quoit admin upgrade 2` (not stored),\n"
+                 "      4 the condition does not hold (not stored)",
+        .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
         .min_args = 1,
         .max_args = 2,
         .run = cmd_put,
@@ -75,16 +90,19 @@ static const struct verb verbs[] = {
         .alias = "delete",
         .usage = "KEY...|-|--prefix P",
         .summary = "Delete each KEY, or a range of records.",
-        .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
-                 "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
-                 "as `quoit export` writes them. `quoit delete` is another name for del.\n"
-                 "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
-                 "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
-                 "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
-                 "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
-                 "records, and asks. A range is no transaction: its records go one by one, and\n"
-                 "those written after the start stay. If a node was away, run the command again.\n"
-                 "--dry-run is for ranges only.",
+        .about =
+            "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
+            "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
+            "as `quoit export` writes them. `quoit delete` is another name for del.\n"
+            "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
+            "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
+            "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
+            "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
+            "records, and asks. A range is no transaction: its records go one by one, and\n"
+            "those written after the start stay. If a node was away, run the command again.\n"
+            "--dry-run is for ranges only.\n"
+            "In a strong bucket, del of one key tells whether it existed (on a terminal, with\n"
+            "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
         .examples =
             "  quoit del user:42\n"
             "  quoit del user:43 user:44\n"
@@ -94,16 +112,18 @@ static const struct verb verbs[] = {
             "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
             "  quoit ls user: | grep -a :old$ | quoit del -\n"
             "                                      only for records without sort keys\n"
+            "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
             "  quoit del -- -                      the key that is a dash\n"
             "  quoit del --hex 00ff10              a key that is not text\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_ALL, OPT_YES, OPT_DRY_RUN,
-                           OPT_HEX, OPT_REPEAT, OPT_END),
+                           OPT_HEX, OPT_IF_ABSENT, CONDITIONS, OPT_HEX_VALUE, OPT_GET,
+                           OPT_WITH_VERSION, OPT_REPEAT, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_QUIET, OPT_END),
         .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
                  "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"
-                 "      was away during the delete of a range",
+                 "      was away during the delete of a range, 4 the condition does not hold",
         .see_also = "quoit put, quoit scan, quoit ls, `quoit help exit-codes`",
         .min_args = 0,
         .max_args = INT_MAX,
@@ -201,7 +221,8 @@ static const struct verb verbs[] = {
         .usage = "KEY",
         .summary = "Print the time until KEY expires, or `never`.",
         .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
-                 "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never.",
+                 "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a strong bucket,\n"
+                 "`quoit expire` and `quoit persist` change the time alone.",
         .examples = "  quoit ttl session:9\n"
                     "  quoit ttl session:9 -o json         milliseconds left, and the moment\n",
         .outputs = "raw|json|jsonl",
@@ -210,10 +231,103 @@ static const struct verb verbs[] = {
                           OPT_DIRECT, OPT_END),
         .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
                  "      8 no quorum",
-        .see_also = "quoit put, quoit admin bucket",
+        .see_also = "quoit put, quoit expire, quoit admin bucket",
         .min_args = 1,
         .max_args = 1,
         .run = cmd_ttl,
+    },
+    {
+        .name = "expire",
+        .usage = "KEY TIME",
+        .summary = "Let KEY expire after TIME; needs a strong bucket.",
+        .about =
+            "The value stays, and gets a new version. TIME counts from now, and is one number\n"
+            "with ms, s, m, h or d. In a bucket of the kind lww a new time comes only with\n"
+            "the value: `quoit put --ttl 10m KEY VALUE`.",
+        .examples = "  quoit expire -b seats 14C 10m\n"
+                    "  quoit expire -b seats 14C 10m --if-value Ada      only if it is Ada's\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_SORT, OPT_HEX, CONDITIONS, OPT_HEX_VALUE, OPT_WITH_VERSION, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = EXITS_OF_EXPIRE,
+        .see_also = "quoit persist, quoit ttl, quoit put",
+        .min_args = 2,
+        .max_args = 2,
+        .run = cmd_expire,
+    },
+    {
+        .name = "persist",
+        .usage = "KEY",
+        .summary = "Let KEY never expire; needs a strong bucket.",
+        .about = "The value stays, and gets a new version. In a bucket of the kind lww a new time\n"
+                 "comes only with the value: `quoit put --ttl never KEY VALUE`.",
+        .examples = "  quoit persist -b seats 14C\n"
+                    "  quoit persist -b seats 14C --if-value Ada         only if it is Ada's\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_SORT, OPT_HEX, CONDITIONS, OPT_HEX_VALUE, OPT_WITH_VERSION, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = EXITS_OF_EXPIRE,
+        .see_also = "quoit expire, quoit ttl, quoit put",
+        .min_args = 1,
+        .max_args = 1,
+        .run = cmd_persist,
+    },
+    {
+        .name = "add",
+        .usage = "KEY N",
+        .summary = "Add N to a counter and print the sum; needs a strong bucket.",
+        .about = "A counter is a value in decimal, of 64 bits with a sign; a missing key counts\n"
+                 "as 0. Another value, and a sum that does not fit, are refused. Without --ttl a\n"
+                 "counter keeps its time to live, and a new one gets that of its bucket. --ttl\n"
+                 "sets the time anew, and with --keep-ttl it is for a new counter only.\n"
+                 "A request that is lost is sent again, and never counts twice.\n"
+                 "Nodes are added to the cluster with `quoit admin add`.",
+        .examples =
+            "  quoit add -b counters visits 1\n"
+            "  quoit add -b counters stock -5\n"
+            "  quoit add -b counters calls:ann 1 --ttl 1m --keep-ttl     calls in a minute\n",
+        .outputs = "raw|json|jsonl",
+        .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_KEEP_TTL, OPT_HEX, OPT_IF_ABSENT, CONDITIONS,
+                           OPT_WITH_VERSION, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
+                          OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "0 added, 4 the condition does not hold, 6 outcome unknown; not added:\n"
+                 "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",
+        .see_also = "quoit get, quoit put, quoit admin bucket",
+        .min_args = 0, /* cmd_add has a hint for those who mean `admin add` */
+        .max_args = INT_MAX,
+        .run = cmd_add,
+    },
+    {
+        .name = "lock",
+        .usage = "NAME -- COMMAND [ARG...]",
+        .summary = "Run COMMAND while holding a lock; needs a strong bucket.",
+        .about =
+            "The lock is the key NAME, with a time to live (--ttl, at least 3s) [15s]. Its\n"
+            "value names the holder. It is renewed after each third of that time, deleted\n"
+            "when COMMAND ends, and expires if this machine fails. If it cannot be renewed,\n"
+            "COMMAND and its children get TERM, then KILL, before it expires.\n"
+            "COMMAND has the terminal, and signals are passed on to it. Its environment has\n"
+            "QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN: a decimal number\n"
+            "that is higher for each later holder.\n"
+            "A lock does not stop a machine that was paused, or a request that is on its way,\n"
+            "from acting late. Where that matters, hand the token to what COMMAND writes to,\n"
+            "and let that refuse tokens below the highest it has seen.",
+        .examples = "  quoit lock -b locks backup -- ./backup.sh         waits for its turn\n"
+                    "  quoit lock -b locks cron --no-wait -- ./hourly    exits 4 if it is held\n"
+                    "  quoit get -b locks backup                         who holds it\n",
+        .outputs = "raw",
+        .options = OPTIONS(OPT_TTL, OPT_WAIT, OPT_NO_WAIT, OPT_END),
+        .common = OPTIONS(OPT_BUCKET, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_DIRECT, OPT_QUIET, OPT_END),
+        .exits = "that of COMMAND (128 + a signal, 126 cannot be run, 127 not found), or\n"
+                 "      12 the lock was lost while it ran; COMMAND was not run: 4 the lock is\n"
+                 "      held, 5 no node reachable, 6 no answer, 8 no quorum, 1 other refusals",
+        .see_also = "quoit put, quoit admin bucket",
+        .min_args = 2,
+        .max_args = INT_MAX,
+        .run = cmd_lock,
     },
     {
         .name = "import",
@@ -318,21 +432,26 @@ static const struct verb verbs[] = {
         .name = "bench",
         .usage = "",
         .summary = "Put load on the cluster and measure it.",
-        .about = "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
-                 "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
-                 "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
-                 "the distribution latest, the others zipf.\n"
-                 "Without --rate, a client sends its next request when a reply arrives. With\n"
-                 "--rate, requests start on a schedule and latency counts from the scheduled\n"
-                 "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
-                 "with --rate, that time extends to the last success, but never to a failure.\n"
-                 "The keys begin with `bench:`, unless --prefix gives another start.",
+        .about =
+            "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
+            "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
+            "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
+            "the distribution latest, the others zipf.\n"
+            "Without --rate, a client sends its next request when a reply arrives. With\n"
+            "--rate, requests start on a schedule and latency counts from the scheduled\n"
+            "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
+            "with --rate, that time extends to the last success, but never to a failure.\n"
+            "The keys begin with `bench:`, unless --prefix gives another start.\n"
+            "In a strong bucket, --write add adds 1 to keys that are loaded as 0. --write cas\n"
+            "puts if the key has the version that bench saw last; where another client came\n"
+            "first, that counts among the conflicts and not among the operations.",
         .examples = "  quoit bench\n"
                     "  quoit bench --mix b --clients 16 --duration 30s\n"
+                    "  quoit bench -b accounts --reads 0 --write cas     only compare-and-set\n"
                     "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
         .outputs = "table|json|jsonl",
         .options =
-            OPTIONS(OPT_MIX, OPT_READS, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS, OPT_DEPTH,
+            OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS, OPT_DEPTH,
                     OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS, OPT_SEED,
                     OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,

@@ -75,9 +75,11 @@ static enum role role_of(const struct line *l, int index)
     if (index >= OPT_COUNT) {
         int argument = index - OPT_COUNT - l->first;
 
-        return argument < 0 ? ROLE_OTHER : has_value && argument > 0 ? ROLE_VALUE : ROLE_KEY;
+        if (argument == 0 || (argument > 0 && strstr(l->verb->usage, "KEY...")))
+            return ROLE_KEY;
+        return argument > 0 && strstr(l->verb->usage, "VALUE") ? ROLE_VALUE : ROLE_OTHER;
     }
-    if (index == OPT_VALUE)
+    if (index == OPT_VALUE || index == OPT_IF_VALUE)
         return has_value ? ROLE_VALUE : ROLE_OTHER;
     return is_listed(key_options, (enum opt_id)index) ? ROLE_KEY : ROLE_OTHER;
 }
@@ -125,6 +127,19 @@ static void pass_as_hex(struct line *l, const struct words *w, enum role role, e
     l->opt.of[hex] = "1";
 }
 
+/* True for a value that is `-` or @FILE: as hexadecimal it would be taken literally. */
+static bool names_source(struct line *l, const struct words *w)
+{
+    for (int i = OPT_COUNT; i < n_places(l); i++) {
+        const char *text = *place(l, i);
+
+        if (role_of(l, i) == ROLE_VALUE && !has_zero(bytes_at(w, text)) &&
+            (text[0] == '@' || !strcmp(text, "-")))
+            return true;
+    }
+    return false;
+}
+
 static int pass_zeros(struct line *l, const struct words *w)
 {
     size_t n_words = 0, n_keys, n_values;
@@ -141,6 +156,9 @@ static int pass_zeros(struct line *l, const struct words *w)
     if ((n_keys > 0 && l->opt.of[OPT_HEX]) || (n_values > 0 && l->opt.of[OPT_HEX_VALUE]))
         return refuse(l, "\\x00 is no hexadecimal digit: write 00, or leave out --hex and "
                          "--hex-value");
+    if (n_values > 0 && names_source(l, w))
+        return refuse(l, "\\x00 in --if-value does not go with a value from `-` or @FILE; use "
+                         "--if-version");
     if (buf_reserve(&l->hex, 2 * w->bytes.len + 1) < 0)
         return refuse(l, "out of memory");
     if (n_keys > 0)

@@ -2,7 +2,7 @@
 #include "client/shell/secret.h"
 
 /* Found in any case of letters, and also as a part of a name: --hex-value, NEW_PASSWORD. */
-static const char *const secret_names[] = {"VALUE", "PASSWORD", "SECRET"};
+static const char *const secret_names[] = {"VALUE", "PASSWORD", "SECRET", "COMMAND"};
 
 static bool names_secret(const char *text)
 {

@@ -73,6 +73,7 @@ ROOMS = {
     "client/command": ("client",),
     # The verb import: verbs_data.c knows it by name only.
     "client/import": ("client", "client/command"),
+    "client/lock": ("client", "client/command"),
     "client/many": ("client", "client/command", "client/import"),
     "client/range": ("client", "client/command"),
     "client/shell": ("client", "client/command"),

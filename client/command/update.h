@@ -1,0 +1,21 @@
+/* update: one write that looks at its key first, in a strong bucket: put and del with a condition or
+ * --get, and the verbs add, expire and persist.
+ *
+ * Its outcome is done (exit 0), refused (4 for a condition, 3 for a missing key, other codes for
+ * other reasons) or unknown (6).
+ */
+#ifndef QUOIT_CLIENT_UPDATE_H
+#define QUOIT_CLIENT_UPDATE_H
+
+#include "client/command/cli.h"
+
+/* Adds the condition and the other options of the command line to `update`, sends it for the key
+ * that is the first argument, and prints the outcome. `what` names the verb. Returns the exit
+ * code. */
+int update_run(struct cli *cli, const char *what, struct quoit_update *update);
+
+/* Refuses the options that are for one key only, in a command for many: `many` says which kind it
+ * is ("a range"). CLI_OK if there are none, or CLI_USAGE after a message. */
+int update_refuse_many(const struct cli *cli, const char *many);
+
+#endif
