@@ -347,6 +347,8 @@ def fish(tables: Json) -> str:
     out += [option_line(o, "", None) for o in tables["common"]]
     for verb in tables["verbs"]:
         seen = "; and ".join(f"__fish_seen_subcommand_from {w}" for w in verb["name"].split())
+        if any(v["name"].endswith(" " + verb["name"]) for v in tables["verbs"]):  # add, admin add
+            seen += f"; and not __fish_seen_subcommand_from {' '.join(groups(tables))}"
         condition = f" -n '{seen}'"
         out += [option_line(tables["by_name"][n], condition, verb) for n in verb["options"]]
     return "\n".join(out + [""])

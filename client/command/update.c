@@ -235,7 +235,8 @@ int cmd_expire(struct cli *cli)
         return report_usage(cli,
                             "expire: '%s' is no time to live: write one number and its unit (ms, "
                             "s, m, h or d), from 1ms to 100 years. `quoit persist` keeps a key for "
-                            "ever, and `quoit del` deletes it",
+                            "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
+                            "with the value: `quoit put --ttl 10m KEY VALUE`",
                             text);
     return update_run(cli, "expire", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
 }

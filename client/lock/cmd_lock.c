@@ -27,9 +27,9 @@ struct lock {
     uint64_t wait_ms;
     struct lease lease;
     struct keeper keeper;
-    bool had_answer, said_waiting;
-    bool is_lost;  /* the cluster has said that the key is not ours */
-    char why[400]; /* that the lease was lost, or that the last renewal failed */
+    bool had_answer, had_failure; /* while waiting */
+    bool is_lost;                 /* the cluster has said that the key is not ours */
+    char why[400];                /* that the lease was lost, or that the last renewal failed */
 };
 
 /* ---- signals ------------------------------------------------------------------------------- */
@@ -91,15 +91,19 @@ static void show_holder(const struct lock *l, const struct quoit_result *r, char
              expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
 }
 
+/* Says once for whom it waits, and once that requests fail. */
 static void say_waiting(struct lock *l, const struct quoit_result *r)
 {
     char holder[300];
 
-    if (l->said_waiting || l->cli->quiet)
-        return;
-    l->said_waiting = true;
-    show_holder(l, r, holder, sizeof(holder));
-    report("lock %s: waiting for %s", l->name, holder);
+    if (r->code == QUOIT_CONFLICT && !l->had_answer && !l->cli->quiet) {
+        show_holder(l, r, holder, sizeof(holder));
+        report("lock %s: waiting for %s", l->name, holder);
+    } else if (r->code != QUOIT_CONFLICT && !l->had_failure && !l->cli->quiet) {
+        report("lock %s: %s; trying again", l->name, r->text);
+    }
+    l->had_answer |= r->code == QUOIT_CONFLICT;
+    l->had_failure |= r->code != QUOIT_CONFLICT;
 }
 
 static int give_up(const struct lock *l, const struct quoit_result *r)
@@ -160,10 +164,7 @@ static int take(struct lock *l)
 
         if (!may_pass(l, r.code) || now_ms >= end_ms)
             return give_up(l, &r);
-        if (r.code == QUOIT_CONFLICT) {
-            l->had_answer = true;
-            say_waiting(l, &r);
-        }
+        say_waiting(l, &r);
         if (nap(l, next_ms < end_ms ? next_ms : end_ms)) {
             report("lock %s: its process lock-keeper was killed. The command was not run.",
                    l->name);

@@ -152,6 +152,18 @@ static bool prepare(struct watch *w)
     return w->children >= 0 && w->timer >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
+/* A Ctrl-C just before the fork has reached only quoit and the keeper. */
+static void pass_missed_signals(pid_t command)
+{
+    sigset_t pending;
+
+    sigpending(&pending);
+    if (sigismember(&pending, SIGINT) == 1)
+        kill(command, SIGINT);
+    if (sigismember(&pending, SIGQUIT) == 1)
+        kill(command, SIGQUIT);
+}
+
 static _Noreturn void keep(int socket, const struct heritage *h)
 {
     struct watch w = {.socket = socket, .end.exit_code = EXIT_CANNOT_RUN};
@@ -166,10 +178,12 @@ static _Noreturn void keep(int socket, const struct heritage *h)
         w.command = prepare(&w) ? fork() : -1;
         if (w.command == 0)
             become_command(h, &first.version, self);
-        if (w.command > 0)
+        if (w.command > 0) {
+            pass_missed_signals(w.command);
             watch(&w);
-        else
+        } else {
             report("lock %s: cannot start %s: %s", h->name, h->argv[0], strerror(errno));
+        }
     }
     send(socket, &w.end, sizeof(w.end), MSG_NOSIGNAL);
     _exit(0);

@@ -241,7 +241,7 @@ def wrong_lines_are_refused_before_anything_is_sent(*_):
             ("admin bucket drop b -b c --yes", "does not take --bucket"),
             ("admin bucket rm b", "set or drop"), ("bucket create b", "quoit admin bucket"),
             ("expire k 10", "put --ttl 10m"), ("ttl k 10m", "put --ttl 10m"),
-            ("persist k", "put --ttl never")]:
+            ("persist k 10m", "too many arguments")]:
         has(quoit(nobody, *line.split(), ok=USAGE).stderr, sentence)
 
 

@@ -129,6 +129,11 @@ def the_models_of_data_answer_their_questions(reader):
         reader.follow("docs/modelling.md", heading)
 
 
+def strong_buckets_compare_count_and_lock(reader):
+    for heading in "Conditions", "Read, change, write", "Counters", "A new time to live", "Locks":
+        reader.follow("docs/strong.md", heading)
+
+
 def the_iterator_of_the_library_goes_on_from_its_token(reader):
     program, = blocks(SOURCE / "docs/library.md", "c")["Scans and range deletes"]
     (reader.root / "last.c").write_text(program)
@@ -177,7 +182,7 @@ def main():
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
              buckets_are_made_used_and_dropped,
              records_are_scanned_listed_and_deleted_in_ranges,
-             the_models_of_data_answer_their_questions,
+             the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              the_iterator_of_the_library_goes_on_from_its_token, a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]

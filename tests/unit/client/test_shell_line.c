@@ -21,7 +21,17 @@ static const struct verb verbs[] = {
      .usage = "KEY VALUE|-|@FILE",
      OF_KEYS,
      .max_args = 2,
-     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_VALUE, OPT_TTL, OPT_END)},
+     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_VALUE, OPT_TTL, OPT_IF_VALUE, OPT_END)},
+    {.name = "del",
+     .usage = "KEY...",
+     OF_KEYS,
+     .max_args = 9,
+     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_IF_VALUE, OPT_END)},
+    {.name = "lock",
+     .usage = "NAME -- COMMAND",
+     OF_KEYS,
+     .max_args = 9,
+     .options = OPTIONS(OPT_END)},
     {.name = "scan",
      .usage = "KEY",
      OF_KEYS,
@@ -108,6 +118,10 @@ static void the_byte_0_is_passed_as_hexadecimal(void **state)
     expect(&no_options, "put --value=\\x00a \\x00", "put 00 hex=1 hex-value=1 value=0061");
     expect(&no_options, "scan k --prefix a\\x00", "scan 6b hex=1 prefix=6100");
     expect(&no_options, "scan k\\x00 --prefix=a", "scan 6b00 hex=1 prefix=61");
+    expect(&no_options, "del a b\\x00", "del 61 6200 hex=1");
+    expect(&no_options, "put k \\x00 --if-value a", "put k 00 hex-value=1 if-value=61");
+    expect(&no_options, "del k --if-value \\x00", "del k hex-value=1 if-value=00");
+    expect(&no_options, "put k @file --if-value \\x00", "!\\x00 in --if-value");
 }
 
 static void the_byte_0_never_cuts_a_word_short(void **state)
@@ -157,6 +171,8 @@ static void only_lines_without_a_place_for_a_secret_are_kept(void **state)
         "admin user ann s",
         "admin usr ann s",
         "--value s",
+        "del k --if-value s",
+        "lock k -- mysql -ps",
     };
     static const char *const plain[] = {"get put", "-b put get k", "scan k --prefix value",
                                         "quoit admin job 12 pause", "import f --format csv"};
@@ -188,7 +204,7 @@ static void expect_offers(const char *text, const char *wanted)
 
 static void tab_offers_verbs_and_their_fixed_words(void **state)
 {
-    expect_offers("", "[] get put scan import admin help use clear exit quit");
+    expect_offers("", "[] get put del lock scan import admin help use clear exit quit");
     expect_offers("quoit -qb put ad", "[min] admin");
     expect_offers("admin ", "[] job jobs user");
     expect_offers("admin j", "[ob] job jobs");

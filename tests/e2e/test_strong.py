@@ -1,0 +1,472 @@
+#!/usr/bin/python3
+"""Strong buckets through the command, on one node, on three and on five: conditions, counters,
+locks, and what becomes of them when nodes fail.
+
+    test_strong.py QUOITD QUOIT [CASE...]        prints TAP
+"""
+
+import json
+import os
+import pty
+import re
+import select
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from nodes import Nodes
+
+QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-strong-")
+OK, ERROR, USAGE, NOT_FOUND, CONFLICT, UNREACHABLE, UNKNOWN, NO_QUORUM = 0, 1, 2, 3, 4, 5, 6, 8
+PARTIAL, LOST = 10, 12
+ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}, "QUOIT_BUCKET": "s",
+       "QUOIT_TIMEOUT": "30s"}
+# Says that it runs, and runs until its standard input ends.
+HOLD = ["sh", "-c", "echo $$; exec cat"]
+# Ignores TERM, like the orphan that it leaves in a session of its own. Prints both ids.
+STUBBORN = ["sh", "-c", "trap '' TERM; (setsid sleep 600 & echo $!); echo $$; exec sleep 600"]
+
+
+def command(to, *args):
+    """to: a cluster or an address."""
+    where = ",".join(f"127.0.0.1:{p}" for p in to.clients) if isinstance(to, Nodes) else to
+    return [str(QUOIT), "-e", where, *args]
+
+
+def quoit(to, *args, ok=OK, stdin=""):
+    p = subprocess.run(command(to, *args), capture_output=True, text=True, timeout=START_S, env=ENV,
+                       input=stdin, errors="surrogateescape")
+    check(p.returncode in (ok if isinstance(ok, tuple) else (ok,)),
+          f"{args} exits {p.returncode}, not {ok}, and says {p.stderr!r}")
+    return p
+
+
+def told(to, *args, **how):
+    return json.loads(quoit(to, *args, "-o", "json", **how).stdout)
+
+
+@contextmanager
+def started(to, *args):
+    with subprocess.Popen(command(to, *args), env=ENV, text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
+        try:
+            yield p
+        finally:
+            p.kill()
+
+
+def line_of(pipe):
+    """Byte by byte, so that select sees what is left."""
+    line = b""
+    while not line.endswith(b"\n"):
+        check(select.select([pipe], [], [], START_S)[0], f"no line, only {line!r}")
+        byte = os.read(pipe.fileno(), 1)
+        check(byte, f"the output ends with {line!r}")
+        line += byte
+    return line.decode()
+
+
+def ends(p, code):
+    got = p.wait(START_S)
+    said = p.stderr.read()
+    equal(got, code, f"exit code after {said!r}")
+    return said
+
+
+def runs(pid):
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+def together(n, work):
+    with ThreadPoolExecutor(n) as pool:
+        return list(pool.map(work, range(n)))
+
+
+def on(*sizes):
+    def decorate(test):
+        def run(clusters):
+            for size in sizes:
+                test(clusters(size))
+        run.__name__ = test.__name__
+        return run
+    return decorate
+
+
+# ---- conditions and counters -----------------------------------------------------------------
+
+
+@on(1)
+def a_bucket_has_its_kind_for_good(c):
+    kinds = {b["bucket"]: b["kind"] for b in told(c, "admin", "bucket", "list")["buckets"]}
+    equal(kinds, {"default": "lww", "s": "strong"})
+    check(re.search(r"^s +\d+ +strong ", quoit(c, "admin", "bucket").stdout, re.M), "its row")
+    quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
+    quoit(c, "admin", "bucket", "create", "s", ok=9)
+    equal(told(c, "admin", "bucket", "set", "s", "--ttl", "never")["kind"], "strong")
+
+
+@on(1, 3, 5)
+def a_write_is_done_only_if_its_condition_holds(c):
+    has(quoit(c, "put", "k", "a", "--if-present", ok=CONFLICT).stderr, "does not exist")
+    first = told(c, "put", "k", "a", "--if-absent")
+    equal((first["done"], first["existed"]), (True, False))
+    for condition in ["--if-absent"], ["--if-value", ""], ["--if-version", "1"]:
+        for write in ["put", "k", "b"], ["del", "k"]:
+            no = told(c, *write, *condition, ok=CONFLICT)
+            equal((no["done"], no["value"], no["version"]), (False, "a", first["version"]))
+    equal(quoit(c, "get", "k", "--with-version").stdout, first["version"] + "\na")
+    second = quoit(c, "put", "k", "a", "--if-version", first["version"], "--with-version").stdout
+    equal(quoit(c, "put", "k", "c", "--if-version", first["version"], "--with-version",
+                ok=CONFLICT).stdout, second + "a")
+    quoit(c, "put", "k", "", "--if-version", str(int(second[:16], 16)))
+    quoit(c, "put", "k", "d", "--if-value", "")
+    quoit(c, "del", "k", "--if-value", "d")
+    no = told(c, "del", "k", "--if-value", "d", ok=CONFLICT)
+    equal((no["existed"], "value" in no, "version" in no), (False, False, False))
+
+
+@on(3)
+def get_and_set_tells_what_was_there(c):
+    equal(quoit(c, "put", "g", "one", "--get").stdout, "")
+    equal(quoit(c, "put", "g", "two", "--get").stdout, "one")
+    equal(quoit(c, "put", "g", "no", "--get", "--if-absent", ok=CONFLICT).stdout, "two")
+    equal(quoit(c, "put", "g", "no", "--if-absent", ok=CONFLICT).stdout, "")
+    equal(told(c, "put", "g", "three", "--get")["old_value"], "two")
+    equal(quoit(c, "del", "g", "--get").stdout, "three")
+    equal(told(c, "del", "g")["existed"], False)
+    has(quoit(c, "del", "g", "-v").stderr, "did not exist")
+    quoit(c, "put", "g", "four")
+    equal(told(c, "del", "g")["existed"], True)
+    check("existed" not in told(c, "del", "g", "-b", "default"), "lww does not know")
+
+
+@on(1)
+def stored_bytes_stay_text(c):
+    quoit(c, "put", "bytes", "--hex-value", "1b5b324aff000a")
+    for args in ["put", "bytes", "v", "--if-absent"], ["lock", "bytes", "--no-wait", "--", "true"]:
+        has(quoit(c, *args, ok=CONFLICT).stderr.lower(), r'"\x1b[2j\xff\x00\x0a"')
+    equal(told(c, "del", "bytes", "--if-absent", ok=CONFLICT)["value_b64"], "G1sySv8ACg==")
+    quoit(c, "del", "bytes", "--hex-value", "--if-value", "1b5b324aff000a")
+
+
+@on(3)
+def a_counter_is_a_number_of_64_bits(c):
+    equal(quoit(c, "add", "n", "-5").stdout, "-5\n")
+    equal(told(c, "add", "n", "+7", "--if-value", "-5")["value"], "2")
+    equal(quoit(c, "add", "n", "1", "--if-absent", ok=CONFLICT).stdout, "")
+    has(quoit(c, "add", "n", str(2**63 - 2), ok=ERROR).stderr, "nothing was written")
+    equal(quoit(c, "add", "n", str(2**63 - 3)).stdout, f"{2**63 - 1}\n")
+    equal(quoit(c, "add", "n", str(-2**63)).stdout, "-1\n")
+    with open("/dev/full", "w") as full:
+        p = subprocess.run(command(c, "add", "n", "1"), env=ENV, stdout=full,
+                           stderr=subprocess.DEVNULL, timeout=START_S)
+    equal((p.returncode, quoit(c, "get", "n").stdout), (PARTIAL, "0"), "done, and not printed")
+    quoit(c, "put", "n", "ten")
+    has(quoit(c, "add", "n", "1", ok=ERROR).stderr, "nothing was written")
+    equal(quoit(c, "get", "n").stdout, "ten")
+
+
+@on(3)
+def a_time_to_live_is_set_kept_and_taken_away(c):
+    def moment():
+        return told(c, "ttl", "t")["expires_ms"]
+    quoit(c, "expire", "t", "1h", ok=NOT_FOUND)
+    quoit(c, "persist", "t", ok=NOT_FOUND)
+    first = told(c, "add", "t", "1", "--ttl", "1h", "--keep-ttl")["expires_ms"]
+    for write in "add t 1 --ttl 9h --keep-ttl", "add t 1", "put t 7 --keep-ttl":
+        quoit(c, *write.split())
+        equal(moment(), first, write)
+    quoit(c, "expire", "t", "2h", "--if-value", "6", ok=CONFLICT)
+    quoit(c, "expire", "t", "2h", "--if-value", "7")
+    check(moment() >= first + 3_599_000, "an hour more")
+    quoit(c, "persist", "t")
+    equal((moment(), quoit(c, "get", "t").stdout), (None, "7"))
+    quoit(c, "expire", "t", "1ms")
+    wait_until("the key is free", lambda: quoit(c, "put", "t", "new", "--if-absent",
+                                                ok=(OK, CONFLICT)).returncode == OK)
+
+
+@on(1)
+def an_lww_bucket_refuses_and_names_the_cure(c):
+    for line, cure in [("put k v --if-absent", "quoit put -b"), ("del k --get", "quoit del -b"),
+                       ("add k 1", "quoit add -b"), ("expire k 1h", "put --ttl 10m"),
+                       ("persist k", "put --ttl never"), ("lock k -- true", "quoit lock -b locks"),
+                       ("bench --write cas", "quoit bench -b")]:
+        said = quoit(c, "-b", "default", *line.split(), ok=ERROR).stderr
+        for part in cure, "--kind strong", "nothing was written":
+            has(said, part)
+    equal(quoit(c, "count", "-b", "default").stdout, "0\n")
+
+
+def mistakes_are_told_before_anything_is_sent(_):
+    nobody = f"127.0.0.1:{free_port()}"
+    for line, sentence in [
+            ("put k v --if-absent --if-value a", "one condition"),
+            ("put k v --if-version=", "--if-absent"), ("put k v --if-version 0", "fencing token"),
+            ("put k v --if-version 0123456789012345", "fencing token"),
+            (f"put k v --if-version {2**64}", "fencing token"),
+            ("put k v --get --repeat", "never done twice"), ("put - --if-absent", "one key"),
+            ("del a b --if-value x", "one key"), ("del - --get", "one key"),
+            ("del k --all --if-present", "not for a range"), ("get a b --with-version", "jsonl"),
+            ("del k --hex-value", "--if-value"), ("del k --hex-value --if-value x", "hexadecimal"),
+            ("del k -5", "unknown option"), ("add k 1.5", "whole number"),
+            (f"add k {2**63}", "64 bits"), ("add n4", "admin add"), ("add n4 n5 n6", "admin add"),
+            ("add n4 --yes", "admin add"), ("expire k -1", "quoit persist"),
+            ("getset k v", "put --get"), ("incr k", "quoit add"),
+            ("lock k true", "then `--`"), ("lock -- sh true", "one NAME"), ("lock k --", "COMMAND"),
+            ("lock k --ttl 2s -- true", "at least 3s"), ("lock k --ttl never -- true", "at least"),
+            ("lock k --wait 1s --no-wait -- true", "not both"),
+            ("admin bucket create b --kind weak", "lww or strong"),
+            ("admin bucket set b --kind strong", "cannot be changed"),
+            ("bench --write get", "put, add or cas"), ("bench --mix d --write cas", "inserts")]:
+        has(quoit(nobody, *line.split(), ok=USAGE).stderr, sentence)
+    quoit(nobody, "lock", "k", "--", "true", ok=UNREACHABLE)
+
+
+@on(1, 3, 5)
+def concurrent_adds_each_get_a_sum_of_their_own(c):
+    def count(i):
+        node = f"127.0.0.1:{c.clients[i % len(c.clients)]}"
+        return [int(quoit(node, "--direct", "add", "sum", "1").stdout) for _ in range(8)]
+    equal(sorted(sum(together(5, count), [])), list(range(1, 41)))
+
+
+@on(1, 3)
+def the_other_verbs_work_as_in_any_bucket(c):
+    lines = [f"m:{i:02}\tv{i}" for i in range(40)]
+    for _ in range(2):
+        quoit(c, "import", "-", stdin="m:00\tearlier\n" + "\n".join(lines[:30]) + "\n")
+    quoit(c, "put", "-", stdin="\n".join(lines[30:]) + "\n")
+    equal(sorted(x for x in quoit(c, "export").stdout.splitlines() if x.startswith("m:")), lines)
+    equal(quoit(c, "get", "m:01", "m:39").stdout, "m:01\tv1\nm:39\tv39\n")
+    listed = json.loads(quoit(c, "ls", "m:07", "-o", "jsonl").stdout)
+    equal(listed["key"], "m:07")
+    quoit(c, "del", "m:01", "m:02", "m:none")
+    equal(quoit(c, "count", "m:").stdout, "38\n")
+    equal(told(c, "del", "--prefix", "m:", "--yes")["deleted"], 38)
+    equal(quoit(c, "ls", "m:").stdout, "")
+    for sort in "bac":
+        quoit(c, "add", "room", "1", "--sort", sort, "--if-absent")
+    equal(quoit(c, "scan", "room", "--from", "b").stdout, "b\t1\nc\t1\n")
+    equal(told(c, "del", "room", "--all")["deleted"], 3)
+    equal(len(told(c, "where", "room")["owners"]), len(c.clients))
+
+
+@on(3)
+def bench_adds_and_compares(c):
+    def bench(write, *args):
+        return told(c, "bench", "--write", write, "--prefix", write + ":", "--reads", "0", "--keys",
+                    "1", "--warmup", "0", "--duration", "200ms", "--assert", "errors=0", *args)
+    n_added = bench("add", "--clients", "4")["ops"]
+    check(n_added <= int(quoit(c, "get", "add:" + "0" * 12).stdout) <= n_added + 4, "the sum")
+    equal(bench("cas", "--clients", "1")["conflicts"], 0)
+    check(bench("cas", "--clients", "4")["conflicts"] > 0, "clients of one key meet")
+
+
+# ---- locks -----------------------------------------------------------------------------------
+
+
+@on(1, 3, 5)
+def holders_of_a_lock_take_turns_with_growing_tokens(c):
+    log = c.root / "turns"
+    script = f'echo $QUOIT_FENCING_TOKEN >>{log}; "$@" >/dev/null; echo $QUOIT_FENCING_TOKEN >>{log}'
+    together(4, lambda _: [quoit(c, "lock", "turns", "--", "sh", "-c", script, "sh",
+                                 *command(c, "get", "turns")) for _ in range(3)])
+    tokens = [int(line) for line in log.read_text().split()]
+    equal((len(set(tokens)), len(tokens), tokens), (12, 24, sorted(tokens)))
+    quoit(c, "get", "turns", ok=NOT_FOUND)
+
+
+@on(1)
+def a_lock_ends_as_its_command_does(c):
+    for words, code in [(["sh", "-c", "exit 42"], 42), (["sh", "-c", "kill -USR1 $$"], 138),
+                        (["/nowhere"], 127), (["/dev/null"], 126)]:
+        quoit(c, "lock", "ends", "--no-wait", "--", *words, ok=code)
+    equal(quoit(c, "lock", "ends", "--", "cat", "-", stdin="in").stdout, "in")
+    state = ["grep", "^Sig[BI]", "/proc/self/status"]
+    equal(quoit(c, "lock", "ends", "--", *state).stdout, subprocess.check_output(state, text=True))
+    name, token, version = quoit(c, "lock", "ends", "--", "printenv", "QUOIT_LOCK",
+                                 "QUOIT_FENCING_TOKEN", "QUOIT_LOCK_VERSION").stdout.split()
+    equal((name, int(token)), ("ends", int(version[:16], 16)))
+
+
+@on(3)
+def a_waiter_names_the_holder_and_follows_it(c):
+    with started(c, "lock", "w", "--", *HOLD) as holder:
+        line_of(holder.stdout)
+        for how in ["--no-wait"], ["--wait", "50ms"]:
+            p = quoit(c, "lock", "w", *how, "--", "echo", "ran", ok=CONFLICT)
+            equal(p.stdout, "")
+            has(p.stderr, f"pid {holder.pid} ")
+        with started(c, "lock", "w", "--", "echo", "ran") as waiter, \
+                started(c, "lock", "w", "--", "echo", "ran") as impatient:
+            for p in waiter, impatient:
+                has(line_of(p.stderr), "waiting for")
+            impatient.terminate()
+            has(ends(impatient, 128 + signal.SIGTERM), "was not run")
+            holder.terminate()
+            ends(holder, 128 + signal.SIGTERM)
+            check("waiting" not in ends(waiter, OK), "it is said once")
+            equal((waiter.stdout.read(), impatient.stdout.read()), ("ran\n", ""))
+
+
+@on(1)
+def the_command_has_the_terminal(c):
+    script = "trap 'exit 9' INT; read x </dev/tty; echo got $x; while :; do sleep 0.05; done"
+    pid, terminal = pty.fork()
+    if pid == 0:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        os.execve(QUOIT, command(c, "lock", "tty", "--", "sh", "-c", script), ENV)
+    with os.fdopen(terminal, "r+b", buffering=0) as tty:
+        tty.write(b"typed\n")
+        equal([line_of(tty), line_of(tty)], ["typed\r\n", "got typed\r\n"])
+        tty.write(b"\x03")
+        equal(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), 9)
+    quoit(c, "get", "tty", ok=NOT_FOUND)
+
+
+def lease_is_renewed(c):
+    with started(c, "lock", "renewed", "--ttl", "9s", "--", *HOLD) as p:
+        line_of(p.stdout)
+        first = told(c, "get", "renewed")
+        time.sleep(max(0, first["ttl_ms"] / 1000 - 6))  # nothing is due before; the wait follows
+        wait_until("a renewal", lambda: told(c, "get", "renewed")["expires_ms"] >
+                   first["expires_ms"])
+        p.stdin.close()
+        ends(p, OK)
+
+
+def lock_is_taken_away(c):
+    script = "trap 'echo TERM; exit 0' TERM; echo runs; sleep 600 & wait"
+    with started(c, "lock", "taken", "--ttl", "6s", "--", "sh", "-c", script) as p:
+        line_of(p.stdout)
+        quoit(c, "put", "taken", "thief")
+        has(ends(p, LOST), 'held by "thief"')
+        equal((p.stdout.read(), quoit(c, "get", "taken").stdout), ("TERM\n", "thief"))
+
+
+def lock_is_broken_unnoticed(c):
+    has(quoit(c, "lock", "broken", "--", *command(c, "del", "broken"), ok=LOST).stderr, "deleted")
+
+
+def holder_fails(c, number):
+    """The next holder finds none of the processes of the one before."""
+    name = f"fails{number}"
+    with started(c, "lock", name, "--ttl", "3s", "--", *STUBBORN) as p:
+        pids = [line_of(p.stdout).strip() for _ in range(2)]
+        p.send_signal(number)
+        quoit(c, "lock", name, "--", "sh", "-c", "! test -e /proc/{} -o -e /proc/{}".format(*pids))
+        if number == signal.SIGSTOP:
+            p.send_signal(signal.SIGCONT)
+            has(ends(p, LOST), "The command was stopped")
+
+
+@on(3)
+def a_command_runs_only_while_its_lease_lasts(c):
+    """Side by side, as each waits for seconds."""
+    stories = [lease_is_renewed, lock_is_taken_away, lock_is_broken_unnoticed,
+               lambda c: holder_fails(c, signal.SIGKILL), lambda c: holder_fails(c, signal.SIGSTOP)]
+    together(len(stories), lambda i: stories[i](c))
+
+
+# ---- nodes fail ------------------------------------------------------------------------------
+
+
+def owners(c, key):
+    """The primary, which leads, comes first."""
+    found = sorted(told(c, "where", key)["owners"], key=lambda o: not o["primary"])
+    return [int(o["node"][1:]) for o in found]
+
+
+def has_unread_bytes(port):
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    return any(row[1].endswith(f":{port:04X}") and row[3] == "01" and int(row[4][9:], 16) > 0
+               for row in rows)
+
+
+@on(1)
+def without_answers_a_write_is_unknown_and_a_lock_is_lost(c):
+    with started(c, "lock", "cut", "--ttl", "3s", "--", *STUBBORN) as p:
+        pids = [line_of(p.stdout).strip() for _ in range(2)]
+        c.processes[0].send_signal(signal.SIGSTOP)
+        try:
+            has(ends(p, LOST), "could not be renewed")
+            check(not any(runs(pid) for pid in pids), "the command has ended")
+        finally:
+            c.processes[0].send_signal(signal.SIGCONT)
+
+
+@on(3, 5)
+def counters_and_locks_outlive_their_leader(c):
+    sums, n_unknown, enough = [], [], threading.Event()
+
+    def count(_):
+        while not enough.is_set():
+            p = quoit(c, "add", "hot", "1", ok=(OK, UNKNOWN, NO_QUORUM))
+            if p.returncode == OK:
+                sums.append(int(p.stdout))
+            n_unknown.append(p.returncode == UNKNOWN)
+
+    def ten_more():
+        n = len(sums) + 10
+        wait_until("adds go on", lambda: len(sums) >= n or counting.done())
+
+    leader = owners(c, "hot")[0]
+    name = next(f"led{i}" for i in range(999) if owners(c, f"led{i}")[0] == leader)
+    token = ["sh", "-c", "echo $QUOIT_FENCING_TOKEN; exec cat"]
+    with started(c, "lock", name, "--ttl", "5m", "--", *token) as holder, \
+            ThreadPoolExecutor(1) as pool:
+        first = int(line_of(holder.stdout))
+        counting = pool.submit(together, 3, count)
+        try:
+            ten_more()
+            c.stop([leader], signal.SIGKILL)
+            ten_more()
+        finally:
+            enough.set()
+        counting.result()
+        quoit(c, "lock", name, "--no-wait", "--", "true", ok=CONFLICT)
+        holder.stdin.close()
+        ends(holder, OK)
+    check(int(quoit(c, "lock", name, "--no-wait", "--", *token).stdout) > first, "tokens grow")
+    equal(len(set(sums)), len(sums), "different sums")
+    total = int(quoit(c, "get", "hot").stdout)
+    check(len(sums) <= total <= len(sums) + sum(n_unknown), f"{total} after {len(sums)} adds")
+
+
+def main():
+    tests = [a_bucket_has_its_kind_for_good, a_write_is_done_only_if_its_condition_holds,
+             get_and_set_tells_what_was_there, stored_bytes_stay_text,
+             a_counter_is_a_number_of_64_bits, a_time_to_live_is_set_kept_and_taken_away,
+             an_lww_bucket_refuses_and_names_the_cure, mistakes_are_told_before_anything_is_sent,
+             concurrent_adds_each_get_a_sum_of_their_own, the_other_verbs_work_as_in_any_bucket,
+             bench_adds_and_compares, holders_of_a_lock_take_turns_with_growing_tokens,
+             a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
+             the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,
+             without_answers_a_write_is_unknown_and_a_lock_is_lost,
+             counters_and_locks_outlive_their_leader]  # the last: it leaves nodes down
+    with SCRATCH, ExitStack() as stack:
+        made = {}
+
+        def clusters(size):
+            if size not in made:
+                c = made[size] = stack.enter_context(Nodes((QUOITD, QUOIT), SCRATCH.name, size))
+                quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
+                c.all_have(max(c.epoch(i) for i in c.nodes(None)))
+            return made[size]
+        return run_all(chosen(tests, sys.argv[3:]), clusters)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
