@@ -13,7 +13,7 @@ json_t *kv_view_write_json(const struct cli *cli, struct slice key, const struct
 /* Prints a value that was found, on stdout. */
 void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_result *r,
                    const struct quoit_expiry *e);
-/* With --with-version, prints the version as a line on stdout; NULL, for no value: an empty line. */
+/* With --with-version, prints the version as a line on stdout; for NULL an empty line. */
 void kv_view_version_line(const struct cli *cli, const struct quoit_version *version);
 /* Prints the bytes on stdout, and on a terminal a newline. CLI_OK, or CLI_ERROR after a message. */
 int kv_view_value(const struct cli *cli, struct slice value);

@@ -16,6 +16,7 @@ struct outcome {
     const struct quoit_update *update;
     struct quoit_result r;
     struct quoit_expiry expiry;
+    enum quoit_existed before; /* after a lost answer it may not be known */
     bool existed;
 };
 
@@ -99,7 +100,8 @@ static json_t *outcome_json(const struct outcome *o)
         r.version = (struct quoit_version){0}; /* that of a deletion is no use in a condition */
     object = kv_view_write_json(o->cli, o->key, &r, &o->expiry);
     json_object_set_new(object, "done", json_boolean(is_done));
-    json_object_set_new(object, "existed", json_boolean(o->existed));
+    if (o->before != QUOIT_EXISTED_NOT_KNOWN)
+        json_object_set_new(object, "existed", json_boolean(o->existed));
     if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
         cli_json_bytes(object, "value", value_of(o));
     else if (is_done && o->existed && o->update->gives_old)
@@ -154,8 +156,7 @@ static int tell(const struct outcome *o)
             return CLI_PARTIAL;
         }
         if (o->update->kind != QUOIT_UPDATE_ADD || o->cli->verbose)
-            kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry,
-                                o->existed ? QUOIT_EXISTED_YES : QUOIT_EXISTED_NO);
+            kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry, o->before);
         return CLI_OK;
     }
     cli_show_key(o->cli, o->key, key);
@@ -180,7 +181,8 @@ static int send_update(struct outcome *o, struct quoit *q)
     if (o->r.code < 0)
         return report_result(o->cli, o->what, o->key, &o->r);
     quoit_expiry(q, &o->expiry);
-    o->existed = quoit_existed(q) == QUOIT_EXISTED_YES;
+    o->before = quoit_existed(q);
+    o->existed = o->before == QUOIT_EXISTED_YES;
     return tell(o);
 }
 

@@ -1,5 +1,5 @@
-/* update: one write that looks at its key first, in a strong bucket: put and del with a condition or
- * --get, and the verbs add, expire and persist.
+/* update: one write that looks at its key first, in a strong bucket: put and del with a condition
+ * or --get, and the verbs add, expire and persist.
  *
  * Its outcome is done (exit 0), refused (4 for a condition, 3 for a missing key, other codes for
  * other reasons) or unknown (6).

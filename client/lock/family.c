@@ -69,7 +69,7 @@ void family_signal(pid_t child, int number)
 {
     struct buf pids = {0};
 
-    /* The list is made first: what a process starts to clean up after the signal must not get it. */
+    /* List first: what a process starts to clean up after the signal must not get it. */
     list_descendants(&pids);
     if (child > 0)
         kill(child, number);

@@ -118,7 +118,7 @@ int lease_release(struct lease *l, struct quoit_result *ret)
 
     if (code != -QUOIT_ERR_UNKNOWN_OUTCOME)
         return code;
-    /* The next holder has hidden the outcome, most likely. The key is not ours after either answer. */
+    /* Most likely the next holder has written since. After either answer the key is not ours. */
     if (quoit_update(l->q, l->key.data, l->key.len, &release, &l->options, ret) == QUOIT_CONFLICT)
         ret->code = 0;
     return ret->code;

@@ -2,7 +2,7 @@
 """Strong buckets through the command, on one node, on three and on five: conditions, counters,
 locks, and what becomes of them when nodes fail.
 
-    test_strong.py QUOITD QUOIT [CASE...]        prints TAP
+    test_strong.py QUOITD QUOIT PROTO [CASE...]        prints TAP
 """
 
 import json
@@ -15,18 +15,21 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from client import load_schemas
+from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
 from nodes import Nodes
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOITD, QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-strong-")
 OK, ERROR, USAGE, NOT_FOUND, CONFLICT, UNREACHABLE, UNKNOWN, NO_QUORUM = 0, 1, 2, 3, 4, 5, 6, 8
 PARTIAL, LOST = 10, 12
+UNKNOWN_OUTCOME_CODE = 12  # on the wire
+pb = load_schemas(PROTO, Path(SCRATCH.name))
 ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}, "QUOIT_BUCKET": "s",
        "QUOIT_TIMEOUT": "30s"}
 # Says that it runs, and runs until its standard input ends.
@@ -280,7 +283,8 @@ def bench_adds_and_compares(c):
 @on(1, 3, 5)
 def holders_of_a_lock_take_turns_with_growing_tokens(c):
     log = c.root / "turns"
-    script = f'echo $QUOIT_FENCING_TOKEN >>{log}; "$@" >/dev/null; echo $QUOIT_FENCING_TOKEN >>{log}'
+    note = f"echo $QUOIT_FENCING_TOKEN >>{log}"
+    script = f'{note}; "$@" >/dev/null; {note}'
     together(4, lambda _: [quoit(c, "lock", "turns", "--", "sh", "-c", script, "sh",
                                  *command(c, "get", "turns")) for _ in range(3)])
     tokens = [int(line) for line in log.read_text().split()]
@@ -326,7 +330,6 @@ def the_command_has_the_terminal(c):
     script = "trap 'exit 9' INT; read x </dev/tty; echo got $x; while :; do sleep 0.05; done"
     pid, terminal = pty.fork()
     if pid == 0:
-        signal.signal(signal.SIGINT, signal.SIG_DFL)
         os.execve(QUOIT, command(c, "lock", "tty", "--", "sh", "-c", script), ENV)
     with os.fdopen(terminal, "r+b", buffering=0) as tty:
         tty.write(b"typed\n")
@@ -337,10 +340,9 @@ def the_command_has_the_terminal(c):
 
 
 def lease_is_renewed(c):
-    with started(c, "lock", "renewed", "--ttl", "9s", "--", *HOLD) as p:
+    with started(c, "lock", "renewed", "--ttl", "8s", "--", *HOLD) as p:
         line_of(p.stdout)
         first = told(c, "get", "renewed")
-        time.sleep(max(0, first["ttl_ms"] / 1000 - 6))  # nothing is due before; the wait follows
         wait_until("a renewal", lambda: told(c, "get", "renewed")["expires_ms"] >
                    first["expires_ms"])
         p.stdin.close()
@@ -389,19 +391,61 @@ def owners(c, key):
     return [int(o["node"][1:]) for o in found]
 
 
-def has_unread_bytes(port):
-    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    return any(row[1].endswith(f":{port:04X}") and row[3] == "01" and int(row[4][9:], 16) > 0
-               for row in rows)
+def on_fake(node, *args):
+    return node.address, "--direct", "-b", "default", *args
+
+
+def nobody_can_tell(_):
+    return pb.Error(code=UNKNOWN_OUTCOME_CODE, text=b"others have written the key")
+
+
+def an_unknown_outcome_is_told_as_such(_):
+    with FakeNode(pb, {"update": nobody_can_tell}) as node:
+        for line in "add k 1", "put k v --if-absent", "del k --get", "persist k":
+            p = quoit(*on_fake(node, *line.split()), ok=UNKNOWN)
+            has(p.stderr, "OUTCOME UNKNOWN")
+            equal(p.stdout, "")
+        equal(len(node.asked), 4, "requests")
+
+
+def an_interrupted_write_says_that_its_outcome_is_unknown(_):
+    over = threading.Event()
+
+    def never(_):
+        over.wait()
+        return CUT
+    for line, name in ("add k 1", "update"), ("put k v", "put"):
+        with FakeNode(pb, {name: never}) as node, started(*on_fake(node, *line.split())) as p:
+            wait_until("the write is sent", lambda: name in dict(node.asked))
+            p.send_signal(signal.SIGINT)
+            has(ends(p, -signal.SIGINT), "OUTCOME UNKNOWN")
+    over.set()
+
+
+def a_lock_whose_answer_is_lost_is_read(_):
+    def update(request):
+        if request.value:
+            taken.append(request.value)
+            return nobody_can_tell(request)
+        return pb.UpdateResult(done=True, existed=True)
+
+    def get(_):
+        return pb.GetResult(found=True, value=holder or taken[0], version=pb.Version(hlc=77))
+    for holder, code, printed in (None, OK, "77\n"), (b"another", CONFLICT, ""):
+        taken = []
+        with FakeNode(pb, {"update": update, "get": get}) as node:
+            equal(quoit(*on_fake(node, "lock", "k", "--no-wait", "--", "printenv",
+                                 "QUOIT_FENCING_TOKEN"), ok=code).stdout, printed)
+            equal(node.asked[-1][1].if_value, taken[0], "the condition of the release")
 
 
 @on(1)
-def without_answers_a_write_is_unknown_and_a_lock_is_lost(c):
+def a_lock_is_lost_when_no_node_answers(c):
     with started(c, "lock", "cut", "--ttl", "3s", "--", *STUBBORN) as p:
         pids = [line_of(p.stdout).strip() for _ in range(2)]
         c.processes[0].send_signal(signal.SIGSTOP)
         try:
-            has(ends(p, LOST), "could not be renewed")
+            has(ends(p, LOST), "renewed in time")
             check(not any(runs(pid) for pid in pids), "the command has ended")
         finally:
             c.processes[0].send_signal(signal.SIGCONT)
@@ -454,8 +498,11 @@ def main():
              bench_adds_and_compares, holders_of_a_lock_take_turns_with_growing_tokens,
              a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
              the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,
-             without_answers_a_write_is_unknown_and_a_lock_is_lost,
+             an_unknown_outcome_is_told_as_such,
+             an_interrupted_write_says_that_its_outcome_is_unknown,
+             a_lock_whose_answer_is_lost_is_read, a_lock_is_lost_when_no_node_answers,
              counters_and_locks_outlive_their_leader]  # the last: it leaves nodes down
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # if ignored, children inherit that
     with SCRATCH, ExitStack() as stack:
         made = {}
 
@@ -465,7 +512,7 @@ def main():
                 quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
                 c.all_have(max(c.epoch(i) for i in c.nodes(None)))
             return made[size]
-        return run_all(chosen(tests, sys.argv[3:]), clusters)
+        return run_all(chosen(tests, sys.argv[4:]), clusters)
 
 
 if __name__ == "__main__":
