@@ -128,15 +128,16 @@ def start_etcd(directory, build):
     return server, ",".join(str(port) for port in ports[:3])
 
 
-def start_quoit(directory, build, n):
-    ports = free_ports(2 * n)
-    peers = ",".join(f"127.0.0.1:{p}" for p in ports[n:])
+def start_quoit(directory, build, n, with_http=False):
+    ports = free_ports(3 * n)
+    peers = ",".join(f"127.0.0.1:{p}" for p in ports[n:2 * n])
     server = Server(directory)
+    server.http_ports = ports[2 * n:] if with_http else []
     for i in range(n):
         argv = [os.path.join(build, "server/quoitd"), "--data", os.path.join(directory, f"n{i}"),
                 "--name", f"n{i}", "--listen", f"127.0.0.1:{ports[i]}",
-                "--peer-listen", f"127.0.0.1:{ports[n + i]}", "--http-listen", "off",
-                "--map-size", "4GiB"]
+                "--peer-listen", f"127.0.0.1:{ports[n + i]}", "--map-size", "4GiB",
+                "--http-listen", f"127.0.0.1:{ports[2 * n + i]}" if with_http else "off"]
         if n > 1:
             argv += ["--cluster", peers]
         server.start(argv)

@@ -1,0 +1,202 @@
+#!/usr/bin/python3
+"""strong: what a strong bucket costs, beside an lww bucket and beside etcd.
+
+Three nodes and three members of etcd, if that is installed, run side by side on loopback.
+
+    rates    each kind of load in turn, in rounds of random order. Printed is the median of the
+             rounds, and the median of the ratios within a round, beside the goal
+    syncs    one client, one write at a time: syncs and messages between nodes, per write
+    pause    a node that leads a third of the partitions is killed or stopped: the slowest write
+
+    tests/bench/strong.py [--build build] [--only rates|syncs|pause] [--rounds 15]
+"""
+import argparse
+import json
+import random
+import re
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from functools import partial
+from pathlib import Path
+from typing import Any, Callable
+
+import compare
+
+NODES = 3
+# Name -> bucket, and the options of `quoit bench`. Each has keys of its own.
+LOADS = {
+    "lww put": ("lww", "--reads 0"),
+    "lww get": ("lww", "--reads 100"),
+    "strong put": ("strong", "--reads 0"),
+    "strong cas": ("strong", "--reads 0 --write cas"),
+    "strong add": ("strong", "--reads 0 --write add"),
+    "strong get": ("strong", "--reads 100"),
+    "strong add, one key": ("strong", "--reads 0 --write add"),
+}
+GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
+         ("strong add", "lww put", 0.85), ("strong get", "lww get", 0.9),
+         ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0)]
+PAUSE_GOAL_S = 1.5
+FAULT_S = 4  # of load after a fault
+
+
+class Nodes:
+    def __init__(self, options: argparse.Namespace, directory: str) -> None:
+        self.options = options
+        self.server, self.endpoints = compare.start_quoit(directory, str(options.build), NODES,
+                                                          with_http=True)
+        for kind in "lww", "strong":
+            compare.run(self.command("admin", "bucket", "create", kind, "--kind", kind))
+
+    def command(self, *args: object) -> list[str]:
+        return [str(self.options.build / "client/quoit"), *map(str, args), "-q", "-e",
+                self.endpoints]
+
+    def bench(self, name: str, seconds: float, clients: int, loads: bool) -> list[str]:
+        bucket, how = LOADS[name]
+        return self.command(
+            "bench", "--bucket", bucket, *how.split(), "--prefix", f"{list(LOADS).index(name)}:",
+            "--keys", 1 if name.endswith("one key") else self.options.keys, "--distribution",
+            "uniform", "--value-size", compare.VALUE, "--clients", clients, "--depth", 1,
+            "--warmup", "0s", "--duration", f"{seconds}s", "-o", "json",
+            *([] if loads else ["--no-load"]))
+
+    def load(self, name: str, seconds: float, clients: int, loads: bool = False) -> Any:
+        result = json.loads(compare.run(self.bench(name, seconds, clients, loads)))
+        if result["errors"] or result["not_found"]:
+            sys.exit(f"strong: errors or missing keys in {name}: {result}")
+        return result
+
+    def fill(self, name: str) -> None:
+        """Writes each key, so that its leader knows it."""
+        self.load(name, 0.1, self.options.clients, loads=True)
+
+    def rate(self, name: str) -> float:
+        # A compare-and-set needs the versions, which the command learns by writing the keys.
+        return float(self.load(name, self.options.seconds, self.options.clients,
+                               loads=name == "strong cas")["ops_per_s"])
+
+    def metric(self, name: str) -> float:
+        """The sum of all nodes."""
+        total = 0.0
+        for port in self.server.http_ports:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
+                found = re.findall(rf"^{name}(?:{{.*}})? (\S+)$", page.read().decode(), re.M)
+            if not found:
+                sys.exit(f"strong: there is no metric {name}")
+            total += sum(map(float, found))
+        return total
+
+
+def etcd_loads(options: argparse.Namespace, directory: str) -> dict[str, Callable[[], float]]:
+    if not compare.find_etcd(options.build):
+        print("without etcd: run scripts/setup bench, and build anew")
+        return {}
+    _, ports = compare.start_etcd(directory, options.build)
+
+    def command(what: str, n_keys: int) -> list[str]:
+        return list(map(str, [options.build / "tests/bench/etcd_bench", ports, what,
+                              options.clients, options.seconds, n_keys, compare.VALUE]))
+
+    def rate(what: str) -> float:
+        return float(json.loads(compare.run(command(what, options.keys)))["ops_per_s"])
+    compare.wait_until("etcd", lambda: subprocess.run(command("load", 1), capture_output=True,
+                                                      check=False).returncode == 0)
+    rate("load")
+    return {f"etcd {what}": partial(rate, what) for what in ("put", "get")}
+
+
+def run_rates(options: argparse.Namespace, nodes: Nodes) -> None:
+    loads: dict[str, Callable[[], float]] = {name: partial(nodes.rate, name) for name in LOADS}
+    loads |= etcd_loads(options, nodes.server.directory)
+    for name in LOADS:
+        nodes.fill(name)
+    time.sleep(compare.SETTLE_S)
+    rounds = [{name: loads[name]() for name in random.sample(list(loads), len(loads))}
+              for _ in range(options.rounds)]
+    for name in loads:
+        print(f"{name:24} {statistics.median(r[name] for r in rounds):10,.0f} ops/s")
+    for name, beside, goal in GOALS:
+        if beside in loads:
+            ratios = [r[name] / r[beside] for r in rounds]
+            ratio = statistics.median(ratios)
+            print(f"{name + ' / ' + beside:24} {ratio:5.2f} x ({min(ratios):.2f} to "
+                  f"{max(ratios):.2f}), goal {goal:g}: {'met' if ratio >= goal else 'NOT met'}")
+
+
+def run_syncs(options: argparse.Namespace, nodes: Nodes) -> None:
+    """One round trip and one sync: a strong write needs what an lww write needs."""
+    for name in "lww put", "strong put", "strong add":
+        nodes.fill(name)
+        metrics = "quoit_store_syncs_total", "quoit_peer_messages_total"
+        before = [nodes.metric(metric) for metric in metrics]
+        result = nodes.load(name, 3 * options.seconds, 1)
+        syncs, messages = ((nodes.metric(metric) - n) / result["ops"]
+                           for metric, n in zip(metrics, before))
+        print(f"{name + ', one client':24} {syncs / NODES:5.2f} syncs per write and node (goal 1), "
+              f"{messages:.2f} messages per write, median {result['p50_us']:.0f} us")
+
+
+def pause_after(options: argparse.Namespace, nodes: Nodes, fault: signal.Signals) -> Any:
+    """What `quoit bench` reports of a run in which one node gets this signal."""
+    i = random.randrange(NODES)
+    victim = nodes.server.processes[i]
+    nodes.fill("strong put")
+    with subprocess.Popen(nodes.bench("strong put", 1 + FAULT_S, options.clients, loads=False),
+                          stdout=subprocess.PIPE) as bench:
+        time.sleep(1)
+        victim.send_signal(fault)
+        result = json.loads(bench.communicate()[0])
+    if fault == signal.SIGSTOP:
+        victim.send_signal(signal.SIGCONT)
+    else:
+        victim.wait()
+        nodes.server.start(victim.args)
+        nodes.server.processes[i] = nodes.server.processes.pop()
+    compare.wait_until("the node", lambda: subprocess.run(
+        nodes.command("status"), capture_output=True, check=False).returncode == 0, 60)
+    return result
+
+
+def run_pause(options: argparse.Namespace, nodes: Nodes) -> None:
+    for fault in signal.SIGKILL, signal.SIGSTOP:
+        results = [pause_after(options, nodes, fault) for _ in range(options.faults)]
+        pauses_s = [result["max_us"] / 1e6 for result in results]
+        n_failed = sum(result["errors"] for result in results)
+        # A write that has failed is not among the slowest, so it may hide a longer pause.
+        met = max(pauses_s) <= PAUSE_GOAL_S and n_failed == 0
+        print(f"{fault.name + ' of a leader':24} {statistics.median(pauses_s):5.2f} s, at most "
+              f"{max(pauses_s):.2f} s, {n_failed} writes failed; goal {PAUSE_GOAL_S} s: "
+              f"{'met' if met else 'NOT met'}")
+
+
+def main() -> None:
+    parts = {"rates": run_rates, "syncs": run_syncs, "pause": run_pause}
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
+    parser.add_argument("--only", choices=list(parts))
+    parser.add_argument("--rounds", type=int, default=15, help="rates [15]")
+    parser.add_argument("--seconds", type=int, default=1, help="of each load in a round [1]")
+    parser.add_argument("--faults", type=int, default=5, help="pause: of each kind [5]")
+    parser.add_argument("--clients", type=int, default=64, help="[64]")
+    parser.add_argument("--keys", type=int, default=10_000, help="of each load [10000]")
+    options = parser.parse_args()
+    for name in [options.only] if options.only else parts:
+        with tempfile.TemporaryDirectory(prefix="quoit-strong-", dir=options.build) as directory:
+            try:
+                parts[name](options, Nodes(options, directory))
+                sys.stdout.flush()
+            finally:
+                while compare.Server.running:
+                    compare.Server.running.pop().stop()
+
+
+if __name__ == "__main__":
+    main()
