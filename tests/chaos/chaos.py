@@ -22,6 +22,7 @@ import kills
 import moves
 import network
 import partitions
+import storm
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
 from load import Failed
@@ -30,7 +31,9 @@ from trial import Skip, Tools, Trial, Violated
 ROOT = Path(__file__).resolve().parent.parent.parent
 DIRECTORY = ROOT / "build/chaos"
 LOGS = ROOT / "build/chaos-logs"
-PARTS = ["kill", "stop", "partition", "clock", "disk", "move"]
+# In `strong`, purges come soon: they end terms, and forget deleted and expired keys.
+PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
+PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -40,7 +43,8 @@ was acknowledged, refused, or left open. Meanwhile nodes are killed with -9,
 stopped, cut off, given wrong clocks, and started on wrong disks. After each
 fault every key is read at quorum through each node: nothing acknowledged may be
 missing, nothing deleted may come back, nothing may go back to an older value.
-What is wrong is told with its key.
+What is wrong is told with its key. In the part `strong`, counters must add up,
+locks exclude, and keys be linearizable.
 
   scripts/chaos                         all parts, one round each at least
   scripts/chaos --minutes 60            an hour, in equal parts
@@ -54,9 +58,15 @@ What is wrong is told with its key.
                              clock      jumps of 3 hours, ahead and behind (**)
                              disk       empty, old and copied disks
                              move       nodes join and leave, and are killed
+                             strong     strong keys under kills, stops, cuts,
+                                        clock jumps, moves and replacement
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
+      --strong-nodes N,...
+                         sizes through which the cluster of `strong` grows:
+                         1, and 3 to 9 [1,3,5]
+      --histories DIR    write the histories of `strong` there, as JSON lines
       --rate OPS         operations per second that the clients begin [3000]
       --converge         demand after each fault that the replicas agree within a
                          minute by themselves; without it after cuts only
@@ -120,12 +130,12 @@ class Beside(threading.Thread):
 
 
 class Chaos:
-    def __init__(self, options, quoitd, quoit):
+    def __init__(self, options, quoitd, quoit, strong_client):
         self.options, self.began = options, time.monotonic()
         self.scratch = tempfile.TemporaryDirectory(prefix="quoit-chaos-")
         self.tools = Tools(Path(quoitd), Path(quoit),
                            load_schemas(str(ROOT / "proto"), self.scratch.name),
-                           converge=options.converge)
+                           converge=options.converge, strong_client=strong_client)
         self.share_s = options.minutes * 60 / len(options.only)
         self.done, self.skipped = [], []  # (part, lines), (name, reason)
         self.totals = {"writes": 0, "acknowledged": 0, "unknown": 0, "reads": 0, "keys": 0}
@@ -156,11 +166,11 @@ class Chaos:
             beside.stop()
         return [beside.summary()]
 
-    def _run(self, part, t, run):
+    def _run(self, part, t, run, share=1.0):
         rng = kills.rng_of(self.options.seed, part.name)
         try:
             t.begin()
-            more = run(t, part, rng, time.monotonic() + self.share_s) or []
+            more = run(t, part, rng, time.monotonic() + self.share_s * share) or []
             t.end()
             self._count(t)
         except BaseException:
@@ -205,6 +215,31 @@ class Chaos:
             with t:
                 self._run(part, t, lambda t, part, rng, until: part.run(t, rng, until))
 
+    def _keep_history(self, name, history):
+        """Among the logs, in case that they are kept; and where it was asked for."""
+        path = DIRECTORY / "strong" / name
+        with open(path, "w", encoding="utf-8") as file:
+            file.writelines(history.lines())
+        if self.options.histories:
+            self.options.histories.mkdir(parents=True, exist_ok=True)
+            shutil.copy(path, self.options.histories)
+
+    def strong(self):
+        """With three replicas; and with five, where there are enough nodes."""
+        sizes = self.options.strong_nodes
+        runs = [(sizes, 3)] + ([(sizes[-1:], 5)] if sizes[-1] >= 5 else [])
+        for own, n_replicas in runs:
+            with storm.Storm(self.tools, DIRECTORY / "strong", own[-1] + 1,
+                             f"{self.options.seed}/strong/{n_replicas}",
+                             strong_rate=self.options.rate / 3, rate=self.options.rate / 20,
+                             keys=300, clients=8, tell=self.tell,
+                             no_network=self.options.no_namespace,
+                             options=["--replicas", str(n_replicas), *PURGES]) as t:
+                self._run(storm.Storms(own, n_replicas, self._keep_history), t,
+                          lambda t, part, rng, until: part.run(t, rng, until),
+                          share=len(own) / sum(len(run[0]) for run in runs))
+        self.skipped += [("strong", f"the fault {name}: {why}") for name, why in t.lacks.items()]
+
     # ---- all of it
 
     def run(self):
@@ -218,7 +253,7 @@ class Chaos:
 
     def save_logs(self, t):
         LOGS.mkdir(parents=True, exist_ok=True)
-        for path in t.cluster.directory.glob("*.log"):
+        for path in [*t.cluster.directory.glob("*.log"), *t.cluster.directory.glob("*.jsonl")]:
             shutil.copy(path, LOGS / f"{t.cluster.directory.name}-{path.name}")
         print(f"  the nodes' logs are kept in {LOGS.relative_to(ROOT)}", flush=True)
 
@@ -246,12 +281,21 @@ class Chaos:
                   "shorter times say nothing.")
 
 
+def sizes(text):
+    numbers = [int(word) for word in text.split(",")]
+    if numbers != sorted(set(numbers)) or not set(numbers) <= {1, *range(3, 10)}:
+        raise ValueError(text)
+    return numbers
+
+
 def parse(arguments):
     parser = argparse.ArgumentParser(add_help=False, usage="scripts/chaos [OPTION...]")
     parser.add_argument("--only", default=",".join(PARTS))
     parser.add_argument("--minutes", type=float, default=5.0)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--nodes", type=int, default=5)
+    parser.add_argument("--strong-nodes", type=sizes, default=[1, 3, 5])
+    parser.add_argument("--histories", type=Path)
     parser.add_argument("--rate", type=int, default=3000)
     parser.add_argument("--converge", action="store_true")
     parser.add_argument("--keep-logs", action="store_true")
@@ -270,14 +314,14 @@ def parse(arguments):
 
 
 def main():
-    quoitd, quoit, *arguments = sys.argv[1:]
+    programs, arguments = sys.argv[1:4], sys.argv[4:]
     if "-h" in arguments or "--help" in arguments:
         print(HELP, end="")
         return 0
     options = parse(arguments)
     options.no_namespace = None
-    if "partition" in options.only:
-        again = [sys.executable, "-B", __file__, quoitd, quoit, *arguments]
+    if {"partition", "strong"} & set(options.only):
+        again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]
         options.no_namespace = network.enter(again)
@@ -292,14 +336,14 @@ def main():
         for left in (LOGS, DIRECTORY):  # by an earlier run; data only if that was killed
             shutil.rmtree(left, ignore_errors=True)
         DIRECTORY.mkdir(parents=True)
-        return judged(options, quoitd, quoit)
+        return judged(options, programs)
 
 
-def judged(options, quoitd, quoit):
+def judged(options, programs):
     print(f"chaos: seed {options.seed}; {', '.join(options.only)}; {options.minutes:g} min",
           flush=True)
     try:
-        chaos = Chaos(options, quoitd, quoit)
+        chaos = Chaos(options, *programs)
         chaos.run()
         return chaos.summary()
     except (Violated, Failed) as failure:

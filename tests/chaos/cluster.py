@@ -185,17 +185,17 @@ class Cluster:
                        seconds)
         return time.monotonic() - began
 
-    def wait_equal(self, seconds):
+    def wait_equal(self, seconds, members=None):
         """Until the hash trees of all replicas of each partition are equal, while nobody writes.
         Returns how long that took."""
         began = time.monotonic()
-        wait_until("the replicas' trees are equal", lambda: not self.differing(), seconds)
+        wait_until("the replicas' trees are equal", lambda: not self.differing(members), seconds)
         return time.monotonic() - began
 
-    def differing(self):
+    def differing(self, members=None):
         """Partitions whose replicas differ, or could not all be asked."""
         told = []
-        for node in self.nodes:
+        for node in members or self.nodes:
             with node.client() as c:
                 told.append(c.digests())
                 ring = c.ring()

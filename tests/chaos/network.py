@@ -120,10 +120,12 @@ class Network:
             run(*self.inside(i), "nft", "flush chain ip cut arriving")
 
     def close(self):
+        # The kernel removes a namespace's devices some time after its end; their names are needed.
+        for device in ["hub", *(f"node{i + 1}" for i in range(len(self.holders)))]:
+            subprocess.run(["ip", "link", "delete", device], capture_output=True, check=False,
+                           env={**os.environ, "PATH": PATH})
         for holder in self.holders:
             holder.kill()
             holder.wait()
             holder.stdout.close()
         self.holders = []
-        subprocess.run(["ip", "link", "delete", "hub"], capture_output=True, check=False,
-                       env={**os.environ, "PATH": PATH})

@@ -34,6 +34,7 @@ class Tools:
     pb: object
     # Demand after each fault that replicas agree without having been read at quorum.
     converge: bool = False
+    strong_client: object = None  # the program of strong_client.c
 
 
 @dataclasses.dataclass

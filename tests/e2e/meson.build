@@ -9,10 +9,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     link_with: libquoit.get_shared_lib())
   library_order_exe = executable('library_order', 'library_order.c', include_directories: root_inc,
     link_with: libquoit.get_shared_lib())
+  strong_client = executable('strong_client', '../chaos/strong_client.c',
+    include_directories: root_inc, link_with: libquoit.get_shared_lib())
   # name: number of tests that share its cases and run side by side, arguments. Where there are
   # several, `--suite NAME` means all of them.
   e2e_tests = {
-    'chaos': [4, [quoitd, proto_dir]],
+    'chaos': [4, [quoitd, proto_dir, strong_client]],
     'jobs': [4, [quoitd, quoit_exe, proto_dir]],
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, library_exe]],

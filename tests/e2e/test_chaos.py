@@ -2,10 +2,10 @@
 """Short forms of scripts/chaos: real nodes under load, faults, and a checker of every answer.
 
 Each case is one fault or two on three nodes, with the code and the checks of tests/chaos; the long
-forms are run by scripts/chaos. The last case turns it round: the store is set back behind
+forms are run by scripts/chaos. One case turns it round: the store is set back behind
 everybody's back, and the checker must say so.
 
-    test_chaos.py QUOITD SCHEMAS [NAME...]       prints TAP
+    test_chaos.py QUOITD SCHEMAS STRONG_CLIENT [NAME...]       prints TAP
 """
 
 import os
@@ -22,6 +22,7 @@ import kills  # noqa: E402
 import moves  # noqa: E402
 import network  # noqa: E402
 import partitions  # noqa: E402
+import storm  # noqa: E402
 from client import load_schemas  # noqa: E402
 from harness import check, main  # noqa: E402
 from trial import Skip, Tools, Trial, Violated  # noqa: E402
@@ -30,7 +31,11 @@ from trial import Skip, Tools, Trial, Violated  # noqa: E402
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-chaos-")
-TOOLS = Tools(Path(sys.argv[1]), None, load_schemas(sys.argv[2], SCRATCH.name))
+TOOLS = Tools(Path(sys.argv[1]), None, load_schemas(sys.argv[2], SCRATCH.name),
+              strong_client=sys.argv[3])
+# TSan does not see what libfaketime does in between to waits for a condition, and takes the next
+# lock for a double one. No thread more or less runs with a wrong clock than with a right one.
+TSAN = b"__tsan_init" in TOOLS.quoitd.read_bytes()
 SEED = 1
 # Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes
 # do fail requests, as they should, though the test has broken nothing.
@@ -141,6 +146,22 @@ def ten_keys_of_forty_clients_outlive_joins_and_a_drain():
         t.end()
 
 
+def strong_keys_hold_under_faults():
+    """Nothing here depends on speed: after each fault it waits until all clients write again."""
+    rng = random.Random(SEED)
+    with storm.Storm(TOOLS, Path(SCRATCH.name) / "strong", 4, f"{SEED}/strong",
+                     strong_rate=MOVE_RATE, rate=20, keys=20, clients=2, tell=say,
+                     no_network=NO_NETWORK, no_clocks=TSAN) as t:
+        t.begin()
+        for n, faults in ((1, ["kill"]), (3, ["kill", "stop", "cut", "clock", "replace"])):
+            t.begin_stage(n)
+            for name in filter(t.can, faults):
+                t.strike(name, rng, 0.8)
+            for line in t.end_stage(converge=False).figures():
+                say(line)
+        t.end()
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -173,16 +194,14 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          a_stopped_node_is_not_waited_for_and_loses_nothing, cuts_of_every_kind_heal,
          a_node_whose_clock_is_ahead_refuses_to_stamp, disks_that_are_not_the_nodes_own_are_refused,
          nodes_come_and_go_under_load, ten_keys_of_forty_clients_outlive_joins_and_a_drain,
-         the_checker_sees_a_cluster_that_was_set_back]
+         the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults]
 
 
 if QUICK:  # the case before it moves slots as well
     TESTS.remove(ten_keys_of_forty_clients_outlive_joins_and_a_drain)
 
-# TSan does not see what libfaketime does in between to waits for a condition, and takes the next
-# lock for a double one. No thread more or less is in this case than in the others.
-if b"__tsan_init" in TOOLS.quoitd.read_bytes():
+if TSAN:
     TESTS.remove(a_node_whose_clock_is_ahead_refuses_to_stamp)
 
 if __name__ == "__main__":
-    main(TESTS, sys.argv[3:])
+    main(TESTS, sys.argv[4:])

@@ -166,6 +166,8 @@ test('tally', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
 # The checker of scripts/chaos.
 test('history', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('../chaos/test_history.py')])
+test('chaos_strong_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  args: ['-B', files('../chaos/test_strong_checks.py')])
 test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('../chaos/test_summary.py')])
 # Includes point down only.

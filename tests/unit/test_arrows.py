@@ -91,6 +91,7 @@ ROOMS = {
     "tests/fuzz": ("tests/unit/proto", "storage/*", "client/import", "client/library"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/e2e": ("client",),
+    "tests/chaos": ("client",),
 }
 
 # Third-party header -> who may include it. The rest of what is not listed is libc's.
