@@ -8,8 +8,8 @@
 
 static inline void bytes_put_le(uint8_t *out, uint64_t value, unsigned n)
 {
-    for (unsigned i = 0; i < n; i++)
-        out[i] = (uint8_t)(value >> (8 * i));
+    value = htole64(value);
+    memcpy(out, &value, n);
 }
 
 static inline uint64_t bytes_get_le(const uint8_t *in, unsigned n)

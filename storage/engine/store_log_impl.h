@@ -54,7 +54,7 @@
 #define TABLE_RANGE_BITS 4u
 #define TABLE_RANGES (1u << TABLE_RANGE_BITS)
 #define TABLE_RANGE_ZONES (ZONES / TABLE_RANGES)
-/* Most distinct facts. A node has one for each partition and some dozens more, never one per key. */
+/* Most distinct facts. A node has one per partition and some dozens more, never one per key. */
 #define FACTS_MAX (LIMIT_PARTITIONS_MAX + 1024u)
 /* Lists in the hash table of facts. */
 #define FACTS_CHAINS 2048u
@@ -211,7 +211,7 @@ struct facts {
     pthread_mutex_t lock;
     struct fact *fact; /* [n], in no order */
     size_t n, cap;
-    /* Heads of lists, each a fact's index + 1, or 0: by the hash of the name, and the dirty ones. */
+    /* Heads of lists (a fact's index + 1, or 0): by the hash of the name, and the dirty facts. */
     uint32_t chains[FACTS_CHAINS], dirty;
     _Atomic uint64_t first; /* lower bound of the first LSN that is not in the data file */
 };

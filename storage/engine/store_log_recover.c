@@ -44,7 +44,7 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
     struct table_need need = {0};
     struct state state = {0};
     struct part *p;
-    struct key key;
+    struct key key = {0};
     uint64_t token = 0;
     int r = log_record_state_decode(payload, &store_key, &state);
 

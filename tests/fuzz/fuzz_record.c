@@ -3,8 +3,6 @@
  * are. A record that is accepted must be one that this code would have written, and a peek at it
  * must show the same header.
  */
-#include <isa-l/crc.h>
-
 #include "proto/err.h"
 #include "storage/bytes.h"
 #include "storage/record.h"
@@ -12,14 +10,24 @@
 
 #define CRC_OFFSET 4u
 
-static uint8_t key[] = "any store key";
+static const uint8_t key[] = "any store key";
+
+static uint32_t crc32c(uint32_t crc, const uint8_t *data, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        crc ^= data[i];
+        for (int k = 0; k < 8; k++)
+            crc = crc >> 1 ^ (crc & 1 ? 0x82f63b78u : 0);
+    }
+    return crc;
+}
 
 static void seal(uint8_t *record, size_t len)
 {
-    uint32_t crc = crc32_iscsi(key, sizeof(key), ~0u);
+    uint32_t crc = crc32c(~0u, key, sizeof(key));
 
     bytes_put_le(record + CRC_OFFSET, 0, 4);
-    bytes_put_le(record + CRC_OFFSET, ~crc32_iscsi(record, (int)len, crc), 4);
+    bytes_put_le(record + CRC_OFFSET, ~crc32c(crc, record, len), 4);
 }
 
 static void assert_encodes_to(const struct state *state, struct slice record)
