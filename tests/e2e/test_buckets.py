@@ -214,7 +214,8 @@ def the_json_is_what_the_page_says(one, _):
     equal((shown["ttl_ms"], shown["estimated"]), (720 * HOUR_MS, False))
     check(shown in bucket(one, "list")["buckets"], "it is in the list")
     check(shown in status["buckets"] and "vnodes" not in status, status)
-    check(re.search(r"^listed +\d+ +30 d +1 ", quoit(one, "admin", "bucket").stdout, re.M), "row")
+    table = quoit(one, "admin", "bucket").stdout
+    check(re.search(r"^listed +\d+ +lww +30 d +1 ", table, re.M), "row")
 
 
 def an_unknown_bucket_is_said_once_with_what_to_do(one, _):
