@@ -289,7 +289,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
      * nodes. */
     if (!other && (e->code == ERR_NOT_READY || e->code == ERR_CLOCK))
         session_ring_want(s, now_ms);
-    if (repeats == 0 && other && r->attempts < s->pool.n_targets) {
+    if (repeats == 0 && other && r->attempts - r->n_terms < s->pool.n_targets) {
         slot_again(s, r, now_ms, 0);
         return;
     }

@@ -15,6 +15,7 @@
 #include "client/quoit.h"
 #include "proto/frame.h"
 #include "proto/wire.h"
+#include "tests/unit/client/nobody.h"
 #include "tests/unit/proto/wire_sample.h"
 
 #define LARGE (1u << 20)
@@ -50,9 +51,11 @@ static void a_call_that_lacks_memory_says_so(void **state)
     struct quoit_result r;
     struct quoit *q;
     bool failed = true;
+    char address[NOBODY_BYTES];
+    int nobody = nobody_open(address);
 
     quoit_config_init(&config);
-    config.endpoints = "127.0.0.1:1"; /* nobody */
+    config.endpoints = address;
     for (unsigned n = 0; failed; n++) {
         assert_int_equal(quoit_new(&config, &q), 0);
         left = n;
@@ -63,6 +66,7 @@ static void a_call_that_lacks_memory_says_so(void **state)
             assert_string_equal(r.text, quoit_error_text(r.code));
         quoit_free(q);
     }
+    close(nobody);
 }
 
 /* ---- a node that does whatever it reads, in a process of its own ------------------------- */
@@ -112,6 +116,9 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
     } else if (req->op == OP_GET) {
         res.type = RESULT_GET;
         res.u.get = (struct wire_get_result){.found = true, .value = slice_of(large, LARGE)};
+    } else if (req->op == OP_UPDATE) {
+        res.type = RESULT_UPDATE;
+        res.u.update = (struct wire_update_result){.done = true, .value = slice_str("-7")};
     } else if (req->op == OP_PLAN) {
         res.type = RESULT_PLAN;
         res.u.plan = &plan;
@@ -123,7 +130,8 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
         res.type = RESULT_RING;
         res.u.ring = sample_ring(LIMIT_PARTITIONS_MIN, 3, 3);
     }
-    *node->n_changes += req->op == OP_PUT || req->op == OP_PLAN || req->op == OP_UPGRADE;
+    *node->n_changes +=
+        req->op == OP_PUT || req->op == OP_UPDATE || req->op == OP_PLAN || req->op == OP_UPGRADE;
     wire_response_pack(&res, out);
 }
 
@@ -236,7 +244,7 @@ static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
 
     for (unsigned n = 0; failed; n++) {
         failed = false;
-        for (int what = 0; what < 4; what++) {
+        for (int what = 0; what < 5; what++) {
             unsigned before = changes_so_far(node);
             struct quoit *q = connect_to(node);
 
@@ -247,6 +255,8 @@ static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
                 quoit_upgrade(q, 2, &told, &fast, &r);
             else if (what == 3)
                 put_twice_in_one_call(q, &fast, &r);
+            else if (what == 4)
+                quoit_add(q, "k", 1, 1, NULL, &fast, &r);
             else
                 quoit_put(q, "k", 1, "v", 1, &fast, &r);
             failed |= left > n;
