@@ -730,6 +730,27 @@ struct quoit_bucket_status {
     uint64_t n_bytes;   /* of their keys and values */
 };
 
+/* What a request to a strong bucket waits for. */
+enum quoit_wait {
+    QUOIT_WAIT_NONE = 0,    /* nothing waits, or the reason is of a newer version */
+    QUOIT_WAIT_LEADER = 1,  /* the answer of the partition's leader */
+    QUOIT_WAIT_TERM = 2,    /* its node's election as leader */
+    QUOIT_WAIT_KEY = 3,     /* earlier requests for the same key */
+    QUOIT_WAIT_REPLICAS = 4 /* the answers of a majority of the replicas */
+};
+
+/* What a member does for strong buckets, from its last report. The counts are since its start. */
+struct quoit_strong_status {
+    uint64_t n_terms;     /* times that it became leader of a partition */
+    uint64_t n_settled;   /* reads that it answered as leader, as the replicas left them open */
+    uint64_t n_conflicts; /* conditions that failed */
+    uint32_t n_led;       /* partitions that it leads */
+    uint32_t n_waiting;   /* requests under way */
+    uint32_t longest_ms;  /* time so far of the request that has waited longest */
+    enum quoit_wait longest_for;
+    const struct quoit_member *longest_on; /* a member that has not answered it, or NULL */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -749,6 +770,7 @@ struct quoit_status {
     const struct quoit_bucket_status *buckets; /* by id; none from a node of 0.1.0 */
     size_t n_buckets;
     uint32_t n_counted; /* partitions that the buckets' counts cover; 0: there are no counts */
+    const struct quoit_strong_status *strong; /* [n_members], in the order of `members` */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

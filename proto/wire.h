@@ -22,6 +22,7 @@
 #include "proto/update.h"
 #include "proto/version.h"
 #include "proto/wire_ring.h"
+#include "proto/wire_strong_load.h"
 
 #define WIRE_PROTOCOL 1u
 /* Version of the peer protocol. Nodes with different numbers do not talk to each other; compatible
@@ -234,6 +235,7 @@ struct wire_load {
     uint64_t damaged[LOAD_DAMAGED_MAX]; /* fillings, by incarnation; the first n_damaged */
     size_t n_damaged;
     uint32_t n_behind;
+    struct wire_strong_load strong;
     uint8_t extra[LIMIT_LOAD_EXTRA_BYTES]; /* unknown fields, as above, but kept by value */
     size_t n_extra;
 };

@@ -13,12 +13,12 @@ struct rumour_parts {
     Quoit__Peer__Rumour rumour;
     Quoit__Peer__Profile profile;
     Quoit__Member member;
-    Quoit__Load load;
+    struct pb_load load;
     ProtobufCMessageUnknownField profile_extra, member_extra, load_extra;
 };
 
 struct gossip_parts {
-    Quoit__Load load;
+    struct pb_load load;
     ProtobufCMessageUnknownField load_extra;
     struct rumour_parts rumours[];
 };

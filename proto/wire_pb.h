@@ -102,7 +102,11 @@ int pb_read_member(const Quoit__Member *pb, struct arena *arena, struct wire_mem
  * pb_free_ring(ring), even after a failure. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST. */
 /* pb_write_load returns NULL if there is no load, and pb_read_load accepts NULL. With extra or
  * arena NULL, unknown fields are left out. */
-Quoit__Load *pb_write_load(const struct wire_load *load, Quoit__Load *ret,
+struct pb_load {
+    Quoit__Load load;
+    Quoit__StrongLoad strong;
+};
+Quoit__Load *pb_write_load(const struct wire_load *load, struct pb_load *parts,
                            ProtobufCMessageUnknownField *extra);
 void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *ret);
 int pb_write_status(const struct wire_status_result *status, Quoit__StatusResult *ret,

@@ -12,14 +12,34 @@
 struct member_parts {
     Quoit__MemberStatus status;
     Quoit__Member member;
-    Quoit__Load load;
+    struct pb_load load;
 };
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
-Quoit__Load *pb_write_load(const struct wire_load *load, Quoit__Load *ret,
+/* Returns NULL if all figures are zero, else ret. */
+static Quoit__StrongLoad *write_strong(const struct wire_strong_load *from, Quoit__StrongLoad *ret)
+{
+    if (!from->n_led && !from->n_terms && !from->n_settled && !from->n_conflicts &&
+        !from->n_waiting && !from->longest_ms)
+        return NULL;
+    quoit__strong_load__init(ret);
+    ret->n_led = from->n_led;
+    ret->n_terms = from->n_terms;
+    ret->n_settled = from->n_settled;
+    ret->n_conflicts = from->n_conflicts;
+    ret->n_waiting = from->n_waiting;
+    ret->longest_ms = from->longest_ms;
+    ret->longest_for = (Quoit__StrongWait)from->longest_for;
+    ret->longest_node = from->longest_node;
+    return ret;
+}
+
+Quoit__Load *pb_write_load(const struct wire_load *load, struct pb_load *parts,
                            ProtobufCMessageUnknownField *extra)
 {
+    Quoit__Load *ret = &parts->load;
+
     if (!load->number)
         return NULL;
     quoit__load__init(ret);
@@ -38,6 +58,7 @@ Quoit__Load *pb_write_load(const struct wire_load *load, Quoit__Load *ret,
     ret->n_behind = load->n_behind;
     ret->n_damaged = load->n_damaged;
     ret->damaged = (uint64_t *)load->damaged; /* only read */
+    ret->strong = write_strong(&load->strong, &parts->strong);
     if (extra)
         pb_write_extra(slice_of(load->extra, load->n_extra), extra, &ret->base);
     return ret;
@@ -179,6 +200,21 @@ static void read_load_extra(const Quoit__Load *pb, struct arena *arena, struct w
     ret->n_extra = extra.len;
 }
 
+static void read_strong(const Quoit__StrongLoad *pb, struct wire_strong_load *ret)
+{
+    bool known = (unsigned int)pb->longest_for <= WAIT_REPLICAS;
+
+    *ret = (struct wire_strong_load){.n_led = pb->n_led,
+                                     .n_terms = pb->n_terms,
+                                     .n_settled = pb->n_settled,
+                                     .n_conflicts = pb->n_conflicts,
+                                     .n_waiting = pb->n_waiting,
+                                     .longest_ms = pb->longest_ms,
+                                     .longest_for =
+                                         known ? (enum wire_wait)pb->longest_for : WAIT_NONE,
+                                     .longest_node = pb->longest_node};
+}
+
 void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *ret)
 {
     if (!pb)
@@ -198,6 +234,8 @@ void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *
                               .n_behind = pb->n_behind};
     for (size_t i = 0; i < pb->n_damaged && i < LOAD_DAMAGED_MAX; i++)
         ret->damaged[ret->n_damaged++] = pb->damaged[i];
+    if (pb->strong)
+        read_strong(pb->strong, &ret->strong);
     if (arena)
         read_load_extra(pb, arena, ret);
 }

@@ -18,6 +18,7 @@
 #define NAME_COLUMNS 11        /* longer names are cut */
 #define ZONE_COLUMNS 6
 #define ID_DIGITS 6
+#define WAIT_SHOWN_MS 1000u /* shorter waits of requests are ordinary */
 
 static bool is_up(const struct quoit_member *m)
 {
@@ -215,6 +216,93 @@ static void print_row(const struct quoit_member *m, const struct job_view *job, 
            load.disk, load.ops, load.p99);
 }
 
+static bool has_strong_bucket(const struct quoit_status *s)
+{
+    for (size_t i = 0; i < s->n_buckets; i++)
+        if (s->buckets[i].bucket.kind == QUOIT_BUCKET_STRONG)
+            return true;
+    return false;
+}
+
+static void print_strong_row(const struct quoit_member *m, const struct quoit_strong_status *strong,
+                             int name_columns)
+{
+    const uint64_t numbers[] = {strong->n_led, strong->n_terms, strong->n_settled,
+                                strong->n_conflicts, strong->n_waiting};
+    char name[NAME_COLUMNS + 1], shown[24] = "-";
+
+    text_show(slice_str(m->name), name, sizeof(name));
+    printf("%-*s", name_columns, name);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (m->has_load && is_up(m))
+            show_rate(numbers[i], shown, sizeof(shown));
+        printf("  %9s", shown);
+    }
+    putchar('\n');
+}
+
+/* Writes "a request at n1 has waited 2 s for the leader: n2 has not answered".
+ * False: none has waited long. */
+static bool show_wait(const struct quoit_member *m, const struct quoit_strong_status *strong,
+                      char *ret, size_t size)
+{
+    static const char *const reasons[] = {"an answer", "the leader", "the start of a term",
+                                          "earlier requests for its key",
+                                          "a majority of the replicas"};
+    const struct quoit_member *on = strong->longest_on;
+    char time[32], who[128] = "";
+
+    if (!m->has_load || !is_up(m) || strong->longest_ms < WAIT_SHOWN_MS)
+        return false;
+    show_duration(strong->longest_ms, time, sizeof(time));
+    if (on)
+        snprintf(who, sizeof(who), ": %s has not answered", on->name);
+    snprintf(ret, size, "a request at %s has waited %s for %s%s", m->name, time,
+             reasons[strong->longest_for], who);
+    return true;
+}
+
+/* A second table, of the members' work for strong buckets, and the requests that wait there. */
+static void print_strong(const struct quoit_status *s, const struct quoit_member *const *sorted,
+                         int name_columns)
+{
+    int columns = name_columns > 6 ? name_columns : 6;
+    char text[320];
+    size_t n = 0;
+
+    printf("\n%-*s  %9s  %9s  %9s  %9s  %9s\n", columns, "STRONG", "LEADS", "TERMS", "SETTLED",
+           "CONFLICTS", "WAITING");
+    for (size_t i = 0; i < s->n_members; i++)
+        print_strong_row(sorted[i], status_strong_of(s, sorted[i]), columns);
+    for (size_t i = 0; i < s->n_members; i++) {
+        if (!show_wait(sorted[i], status_strong_of(s, sorted[i]), text, sizeof(text)))
+            continue;
+        printf("%s", n++ ? "        " : "\nWAITS   ");
+        cli_words(text, 8);
+    }
+}
+
+/* The same for one member. */
+static void print_strong_member(const struct quoit_member *m,
+                                const struct quoit_strong_status *strong)
+{
+    char text[320];
+
+    if (m->candidate || !m->has_load || !is_up(m))
+        return;
+    snprintf(text, sizeof(text),
+             "partitions led %u, terms %" PRIu64 ", settled reads %" PRIu64 ", conflicts %" PRIu64
+             ", waiting %u",
+             strong->n_led, strong->n_terms, strong->n_settled, strong->n_conflicts,
+             strong->n_waiting);
+    printf("%-9s ", "strong");
+    cli_words(text, 10);
+    if (!show_wait(m, strong, text, sizeof(text)))
+        return;
+    printf("%-9s ", "waits");
+    cli_words(text, 10);
+}
+
 /* Candidates last. */
 static int print_members(const struct quoit_status *s, const struct job_view *job)
 {
@@ -238,6 +326,8 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
            zone_columns, "ZONE", "WEIGHT", "SLOTS", "DATA", "DISK", "OPS/S", "P99");
     for (size_t i = 0; i < n_all; i++)
         print_row(sorted[i], job, name_columns, zone_columns);
+    if (has_strong_bucket(s))
+        print_strong(s, sorted, name_columns);
     free(sorted);
     return CLI_OK;
 }
@@ -371,6 +461,8 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
 
     if (only) {
         print_member(only, job);
+        if (has_strong_bucket(s))
+            print_strong_member(only, status_strong_of(s, only));
     } else {
         print_verdict(cli, s, job);
         print_cluster(s);

@@ -29,13 +29,38 @@ bool status_concerns(const struct quoit_member *m, const struct quoit_member *on
     return !only || m == only;
 }
 
+const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
+                                                   const struct quoit_member *m)
+{
+    static const struct quoit_strong_status nothing;
+
+    return m->candidate ? &nothing : &s->strong[m - s->members];
+}
+
 static const char *problem_word(uint32_t kind)
 {
     return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
                                                                    : problem_words[0];
 }
 
-static json_t *load_json(const struct quoit_member *m)
+static json_t *strong_json(const struct quoit_strong_status *strong)
+{
+    static const char *const waits[] = {NULL, "leader", "term", "key", "replicas"};
+    json_t *object = json_object();
+
+    cli_json_int(object, "leads", strong->n_led);
+    cli_json_int(object, "terms", strong->n_terms);
+    cli_json_int(object, "settled_reads", strong->n_settled);
+    cli_json_int(object, "conflicts", strong->n_conflicts);
+    cli_json_int(object, "waiting", strong->n_waiting);
+    cli_json_int(object, "longest_wait_ms", strong->longest_ms);
+    cli_json_text(object, "longest_wait_for", waits[strong->longest_for]);
+    cli_json_text(object, "longest_wait_node",
+                  strong->longest_on ? strong->longest_on->name : NULL);
+    return object;
+}
+
+static json_t *load_json(const struct quoit_status *s, const struct quoit_member *m)
 {
     json_t *object;
 
@@ -51,10 +76,11 @@ static json_t *load_json(const struct quoit_member *m)
     json_object_set_new(object, "clock_off", json_boolean(m->clock_off));
     json_object_set_new(object, "hangs", json_boolean(m->hangs));
     json_object_set_new(object, "behind", json_boolean(m->behind));
+    json_object_set_new(object, "strong", strong_json(status_strong_of(s, m)));
     return object;
 }
 
-static json_t *member_json(const struct quoit_member *m)
+static json_t *member_json(const struct quoit_status *s, const struct quoit_member *m)
 {
     json_t *object = json_object();
 
@@ -72,7 +98,7 @@ static json_t *member_json(const struct quoit_member *m)
     cli_json_text(object, "software", m->software);
     cli_json_text(object, "clients", m->client);
     cli_json_text(object, "peers", m->peer);
-    json_object_set_new(object, "load", load_json(m));
+    json_object_set_new(object, "load", load_json(s, m));
     return object;
 }
 
@@ -141,10 +167,10 @@ static void add_lists(json_t *root, const struct quoit_status *s, const struct q
 
     for (size_t i = 0; i < s->n_members; i++)
         if (status_concerns(&s->members[i], only))
-            json_array_append_new(nodes, member_json(&s->members[i]));
+            json_array_append_new(nodes, member_json(s, &s->members[i]));
     for (size_t i = 0; i < s->n_candidates; i++)
         if (status_concerns(&s->candidates[i], only))
-            json_array_append_new(candidates, member_json(&s->candidates[i]));
+            json_array_append_new(candidates, member_json(s, &s->candidates[i]));
     for (size_t i = 0; i < s->n_problems; i++)
         if (status_concerns(s->problems[i].member, only))
             json_array_append_new(problems, problem_json(&s->problems[i]));

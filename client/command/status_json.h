@@ -10,6 +10,10 @@ const char *status_state_word(enum quoit_state state);
 /* True if `m` is `only`, the member asked for, or if `only` is NULL. */
 bool status_concerns(const struct quoit_member *m, const struct quoit_member *only);
 
+/* The figures of a member's strong buckets; all zero for a candidate. */
+const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
+                                                   const struct quoit_member *m);
+
 int status_print_json(struct cli *cli, const struct quoit_status *s,
                       const struct quoit_member *only);
 

@@ -135,6 +135,40 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
     return ok ? 0 : -ERR_NO_MEMORY;
 }
 
+/* The member whose id begins with `half`, or NULL. */
+static const struct quoit_member *member_of(const struct wire_status_result *from, uint64_t half,
+                                            const struct quoit_member *members)
+{
+    for (size_t i = 0; half && i < from->n_members; i++)
+        if (wire_id_half(&from->members[i].member.id) == half)
+            return &members[i];
+    return NULL;
+}
+
+static int fill_strong(const struct wire_status_result *from, struct arena *arena,
+                       struct quoit_status *to)
+{
+    struct quoit_strong_status *list = arena_alloc(arena, (from->n_members + 1) * sizeof(*list));
+
+    if (!list)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < from->n_members; i++) {
+        const struct wire_strong_load *s = &from->members[i].load.strong;
+
+        list[i] = (struct quoit_strong_status){.n_terms = s->n_terms,
+                                               .n_settled = s->n_settled,
+                                               .n_conflicts = s->n_conflicts,
+                                               .n_led = s->n_led,
+                                               .n_waiting = s->n_waiting,
+                                               .longest_ms = s->longest_ms,
+                                               .longest_for = (enum quoit_wait)s->longest_for,
+                                               .longest_on =
+                                                   member_of(from, s->longest_node, to->members)};
+    }
+    to->strong = list;
+    return 0;
+}
+
 static void fill_numbers(const struct wire_status_result *from, struct quoit_status *to)
 {
     *to = (struct quoit_status){.verdict = (enum quoit_verdict)from->verdict,
@@ -180,7 +214,7 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->members = members;
     to->problems = problems;
     to->candidates = candidates;
-    if (!ok || fill_buckets(from, arena, to) < 0 ||
+    if (!ok || fill_buckets(from, arena, to) < 0 || fill_strong(from, arena, to) < 0 ||
         (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;

@@ -203,6 +203,42 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
     }
 }
 
+/* ---- strong buckets ------------------------------------------------------------------------- */
+
+/* Half of the id of the member that has this handle; 0: there is none. */
+static uint64_t half_id_of(const struct ring *ring, uint32_t node)
+{
+    for (uint32_t i = 0; ring && node != UINT32_MAX && i < ring_wire(ring)->n_members; i++)
+        if (ring_member_node(ring, i) == node)
+            return wire_id_half(&ring_wire(ring)->members[i].id);
+    return 0;
+}
+
+static void look_at_strong(struct load *l, const struct node *n)
+{
+    static const enum wire_wait waits[STRONG_WAITS] = {[STRONG_WAIT_LEADER] = WAIT_LEADER,
+                                                       [STRONG_WAIT_TERM] = WAIT_TERM,
+                                                       [STRONG_WAIT_KEY] = WAIT_KEY,
+                                                       [STRONG_WAIT_REPLICAS] = WAIT_REPLICAS};
+    struct worker_strong_stats *s = &l->strong;
+
+    *s = (struct worker_strong_stats){.longest_node = UINT32_MAX};
+    for (uint32_t i = 0; i < n->n_workers; i++)
+        meter_sum_strong(&n->workers[i]->meters.strong, s);
+    l->now.strong =
+        (struct wire_strong_load){.n_led = s->n_led,
+                                  .n_terms = s->n_terms,
+                                  .n_settled = s->n_settled,
+                                  .n_conflicts = s->n_conflicts,
+                                  .longest_ms = (uint32_t)s->longest_ms,
+                                  .longest_for = s->longest_ms ? waits[s->longest_for] : WAIT_NONE,
+                                  .longest_node = half_id_of(l->control->ring, s->longest_node)};
+    for (uint32_t i = 0; i < STRONG_WAITS; i++)
+        l->now.strong.n_waiting += s->n_waiting[i];
+}
+
+/* ---- slots that move here ------------------------------------------------------------------- */
+
 void load_pause(struct load *l, uint64_t us)
 {
     pauses_add(&l->pauses, loop_now_ms(&l->control->loop), us);
@@ -252,6 +288,7 @@ void load_look(struct load *l)
     look_at_anchors(l);
     l->now.flags = (l->now.flags & ~(uint32_t)LOAD_UPROOTED) | (l->uprooted ? LOAD_UPROOTED : 0);
     look_at_work(l, c->node, loop_now_ms(&c->loop));
+    look_at_strong(l, c->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
     membership_driver_set_load(&c->membership, &l->now);
     full_nodes_look(&c->full_nodes, c);

@@ -190,6 +190,17 @@ static void write_verdict(struct page *p, const char *name)
         put(p, "%s{verdict=\"%s\"} %d\n", name, verdicts[v], p->status.verdict == v);
 }
 
+static void write_strong_waiting(struct page *p, const char *name)
+{
+    static const char *const reasons[STRONG_WAITS] = {[STRONG_WAIT_LEADER] = "leader",
+                                                      [STRONG_WAIT_TERM] = "term",
+                                                      [STRONG_WAIT_KEY] = "key",
+                                                      [STRONG_WAIT_REPLICAS] = "replicas"};
+
+    for (uint32_t i = 0; i < STRONG_WAITS; i++)
+        put(p, "%s{reason=\"%s\"} %u\n", name, reasons[i], p->c->load.strong.n_waiting[i]);
+}
+
 /* ---- single values ------------------------------------------------------------------------- */
 
 static double ready(const struct control *c)
@@ -347,6 +358,11 @@ static double pause_seconds(const struct control *c)
     return (double)c->load.now.pause_us / 1e6;
 }
 
+static double strong_longest_seconds(const struct control *c)
+{
+    return (double)c->load.strong.longest_ms / 1e3;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 enum kind {
@@ -443,6 +459,27 @@ static const struct metric metrics[] = {
      "Records of this node that failed their checksum when read.", METER(corrupt)},
     {"quoit_clock_off", GAUGE, "1 while this node's clock is off, so that it stamps no write.",
      .value = clock_off},
+
+    {"quoit_strong_led_partitions", GAUGE, "Partitions whose strong keys this node leads.",
+     METER(strong.led)},
+    {"quoit_strong_terms_total", COUNTER,
+     "Terms that this node has taken as leader of a partition.", METER(strong.terms)},
+    {"quoit_strong_settled_reads_total", COUNTER,
+     "Reads that this node answered as leader: the replicas differed, or the value looked expired.",
+     METER(strong.settled)},
+    {"quoit_strong_restamped_records_total", COUNTER,
+     "Records that this node wrote again as leader, to settle them.", METER(strong.restamped)},
+    {"quoit_strong_conflicts_total", COUNTER, "Conditions that failed at this node as leader.",
+     METER(strong.conflicts)},
+    {"quoit_strong_repeated_writes_total", COUNTER,
+     "Writes that a client sent again after an unknown outcome.", METER(strong.repeats)},
+    {"quoit_strong_handed_requests_total", COUNTER,
+     "Requests that were handed to a leader on another node.", METER(strong.handed)},
+    {"quoit_strong_waiting_requests", GAUGE,
+     "Requests to strong buckets under way, by what they wait for.", .write = write_strong_waiting},
+    {"quoit_strong_longest_wait_seconds", GAUGE,
+     "Time so far of the request to a strong bucket that has waited longest.",
+     .value = strong_longest_seconds},
 
     {"quoit_store_keys", GAUGE, "Records, deleted ones included until they are purged.",
      .value = keys},

@@ -3,6 +3,7 @@
 #define QUOIT_EDGE_METER_H
 
 #include "proto/wire.h"
+#include "server/core/seam/worker.h"
 #include <stdatomic.h>
 
 /* The latency histogram has four buckets per power of two, up to 2^27 us = 134 s: more than the
@@ -39,6 +40,13 @@ enum meter_outcome {
 /* A counter or a gauge: written by the worker's thread alone, read by any. */
 typedef _Atomic uint64_t meter;
 
+/* Strong buckets: the figures of struct worker_strong_stats. */
+struct strong_meters {
+    meter terms, settled, restamped, conflicts, repeats, handed; /* counters */
+    meter led, waiting[STRONG_WAITS];
+    meter longest; /* time, reason and node in one number, so that they belong together */
+};
+
 struct meters {
     meter answers[METER_VERBS][METER_OUTCOMES];
     meter took[METER_VERBS][METER_BUCKETS]; /* latency histogram of the timed replies */
@@ -62,7 +70,8 @@ struct meters {
     meter damaged;             /* records that wait to be healed */
     meter clock_off;           /* 0 or 1 */
     meter unsynced_ms;         /* start of the wait for the disk to confirm; 0: nothing waits */
-    meter looked_ms;           /* time of the last copy; 0: never */
+    struct strong_meters strong;
+    meter looked_ms; /* time of the last copy; 0: never */
 
     /* Private to the worker's thread. */
     uint64_t began_us; /* of this wake-up; 0: no request yet */
@@ -97,9 +106,12 @@ void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome);
 void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome);
 /* Records the latencies of the wake-up. Call after its replies are written. */
 void meter_flush(struct meters *m);
+void meter_set_strong(struct strong_meters *m, const struct worker_strong_stats *stats);
 
 /* ---- any thread ---------------------------------------------------------------------------- */
 
+/* Adds a worker's figures to *total, and keeps the longer of the two longest waits. */
+void meter_sum_strong(const struct strong_meters *m, struct worker_strong_stats *total);
 /* By the code of the answer: 0, or an err number of either sign. */
 enum meter_outcome meter_outcome_of(int code);
 uint32_t meter_bucket(uint64_t us);

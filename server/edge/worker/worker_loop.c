@@ -242,10 +242,13 @@ static void look_at_core(const struct worker *core, struct meters *m)
     struct worker_stats stats;
     struct worker_repair_stats repair;
     struct worker_purge_stats purge;
+    struct worker_strong_stats strong;
 
     worker_stats(core, &stats);
     worker_purge_stats(core, &purge);
     worker_repair_stats(core, &repair);
+    worker_strong_stats(core, &strong);
+    meter_set_strong(&m->strong, &strong);
     meter_set(&m->peer_requests, stats.n_peer_in);
     meter_set(&m->peer_dropped, stats.n_dropped);
     meter_set(&m->restamped, stats.n_restamped);
