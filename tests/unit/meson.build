@@ -6,7 +6,7 @@ wrap_malloc_dep = declare_dependency(
 # What several tests share is compiled once. Name: source, the rig that it builds on, dependencies.
 rigs = {}
 foreach name, r : {
-  'wire_sample': ['proto/wire_sample.c', '', proto_dep],
+  'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c'], '', proto_dep],
   'story': ['core/story.c', '', core_dep],
   'cluster': ['core/cluster.c', '', [core_dep, storage_dep]],
   'register': ['core/register_rig.c', '', core_dep],
@@ -35,6 +35,7 @@ unit_tests = {
     'wire_bad': rigs['wire_sample'],
     'wire_bucket': rigs['wire_sample'],
     'wire_range': proto_dep,
+    'wire_strong': proto_dep,
   },
   'storage': {
     'map_line': storage_pure_dep,

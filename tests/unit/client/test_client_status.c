@@ -92,6 +92,23 @@ static void counts_are_those_of_the_node_that_answers(void **state)
     arena_deinit(&arena);
 }
 
+static void each_member_has_figures_of_strong_buckets(void **state)
+{
+    struct arena arena;
+    const struct quoit_status *s;
+
+    arena_init(&arena, STATUS_ARENA_BYTES);
+    s = filled(1, &arena);
+    assert_true(s->strong[1].n_terms == 1ull << 40 && s->strong[1].n_settled == 2);
+    assert_true(s->strong[1].n_conflicts == 3 && s->strong[1].n_led == 4);
+    assert_true(s->strong[1].n_waiting == 5 && s->strong[1].longest_ms == 2500);
+    assert_int_equal(s->strong[1].longest_for, QUOIT_WAIT_TERM);
+    assert_ptr_equal(s->strong[1].longest_on, &s->members[3]);
+    assert_int_equal(s->strong[4].n_terms, 0);
+    assert_null(s->strong[4].longest_on);
+    arena_deinit(&arena);
+}
+
 static void without_room_there_is_no_status(void **state)
 {
     struct wire_response answers[SAMPLE_RESPONSES];
@@ -114,6 +131,7 @@ int main(void)
         cmocka_unit_test(any_time_of_hearing_is_a_time),
         cmocka_unit_test(members_problems_and_partitions_are_tied_together),
         cmocka_unit_test(counts_are_those_of_the_node_that_answers),
+        cmocka_unit_test(each_member_has_figures_of_strong_buckets),
         cmocka_unit_test(without_room_there_is_no_status),
     };
     return cmocka_run_group_tests_name("client_status", tests, NULL, NULL);

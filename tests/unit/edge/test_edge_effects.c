@@ -195,7 +195,7 @@ static void get(struct rig *r, uint64_t cookie)
     memset(name, 0, sizeof(name));
 }
 
-static void put_fact(struct rig *r, uint64_t cookie)
+static void put_fact(struct rig *r, uint64_t cookie, bool overtakes)
 {
     r->effects.n = 1;
     r->effects.list[0] = (struct effect){.type = EFFECT_STORE,
@@ -203,6 +203,7 @@ static void put_fact(struct rig *r, uint64_t cookie)
                                                      .cookie = cookie,
                                                      .key = {.partition = slice_str("key")},
                                                      .state.value = slice_str("v"),
+                                                     .overtakes = overtakes,
                                                      .name = slice_str("key")}};
     worker_effects_run(&r->wl, &r->effects);
 }
@@ -268,7 +269,7 @@ static void a_fact_overtakes_no_merge(void **state)
     get(r, 90);
     put(r, 1, slice_str("b"));
     assert_int_equal(r->wl.batch.n, 0);
-    put_fact(r, 2);
+    put_fact(r, 2, false);
     assert_int_equal(r->wl.batch.n, 3);
     worker_effects_submit(&r->wl);
     assert_int_equal(r->store.n_taken, 3);
@@ -277,6 +278,21 @@ static void a_fact_overtakes_no_merge(void **state)
     assert_int_equal(worker_effects_fetched(&r->wl), 3);
     assert_got(r, 90);
     assert_int_equal(r->wl.batch.n + r->wl.batch.bytes, 0);
+    rig_free(r);
+}
+
+static void a_fact_that_says_so_leaves_merges_parked(void **state)
+{
+    struct rig *r = rig_new();
+
+    fetching.says = STORE_FETCH_LATER;
+    put(r, 1, slice_str("a"));
+    put_fact(r, 0, true);
+    assert_int_equal(r->wl.batch.n, 1);
+    assert_int_equal(r->wl.batch.ops[0].type, STORE_OP_META);
+    fetch_is_done(0);
+    assert_int_equal(worker_effects_fetched(&r->wl), 1);
+    assert_int_equal(r->wl.batch.n, 2);
     rig_free(r);
 }
 
@@ -527,12 +543,16 @@ static void a_stored_write_is_never_called_unwritten(void **state)
 {
     struct wire_response write = {.id = 7, .type = RESULT_WRITE, .u.write = {.replicas = 2}};
     struct wire_response get = {.id = 8, .type = RESULT_GET, .u.get = {.found = false}};
+    struct wire_response update = {.id = 9, .type = RESULT_UPDATE};
     struct rig *r = rig_new();
 
     assert_int_equal(answer_without_memory(r, &write, 0), 0);
     assert_int_equal(answer_without_memory(r, &write, 1), ERR_UNKNOWN_OUTCOME);
     assert_int_equal(answer_without_memory(r, &write, 100), -1);
     assert_int_equal(answer_without_memory(r, &get, 1), ERR_NO_MEMORY);
+    assert_int_equal(answer_without_memory(r, &update, 1), ERR_NO_MEMORY);
+    update.u.update.done = true;
+    assert_int_equal(answer_without_memory(r, &update, 1), ERR_UNKNOWN_OUTCOME);
     rig_free(r);
 }
 
@@ -804,6 +824,71 @@ static void last_message(struct conn *c, size_t from, struct arena *arena, struc
     assert_int_equal(wire_peer_unpack(body, arena, ret), 0);
 }
 
+/* Sends a leader's large messages where there is no room. `sent` returns the last that got through. */
+static void assert_only_reads_are_refused(struct rig *r, struct addr to,
+                                          const struct wire_peer *(*sent)(struct rig *r))
+{
+    static const uint8_t value[CONN_ANSWER_SMALL_BYTES + 1];
+    struct wire_peer reply = {.type = PEER_LEAD_REPLY, .id = 11};
+    struct wire_peer lead = {.type = PEER_LEAD, .id = 12};
+
+    reply.u.lead_reply.result.value = slice_of(value, sizeof(value));
+    send_peer(r, to, &reply);
+    assert_int_equal(sent(r)->type, PEER_LEAD_REPLY);
+    assert_int_equal(sent(r)->error, ERR_OVERLOADED);
+    reply.u.lead_reply.result.done = true;
+    send_peer(r, to, &reply);
+    assert_int_equal(sent(r)->error, 0);
+    assert_int_equal(sent(r)->u.lead_reply.result.value.len, sizeof(value));
+    reply.u.lead_reply.result.done = false;
+    reply.u.lead_reply.error.code = ERR_UNKNOWN_OUTCOME;
+    send_peer(r, to, &reply);
+    assert_int_equal(sent(r)->error, 0);
+    assert_int_equal(sent(r)->u.lead_reply.error.code, ERR_UNKNOWN_OUTCOME);
+    lead.u.lead.update.if_value = slice_of(value, sizeof(value));
+    send_peer(r, to, &lead);
+    assert_int_equal(sent(r)->id, 11);
+    assert_refused(r, &lead, PEER_LEAD_REPLY, to.kind);
+}
+
+/* The last message in the out-buffer of the last connection; one of fixed layout. */
+static const struct wire_peer *last_on_link(struct rig *r)
+{
+    static struct wire_peer msg;
+    struct slice rest = buf_slice(&last_conn(r)->out), body = {0};
+    size_t used, want;
+
+    for (; rest.len > 0; rest = slice_of(rest.data + used, rest.len - used))
+        assert_int_equal(frame_next(rest, &body, &used, &want), 1);
+    assert_int_equal(wire_peer_unpack(body, NULL, &msg), 0);
+    return &msg;
+}
+
+/* A refusal would tell the client that nothing was written. */
+static void what_a_leader_says_of_a_write_is_never_refused(void **state)
+{
+    static const uint8_t value[1u << 20];
+    struct rig *r = rig_new();
+    struct wire_peer filler = put_request(5);
+    struct letter *letter = letter_new(LETTER_SOCKET, 0);
+    int fds[2];
+
+    atomic_store(&r->node.letter_bytes[1], MAILBOX_PAYLOAD_MAX + 1);
+    assert_only_reads_are_refused(r, (struct addr){.kind = ADDR_WORKER, .worker = 1}, last_letter);
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+    letter->u.socket.fd = fds[1];
+    link_accept(&r->wl, letter);
+    letter_free(letter);
+    struct addr back = {.kind = ADDR_LINK, .link = last_conn(r)->id};
+    filler.u.put.state.value = slice_of(value, sizeof(value));
+    while (conn_unsent(last_conn(r)) <= LINK_OUT_BYTES_MAX)
+        send_peer(r, back, &filler);
+    assert_only_reads_are_refused(r, back, last_on_link);
+    close(fds[0]);
+    rig_free(r);
+}
+
 static void a_full_link_refuses_instead_of_losing(void **state)
 {
     struct rig *r = rig_new();
@@ -867,6 +952,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_wait_for_the_disk_is_parked),
         cmocka_unit_test(a_fact_overtakes_no_merge),
+        cmocka_unit_test(a_fact_that_says_so_leaves_merges_parked),
         cmocka_unit_test(without_memory_to_park_it_is_read_at_once),
         cmocka_unit_test(small_puts_share_their_memory),
         cmocka_unit_test(too_much_that_waits_is_refused),
@@ -882,6 +968,7 @@ int main(void)
         cmocka_unit_test(the_client_that_is_idle_for_longest_makes_room),
         cmocka_unit_test(values_on_their_way_to_a_sibling_are_bounded),
         cmocka_unit_test(refusals_are_bounded),
+        cmocka_unit_test(what_a_leader_says_of_a_write_is_never_refused),
         cmocka_unit_test(a_full_link_refuses_instead_of_losing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

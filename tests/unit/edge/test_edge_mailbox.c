@@ -130,6 +130,29 @@ static void a_letter_carries_the_bytes_of_a_range(void **state)
     }
 }
 
+static void messages_to_and_from_a_leader_are_copied_whole(void **state)
+{
+    char bytes[] = "ksvirt";
+    struct wire_peer lead = {.type = PEER_LEAD}, reply = {.type = PEER_LEAD_REPLY};
+
+    lead.u.lead.key = (struct key){1, slice_of(bytes, 1), slice_of(bytes + 1, 1)};
+    lead.u.lead.value = slice_of(bytes + 2, 1);
+    lead.u.lead.update.if_value = slice_of(bytes + 3, 1);
+    reply.u.lead_reply.result.value = slice_of(bytes + 4, 1);
+    reply.u.lead_reply.error.text = slice_of(bytes + 5, 1);
+    struct letter *to = letter_peer(0, &lead, NULL), *back = letter_peer(0, &reply, NULL);
+    memset(bytes, 'x', 6);
+
+    assert_true(equal(to->u.peer.msg.u.lead.key.partition, "k"));
+    assert_true(equal(to->u.peer.msg.u.lead.key.sort, "s"));
+    assert_true(equal(to->u.peer.msg.u.lead.value, "v"));
+    assert_true(equal(to->u.peer.msg.u.lead.update.if_value, "i"));
+    assert_true(equal(back->u.peer.msg.u.lead_reply.result.value, "r"));
+    assert_true(equal(back->u.peer.msg.u.lead_reply.error.text, "t"));
+    letter_free(to);
+    letter_free(back);
+}
+
 static void questions_of_comparison_are_copied_whole(void **state)
 {
     char a[] = "a", b[] = "b";
@@ -295,6 +318,7 @@ int main(void)
         cmocka_unit_test(a_letter_outlives_the_bytes_it_was_made_from),
         cmocka_unit_test(every_kind_of_message_is_copied_whole),
         cmocka_unit_test(a_letter_carries_the_bytes_of_a_range),
+        cmocka_unit_test(messages_to_and_from_a_leader_are_copied_whole),
         cmocka_unit_test(questions_of_comparison_are_copied_whole),
         cmocka_unit_test(a_value_in_a_blob_is_shared_not_copied),
         cmocka_unit_test(letters_arrive_in_order_and_only_the_first_wakes),

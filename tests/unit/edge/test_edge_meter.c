@@ -116,7 +116,38 @@ static void every_error_has_an_outcome(void **state)
     assert_int_equal(meter_outcome_of(-ERR_UNKNOWN_OUTCOME), METER_UNKNOWN);
     assert_int_equal(meter_outcome_of(ERR_NO_QUORUM), METER_NO_QUORUM);
     assert_int_equal(meter_outcome_of(ERR_VALUE_TOO_LARGE), METER_BAD_REQUEST);
+    assert_int_equal(meter_outcome_of(ERR_TERM), METER_NEW_TERM);
+    for (int code = ERR_NOT_STRONG; code <= ERR_OVERFLOW; code++)
+        assert_int_equal(meter_outcome_of(code), METER_BAD_REQUEST);
     assert_int_equal(meter_outcome_of(12345), METER_ERROR);
+}
+
+static void add_worker(struct worker_strong_stats *total, uint64_t longest_ms, enum strong_wait why,
+                       uint32_t node)
+{
+    struct worker_strong_stats stats = {1, 2, 3, 4, 5, 6, 7, {8, 9, 10, 11}, longest_ms, why, node};
+    struct strong_meters m;
+
+    meter_set_strong(&m, &stats);
+    meter_sum_strong(&m, total);
+}
+
+static void strong_figures_add_up_and_the_longest_wait_stays_whole(void **state)
+{
+    struct worker_strong_stats total = {.longest_node = UINT32_MAX};
+
+    add_worker(&total, 2000, STRONG_WAIT_TERM, 0);
+    add_worker(&total, 1999, STRONG_WAIT_REPLICAS, LIMIT_NODES_MAX - 1);
+    assert_true(total.n_terms == 2 && total.n_settled == 4 && total.n_restamped == 6);
+    assert_true(total.n_conflicts == 8 && total.n_repeats == 10 && total.n_handed == 12);
+    assert_true(total.n_led == 14 && total.n_waiting[0] == 16 && total.n_waiting[3] == 22);
+    assert_int_equal(total.longest_ms, 2000);
+    assert_int_equal(total.longest_for, STRONG_WAIT_TERM);
+    assert_int_equal(total.longest_node, 0);
+    add_worker(&total, 1ull << 40, STRONG_WAIT_KEY, UINT32_MAX);
+    assert_int_equal(total.longest_ms, UINT32_MAX);
+    assert_int_equal(total.longest_for, STRONG_WAIT_KEY);
+    assert_int_equal(total.longest_node, UINT32_MAX);
 }
 
 static void who_is_silent_for_long_hangs(void **state)
@@ -143,6 +174,7 @@ int main(void)
         cmocka_unit_test(an_answer_counts_at_once_and_its_time_when_it_is_written),
         cmocka_unit_test(a_wake_up_with_many_answers_takes_their_times_earlier),
         cmocka_unit_test(every_error_has_an_outcome),
+        cmocka_unit_test(strong_figures_add_up_and_the_longest_wait_stays_whole),
         cmocka_unit_test(who_is_silent_for_long_hangs),
     };
     return cmocka_run_group_tests_name("edge_meter", tests, NULL, NULL);

@@ -143,14 +143,15 @@ static void assert_numbers(const ProtobufCMessageDescriptor *type, const struct 
 static void field_numbers_never_change(void **state)
 {
     ASSERT_NUMBERS(quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3},
-                   {"hlc", 4}, {"until", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"put", 11},
-                   {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15}, {"plan", 16},
-                   {"job", 17}, {"upgrade", 18}, {"timed_put", 19}, {"bucket_scan", 20},
-                   {"bucket", 21}, {"range", 22}, {"stamped_delete", 23});
+                   {"hlc", 4}, {"until", 5}, {"attempt", 6}, {"hello", 8}, {"ping", 9}, {"get", 10},
+                   {"put", 11}, {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15},
+                   {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
+                   {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
+                   {"update", 24});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
-                   {"upgrade", 17}, {"bucket", 18});
+                   {"upgrade", 17}, {"bucket", 18}, {"update", 19});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -158,7 +159,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
                    {"replicas", 4}, {"expires_ms", 5}, {"ttl_ms", 6});
     ASSERT_NUMBERS(quoit__write_result__descriptor, {"version", 1}, {"replicas", 2},
-                   {"expires_ms", 3});
+                   {"expires_ms", 3}, {"existed", 4});
     ASSERT_NUMBERS(quoit__scan_request__descriptor, {"partition", 1}, {"n_partitions", 2},
                    {"level", 3}, {"cursor", 4}, {"page_bytes", 5});
     ASSERT_NUMBERS(quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
@@ -205,7 +206,8 @@ static void field_numbers_never_change(void **state)
                    {"ring_reply", 25}, {"register_prepare", 26}, {"register_prepare_reply", 27},
                    {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30},
                    {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
-                   {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38});
+                   {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38},
+                   {"promise", 39}, {"promise_reply", 40});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
     ASSERT_NUMBERS(quoit__peer__register_prepare_reply__descriptor, {"ballot", 1}, {"promised", 2},
@@ -224,7 +226,8 @@ static void field_numbers_never_change(void **state)
                    {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7},
                    {"closed_expiry_ms", 8});
     ASSERT_NUMBERS(quoit__peer__compare_reply__descriptor, {"digest", 1}, {"parts", 2},
-                   {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5});
+                   {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5}, {"promised", 6},
+                   {"high", 7});
     ASSERT_NUMBERS(quoit__peer__pull__descriptor, {"slot", 1}, {"quiet_ms", 2}, {"leaves", 3},
                    {"after", 4}, {"until", 5}, {"known", 6}, {"filling", 7}, {"bytes_max", 8},
                    {"deletions", 9});
@@ -241,7 +244,8 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__load__descriptor, {"number", 1}, {"n_keys", 2}, {"n_bytes", 3},
                    {"ops_per_s", 4}, {"disk_percent", 5}, {"p99_us", 6}, {"flags", 7},
                    {"disk_bytes", 8}, {"disk_used_bytes", 9}, {"pause_us", 10}, {"damaged", 11},
-                   {"n_behind", 12}, {"disk_missing_bytes", 13}, {"disk_left_ms", 14});
+                   {"n_behind", 12}, {"disk_missing_bytes", 13}, {"disk_left_ms", 14},
+                   {"strong", 15});
     ASSERT_NUMBERS(quoit__status_request__descriptor, {"ring", 1});
     ASSERT_NUMBERS(quoit__status_result__descriptor, {"verdict", 1}, {"text", 2}, {"node_id", 3},
                    {"cluster_id", 4}, {"epoch", 5}, {"n_partitions", 6}, {"n_replicas", 7},
@@ -269,7 +273,8 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
-                   {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7});
+                   {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7}, {"origin_hlc", 8},
+                   {"origin_actor", 9}, {"request_id", 10});
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
                    {"reverse", 8}, {"limit", 9}, {"brief", 10});
@@ -291,6 +296,36 @@ static void field_numbers_of_ranges_never_change(void **state)
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
 }
 
+static void field_numbers_of_strong_buckets_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__update_request__descriptor, {"key", 1}, {"level", 2}, {"kind", 3},
+                   {"value", 4}, {"amount", 5}, {"condition", 6}, {"if_version", 7},
+                   {"if_value", 8}, {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11},
+                   {"forever", 12}, {"keeps_life", 13});
+    ASSERT_NUMBERS(quoit__update_result__descriptor, {"done", 1}, {"existed", 2}, {"version", 3},
+                   {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7});
+    ASSERT_NUMBERS(quoit__attempt__descriptor, {"id", 1}, {"mark", 2}, {"doubt_first", 3},
+                   {"doubt_last", 4});
+    ASSERT_NUMBERS(quoit__strong_load__descriptor, {"n_led", 1}, {"n_terms", 2}, {"n_settled", 3},
+                   {"n_conflicts", 4}, {"n_waiting", 5}, {"longest_ms", 6}, {"longest_for", 7},
+                   {"longest_node", 8});
+    ASSERT_NUMBERS(quoit__peer__promise__descriptor, {"term", 1});
+    ASSERT_NUMBERS(quoit__peer__promise_reply__descriptor, {"term", 1}, {"high", 2});
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_DELETE, 1);
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_ADD, 2);
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_EXPIRE, 3);
+    assert_int_equal(QUOIT__CONDITION__IF_ABSENT, 1);
+    assert_int_equal(QUOIT__CONDITION__IF_PRESENT, 2);
+    assert_int_equal(QUOIT__CONDITION__IF_VERSION, 3);
+    assert_int_equal(QUOIT__CONDITION__IF_VALUE, 4);
+    assert_int_equal(QUOIT__EXISTED__EXISTED_NO, 1);
+    assert_int_equal(QUOIT__EXISTED__EXISTED_YES, 2);
+    assert_int_equal(QUOIT__STRONG_WAIT__WAIT_LEADER, 1);
+    assert_int_equal(QUOIT__STRONG_WAIT__WAIT_TERM, 2);
+    assert_int_equal(QUOIT__STRONG_WAIT__WAIT_KEY, 3);
+    assert_int_equal(QUOIT__STRONG_WAIT__WAIT_REPLICAS, 4);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -300,6 +335,7 @@ int main(void)
         cmocka_unit_test(field_numbers_never_change),
         cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
         cmocka_unit_test(field_numbers_of_ranges_never_change),
+        cmocka_unit_test(field_numbers_of_strong_buckets_never_change),
     };
     return cmocka_run_group_tests_name("descriptor", tests, NULL, NULL);
 }

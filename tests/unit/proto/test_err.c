@@ -52,6 +52,10 @@ static const struct {
     {"NO_JOB", 35, false},
     {"LEVEL", 36, false},
     {"LEVEL_LOW", 37, false},
+    {"NOT_STRONG", 38, false},
+    {"NOT_NUMBER", 39, false},
+    {"OVERFLOW", 40, false},
+    {"TERM", 41, true},
 };
 
 static void golden_list_holds(void **state)
@@ -103,7 +107,7 @@ static void either_sign_means_the_same(void **state)
 
 static void unknown_reads_as_internal(void **state)
 {
-    static const int unknown[] = {38, -38, 1000, INT_MAX, INT_MIN, -INT_MAX};
+    static const int unknown[] = {42, -42, 1000, INT_MAX, INT_MIN, -INT_MAX};
 
     for (size_t i = 0; i < ARRAY_LEN(unknown); i++) {
         assert_false(err_known(unknown[i]));

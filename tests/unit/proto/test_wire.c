@@ -285,6 +285,7 @@ static void assert_load(const struct wire_load *a, const struct wire_load *b)
     assert_true(a->disk_missing_bytes == b->disk_missing_bytes);
     assert_true(a->disk_left_ms == b->disk_left_ms);
     assert_true(a->pause_us == b->pause_us && a->n_behind == b->n_behind);
+    assert_memory_equal(&a->strong, &b->strong, sizeof(a->strong));
     assert_int_equal(a->n_damaged, b->n_damaged);
     assert_memory_equal(a->damaged, b->damaged, sizeof(a->damaged));
     assert_slice(slice_of(a->extra, a->n_extra), slice_of(b->extra, b->n_extra));
@@ -684,6 +685,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_true(a->u.compare_reply.digest == b->u.compare_reply.digest);
         assert_int_equal(a->u.compare_reply.later, b->u.compare_reply.later);
         assert_floor(a->u.compare_reply.closed, b->u.compare_reply.closed);
+        assert_true(a->u.compare_reply.promise.term == b->u.compare_reply.promise.term);
+        assert_true(a->u.compare_reply.promise.high == b->u.compare_reply.promise.high);
         assert_numbers(a->u.compare_reply.parts, a->u.compare_reply.n_parts,
                        b->u.compare_reply.parts, b->u.compare_reply.n_parts);
         break;

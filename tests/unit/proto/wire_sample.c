@@ -144,6 +144,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_admin_requests(&out[10]);
     sample_bucket_requests(&out[14]);
     sample_range_requests(&out[21]);
+    sample_strong_requests(&out[24]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -215,6 +216,8 @@ static const struct wire_status_result *sample_status(bool with_ring)
     members[1].load.disk_missing_bytes = 6ull << 40;
     members[1].load.disk_left_ms = 60000;
     members[1].load.n_behind = 7;
+    members[1].load.strong = (struct wire_strong_load){
+        1ull << 40, 2, 3, 4, 5, 2500, WAIT_TERM, wire_id_half(&ring->members[3].id)};
     members[1].load.n_damaged = 2;
     members[1].load.damaged[1] = 1ull << 40;
     for (uint64_t i = 0; i < 64; i++) {
@@ -414,6 +417,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     sample_bucket_responses(&out[15]);
     out[19].type = RESULT_SCAN;
     out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
+    sample_strong_responses(&out[20]);
 }
 
 static void sample_forms(struct wire_peer *out)
@@ -468,6 +472,7 @@ static void sample_gossips(struct wire_peer *out)
                                       .state = MEMBER_ALIVE,
                                       .profile = &profile,
                                       .load = {4, 1u << 30, UINT64_MAX, 77, 85, 1u << 31, 3}};
+    rumours[0].load.strong = (struct wire_strong_load){.n_led = 341};
     rumours[1] = (struct wire_rumour){.id = id_b, .boot = 1, .state = MEMBER_SUSPECT, .by = id_a};
     rumours[2] = (struct wire_rumour){.id = id_b, .state = MEMBER_STOPPED};
     gossips[0] = (struct wire_gossip){
@@ -736,6 +741,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[48].u.mark_level = 4;
     sample_moments(&out[49]);
     sample_ranges(&out[58]);
+    sample_strong_peers(&out[62]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)

@@ -6,14 +6,23 @@
 
 #include "proto/wire.h"
 
-#define SAMPLE_REQUESTS 24
-#define SAMPLE_RESPONSES 20
-#define SAMPLE_PEERS 62
+#define SAMPLE_STRONG_REQUESTS 6
+#define SAMPLE_STRONG_RESPONSES 4
+#define SAMPLE_STRONG_PEERS 23
+
+#define SAMPLE_REQUESTS (24 + SAMPLE_STRONG_REQUESTS)
+#define SAMPLE_RESPONSES (20 + SAMPLE_STRONG_RESPONSES)
+#define SAMPLE_PEERS (62 + SAMPLE_STRONG_PEERS)
 
 /* All bytes are static. */
 void sample_requests(struct wire_request out[SAMPLE_REQUESTS]);
 void sample_responses(struct wire_response out[SAMPLE_RESPONSES]);
 void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
+
+/* The last samples of each kind. They fill in messages whose envelopes are set already. */
+void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS]);
+void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES]);
+void sample_strong_peers(struct wire_peer out[SAMPLE_STRONG_PEERS]);
 
 /* A ring with n_members members and its table, all arrays from malloc; sample_ring_free. */
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members);
