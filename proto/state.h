@@ -100,11 +100,27 @@ static inline bool purge_floor_covers(struct purge_floor floor, struct purge_flo
     return floor.hlc >= other.hlc && floor.expiry_ms >= other.expiry_ms;
 }
 
-/* What a slot has promised to the leaders of its partition (server/core/upkeep/promise.h). */
+/* What a slot has promised to the leaders of its partition (server/core/replica/replica_promise.c). */
 struct promise {
     uint64_t term; /* it refuses lower terms; 0: none */
     uint64_t high; /* an hlc: it has taken no strong record that was stamped later */
 };
+
+/* The least promise of a slot that has taken this strong record. */
+static inline struct promise promise_of(const struct state *state)
+{
+    return (struct promise){.term = state->version.hlc, .high = state->version.actor};
+}
+
+static inline struct promise promise_max(struct promise a, struct promise b)
+{
+    return (struct promise){a.term > b.term ? a.term : b.term, a.high > b.high ? a.high : b.high};
+}
+
+static inline bool promise_covers(struct promise promise, struct promise other)
+{
+    return promise.term >= other.term && promise.high >= other.high;
+}
 
 /* True if flags, moment and length of the value fit together, and the moment is within its limit.
  * Does not look at the kind or at the limit of values. */

@@ -11,6 +11,8 @@
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
 #include "server/core/request/write_back.h"
+#include "server/core/seam/settle.h"
+#include "server/core/strong/strong.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -60,6 +62,20 @@ static void recv_missed(struct worker *w, struct addr from, const struct wire_pe
     antientropy_missed_puts(w);
 }
 
+static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
+                          struct effects *out)
+{
+    uint32_t slot;
+    struct op *op = coordinator_op_of(w, node, msg, &slot);
+
+    if (msg->error == ERR_TERM) /* it counts also if a majority has answered the operation */
+        strong_recv_refusal(w, msg);
+    if (op && op_is_led(op))
+        strong_recv_reply(w, op, slot, msg, out);
+    else if (op)
+        coordinator_recv_reply(w, op, slot, msg, out);
+}
+
 /* Passes a reply to the owner of its id. An owner that reads the body gets only the types that it
  * asks for, or checks the type itself. */
 static void recv_reply(struct worker *w, struct addr from, uint32_t node,
@@ -67,7 +83,7 @@ static void recv_reply(struct worker *w, struct addr from, uint32_t node,
 {
     switch (id_owner(msg->id)) {
     case OWNER_OP:
-        coordinator_recv_reply(w, node, msg, out);
+        recv_op_reply(w, node, msg, out);
         break;
     case OWNER_WRITE_BACK:
         write_back_recv(w, msg);
@@ -100,13 +116,17 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
                       const struct wire_peer *msg, uint64_t waited_ms, struct blob *owner,
                       struct effects *out)
 {
+    uint64_t until_ms = until_ms_of(w, msg, waited_ms);
+
     adopt_time(w, msg->hlc, out);
     if (msg->type == PEER_MISSED)
         recv_missed(w, from, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
         recv_reply(w, from, node, msg, owner, out);
-    else
-        replica_recv(w, from, msg, until_ms_of(w, msg, waited_ms), owner, out);
+    else if (msg->type != PEER_LEAD)
+        replica_recv(w, from, msg, until_ms, owner, out);
+    else if (replica_admits(w, from, msg, until_ms, owner, out))
+        strong_recv_lead(w, from, msg, until_ms, out);
 }
 
 /* Handles the messages that the unit sent to this worker itself. Each may send more. */
@@ -127,13 +147,16 @@ static void drain_self(struct worker *w, struct effects *out)
 static bool drain_timers(struct worker *w, struct effects *out)
 {
     while (!list_empty(&w->expired)) {
-        struct wheel_timer *t;
+        struct op *op;
 
         if (!worker_room(w, out))
             return false;
-        t = list_entry(w->expired.next, struct wheel_timer, link);
-        list_remove(&t->link);
-        coordinator_timer(w, list_entry(t, struct op, timer), out);
+        op = list_entry(w->expired.next, struct op, timer.link);
+        list_remove(&op->timer.link);
+        if (op_is_led(op))
+            strong_timer(w, op, out);
+        else
+            coordinator_timer(w, op, out);
         drain_self(w, out);
     }
     return true;
@@ -193,7 +216,9 @@ static bool drain_sweep(struct worker *w, struct effects *out)
         if (!worker_room(w, out))
             return false;
         op = &w->ops[w->sweep.next++];
-        if (op->used)
+        if (op->used && op_is_led(op))
+            strong_review(w, op, out);
+        else if (op->used)
             coordinator_review(w, op, out);
         drain_self(w, out);
     }
@@ -219,13 +244,28 @@ static bool drain_purge(struct worker *w, struct effects *out)
     return true;
 }
 
+/* Comes last, because the others make work for it. Upkeep may wait for the answers that it gives,
+ * and then gets another turn. */
+static bool drain_strong(struct worker *w, struct effects *out)
+{
+    uint32_t n_settles = w->settles->n_queued + w->settles->n_taken;
+
+    while (!list_empty(&w->runnable) || w->settles->n_queued > 0) {
+        if (!worker_room(w, out))
+            return false;
+        strong_go_on(w, out);
+        drain_self(w, out);
+    }
+    return w->settles->n_taken == n_settles;
+}
+
 static int drain(struct worker *w, struct effects *out)
 {
     drain_self(w, out);
     return drain_timers(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
                    drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
                    drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
-                   antientropy_drain(w, out) && tidy_drain(w, out)
+                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_strong(w, out)
                ? 0
                : STEP_MORE;
 }
@@ -281,6 +321,8 @@ static void recv_seen(struct worker *w, uint32_t node, enum wire_member_state st
     if (!n || node == w->node)
         return;
     n->suspect = state == MEMBER_SUSPECT;
+    if (n->suspect && w->has_strong) /* requests that it was to lead go elsewhere */
+        start_sweep(w);
     if (n->gone == gone)
         return;
     n->gone = gone;
@@ -327,6 +369,7 @@ static void recv_ring(struct worker *w, const struct event *in)
         heal_note_unseen_replies(w);
     }
     w->ring = ring_ref(ring);
+    w->has_strong = ring_has_strong_bucket(ring);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);
@@ -554,12 +597,13 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->stamping);
     list_init(&w->gate);
     list_init(&w->resting);
+    list_init(&w->runnable);
     w->name = blob_copy(config->name);
     w->software = blob_copy(config->software);
     if (!w->name || !w->software || init_tables(w) < 0 ||
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
-        kept_init(w) < 0) {
+        kept_init(w) < 0 || settles_init(w) < 0 || strong_init(w) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -582,6 +626,8 @@ void worker_free(struct worker *w)
     fill_deinit(w);
     tidy_deinit(w);
     kept_deinit(w);
+    settles_deinit(w);
+    strong_deinit(w);
     floors_deinit(w);
     replica_deinit(w);
     ring_unref(w->ring);
@@ -619,7 +665,7 @@ uint32_t worker_n_behind(const struct worker *w)
 
 void worker_strong_stats(const struct worker *w, struct worker_strong_stats *ret)
 {
-    *ret = (struct worker_strong_stats){.longest_node = UINT32_MAX};
+    strong_stats(w, ret);
 }
 
 void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret)

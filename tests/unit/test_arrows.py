@@ -39,8 +39,10 @@ ROOMS = {
     "server/core/upkeep": ("server/core/seam", "server/core/value", "storage/merge.h"),
     "server/core/replica": ("server/core/upkeep", "server/core/seam", "server/core/value",
                             "storage/merge.h"),
+    "server/core/strong": ("server/core/request", "server/core/upkeep", "server/core/seam",
+                           "server/core/value", "storage/merge.h"),
     # worker.c
-    "server/core": ("server/core/request", "server/core/replica", "server/core/upkeep",
+    "server/core": ("server/core/strong", "server/core/request", "server/core/replica", "server/core/upkeep",
                     "server/core/seam", "server/core/value"),
     "server/core/placement": ("server/core/value",),
     "server/core/register": ("server/core/value",),

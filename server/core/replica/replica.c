@@ -23,6 +23,8 @@
  * store reads when it takes the operation. A write-back names a slot that holds its record. If the
  * floor refuses it, the record is fetched from that slot, and the reply is NOT_YET meanwhile.
  *
+ * Gets and puts of a strong key's leader must also pass the slot's promise (replica_promise.c).
+ *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
  * coordinator with an older ring must not take that for an answer.
  *
@@ -212,8 +214,8 @@ int replica_check(const struct worker *w, const struct wire_replica *r, enum rep
 static enum replica_use use_of(const struct wire_peer *msg)
 {
     switch (msg->type) {
-    case PEER_PUT:
-        return USE_WRITE;
+    case PEER_PUT: /* a slot that is being filled takes no strong write */
+        return msg->u.put.state.kind == STATE_STRONG ? USE_READ : USE_WRITE;
     case PEER_COMPARE:
         return msg->u.compare.filling ? USE_FILL : USE_READ;
     case PEER_PULL:
@@ -299,6 +301,8 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
 
     if (!replica_has_token(w, from, msg, token, out))
         return;
+    if (msg->term && !replica_takes_question(w, from, msg, out))
+        return;
     p = pending_new(w, kind, from, msg);
     if (!p) {
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
@@ -306,6 +310,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
     }
     p->token = token;
     p->bucket = key->bucket;
+    p->promise.term = msg->term;
     p->until_ms = until_ms;
     e = worker_emit(out, EFFECT_GET);
     e->u.get.cookie = pending_cookie(w, p);
@@ -343,6 +348,8 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
         replica_refuse(w, from, msg, ERR_IO, out);
         return;
     }
+    if (state->kind == STATE_STRONG && !replica_takes_accept(w, from, msg, out))
+        return;
     if (msg->u.put.first_hand) {
         if (!clock_guards(w->wall_ms + w->clock.behind_ms, state->version.hlc)) {
             w->stats.n_clock_refused++;
@@ -384,16 +391,16 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     e->u.store.until_ms = until_ms;
 }
 
-void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
-                  uint64_t until_ms, struct blob *owner, struct effects *out)
+bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *msg,
+                    uint64_t until_ms, struct blob *owner, struct effects *out)
 {
     int err = replica_check(w, &msg->replica, use_of(msg));
 
     if (!peer_asks_slot(msg->type))
-        return; /* a message of a later version */
+        return false; /* a message of a later version */
     if (until_ms && until_ms <= w->now_ms) {
         drop(w, from, msg, out);
-        return;
+        return false;
     }
     if (!err && w->stopping && from.kind != ADDR_SELF)
         err = ERR_SHUTTING_DOWN;
@@ -403,12 +410,20 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
         err = ERR_UNKNOWN_BUCKET;
     if (err) {
         replica_refuse(w, from, msg, err, out);
-        return;
+        return false;
     }
     if (worker_owner(w, msg->replica.partition, w->n_workers) != w->index) {
         replica_relay(w, from, msg, until_ms, owner, out);
-        return;
+        return false;
     }
+    return true;
+}
+
+void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
+                  uint64_t until_ms, struct blob *owner, struct effects *out)
+{
+    if (!replica_admits(w, from, msg, until_ms, owner, out))
+        return;
     if (msg->type == PEER_GET)
         recv_get(w, from, msg, until_ms, out);
     else if (msg->type == PEER_PUT)
@@ -419,6 +434,8 @@ void replica_recv(struct worker *w, struct addr from, const struct wire_peer *ms
         replica_pull(w, from, msg, out);
     else if (msg->type == PEER_PURGE)
         replica_purge(w, from, msg, until_ms, out);
+    else if (msg->type == PEER_PROMISE)
+        replica_promise(w, from, msg, out);
     else if (msg->type == PEER_FILL)
         replica_fill(w, from, msg, out);
     else
@@ -566,10 +583,13 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
         pending_refuse(w, p, err, out);
         return;
     }
+    if (p->promise.term && !pending_keeps_term(w, p, out))
+        return;
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);
     fill_get_reply(w, p, &in->u.got.state, &reply);
     heal_note_reply(w, p->token, p->until_ms);
-    if (version_wall_ms(in->u.got.state.version.hlc) + KEPT_MS > w->wall_ms)
+    if (in->u.got.state.kind != STATE_STRONG &&
+        version_wall_ms(in->u.got.state.version.hlc) + KEPT_MS > w->wall_ms)
         kept_note(w, &p->replica, p->token, in->u.got.state.version);
     err = in->u.got.lsn > w->durable_lsn ? gate_value(w, p, &reply) : 0;
     if (err)
@@ -638,6 +658,10 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         replica_fill_stored(w, p, in, out);
         return;
     }
+    if (p->kind == PENDING_PROMISE) {
+        replica_promise_stored(w, p, in, out);
+        return;
+    }
     if (done->error == -ERR_CORRUPT) {
         heal_token(w, p->token);
         pending_tell_damaged(w, p, out);
@@ -654,7 +678,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
-    if (done->outcome == OUTCOME_STORED && p->counts)
+    if (done->outcome == OUTCOME_STORED && p->counts && p->header.kind != STATE_STRONG)
         kept_note(w, &p->replica, p->token, p->header.version);
     if (replica_check(w, &p->replica, USE_WRITE)) {
         /* The write is stored, but we no longer answer for this slot. A refusal would be wrong, so
@@ -663,6 +687,10 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
             pending_refuse(w, p, ERR_UNKNOWN_OUTCOME, out);
         else
             pending_free(w, p);
+        return;
+    }
+    if (p->header.kind == STATE_STRONG && !pending_accept_is_kept(w, p)) {
+        pending_refuse(w, p, ERR_UNKNOWN_OUTCOME, out); /* the leader sends it again */
         return;
     }
     heal_note_reply(w, p->token, p->until_ms);

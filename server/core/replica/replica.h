@@ -15,6 +15,7 @@ enum pending_kind {
     PENDING_PULL,
     PENDING_PURGE,
     PENDING_FILL,
+    PENDING_PROMISE,
     PENDING_RELAY
 };
 
@@ -35,19 +36,25 @@ struct pending {
     /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE, SCAN: the request.
      * Gated: the bytes of the reply. */
     struct blob *bytes;
-    struct state header;    /* PUT: its state without the value */
-    uint32_t bucket;        /* GET, BRIEF, SCAN */
-    bool counts;            /* PUT: the slot was not joining when it came */
-    bool fills;             /* COMPARE, PULL, FILL: on behalf of a fill */
-    uint32_t source;        /* PUT, write-back: 1 + a slot that holds the record; else 0 */
-    struct pull_job *pull;  /* PULL: its progress */
-    struct list gated;      /* in worker.gate, or in worker.resting */
-    uint64_t rest_ms;       /* resting: until then */
-    uint64_t lsn;           /* gated: answer when durable */
+    struct state header; /* PUT: its state without the value */
+    struct promise
+        promise;           /* PROMISE: what is being written. GET, BRIEF: the leader's term, or 0 */
+    uint32_t bucket;       /* GET, BRIEF, SCAN */
+    bool counts;           /* PUT: the slot was not joining when it came */
+    bool fills;            /* COMPARE, PULL, FILL: on behalf of a fill */
+    uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
+    struct pull_job *pull; /* PULL: its progress */
+    struct list gated;     /* in worker.gate, or in worker.resting */
+    uint64_t rest_ms;      /* resting: until then */
+    uint64_t lsn;          /* gated: answer when durable */
     struct wire_peer reply; /* gated */
     size_t gated_bytes;     /* of worker.gated_bytes */
 };
 
+/* True if this worker is to handle the request now. Otherwise it has been refused, dropped or
+ * relayed. */
+bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *msg,
+                    uint64_t until_ms, struct blob *owner, struct effects *out);
 /* Takes a request. until_ms: its deadline; 0: none. */
 void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct blob *owner, struct effects *out);
@@ -114,6 +121,20 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
                   uint64_t until_ms, struct effects *out);
 void replica_scan_scanned(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
+
+/* replica_promise.c */
+void replica_promise(struct worker *w, struct addr from, const struct wire_peer *msg,
+                     struct effects *out);
+void replica_promise_stored(struct worker *w, struct pending *p, const struct event *in,
+                            struct effects *out);
+/* For a leader's get and put, and for that get once more after its read. False: it was refused. */
+bool replica_takes_question(struct worker *w, struct addr from, const struct wire_peer *msg,
+                            struct effects *out);
+bool replica_takes_accept(struct worker *w, struct addr from, const struct wire_peer *msg,
+                          struct effects *out);
+bool pending_keeps_term(struct worker *w, struct pending *p, struct effects *out);
+/* True if the promise that a leader's put needs is durable. */
+bool pending_accept_is_kept(const struct worker *w, const struct pending *p);
 
 /* replica_compare.c */
 void replica_compare(struct worker *w, struct addr from, const struct wire_peer *msg,

@@ -54,11 +54,14 @@ static void answer(struct worker *w, struct pending *p, const struct compare_ask
 {
     const uint64_t *leaves = (const uint64_t *)(const void *)v->leaves->data;
     struct wire_peer reply;
+    const struct floor *floor = floor_of(w, p->replica.partition);
     struct blob *parts = NULL;
     size_t n = 0;
 
     replica_reply_init(w, &reply, PEER_COMPARE_REPLY, p->id, &p->replica, 0);
     reply.u.compare_reply.closed = floor_closed(w, p->replica.partition);
+    if (ask->fills && floor)
+        reply.u.compare_reply.promise = floor->promised;
     reply.u.compare_reply.digest = tree_digest(leaves, (uint32_t)(v->leaves->len / sizeof *leaves));
     if (ask->bits == 0 && !ask->fills)
         antientropy_heard(w, p->replica.partition, ask->slot,

@@ -94,11 +94,11 @@ static struct pull_job *job_new(const struct wire_peer *msg)
 
 /* ---- which records ------------------------------------------------------------------------- */
 
-/* True if the version's write may still be on its way to the asker. A version in the future comes
- * from a bad clock, and is not young: it would never grow old. */
-static bool is_young(const struct worker *w, const struct pull_job *job, struct version v)
+/* True if the write with this stamp may still be on its way to the asker. A stamp in the future
+ * comes from a bad clock, and is not young: it would never grow old. */
+static bool is_young(const struct worker *w, const struct pull_job *job, uint64_t stamp)
 {
-    uint64_t ms = version_wall_ms(v.hlc);
+    uint64_t ms = version_wall_ms(stamp);
 
     return job->quiet_ms && ms + job->quiet_ms > w->wall_ms &&
            ms <= w->wall_ms + LIMIT_CLOCK_AHEAD_MS;
@@ -121,11 +121,13 @@ static bool is_wanted(struct pull_job *job, const struct wire_record *r)
 
 /* True if, in the whole range of the request, the asker has a record that we lack. Young records do
  * not count: they are on their way here, and a pull would not get them. Otherwise two slots that
- * each lack a young record of the other would pull without end. */
+ * each lack a young record of the other would pull without end. The list does not say which
+ * records are strong, and so have their stamp in the actor; no other actor looks like the time. */
 static bool lacks_something(const struct worker *w, const struct pull_job *job)
 {
     for (size_t i = 0; i < job->n_known; i++)
-        if (!job->had[i] && !is_young(w, job, job->known[i].version))
+        if (!job->had[i] && !is_young(w, job, job->known[i].version.hlc) &&
+            !is_young(w, job, job->known[i].version.actor))
             return true;
     return false;
 }
@@ -275,7 +277,7 @@ static int read_page(struct worker *w, struct pull_job *job, const struct store_
         uint8_t key[STORE_CURSOR_BYTES_MAX];
         struct slice at =
             slice_of(key, store_cursor_encode(ring_token(w->ring, &r->key), &r->key, key));
-        bool young = is_young(w, job, r->state.version), wanted;
+        bool young = is_young(w, job, state_stamp(&r->state)), wanted;
 
         *ret = PAGE_BEYOND;
         if (job->until.len && slice_compare(at, place_slice(&job->until)) > 0)

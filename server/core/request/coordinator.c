@@ -10,6 +10,8 @@
  *   review   a timer fired, a node came or went, or a ring was published: retry what is due, and
  *            give up if the operation can no longer succeed
  *
+ * Writes of strong keys are only admitted here, and then pass to ../strong/.
+ *
  * An operation keeps the version of its write through all retries, and a copy of the partition's
  * ring entry. A newer fence version starts the round again; a slot with a new incarnation is asked
  * again. An operation ends in exactly one reply. Later messages find another generation and are
@@ -23,13 +25,18 @@
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-/* Copies the bytes of the request that must outlive this step: key, then value. */
+/* Copies the bytes of the request that must outlive this step: key, value, value of a condition. */
 static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_request *req)
 {
-    size_t n = req->key.partition.len + req->key.sort.len + req->value.len;
+    size_t n_parts = req->op == OP_UPDATE ? 4 : 3;
+    size_t n = req->key.partition.len + req->key.sort.len + req->value.len +
+               (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
     uint8_t *to = op->small;
-    struct slice *parts[] = {&op->key.partition, &op->key.sort, &op->state.value};
-    const struct slice from[] = {req->key.partition, req->key.sort, req->value};
+    struct slice *parts[] = {&op->key.partition, &op->key.sort,
+                             op->is_strong ? &op->strong.value : &op->state.value,
+                             &op->strong.update.if_value};
+    const struct slice *from[] = {&req->key.partition, &req->key.sort, &req->value,
+                                  &req->u.update.if_value};
 
     if (n > sizeof op->small) {
         op->bytes = blob_new(n);
@@ -37,11 +44,11 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
             return -ERR_NO_MEMORY;
         to = op->bytes->data;
     }
-    for (size_t i = 0; i < 3; i++) {
-        if (from[i].len)
-            memcpy(to, from[i].data, from[i].len);
-        *parts[i] = slice_of(to, from[i].len);
-        to += from[i].len;
+    for (size_t i = 0; i < n_parts; i++) {
+        if (from[i]->len)
+            memcpy(to, from[i]->data, from[i]->len);
+        *parts[i] = slice_of(to, from[i]->len);
+        to += from[i]->len;
     }
     op->charged = n + sizeof *op / 4;
     w->inflight_bytes += op->charged;
@@ -61,20 +68,19 @@ static int ring_refusal(const struct worker *w, const struct wire_request *req)
                                                                         : ERR_UNKNOWN_BUCKET;
     if (worker_lacks_level(w->ring, req))
         return is_behind ? ERR_NOT_YET : ERR_LEVEL_LOW;
+    if (req->op == OP_UPDATE && !ring_bucket_is_strong(w->ring, req->key.bucket))
+        return ERR_NOT_STRONG;
     return 0;
 }
 
 /* 0, or the error with which the request is refused before an operation is made. */
-static int request_refusal(const struct worker *w, const struct wire_request *req,
-                           const char **ret_text)
+static int request_refusal(const struct worker *w, const struct wire_request *req)
 {
     if (w->stopping)
         return ERR_SHUTTING_DOWN;
     if (!w->ring)
         return ERR_NOT_READY;
-    if (req->op == OP_SCAN)
-        *ret_text = scan_wrong(w, req);
-    return *ret_text ? ERR_BAD_REQUEST : ring_refusal(w, req);
+    return req->op == OP_SCAN && scan_wrong(w, req) ? ERR_BAD_REQUEST : ring_refusal(w, req);
 }
 
 static bool overloaded(struct worker *w, const struct wire_request *req)
@@ -139,6 +145,8 @@ static void op_begin(struct worker *w, struct op *op, struct effects *out)
         get_start(w, op, out);
     else if (op->kind == OP_SCAN)
         scan_start(w, op, out);
+    else if (op->is_strong)
+        op_to_leader(w, op);
     else
         put_start(w, op, out);
 }
@@ -150,45 +158,79 @@ static void take_life(const struct worker *w, struct op *op, const struct wire_l
         wire_life_is_set(life) ? life->ttl_ms : ring_bucket_ttl_ms(w->ring, op->key.bucket);
 }
 
-static void start_data(struct worker *w, uint64_t conn, const struct wire_request *req,
-                       uint64_t waited_ms, struct effects *out)
+/* Words a request for a strong key as an update. A write at `one` waits for a majority too. */
+static void take_update(struct op *op, const struct wire_request *req)
+{
+    struct wire_update *update = &op->strong.update;
+
+    op_make_strong(op);
+    if (!op_writes(req->op))
+        return;
+    op->strong.attempt = req->attempt;
+    op->level = req->level == LEVEL_ALL ? LEVEL_ALL : LEVEL_QUORUM;
+    if (req->op == OP_UPDATE)
+        *update = req->u.update;
+    else if (req->op == OP_PUT)
+        *update = (struct wire_update){.kind = UPDATE_PUT, .life = req->u.life};
+    else
+        *update = (struct wire_update){.kind = UPDATE_DELETE,
+                                       .condition = req->u.stamp ? IF_NOT_AFTER : IF_ANY,
+                                       .if_version.hlc = req->u.stamp};
+}
+
+int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
+                      struct op **ret, struct effects *out)
 {
     uint64_t ms = worker_patience_ms(req);
-    const char *text = NULL;
-    int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req, &text);
+    int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req);
     struct op *op = err || overloaded(w, req) ? NULL : op_new(w);
 
     if (!op) {
         if (!err)
             tell_overloaded(w, out);
-        err = err ? err : ERR_OVERLOADED;
-        worker_reply_refusal(w, conn, req->id, err, text ? text : err_text(err), out);
-        return;
+        return err ? err : ERR_OVERLOADED;
     }
     op->kind = (uint8_t)req->op;
     w->n_writes += op_writes(req->op);
     op->level = (uint8_t)req->level;
-    op->conn = conn;
     op->id = req->id;
     op->begun_ms = w->now_ms;
     op->deadline_ms = w->now_ms + ms - waited_ms;
-    op->tag = w->tag;
     op->seen = req->hlc;
     op->until = req->until ? req->until : UINT64_MAX;
     op->key.bucket = req->key.bucket;
     op->ttl_ms = 0;
     op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;
-    if (req->op == OP_PUT)
+    if (w->has_strong && ring_bucket_is_strong(w->ring, req->key.bucket))
+        take_update(op, req);
+    else if (req->op == OP_PUT)
         take_life(w, op, &req->u.life);
     op->entry.n_slots = 0;
     if ((req->op == OP_SCAN ? scan_take(w, op, req) : op_keep_bytes(w, op, req)) < 0) {
-        op_reply_error(w, op, ERR_NO_MEMORY, out);
-        return;
+        op_free(w, op);
+        return ERR_NO_MEMORY;
     }
     if (req->op != OP_SCAN) {
         op->token = ring_token(w->ring, &op->key);
         op->partition = ring_partition(w->ring, op->token);
     }
+    *ret = op;
+    return 0;
+}
+
+static void start_data(struct worker *w, uint64_t conn, const struct wire_request *req,
+                       uint64_t waited_ms, struct effects *out)
+{
+    struct op *op = NULL;
+    int err = coordinator_admit(w, req, waited_ms, &op, out);
+
+    if (!op) {
+        worker_reply_refusal(w, conn, req->id, err,
+                             err == ERR_BAD_REQUEST ? scan_wrong(w, req) : err_text(err), out);
+        return;
+    }
+    op->conn = conn;
+    op->tag = w->tag;
     op_begin(w, op, out);
 }
 
@@ -255,10 +297,20 @@ static bool is_answer_to(const struct op *op, enum wire_peer_type type)
     case STAGE_NEW:
     case STAGE_STAMP:
     case STAGE_MEET:
+    case STAGE_PATCH:
+    case STAGE_ROUTE:
+    case STAGE_QUEUED:
+    case STAGE_TERM:
         return false;
+    case STAGE_HANDED:
+        return type == PEER_LEAD_REPLY;
+    case STAGE_ELECT:
+        return type == PEER_PROMISE_REPLY;
+    case STAGE_ACCEPT:
     case STAGE_WRITE:
     case STAGE_BACK:
         return type == PEER_PUT_REPLY;
+    case STAGE_QUESTION:
     case STAGE_READ:
     case STAGE_FETCH:
         return type == PEER_GET_REPLY;
@@ -268,27 +320,34 @@ static bool is_answer_to(const struct op *op, enum wire_peer_type type)
     return false;
 }
 
-void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
-                            struct effects *out)
+struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_peer *msg,
+                             uint32_t *ret_slot)
 {
     uint32_t slot;
     struct op *op = op_of_message(w, msg, &slot);
     const struct ring_slot *s;
 
     if (!op || !is_answer_to(op, msg->type))
-        return;
+        return NULL;
     /* After a pause of this process a reply may be read before the timer fires. It must not count:
      * a slot that has answered may be healed once the deadline is over (heal.c). */
     if (w->now_ms >= op->deadline_ms)
-        return;
+        return NULL;
     s = &op->entry.slots[slot];
     if (s->node != node || msg->replica.partition != op->partition || msg->replica.slot != slot ||
         msg->replica.incarnation != s->incarnation || msg->replica.fence != op->entry.fence)
-        return; /* only replies of one fence version count, one per slot and incarnation */
+        return NULL; /* only replies of one fence version count, one per slot and incarnation */
     if (op->slots[slot].phase == PHASE_DONE)
-        return; /* duplicated by the network */
+        return NULL; /* duplicated by the network */
     op->slots[slot].missing_bytes =
         msg->error && msg->type == PEER_PUT_REPLY ? msg->u.put_reply.missing_bytes : 0;
+    *ret_slot = slot;
+    return op;
+}
+
+void coordinator_recv_reply(struct worker *w, struct op *op, uint32_t slot,
+                            const struct wire_peer *msg, struct effects *out)
+{
     if (op->kind == OP_GET)
         get_recv(w, op, slot, msg, out);
     else if (op->kind == OP_SCAN)
@@ -347,6 +406,8 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
         op_begin(w, op, out);
         return;
     }
+    if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
+        return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)
         get_review(w, op, out);

@@ -7,9 +7,15 @@
 /* waited_ms: time that the request has spent on this node before this step. */
 void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
                               uint64_t waited_ms, struct effects *out);
-/* Takes a slot's reply. Drops it if no operation waits for it. */
-void coordinator_recv_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
-                            struct effects *out);
+/* Makes an operation for a request, and does not begin it. 0, or the error to refuse it with. */
+int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
+                      struct op **ret, struct effects *out);
+/* The operation that waits for this reply, and the slot that sent it; or NULL. */
+struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_peer *msg,
+                             uint32_t *ret_slot);
+/* The next three are for operations that have not passed to a leader (op_is_led). */
+void coordinator_recv_reply(struct worker *w, struct op *op, uint32_t slot,
+                            const struct wire_peer *msg, struct effects *out);
 void coordinator_timer(struct worker *w, struct op *op, struct effects *out);
 /* Re-examines one operation after a node came or went, or a ring was published. */
 void coordinator_review(struct worker *w, struct op *op, struct effects *out);

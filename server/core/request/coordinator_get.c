@@ -15,6 +15,9 @@
  * under its own version, so merging it anywhere is harmless. Slots beyond W get it too, but the
  * client does not wait for them (write_back.c).
  *
+ * A strong key is never written back. If W slots have the same version, that is the answer. If they
+ * differ, or the value looks expired, the get passes to the leader (../strong/).
+ *
  * Late replies to an earlier stage are ignored. The rare cases are explained where they are
  * handled: slots without space (get_goes_without), a value older than deletions that a slot has
  * purged (get_contradiction), a newer write that arrives during the write-back (get_recv), a slow
@@ -75,10 +78,17 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
     struct wire_get_result *get = &res.u.get;
 
     get->replicas = replicas;
-    get->version = state->version;
+    get->version = state_shown_version(state);
     get->found = state->kind != STATE_NONE && !state->deleted;
     if (state->expires_ms) {
-        if (!get_is_gone(op, state) && !expiry_left_ms(w, op, state->expires_ms, &get->ttl_ms)) {
+        bool judged =
+            get_is_gone(op, state) || expiry_left_ms(w, op, state->expires_ms, &get->ttl_ms);
+
+        if (op_is_linearizable(op) && get->ttl_ms == 0) {
+            op_to_leader(w, op);
+            return;
+        }
+        if (!judged) {
             expiry_refuse(w, op, out);
             return;
         }
@@ -318,6 +328,10 @@ static void get_decide_read(struct worker *w, struct op *op, const struct state 
     view = quorum_merge(answers, op->entry.n_slots);
     if (view.n_answered < op->need)
         return;
+    if (op_is_linearizable(op) && (view.dead || !view.agree)) {
+        op_to_leader(w, op);
+        return;
+    }
     if (view.newest >= 0 && view.dead) {
         get_decide_dead(w, op, &answers[view.newest], &view, out);
         return;
@@ -331,7 +345,7 @@ static void get_decide_read(struct worker *w, struct op *op, const struct state 
         return;
     if (!state)
         get_fetch(w, op, (uint32_t)view.newest, out);
-    else if (view.agree)
+    else if (view.agree || op->is_strong)
         get_reply(w, op, state, view.n_answered, out);
     else if (state == fresh && !get_keep(w, op, fresh))
         op_reply_error(w, op, ERR_OVERLOADED, out);

@@ -14,7 +14,7 @@
  * others for half of its time, and names the nodes of those that have not answered.
  */
 #include "server/core/request/expiry.h"
-#include "server/core/request/scan_merge.h"
+#include "server/core/request/scan_patch.h"
 #include "server/core/value/records.h"
 
 /* ---- the request --------------------------------------------------------------------------- */
@@ -198,6 +198,10 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
     }
     if (page.dead) {
         scan_contradiction(w, op, out);
+        return;
+    }
+    if (page.n_places > 0) {
+        scan_patch_start(w, op, &page, out);
         return;
     }
     op_name_nodes(w, op, op->all_until_ms ? slots_unheard(op) : 0, room->unheard);

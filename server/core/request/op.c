@@ -6,6 +6,7 @@
  */
 #include "server/core/request/op.h"
 #include "server/core/request/hedge.h"
+#include "server/core/request/scan_patch.h"
 #include <assert.h>
 #include <stdio.h>
 
@@ -14,24 +15,40 @@
 /* An operation may end, with its reply, in any stage. Stages in brackets may be skipped.
  *
  *   NEW --> [MEET] --+-- put, delete --> [STAMP] --> WRITE
- *                    +-- scan ---------> SCAN
+ *                    +-- scan ---------> SCAN --> [PATCH]
  *                    '-- get ----------> READ <--> [FETCH] --> BACK
  *                                         ^---------------------'
  *
- * MEET, READ and FETCH may repeat.
+ * MEET, READ and FETCH may repeat. A write of a strong key, and a get of one that READ or FETCH
+ * cannot answer, go on to the leader:
+ *
+ *   ROUTE <--> HANDED
+ *     ^
+ *     v
+ *   QUEUED <--> TERM, ELECT, QUESTION or ACCEPT
  */
 #define FIRST_STAGES                                                                               \
-    (1u << STAGE_MEET | 1u << STAGE_STAMP | 1u << STAGE_WRITE | 1u << STAGE_READ | 1u << STAGE_SCAN)
+    (1u << STAGE_MEET | 1u << STAGE_STAMP | 1u << STAGE_WRITE | 1u << STAGE_READ |                 \
+     1u << STAGE_SCAN | 1u << STAGE_ROUTE)
 
 static const uint16_t moves[] = {
     [STAGE_NEW] = FIRST_STAGES,
     [STAGE_MEET] = FIRST_STAGES,
     [STAGE_STAMP] = 1u << STAGE_WRITE,
     [STAGE_WRITE] = 0,
-    [STAGE_READ] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK,
-    [STAGE_FETCH] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK,
+    [STAGE_READ] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK | 1u << STAGE_ROUTE,
+    [STAGE_FETCH] = 1u << STAGE_READ | 1u << STAGE_FETCH | 1u << STAGE_BACK | 1u << STAGE_ROUTE,
     [STAGE_BACK] = 1u << STAGE_READ,
-    [STAGE_SCAN] = 0,
+    [STAGE_SCAN] = 1u << STAGE_PATCH,
+    [STAGE_PATCH] = 0,
+    [STAGE_ROUTE] = 1u << STAGE_HANDED | 1u << STAGE_QUEUED,
+    [STAGE_HANDED] = 1u << STAGE_ROUTE,
+    [STAGE_QUEUED] = 1u << STAGE_ROUTE | 1u << STAGE_TERM | 1u << STAGE_ELECT |
+                     1u << STAGE_QUESTION | 1u << STAGE_ACCEPT,
+    [STAGE_TERM] = 1u << STAGE_QUEUED,
+    [STAGE_ELECT] = 1u << STAGE_QUEUED,
+    [STAGE_QUESTION] = 1u << STAGE_QUEUED,
+    [STAGE_ACCEPT] = 1u << STAGE_QUEUED,
 };
 
 void op_move(struct op *op, enum op_stage to)
@@ -58,6 +75,7 @@ struct op *op_new(struct worker *w)
     wheel_timer_init(&op->timer);
     list_init(&op->stamping);
     op->used = true;
+    op->is_strong = false;
     op->stage = STAGE_NEW;
     op->round = 0;
     op->charged = 0;
@@ -73,8 +91,63 @@ struct op *op_new(struct worker *w)
     return op;
 }
 
+void op_make_strong(struct op *op)
+{
+    op->is_strong = true;
+    op->strong = (struct op_strong){.update.kind = UPDATE_GET};
+    list_init(&op->strong.link);
+    list_init(&op->strong.in_key);
+}
+
+void op_to_leader(struct worker *w, struct op *op)
+{
+    if (op->stage == STAGE_READ)
+        hedge_ended(w, op);
+    op_move(op, STAGE_ROUTE);
+    op->round++;
+    op_arm(w, op, op->deadline_ms);
+    list_append(&w->runnable, &op->strong.link);
+}
+
+/* Its key does not lie in `small`: this step's effects may still point there, for an operation that
+ * has just ended. */
+struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
+                         uint64_t deadline_ms)
+{
+    struct op *op = op_new(w);
+
+    if (!op)
+        return NULL;
+    op_make_strong(op);
+    op->strong.asker = ASKER_INSIDE;
+    op->kind = OP_GET;
+    op->level = LEVEL_QUORUM;
+    op->id = cookie;
+    op->begun_ms = w->now_ms;
+    op->deadline_ms = deadline_ms;
+    op->until = UINT64_MAX;
+    op->bytes = store_key;
+    store_cursor_decode(blob_slice(store_key), &op->token, &op->key);
+    op->partition = ring_partition(w->ring, op->token);
+    op_enter(w, op);
+    op_to_leader(w, op);
+    return op;
+}
+
+static void free_strong(struct worker *w, struct op *op)
+{
+    list_remove(&op->strong.link);
+    worker_bury(w, op->strong.shown);
+    for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++)
+        worker_bury(w, op->strong.found[s]);
+    if (op->stage == STAGE_PATCH)
+        scan_patch_free(w, op);
+}
+
 void op_free(struct worker *w, struct op *op)
 {
+    if (op->is_strong)
+        free_strong(w, op);
     if (op->kind == OP_GET && op->stage == STAGE_READ)
         hedge_ended(w, op);
     wheel_cancel(&op->timer);
@@ -99,14 +172,15 @@ void op_free(struct worker *w, struct op *op)
 bool op_charge(struct worker *w, struct op *op, size_t bytes)
 {
     size_t read_bytes = w->inflight_bytes - w->write_bytes, bytes_max = w->inflight_bytes_max;
+    bool writes = op_writes((enum wire_op)op->kind);
 
-    assert(!op_writes((enum wire_op)op->kind));
     if (w->inflight_bytes + bytes > bytes_max && w->ops_used > 1)
         return false;
-    if (read_bytes + bytes > admission_share(bytes_max) && w->ops_used - w->n_writes > 1)
+    if (!writes && read_bytes + bytes > admission_share(bytes_max) && w->ops_used - w->n_writes > 1)
         return false;
     op->charged += bytes;
     w->inflight_bytes += bytes;
+    w->write_bytes += writes ? bytes : 0;
     return true;
 }
 
@@ -197,6 +271,12 @@ void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *ms
             struct effects *out)
 {
     op_address(w, op, slot, msg);
+    op_ask_addressed(w, op, slot, msg, out);
+}
+
+void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
+                      struct effects *out)
+{
     msg->id = op_message_id(w, op, slot);
     msg->deadline_ms = op->deadline_ms > w->now_ms ? (uint32_t)(op->deadline_ms - w->now_ms) : 1;
     op->slots[slot].phase = PHASE_ASKED;
@@ -224,7 +304,7 @@ uint64_t op_backoff_ms(const struct op_slot *slot)
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot)
 {
     uint32_t node = op->entry.slots[slot].node, p95 = LATENCY_UNKNOWN;
-    bool writes = op->stage == STAGE_WRITE || op->stage == STAGE_BACK;
+    bool writes = op->stage == STAGE_WRITE || op->stage == STAGE_BACK || op->stage == STAGE_ACCEPT;
     uint64_t ms = COORDINATOR_RESEND_MS;
 
     if (node < WORKER_NODES_MAX) /* else the node got no handle */
@@ -303,14 +383,26 @@ struct op_tally op_tally(const struct op *op)
 
 /* ---- replies ------------------------------------------------------------------------------- */
 
+static void note_end(struct worker *w, const struct op *op)
+{
+    admission_ended(op_writes((enum wire_op)op->kind) ? &w->writes : &w->reads, w->now_ms,
+                    op->begun_ms, op->deadline_ms - op->begun_ms);
+}
+
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out)
 {
     res->id = op->id;
     latency_add(&w->front, w->now_ms, w->now_ms - op->begun_ms);
-    admission_ended(op_writes((enum wire_op)op->kind) ? &w->writes : &w->reads, w->now_ms,
-                    op->begun_ms, op->deadline_ms - op->begun_ms);
+    note_end(w, op);
     w->tag = op->tag;
     worker_reply(w, op->conn, res, out);
+    op_free(w, op);
+}
+
+void op_end(struct worker *w, struct op *op)
+{
+    if (op->strong.asker == ASKER_PEER)
+        note_end(w, op);
     op_free(w, op);
 }
 
@@ -367,27 +459,22 @@ static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
     return blob_copy(slice_of(text, (size_t)n));
 }
 
+struct wire_error op_error(struct worker *w, const struct op *op, int err)
+{
+    struct blob *text = err == ERR_NO_SPACE    ? op_space_text(w, op)
+                        : err == ERR_NO_QUORUM ? no_quorum_text(w, op)
+                                               : NULL;
+
+    worker_bury(w, text);
+    return (struct wire_error){.code = err,
+                               .text = text ? blob_slice(text) : slice_str(err_text(err)),
+                               .retryable = err_retryable(err),
+                               .limit = err == ERR_NO_QUORUM ? op->need : 0};
+}
+
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out)
 {
-    struct wire_response res = {0};
+    struct wire_response res = {.error = op_error(w, op, err)};
 
-    res.error.code = err;
-    res.error.text = slice_str(err_text(err));
-    res.error.retryable = err_retryable(err);
-    if (err == ERR_NO_SPACE) {
-        struct blob *text = op_space_text(w, op);
-
-        if (text)
-            res.error.text = blob_slice(text);
-        worker_bury(w, text);
-    }
-    if (err == ERR_NO_QUORUM) {
-        struct blob *text = no_quorum_text(w, op);
-
-        if (text)
-            res.error.text = blob_slice(text);
-        res.error.limit = op->need;
-        worker_bury(w, text);
-    }
     op_reply(w, op, &res, out);
 }

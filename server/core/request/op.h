@@ -82,7 +82,16 @@ enum op_stage {
     STAGE_FETCH, /* get: the slot with the newest state sent only its version */
     STAGE_BACK,  /* get: writing the merged state back until W slots hold it */
     STAGE_SCAN,  /* collecting pages */
-    STAGE_MEET   /* not begun: this node has no links to others yet */
+    STAGE_MEET,  /* not begun: this node has no links to others yet */
+    STAGE_PATCH, /* scan: waits for the leader to read the keys on which the pages differ */
+    /* The stages of ../strong/: */
+    STAGE_ROUTE,    /* a leader is to be chosen */
+    STAGE_HANDED,   /* handed to the leader, on another node or worker */
+    STAGE_QUEUED,   /* in the queue of its key, at the leader */
+    STAGE_TERM,     /* first in that queue; waits for the leader's term */
+    STAGE_ELECT,    /* has asked all slots to promise a term */
+    STAGE_QUESTION, /* has asked all slots what they hold */
+    STAGE_ACCEPT    /* has sent a record to all slots */
 };
 
 struct scan_answer {
@@ -102,13 +111,52 @@ struct op_scan {
     bool is_range; /* the slots leave out what is not wanted */
 };
 
+/* Who gets the reply of an operation on a strong key. */
+enum op_asker {
+    ASKER_CLIENT,
+    ASKER_PEER,  /* the worker that has handed it here */
+    ASKER_INSIDE /* a scan or upkeep of this worker; op.id is its cookie */
+};
+
+struct strong_key;
+
+/* What an operation on a strong key has besides the rest. A "copy" is a blob that holds a state and
+ * its value (../strong/keys.h). */
+struct op_strong {
+    struct list link;       /* in worker.runnable, or among those that wait for a term */
+    struct list in_key;     /* in the queue of `key` */
+    struct strong_key *key; /* NULL: it is not queued here */
+    struct wire_update update;
+    struct slice value; /* of the request */
+    struct wire_attempt attempt;
+    uint8_t asker;               /* enum op_asker */
+    struct addr from;            /* PEER */
+    struct wire_replica replica; /* PEER: as it was addressed */
+    uint8_t passed;              /* a bit for each slot whose node cannot lead */
+    uint8_t n_waits;             /* for the node that is asked to lead now */
+    bool restamps;               /* ACCEPT: the record is not the client's write */
+    bool confirms;               /* QUESTION: the key is known, only the term is in question */
+    bool wants_values;           /* QUESTION: of all slots, not only of our own */
+    bool has_doubted;            /* QUESTION: a value lay below a floor; it was repeated */
+    uint64_t epoch;              /* of the ring that op.entry is from */
+    int refusal;                 /* why the client's write has failed, and is not tried again */
+    uint64_t arrival;            /* its number among the requests that were queued here */
+    uint64_t covers;             /* requests up to this number came before the round began */
+    uint64_t term;               /* of the round */
+    struct version open;         /* the client's write, if its round has failed; else none */
+    struct wire_update_result result;    /* of the client's write, once that is chosen */
+    struct blob *shown;                  /* holds result.value */
+    struct blob *found[LIMIT_SLOTS_MAX]; /* QUESTION: copies of the whole records that came */
+};
+
 struct op {
     struct wheel_timer timer;
     struct list stamping; /* in worker.stamping while STAGE_STAMP */
     uint32_t generation;
     uint32_t next_free;
     bool used;
-    uint8_t kind; /* enum wire_op */
+    bool is_strong; /* of a strong bucket: `strong` is set */
+    uint8_t kind;   /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */
     uint8_t round; /* of stamps (put), of write-backs (get) */
@@ -125,7 +173,7 @@ struct op {
     bool first_hand;    /* put: stamped for this client and not superseded yet */
     uint8_t doubted;    /* put: a bit per slot that may have had this version and forgotten it */
     uint64_t split_ms;  /* put: when W slots had replied, some with "superseded"; 0: not yet */
-    uint32_t holder;    /* get, BACK: a slot that has the state */
+    uint32_t holder;    /* get, BACK: a slot that has the state. Strong: the slot to lead */
     bool reread;        /* get, scan: a live record lay below a floor; the read was repeated */
     uint8_t held;       /* get: enum op_held */
     bool have_state;    /* get: `state` holds the newest whole state that was kept */
@@ -139,12 +187,33 @@ struct op {
     struct op_scan scan;
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
     uint8_t small[OP_INLINE_BYTES];
+    struct op_strong strong;
 };
+
+/* True for a read of a strong bucket that only a chosen record may answer. */
+static inline bool op_is_linearizable(const struct op *op)
+{
+    return op->is_strong && op->level != LEVEL_ONE;
+}
+
+/* True if the operation has passed to ../strong/, which then gets its replies and timers. */
+static inline bool op_is_led(const struct op *op)
+{
+    return op->stage >= STAGE_ROUTE;
+}
 
 struct op *op_new(struct worker *w);
 void op_free(struct worker *w, struct op *op);
 /* Changes the stage. Asserts that the table in op.c allows the move. */
 void op_move(struct op *op, enum op_stage to);
+/* Makes the operation one of a strong bucket: a get of a client, until the caller says more. */
+void op_make_strong(struct op *op);
+/* Passes an operation on a strong key to ../strong/, which takes it to the leader. */
+void op_to_leader(struct worker *w, struct op *op);
+/* Begins such an operation for this worker itself, a get of the store key in `store_key`, and takes
+ * over that blob. NULL: the table is full, and the blob stays the caller's. */
+struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
+                         uint64_t deadline_ms);
 /* Sets the operation's timer to at_ms, or to its deadline if that is earlier. */
 void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
 /* Copies the partition's entry from the current ring, and resets all slots. */
@@ -158,6 +227,10 @@ void op_send(struct worker *w, const struct op *op, uint32_t slot, const struct 
 /* Sends a request of this round to a slot, and marks the slot ASKED. */
 void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
             struct effects *out);
+/* The same for a message that op_address has prepared. */
+void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
+                      struct effects *out);
+
 /* Numbers of READY slots by phase. */
 struct op_tally {
     uint32_t done, asked, retry, down, idle;
@@ -175,11 +248,15 @@ uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t sl
 uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot);
 /* Writes "n2, n3" to text[OP_NAMES_BYTES]. slots: a bit for each slot whose node is named. */
 void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text);
+/* The error with its text, which lasts until the next step. */
+struct wire_error op_error(struct worker *w, const struct op *op, int err);
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
+/* Ends an operation whose reply goes to no client of this worker. */
+void op_end(struct worker *w, struct op *op);
 /* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_space.c) */
 struct blob *op_space_text(const struct worker *w, const struct op *op);
-/* Charges bytes that a read keeps to the worker's budget, until the operation ends. False: the
+/* Charges bytes that an operation keeps to the worker's budget, until it ends. False: the
  * budget is used up, or the rest is reserved for writes. A worker's only operation always
  * succeeds. */
 bool op_charge(struct worker *w, struct op *op, size_t bytes);

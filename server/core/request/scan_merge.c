@@ -25,6 +25,8 @@ struct merger {
     struct scan_place last; /* the last key that was merged */
     struct scan_place horizon;
     struct key looked[LIMIT_SLOTS_MAX]; /* each slot's cursor */
+    uint32_t n_pages;
+    struct wire_record place; /* the key that the leader has to read, as the page gets it */
 };
 
 static int place_order(const struct scan_place *a, const struct scan_place *b)
@@ -64,6 +66,7 @@ static void merge_open(struct merger *m, uint32_t slot)
     const struct scan_answer *answer = &m->op->scans[slot];
     struct scan_place looked = {.key = &m->looked[slot]};
 
+    m->n_pages++;
     m->heads[slot].end = answer->records + answer->n;
     head_set(m, &m->heads[slot], answer->records);
     if (answer->cursor.len == 0)
@@ -141,6 +144,27 @@ static const struct wire_record *choose_oldest(struct merger *m, const struct sc
     return oldest;
 }
 
+/* The record of a strong key that is chosen, a place for the leader to fill, or NULL. */
+static const struct wire_record *choose_chosen(struct merger *m, const struct scan_copies *copies)
+{
+    const struct wire_record *first = copies->records[0];
+    bool is_chosen = copies->n == m->n_pages;
+    uint64_t left_ms = 0;
+
+    if (first->key.bucket != m->op->key.bucket)
+        return NULL;
+    for (uint32_t i = 0; i < copies->n; i++)
+        is_chosen = is_chosen && !copies->records[i]->state.hollow &&
+                    version_compare(copies->records[i]->state.version, first->state.version) == 0;
+    if (is_chosen && first->state.expires_ms)
+        is_chosen = expiry_left_ms(m->w, m->op, first->state.expires_ms, &left_ms) && left_ms > 0;
+    if (is_chosen)
+        return first->state.deleted ? NULL : first;
+    m->page->n_places++;
+    m->place.key = first->key;
+    return &m->place;
+}
+
 /* Moves all heads past the key of `first`, and returns the record that the page gets, or NULL. */
 static const struct wire_record *merge_take(struct merger *m, const struct scan_head *first)
 {
@@ -162,13 +186,16 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
             copies.floor = purge_floor_max(copies.floor, m->op->scans[i].floor);
         }
     }
-    return m->op->all_until_ms ? choose_oldest(m, &copies) : choose_newest(m, &copies);
+    if (m->op->all_until_ms)
+        return choose_oldest(m, &copies);
+    return op_is_linearizable(m->op) ? choose_chosen(m, &copies) : choose_newest(m, &copies);
 }
 
 /* A page that is not full takes one more record of any size, and still fits a frame. */
 static bool page_is_full(const struct merger *m)
 {
-    return m->page->n >= m->op->scan.limit || m->bytes >= m->op->scan.page_bytes;
+    return m->page->n >= m->op->scan.limit || m->bytes >= m->op->scan.page_bytes ||
+           m->page->n_places == SCAN_PLACES_MAX;
 }
 
 /* Merges until the page is full or the horizon is reached. Returns the place after which the next

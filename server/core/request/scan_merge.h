@@ -10,17 +10,25 @@
  *
  * The newest version of each key counts. Tombstones, expired records and other buckets are left out
  * after that, and only then do the limits on records and bytes apply.
+ *
+ * In a strong bucket a record counts only if all pages have it and it has not expired. Any other key
+ * gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_patch.h).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H
 
 #include "server/core/request/op.h"
 
+/* Places for the leader in one page, at which the page ends. Their values are buried at once, so
+ * they are well below WORKER_UNIT_GRAVES. */
+#define SCAN_PLACES_MAX 32u
+
 struct scan_merged {
     struct wire_record *records; /* the caller's, with room for the records of all pages */
     size_t n;
     uint8_t *cursor;   /* the caller's, STORE_CURSOR_BYTES_MAX */
     size_t cursor_len; /* 0: the range is done */
+    uint32_t n_places; /* of the n records: those that the leader has to read */
     bool dead;         /* a live record lies below the floor of a slot that lacks it */
     bool unjudged;     /* a record has a moment, and this node has no time to go by */
 };

@@ -51,6 +51,8 @@ struct purge;
 struct fills;
 struct tidy;
 struct kept;
+struct settles;
+struct strong;
 
 /* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
@@ -153,6 +155,10 @@ struct worker {
     struct fills *fills;
     struct tidy *tidy;
     struct kept *kept;
+    struct settles *settles;
+    struct strong *strong;
+    struct list runnable; /* operations for strong/, which takes each one step further */
+    bool has_strong;      /* the ring has a strong bucket */
     struct worker_stats stats;
 };
 

@@ -13,6 +13,7 @@
  * records of a slot's earlier incarnation must not enter a later one this way.
  */
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -398,6 +399,8 @@ static void recv_compare_reply(struct worker *w, struct comparison *s, const str
     bool root = s->n_arcs == 0;
     int r;
 
+    if (s->filling)
+        fill_take_promise(w, s->partition, msg->u.compare_reply.promise);
     if (!purge_floor_covers(s->closed, msg->u.compare_reply.closed)) { /* we missed a closing */
         floor_close(w, s->partition, msg->u.compare_reply.closed);
         if (!floor_takes_in(w, s->partition))

@@ -235,6 +235,7 @@ struct comparison {
     bool damaged;        /* filling: a record of the source is damaged */
     bool whole;          /* all that differed was fetched */
     bool failed;         /* a record could not be merged */
+    bool no_leader;      /* a strong record could not be settled: the others are not tried */
     bool no_space;       /* a merge failed because the store is full */
     uint64_t question;   /* id of the request that awaits its reply */
     uint64_t until_ms;   /* COMPARE, PULL: the time-out. REST: its end */
@@ -292,6 +293,9 @@ void antientropy_range_changed(struct worker *w, struct store_range range);
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_scanned(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_stored(struct worker *w, const struct event *in);
+/* The leader's answer about a strong record that was fetched: the version chosen, unless `error`. */
+void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, struct version chosen,
+                              struct effects *out);
 void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out);
 /* Charges time that was spent reading a tree. */
 void antientropy_charge(struct worker *w, uint32_t cost_us);

@@ -11,10 +11,15 @@
  * A full store refuses everything but deletions and hollow records. So after a refusal only those
  * are requested for a while, and a comparison that fills a slot ends.
  *
+ * A strong record may be a write that only a minority has, and must not spread behind its leader's
+ * back. So a READY slot stores it only after the leader has said that this very version is chosen.
+ * If an older one is, the leader writes that anew, which ends the difference too.
+ *
  * A fill fetches a whole slot. Through the log each record would be written three times, and synced
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
  * fetched from a sealed source go through the log, which is quicker for them.
  */
+#include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -386,6 +391,8 @@ void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *m
     for (size_t i = 0; i < n; i++) {
         size_t size = record_bytes(&records[i]);
 
+        if (s->filling && records[i].state.kind == STATE_STRONG)
+            fill_take_promise(w, s->partition, promise_of(&records[i].state));
         charged += size > ANTIENTROPY_RECORD_BYTES_MIN ? size : ANTIENTROPY_RECORD_BYTES_MIN;
     }
     settle(w, s, charged);
@@ -524,6 +531,28 @@ static void recv_loaded(struct worker *w, struct comparison *s, int error)
         count_stored(w, s, p->records, p->n_records);
 }
 
+/* Merges the next record, or asks its leader first. False: too many such requests are under way. */
+static bool take_next(struct worker *w, struct comparison *s, struct effects *out)
+{
+    struct pull *p = &s->pull;
+    const struct wire_record *r = &p->records[p->n_emitted];
+    int rc;
+
+    if (s->filling || r->state.kind != STATE_STRONG) {
+        emit_merge(w, s, p->n_emitted++, out);
+        return true;
+    }
+    rc = s->no_leader
+             ? -ERR_NO_QUORUM
+             : settle_ask(w, &r->key, r->state.version, comparison_cookie(w, s, p->n_emitted));
+    if (rc == -ERR_FULL)
+        return false;
+    s->failed |= rc < 0;
+    p->n_merging += rc == 0;
+    p->n_emitted++;
+    return true;
+}
+
 /* False: no room. */
 static bool merge_one_by_one(struct worker *w, struct comparison *s, struct effects *out)
 {
@@ -543,7 +572,8 @@ static bool merge_one_by_one(struct worker *w, struct comparison *s, struct effe
         for (uint32_t i = 0; i < MERGES_AT_ONCE && p->n_emitted < p->n_records &&
                              !is_buried(w, s, &p->records[p->n_emitted]);
              i++)
-            emit_merge(w, s, p->n_emitted++, out);
+            if (!take_next(w, s, out))
+                return true;
     }
     return true;
 }
@@ -569,7 +599,7 @@ bool pull_merge(struct worker *w, struct comparison *s, struct effects *out)
     }
     if (!merge_one_by_one(w, s, out))
         return false;
-    if (s->stage != COMPARISON_MERGE || p->n_merging > 0)
+    if (s->stage != COMPARISON_MERGE || p->n_merging > 0 || p->n_emitted < p->n_records)
         return true;
     if (!worker_room(w, out))
         return false;
@@ -589,20 +619,45 @@ static void heal_pulled(struct worker *w, const struct wire_record *r)
     heal_record(w, slice_of(key, len));
 }
 
+/* Counts a merge, or a request to a leader, as ended. Returns its comparison if that goes on. */
+static struct comparison *merge_ended(struct worker *w, uint64_t cookie, uint32_t *ret_number)
+{
+    struct comparison *s = comparison_of_cookie(w, cookie, ret_number);
+
+    if (!s || (s->stage != COMPARISON_MERGE && s->stage != COMPARISON_DRAIN))
+        return NULL;
+    assert(s->pull.n_merging > 0);
+    s->pull.n_merging--;
+    if (s->stage == COMPARISON_MERGE)
+        return s;
+    if (s->pull.n_merging == 0)
+        comparison_drained(w, s);
+    return NULL;
+}
+
+void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, struct version chosen,
+                              struct effects *out)
+{
+    uint32_t number;
+    struct comparison *s = merge_ended(w, cookie, &number);
+
+    if (!s)
+        return;
+    if (error || !comparison_holds(w, s))
+        s->failed = s->no_leader = true;
+    else if (version_compare(chosen, s->pull.records[number].state.version) == 0)
+        emit_merge(w, s, number, out);
+    else
+        s->young = true; /* the leader has sent a newer one */
+}
+
 void antientropy_recv_stored(struct worker *w, const struct event *in)
 {
     uint32_t number;
-    struct comparison *s = comparison_of_cookie(w, in->u.stored.cookie, &number);
+    struct comparison *s = merge_ended(w, in->u.stored.cookie, &number);
 
-    if (!s || (s->stage != COMPARISON_MERGE && s->stage != COMPARISON_DRAIN))
+    if (!s)
         return;
-    assert(s->pull.n_merging > 0);
-    s->pull.n_merging--;
-    if (s->stage == COMPARISON_DRAIN) {
-        if (s->pull.n_merging == 0)
-            comparison_drained(w, s);
-        return;
-    }
     if (s->pull.items) {
         recv_loaded(w, s, in->u.stored.error);
         return;

@@ -31,7 +31,7 @@ static struct fill *fill_of(const struct worker *w, uint32_t partition)
 
 /* A fill may become STUCK in any stage before READY, and ENDED in any stage.
  *
- *   NEW --> WIPE --> FLOORS --> NOTE --> COPY ----- the slot joins ------> READY
+ *   NEW --> WIPE --> FLOORS --> NOTE --> COPY -- joins --> [TAKE] -------> READY
  *    |                 ^         |       ^ ^                                 ^
  *    '-- restart ------+---------|-------' | MOVE                            |
  *                                |         v                                 |
@@ -47,7 +47,8 @@ static const uint16_t moves[] = {
     [FILL_STAGE_WIPE] = 1u << FILL_STAGE_FLOORS | STUCK_OR_ENDED,
     [FILL_STAGE_FLOORS] = 1u << FILL_STAGE_NOTE | STUCK_OR_ENDED,
     [FILL_STAGE_NOTE] = 1u << FILL_STAGE_COPY | 1u << FILL_STAGE_SEAL | STUCK_OR_ENDED,
-    [FILL_STAGE_COPY] = 1u << FILL_STAGE_WAIT | 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
+    [FILL_STAGE_COPY] =
+        1u << FILL_STAGE_WAIT | 1u << FILL_STAGE_TAKE | 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
     [FILL_STAGE_WAIT] = 1u << FILL_STAGE_COPY | 1u << FILL_STAGE_SEAL | STUCK_OR_ENDED,
     [FILL_STAGE_SEAL] = 1u << FILL_STAGE_WAIT | 1u << FILL_STAGE_FINAL | STUCK_OR_ENDED,
     [FILL_STAGE_FINAL] = 1u << FILL_STAGE_TAKE | 1u << FILL_STAGE_READY | STUCK_OR_ENDED,
@@ -120,6 +121,18 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     return 0;
 }
 
+/* A fill that was resumed after a restart may still be copying when the ring makes its slot READY.
+ * From then on no strong record may enter but by its leader's word. */
+static void stop_copying(struct worker *w, uint32_t partition)
+{
+    struct floor *floor = floor_of(w, partition);
+
+    if (!floor || !w->has_strong)
+        return;
+    antientropy_freeze(w, partition);
+    floor->has_copies_landing = antientropy_is_merging(w, partition);
+}
+
 /* Ends the fills that the ring has decided: the slot is READY here, or no longer to be filled
  * here. */
 static void end_decided(struct worker *w)
@@ -141,6 +154,8 @@ static void end_decided(struct worker *w)
         if (home.incarnation == f->incarnation)
             floor_purge(w, f->partition);
         fill_enter(w, f, FILL_STAGE_ENDED);
+        if (home.incarnation == f->incarnation)
+            stop_copying(w, f->partition);
     }
 }
 
@@ -267,6 +282,19 @@ static bool take_floors(struct worker *w, const struct fill *f, const struct wir
         floor->closed = purge_floor_max(floor->closed, closed);
     }
     return news;
+}
+
+void fill_take_promise(struct worker *w, uint32_t partition, struct promise promise)
+{
+    struct floor *floor = floor_of(w, partition);
+    struct fill *f;
+
+    if (!floor || promise_covers(floor->promised, promise))
+        return;
+    floor->promised = promise_max(floor->promised, promise);
+    f = fill_of(w, partition);
+    if (f)
+        f->floors_changed = true;
 }
 
 void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
@@ -454,9 +482,8 @@ void fill_compared(struct worker *w, const struct comparison *s, bool equal, boo
     /* Records were left out: the source is healing them. */
     again_ms = s->young ? FILL_TELL_MS : FILL_AGAIN_MS;
     f->compare_ms = f->due_ms = equal || whole ? w->now_ms : w->now_ms + again_ms;
-    if (!f->moves && has_joined(w, f))
-        fill_enter(w, f, FILL_STAGE_READY);
-    else if (f->moves && f->stage == FILL_STAGE_FINAL && f->n_whole[f->slot] >= FILL_WHOLE)
+    if (f->moves ? f->stage == FILL_STAGE_FINAL && f->n_whole[f->slot] >= FILL_WHOLE
+                 : has_joined(w, f))
         fill_enter(w, f, f->floors_changed ? FILL_STAGE_TAKE : FILL_STAGE_READY);
     else if (f->moves && f->stage == FILL_STAGE_COPY &&
              (equal || (whole && (s->n_pulled <= FILL_FEW_RECORDS ||
@@ -479,7 +506,7 @@ static enum wire_fill_phase phase_of(const struct fill *f)
     case FILL_STAGE_SEAL: /* sealed already, or about to be */
     case FILL_STAGE_FINAL:
     case FILL_STAGE_TAKE:
-        return FILL_SEALED;
+        return f->moves ? FILL_SEALED : FILL_COPYING;
     case FILL_STAGE_READY:
         return FILL_READY;
     case FILL_STAGE_STUCK:

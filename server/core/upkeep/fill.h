@@ -23,7 +23,7 @@
  *   WAIT          MOVE: waits for permission to seal, withheld while no ring can be decided
  *   SEAL          MOVE: has asked the source to seal
  *   FINAL         MOVE: compares and fetches until nothing is missing
- *   TAKE          MOVE: notes the floors of the sealed slot on disk, if they have changed
+ *   TAKE          notes the floors and the promise of its sources on disk, if they have changed
  *   READY         has everything; waits for the ring that says so
  *   STUCK         cannot finish; waits for the ring that gives it up. The source was sealed for too
  *                 long, or the job was cancelled and a record is damaged or finds no space here
@@ -32,6 +32,9 @@
  * without it. The source replies with an error for that key, but the new slot would reply "absent".
  * So a fill pulls from all leaves once, whatever the trees say, and a source that knows of damage
  * in the partition refuses a fill's comparisons until that is healed.
+ *
+ * Strong records are copied as they are, and with them the highest promise of the sources. A slot
+ * that joins gets no strong write meanwhile: comparisons bring it those when it is READY.
  *
  * A sealed slot serves again only when the ring shows that the move was given up: then nobody can
  * take over as the incarnation for which it was sealed. Private to server/core.
@@ -128,7 +131,7 @@ struct fill {
     uint64_t due_ms;     /* when to go on; if `asked`, the time-out */
     uint64_t compare_ms; /* no comparison begins before this time */
     bool damaged;        /* a record of the source is damaged, and must be healed first */
-    bool floors_changed; /* MOVE: the floors have risen since they were noted on disk */
+    bool floors_changed; /* floors or promise have risen since they were noted on disk */
     uint64_t sealed_ms;  /* MOVE: since when the source may be sealed; 0: it is not */
     uint8_t n_whole[LIMIT_SLOTS_MAX]; /* complete comparisons, per source slot */
     uint32_t n_read[LIMIT_SLOTS_MAX]; /* leading leaves that were pulled, per source slot */
@@ -178,6 +181,8 @@ bool fill_takes_puts(const struct worker *w, uint32_t partition);
  * fill_compared takes its result; whole: all that differed was fetched. */
 bool fill_next(struct worker *w, struct comparison *s);
 void fill_compared(struct worker *w, const struct comparison *s, bool equal, bool whole);
+/* Raises the promise of the slot that is being filled to that of a source, or of a record. */
+void fill_take_promise(struct worker *w, uint32_t partition, struct promise promise);
 /* Changes the stage, and makes the fill due now. Asserts that the table in fill.c allows the
  * move. */
 void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage);

@@ -191,6 +191,7 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
     f->opened = fact->opened;
     f->closed = fact->closed;
     f->sealed_for = fact->sealed_for;
+    f->promised = f->written = f->kept = fact->promise;
     f->noted = true;
     if (has_floor(f))
         want_purge(w, f, FLOOR_LOOKS);
@@ -224,9 +225,9 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 
 /* ---- opening, freezing, closing ------------------------------------------------------------ */
 
-/* False: no memory. */
-static bool write_fact(struct worker *w, uint32_t partition, struct purge_floor closed,
-                       uint64_t cookie, struct effects *out)
+/* NULL: no memory. */
+static struct store_op *write_fact(struct worker *w, uint32_t partition, struct purge_floor closed,
+                                   uint64_t cookie, struct effects *out)
 {
     const struct floor *f = &w->floors->list[partition];
     struct blob *bytes = blob_new(FLOOR_FACT_BYTES_MAX + STORE_META_NAME_MAX + 1);
@@ -234,25 +235,38 @@ static bool write_fact(struct worker *w, uint32_t partition, struct purge_floor 
     size_t len;
 
     if (!bytes)
-        return false;
+        return NULL;
     worker_bury(w, bytes);
     len = floor_fact_pack(&(struct floor_fact){.incarnation = f->incarnation,
                                                .opened = f->opened,
                                                .closed = closed,
-                                               .sealed_for = f->sealed_for},
+                                               .sealed_for = f->sealed_for,
+                                               .promise = promise_max(f->promised, f->written)},
                           bytes->data);
     e = worker_emit(out, EFFECT_STORE);
     e->u.store = (struct store_op){.type = STORE_OP_META, .cookie = cookie};
     e->u.store.value = slice_of(bytes->data, len);
     e->u.store.name = floor_fact_name(partition, (char *)bytes->data + len);
-    return true;
+    return &e->u.store;
 }
 
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
 {
     const struct floor *f = &w->floors->list[partition];
 
-    return write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out);
+    return write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out) != NULL;
+}
+
+/* A fact that only raises `high` refuses nothing, so earlier merges need not be stored first. */
+bool floor_note_promise(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
+{
+    const struct floor *f = &w->floors->list[partition];
+    struct store_op *op =
+        write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out);
+
+    if (op)
+        op->overtakes = f->kept.term == f->promised.term;
+    return op != NULL;
 }
 
 bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, uint64_t cookie,

@@ -64,6 +64,10 @@ struct floor {
     bool purge;                 /* there may be records to remove or to hollow */
     bool dropped_only;          /* purge: only those of dropped buckets */
     uint64_t purge_ms;          /* purge: not before this time */
+    /* What the slot has promised to leaders (../replica/replica_promise.c): in force; given to the
+     * store; durable. */
+    struct promise promised, written, kept;
+    bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
 };
 
 struct floors {
@@ -110,6 +114,8 @@ bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, 
                 struct effects *out);
 /* Writes the slot's fact as it stands: EVENT_STORED with the cookie follows. False: no memory. */
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out);
+/* The same when only the promise has changed. */
+bool floor_note_promise(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out);
 /* Freezes the slot and drops its requests. False: fetched records are still being stored. */
 bool floor_freeze(struct worker *w, uint32_t partition);
 /* All slots agree up to `floor`: closes it once no request or merge of ours is under way. Does

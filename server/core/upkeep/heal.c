@@ -22,9 +22,13 @@
  * They then ask only the slot that the get named: a reply to our own request cannot be a stale
  * push. Such a fetch is not retried; the next get that needs it names it again.
  *
+ * A strong record is taken only if all those slots have the same version: that one is chosen. If
+ * they differ, the leader is asked to write the key anew, and the heal is tried again later.
+ *
  * No reply counts whose request was sent before the slot's floor was frozen or closed.
  */
 #include "server/core/upkeep/heal.h"
+#include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "storage/merge.h"
@@ -309,6 +313,7 @@ static void ask(struct worker *w, struct heal *h, struct effects *out)
     }
     memset(h->answered, 0, sizeof h->answered);
     h->state = (struct state){0};
+    h->differ = false;
     h->floor = (struct purge_floor){0};
     h->closed = floor_closed(w, h->partition);
     heal_move(h, HEAL_ASK);
@@ -366,13 +371,29 @@ static bool take_state(struct worker *w, struct heal *h, const struct state *sta
     return true;
 }
 
-static bool enough(const struct heal *h)
+static uint32_t n_answered(const struct heal *h)
 {
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < h->entry.n_slots; i++)
         n += h->answered[i];
-    return n >= answers_needed(h);
+    return n;
+}
+
+static bool enough(const struct heal *h)
+{
+    return n_answered(h) >= answers_needed(h);
+}
+
+static void note_version(struct heal *h, const struct wire_peer *msg)
+{
+    struct version version = {0};
+
+    if (msg->u.get_reply.found == FOUND_STATE)
+        version = msg->u.get_reply.state.version;
+    if (n_answered(h) == 0)
+        h->first = version;
+    h->differ |= version_compare(version, h->first) != 0;
 }
 
 void heal_recv_reply(struct worker *w, const struct wire_peer *msg)
@@ -388,6 +409,7 @@ void heal_recv_reply(struct worker *w, const struct wire_peer *msg)
     } else {
         h->floor = purge_floor_max(h->floor, msg->u.get_reply.floor);
     }
+    note_version(h, msg);
     h->answered[slot] = true;
     if (enough(h))
         h->until_ms = w->now_ms; /* drain goes on */
@@ -412,15 +434,42 @@ static bool still_holds(const struct worker *w, const struct heal *h)
     return true;
 }
 
+/* Asks the leader for a record above all that the slots have shown. Nobody waits for its answer. */
+static void have_settled(struct worker *w, struct heal *h)
+{
+    struct version above = {h->state.version.hlc, h->state.version.actor + 1};
+    struct key key;
+    uint64_t token;
+
+    if (store_cursor_decode(heal_key_slice(h), &token, &key) == 0)
+        (void)settle_ask(w, &key, above, heal_cookie(w, h)); /* else at the next try */
+    heal_later(w, h);
+}
+
+static struct state tombstone_at(const struct worker *w, uint32_t bucket, uint64_t hlc)
+{
+    struct state state = {.kind = STATE_LWW, .deleted = true, .version = {.hlc = hlc}};
+
+    if (ring_bucket_is_strong(w->ring, bucket)) {
+        state.kind = STATE_STRONG;
+        state.version.actor = hlc;
+        state.origin = state.version;
+    }
+    return state;
+}
+
 static void merge(struct worker *w, struct heal *h, struct effects *out)
 {
     uint64_t lowest = h->floor.hlc > HEAL_LOWEST_HLC ? h->floor.hlc : HEAL_LOWEST_HLC;
-    struct state deleted = {.kind = STATE_LWW, .deleted = true, .version = {.hlc = lowest}};
     bool dead = h->state.kind == STATE_NONE || h->state.version.hlc <= h->floor.hlc;
     struct effect *e;
     struct key key;
     uint64_t token;
 
+    if (h->state.kind == STATE_STRONG && h->differ) {
+        have_settled(w, h);
+        return;
+    }
     if (h->source && dead) {
         heal_end(w, h); /* they have it no more */
         return;
@@ -440,7 +489,7 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
                                    .cookie = heal_cookie(w, h),
                                    .token = token,
                                    .key = key,
-                                   .state = dead ? deleted : h->state,
+                                   .state = dead ? tombstone_at(w, key.bucket, lowest) : h->state,
                                    .heal = !h->source};
     floor_note_entry(w, h->partition, e->u.store.state.version);
     heal_move(h, HEAL_MERGE);

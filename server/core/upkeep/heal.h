@@ -42,6 +42,8 @@ struct heal {
     struct purge_floor floor;       /* the highest of the "absent" replies */
     struct state state;             /* the newest of the replies */
     struct blob *value;
+    struct version first; /* of the first reply; none if that was "absent" */
+    bool differ;          /* a later reply had another version */
 };
 
 struct heals {

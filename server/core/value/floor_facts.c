@@ -3,6 +3,7 @@
  *   name     floor/PPPPP   partition, in hexadecimal
  *   value    incarnation, opened, closed, sealed_for: 8 bytes each, most significant first
  *            From level 2 on, once a floor has a moment: the moments of opened and closed too
+ *            From level 3 on, once it has promised a term: those, the term, and a bound of `high`
  *
  * A floor binds only the incarnation of the slot that it was written for, so a fact of another
  * incarnation counts as missing. The fact of the next incarnation overwrites it. This is safe
@@ -24,10 +25,12 @@ struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 
 
 size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYTES_MAX])
 {
-    const uint64_t numbers[] = {fact->incarnation, fact->opened.hlc,       fact->closed.hlc,
-                                fact->sealed_for,  fact->opened.expiry_ms, fact->closed.expiry_ms};
-    size_t len =
-        fact->opened.expiry_ms || fact->closed.expiry_ms ? FLOOR_FACT_BYTES_MAX : FLOOR_FACT_BYTES;
+    const uint64_t numbers[] = {fact->incarnation,  fact->opened.hlc,       fact->closed.hlc,
+                                fact->sealed_for,   fact->opened.expiry_ms, fact->closed.expiry_ms,
+                                fact->promise.term, fact->promise.high};
+    size_t len = fact->promise.term                                 ? FLOOR_FACT_BYTES_MAX
+                 : fact->opened.expiry_ms || fact->closed.expiry_ms ? FLOOR_FACT_BYTES_TIMED
+                                                                    : FLOOR_FACT_BYTES;
 
     for (size_t i = 0; i < len; i++)
         out[i] = (uint8_t)(numbers[i / 8] >> (56 - 8 * (i % 8)));
@@ -44,7 +47,8 @@ static struct floor_fact unpack(struct slice bytes, uint32_t partition)
                                .incarnation = numbers[0],
                                .opened = {numbers[1], numbers[4]},
                                .closed = {numbers[2], numbers[5]},
-                               .sealed_for = numbers[3]};
+                               .sealed_for = numbers[3],
+                               .promise = {numbers[6], numbers[7]}};
 }
 
 int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact)
@@ -56,7 +60,8 @@ int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact
 
     buf_init(&value);
     r = store->ops->meta_get(store, queue, floor_fact_name(fact->partition, name), &value);
-    if (r == 0 && value.len != FLOOR_FACT_BYTES && value.len != FLOOR_FACT_BYTES_MAX)
+    if (r == 0 && value.len != FLOOR_FACT_BYTES && value.len != FLOOR_FACT_BYTES_TIMED &&
+        value.len != FLOOR_FACT_BYTES_MAX)
         r = -ERR_CORRUPT;
     if (r == 0)
         found = unpack(buf_slice(&value), fact->partition);

@@ -1,5 +1,6 @@
 /* floor_facts: the on-disk form of purge floors (floor.h). Each slot of this node has one small
- * fact in the store, which also records whether the slot was sealed (fill.h).
+ * fact in the store, which also records whether the slot was sealed (fill.h), and what it has
+ * promised to the leaders of strong keys.
  *
  * The core does not read the disk by itself. The code that passes a ring to a worker first reads
  * the facts of the worker's slots, and passes them along with the ring.
@@ -16,6 +17,7 @@ struct floor_fact {
     uint64_t incarnation;
     struct purge_floor opened, closed;
     uint64_t sealed_for; /* the incarnation that takes the slot over; 0: never sealed */
+    struct promise promise;
 };
 
 struct floor_facts {
@@ -23,9 +25,10 @@ struct floor_facts {
     size_t n;
 };
 
-/* A fact whose floors have no moment, and one whose floors have. */
+/* A fact whose floors have no moment, one whose floors have, and one with a promise. */
 #define FLOOR_FACT_BYTES 32u
-#define FLOOR_FACT_BYTES_MAX 48u
+#define FLOOR_FACT_BYTES_TIMED 48u
+#define FLOOR_FACT_BYTES_MAX 64u
 
 /* Writes the name of a partition's fact to out: at most STORE_META_NAME_MAX bytes. */
 struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 1]);

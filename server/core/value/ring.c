@@ -495,6 +495,21 @@ bool ring_has_dropped(const struct ring *ring, uint32_t bucket)
     return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);
 }
 
+bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket)
+{
+    int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
+
+    return at >= 0 && ring->wire.definitions[at].kind == BUCKET_STRONG;
+}
+
+bool ring_has_strong_bucket(const struct ring *ring)
+{
+    for (size_t i = 0; ring->wire.definitions && i < ring->wire.n_buckets; i++)
+        if (ring->wire.definitions[i].kind == BUCKET_STRONG)
+            return true;
+    return false;
+}
+
 uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket)
 {
     int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;

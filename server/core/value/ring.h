@@ -29,6 +29,8 @@ uint64_t ring_token(const struct ring *ring, const struct key *key);
 uint32_t ring_partition(const struct ring *ring, uint64_t token);
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket);
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket);
+bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket);
+bool ring_has_strong_bucket(const struct ring *ring);
 /* The time to live of a put into the bucket that names none; 0: for ever, or no such bucket. */
 uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket);
 /* Index into members, or -1. */

@@ -1,0 +1,124 @@
+/* answer: ends an operation, with a reply in the form that its asker needs.
+ *
+ * Every outcome is one of three. Done and refused are certain: a refusal is sent only when no slot
+ * holds the write, now or later. All else is UNKNOWN_OUTCOME.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include "server/core/request/scan_patch.h"
+#include "server/core/seam/settle.h"
+#include "server/core/upkeep/antientropy.h"
+
+static void word_result(const struct op *op, const struct wire_update_result *r,
+                        struct wire_response *res)
+{
+    res->type = op_table[op->kind].result;
+    if (op->kind == OP_UPDATE) {
+        res->u.update = *r;
+    } else if (op->kind == OP_GET) {
+        res->u.get = (struct wire_get_result){.found = r->existed,
+                                              .value = r->value,
+                                              .version = r->version,
+                                              .replicas = r->replicas,
+                                              .expires_ms = r->expires_ms,
+                                              .ttl_ms = r->ttl_ms};
+    } else {
+        res->u.write = (struct wire_write_result){.version = r->version, .replicas = r->replicas};
+        if (op->kind == OP_PUT)
+            res->u.write.expires_ms = r->expires_ms;
+        else
+            res->u.write.existed = r->existed ? EXISTED_YES : EXISTED_NO;
+    }
+}
+
+static void tell_client(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
+                        struct effects *out)
+{
+    struct wire_response res = {.error = reply->error};
+
+    if (!reply->error.code)
+        word_result(op, &reply->result, &res);
+    op_reply(w, op, &res, out);
+}
+
+static void tell_peer(struct worker *w, struct addr to, uint64_t id,
+                      const struct wire_replica *replica, int err,
+                      const struct wire_lead_reply *reply, struct effects *out)
+{
+    struct wire_peer msg = {.type = PEER_LEAD_REPLY,
+                            .id = id,
+                            .hlc = w->clock.last,
+                            .ring_epoch = ring_epoch(w->ring),
+                            .replica = *replica,
+                            .error = err,
+                            .u.lead_reply = *reply};
+
+    worker_send(w, to, &msg, NULL, out);
+}
+
+void answer_not_begun(struct worker *w, struct addr to, uint64_t id,
+                      const struct wire_replica *replica, int err, struct effects *out)
+{
+    tell_peer(w, to, id, replica, err, &(struct wire_lead_reply){0}, out);
+}
+
+void answer_inside(struct worker *w, uint64_t cookie, const struct wire_lead_reply *reply,
+                   struct effects *out)
+{
+    if (id_owner(cookie) == OWNER_OP) {
+        scan_patch_recv(w, cookie, reply, out);
+        return;
+    }
+    settle_done(w);
+    if (id_owner(cookie) == OWNER_COMPARISON)
+        antientropy_recv_settled(w, cookie, reply->error.code, reply->result.version, out);
+}
+
+void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
+                 struct effects *out)
+{
+    strong_leave_key(w, op);
+    if (op->strong.asker == ASKER_CLIENT) {
+        tell_client(w, op, reply, out);
+        return;
+    }
+    if (op->strong.asker == ASKER_PEER)
+        tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);
+    else
+        answer_inside(w, op->id, reply, out);
+    op_end(w, op);
+}
+
+void answer_result(struct worker *w, struct op *op, const struct wire_update_result *result,
+                   struct effects *out)
+{
+    answer_with(w, op, &(struct wire_lead_reply){.result = *result}, out);
+}
+
+void answer_unknown(struct worker *w, struct op *op, const char *why, struct effects *out)
+{
+    struct wire_lead_reply reply = {.error = op_error(w, op, ERR_UNKNOWN_OUTCOME)};
+
+    if (why)
+        reply.error.text = slice_str(why);
+    reply.error.retryable = !why && op->strong.attempt.id;
+    if (reply.error.retryable && strong_is_open(op))
+        reply.error.limit = op->strong.open.actor - 1;
+    answer_with(w, op, &reply, out);
+}
+
+void answer_error(struct worker *w, struct op *op, int err, struct effects *out)
+{
+    if (strong_is_open(op))
+        answer_unknown(w, op, NULL, out);
+    else
+        answer_with(w, op, &(struct wire_lead_reply){.error = op_error(w, op, err)}, out);
+}
+
+void answer_mark(struct worker *w, struct op *op, uint64_t mark, struct effects *out)
+{
+    struct wire_lead_reply reply = {.error = op_error(w, op, ERR_TERM)};
+
+    reply.error.limit = mark;
+    answer_with(w, op, &reply, out);
+}

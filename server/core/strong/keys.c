@@ -1,0 +1,166 @@
+/* keys: see keys.h. A hash table with chains, which doubles when it has more entries than chains. */
+#include "server/core/strong/keys.h"
+
+#include "storage/merge.h"
+
+#include <stdlib.h>
+
+#define KEYS_CHAINS_FIRST 1024u
+/* Bytes counted for an entry besides what it holds: its chain, and the heap's own use. */
+#define KEYS_OVERHEAD_BYTES 48u
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct state) == 0,
+               "the bytes of a blob are aligned for a state");
+
+struct blob *copy_new(const struct state *state)
+{
+    struct blob *copy = blob_new(sizeof *state + state->value.len);
+    struct state *to;
+
+    if (!copy)
+        return NULL;
+    to = (struct state *)(void *)copy->data;
+    *to = *state;
+    to->value.data = copy->data + sizeof *state;
+    if (state->value.len)
+        memcpy(copy->data + sizeof *state, state->value.data, state->value.len);
+    return copy;
+}
+
+static struct strong_key **chain_of(const struct keys *keys, uint64_t hash)
+{
+    return &keys->chains[hash & (keys->n_chains - 1)];
+}
+
+static size_t size_of(const struct strong_key *k)
+{
+    return sizeof *k + k->partition_len + k->sort_len + k->known->len + KEYS_OVERHEAD_BYTES;
+}
+
+static bool is_entry_of(const struct strong_key *k, uint64_t hash, const struct key *key)
+{
+    return k->hash == hash && k->bucket == key->bucket &&
+           slice_equal(slice_of(k->bytes, k->partition_len), key->partition) &&
+           slice_equal(slice_of(k->bytes + k->partition_len, k->sort_len), key->sort);
+}
+
+/* Without memory the chains only grow longer. */
+static void grow(struct keys *keys)
+{
+    struct strong_key **old = keys->chains, **chains;
+    size_t n_old = keys->n_chains, n = n_old ? 2 * n_old : KEYS_CHAINS_FIRST;
+
+    chains = calloc(n, sizeof(struct strong_key *));
+    if (!chains)
+        return;
+    keys->chains = chains;
+    keys->n_chains = n;
+    for (size_t i = 0; i < n_old; i++)
+        while (old[i]) {
+            struct strong_key *k = old[i], **chain = chain_of(keys, k->hash);
+
+            old[i] = k->next;
+            k->next = *chain;
+            *chain = k;
+        }
+    free(old);
+}
+
+static struct strong_key *add(struct keys *keys, uint64_t hash, const struct key *key)
+{
+    struct strong_key *k = malloc(sizeof *k + key->partition.len + key->sort.len);
+
+    if (!k)
+        return NULL;
+    *k = (struct strong_key){.next = *chain_of(keys, hash),
+                             .hash = hash,
+                             .bucket = key->bucket,
+                             .partition_len = (uint16_t)key->partition.len,
+                             .sort_len = (uint16_t)key->sort.len};
+    list_init(&k->queue);
+    list_init(&k->resting);
+    memcpy(k->bytes, key->partition.data, key->partition.len);
+    if (key->sort.len)
+        memcpy(k->bytes + key->partition.len, key->sort.data, key->sort.len);
+    *chain_of(keys, hash) = k;
+    keys->n++;
+    return k;
+}
+
+static void stop_resting(struct keys *keys, struct strong_key *k)
+{
+    if (!list_empty(&k->resting))
+        keys->resting_bytes -= size_of(k);
+    list_remove(&k->resting);
+}
+
+struct strong_key *keys_open(struct keys *keys, uint64_t token, const struct key *key)
+{
+    uint64_t hash = key->sort.len ? merge_key_hash(key) : token + key->bucket;
+
+    if (keys->n >= keys->n_chains)
+        grow(keys);
+    if (keys->n_chains == 0)
+        return NULL;
+    for (struct strong_key *k = *chain_of(keys, hash); k; k = k->next)
+        if (is_entry_of(k, hash, key)) {
+            stop_resting(keys, k);
+            return k;
+        }
+    return add(keys, hash, key);
+}
+
+/* Frees the entry, and returns its copy. */
+static struct blob *drop(struct keys *keys, struct strong_key *k)
+{
+    struct strong_key **at = chain_of(keys, k->hash);
+    struct blob *known = k->known;
+
+    stop_resting(keys, k);
+    while (*at != k)
+        at = &(*at)->next;
+    *at = k->next;
+    keys->n--;
+    free(k);
+    return known;
+}
+
+void keys_rest(struct worker *w, struct keys *keys, struct strong_key *key)
+{
+    if (!key->stays || !key->known || key->known->len > KEYS_VALUE_BYTES_MAX) {
+        worker_bury(w, drop(keys, key));
+        return;
+    }
+    /* An operation holds its own reference to a copy that its reply shows. */
+    while (!list_empty(&keys->resting) &&
+           keys->resting_bytes + size_of(key) > keys->resting_bytes_max)
+        blob_unref(drop(keys, list_entry(keys->resting.next, struct strong_key, resting)));
+    keys->resting_bytes += size_of(key);
+    list_append(&keys->resting, &key->resting);
+}
+
+void keys_know(struct worker *w, struct strong_key *key, uint64_t term, struct blob *copy)
+{
+    worker_bury(w, key->known);
+    key->known = copy;
+    key->term = term;
+}
+
+void keys_init(struct keys *keys, size_t resting_bytes_max)
+{
+    *keys = (struct keys){.resting_bytes_max = resting_bytes_max};
+    list_init(&keys->resting);
+}
+
+void keys_deinit(struct keys *keys)
+{
+    for (size_t i = 0; i < keys->n_chains; i++)
+        while (keys->chains[i]) {
+            struct strong_key *k = keys->chains[i];
+
+            keys->chains[i] = k->next;
+            blob_unref(k->known);
+            free(k);
+        }
+    free(keys->chains);
+}

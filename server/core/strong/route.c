@@ -1,0 +1,225 @@
+/* route: takes an operation to the worker that is to lead its partition.
+ *
+ * That is the worker of the first READY slot, from the primary on, whose node is up and in good
+ * health. Nodes that see the cluster alike so choose the same one, which is also the one that
+ * clients ask first. Whoever gets a request takes a term if it has none. Where nodes choose
+ * differently their leaders take turns, which is slow and safe.
+ *
+ * A write is handed on once. It goes to another node only after a refusal that says "not begun";
+ * without an answer its outcome is unknown. A read may be sent any number of times.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include "server/core/request/coordinator.h"
+#include "server/core/seam/settle.h"
+
+/* Refusals of a passing kind after which the next node is asked to lead. The pauses between them
+ * double from 1 ms, and together outlast the seal of a move. */
+#define ROUTE_WAITS_MAX 7u
+/* A leader ends a request this part of its time early, but at most ROUTE_MARGIN_MS, so that its
+ * "nothing was written" still arrives. */
+#define ROUTE_MARGIN_PARTS 8u
+#define ROUTE_MARGIN_MS 100u
+
+/* ---- the asking side ----------------------------------------------------------------------- */
+
+static bool is_unwell(const struct worker *w, uint32_t node)
+{
+    return node < WORKER_NODES_MAX && (w->nodes[node].suspect || w->nodes[node].clock_off);
+}
+
+/* The slot whose node is to lead, or -1. */
+static int choose_slot(const struct worker *w, const struct op *op)
+{
+    int unwell = -1;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        uint32_t slot = (op->entry.primary + i) % op->entry.n_slots;
+
+        if (op->entry.slots[slot].state != SLOT_READY || op->strong.passed >> slot & 1 ||
+            !op_slot_reachable(w, op, slot))
+            continue;
+        if (!is_unwell(w, op->entry.slots[slot].node))
+            return (int)slot;
+        unwell = unwell < 0 ? (int)slot : unwell;
+    }
+    return unwell;
+}
+
+static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
+{
+    struct wire_peer msg;
+
+    msg.type = PEER_LEAD;
+    msg.u.lead = (struct wire_lead){.key = op->key,
+                                    .value = op->strong.value,
+                                    .update = op->strong.update,
+                                    .attempt = op->strong.attempt,
+                                    .until = op->until == UINT64_MAX ? 0 : op->until,
+                                    .level = (enum wire_level)op->level};
+    op_ask(w, op, slot, &msg, out);
+    if (!strong_writes(op))
+        op_arm(w, op, w->now_ms + op_resend_ms(w, op, slot));
+}
+
+void route_choose(struct worker *w, struct op *op, struct effects *out)
+{
+    int slot;
+
+    op_enter(w, op);
+    op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
+    slot = choose_slot(w, op);
+    if (slot < 0 || op->round >= STRONG_ROUNDS_MAX) {
+        answer_error(w, op, ERR_NO_QUORUM, out);
+        return;
+    }
+    op->holder = (uint32_t)slot;
+    if (op->entry.slots[slot].node == w->node &&
+        worker_owner(w, op->partition, w->n_workers) == w->index) {
+        leader_enqueue(w, op, out);
+        return;
+    }
+    w->strong->stats.n_handed += op->entry.slots[slot].node != w->node;
+    op_move(op, STAGE_HANDED);
+    op->round++;
+    hand_on(w, op, op->holder, out);
+}
+
+/* The node of op.holder has not begun the request, because of `err`. */
+static void choose_again(struct worker *w, struct op *op, int err, struct effects *out)
+{
+    struct op_strong *s = &op->strong;
+    bool passes = op_refusal_passes(err) || err == ERR_CLOCK;
+
+    op_move(op, STAGE_ROUTE);
+    op->round++;
+    if (err == ERR_OVERLOADED || err == ERR_UNKNOWN_BUCKET || err == ERR_DEADLINE) {
+        answer_error(w, op, err, out); /* another leader would not help */
+        return;
+    }
+    if (passes && s->n_waits < ROUTE_WAITS_MAX) {
+        op_arm(w, op, w->now_ms + ((uint64_t)1 << s->n_waits++));
+        return;
+    }
+    s->passed |= (uint8_t)(1u << op->holder);
+    s->n_waits = 0;
+    if (choose_slot(w, op) < 0 && passes) /* they are all asked again, until the deadline */
+        s->passed = 0;
+    if (choose_slot(w, op) < 0) {
+        answer_error(w, op, err == ERR_IO ? err : ERR_NO_QUORUM, out);
+        return;
+    }
+    op_arm(w, op, op->deadline_ms);
+    strong_wake(w, op);
+}
+
+void route_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
+                struct effects *out)
+{
+    if (slot != op->holder)
+        return;
+    if (msg->error)
+        choose_again(w, op, msg->error, out);
+    else
+        answer_with(w, op, &msg->u.lead_reply, out);
+}
+
+/* A write that its client will not repeat waits for a suspect leader: that may still answer. */
+void route_review(struct worker *w, struct op *op, struct effects *out)
+{
+    uint32_t slot = op->holder, node = op->entry.slots[slot].node;
+    bool may_repeat = !strong_writes(op) || op->strong.attempt.id;
+    uint64_t silent_ms = op->slots[slot].asked_ms + op_resend_ms(w, op, slot);
+
+    if (!op_slot_reachable(w, op, slot) ||
+        (may_repeat && w->nodes[node].suspect && choose_slot(w, op) != (int)slot)) {
+        if (strong_writes(op))
+            answer_unknown(w, op, NULL, out);
+        else
+            choose_again(w, op, ERR_UNREACHABLE, out);
+    } else if (!strong_writes(op) && silent_ms <= w->now_ms) {
+        hand_on(w, op, slot, out);
+    } else if (!strong_writes(op)) {
+        op_arm(w, op, silent_ms);
+    }
+}
+
+void route_settle(struct worker *w, struct effects *out)
+{
+    struct settle_wish wish = settle_take(w);
+    struct op *op =
+        w->stopping ? NULL : op_new_inside(w, wish.store_key, wish.cookie, w->now_ms + SETTLE_MS);
+
+    if (!op) {
+        blob_unref(wish.store_key);
+        answer_inside(w, wish.cookie, &(struct wire_lead_reply){.error.code = ERR_OVERLOADED}, out);
+        return;
+    }
+    op->strong.update = (struct wire_update){.kind = UPDATE_SETTLE, .if_version = wish.at_least};
+}
+
+/* ---- the leader's side --------------------------------------------------------------------- */
+
+void route_pass(struct worker *w, struct op *op, int err, struct effects *out)
+{
+    if (strong_is_open(op)) {
+        answer_unknown(w, op, NULL, out);
+        return;
+    }
+    strong_leave_key(w, op);
+    if (op->stage != STAGE_QUEUED)
+        op_move(op, STAGE_QUEUED);
+    if (op->strong.asker != ASKER_PEER) {
+        choose_again(w, op, err, out);
+        return;
+    }
+    answer_not_begun(w, op->strong.from, op->id, &op->strong.replica, err, out);
+    op_end(w, op);
+}
+
+static struct wire_request request_of(const struct worker *w, const struct wire_peer *msg,
+                                      uint64_t until_ms)
+{
+    const struct wire_lead *lead = &msg->u.lead;
+    uint32_t ms = until_ms ? (uint32_t)(until_ms - w->now_ms) : LIMIT_DEADLINE_DEFAULT_MS;
+    uint32_t margin_ms = ms / ROUTE_MARGIN_PARTS;
+
+    return (struct wire_request){
+        .id = msg->id,
+        .deadline_ms = ms - (margin_ms < ROUTE_MARGIN_MS ? margin_ms : ROUTE_MARGIN_MS),
+        .ring_epoch = msg->ring_epoch,
+        .until = lead->until,
+        .attempt = lead->attempt,
+        .op = lead->update.kind < UPDATE_GET ? OP_UPDATE : OP_GET,
+        .level = lead->level,
+        .key = lead->key,
+        .value = lead->value,
+        .u.update = lead->update};
+}
+
+void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer *msg,
+                      uint64_t until_ms, struct effects *out)
+{
+    struct wire_request req = request_of(w, msg, until_ms);
+    struct op *op = NULL;
+    int err = coordinator_admit(w, &req, 0, &op, out);
+
+    if (op && (!op->is_strong || op->partition != msg->replica.partition)) {
+        op_free(w, op);
+        op = NULL;
+        err = ERR_BAD_REQUEST;
+    }
+    if (!op) {
+        answer_not_begun(w, from, msg->id, &msg->replica, err, out);
+        return;
+    }
+    if (req.op == OP_GET)
+        op->strong.update =
+            (struct wire_update){.kind = req.u.update.kind, .if_version = req.u.update.if_version};
+    op->strong.asker = ASKER_PEER;
+    op->strong.from = from;
+    op->strong.replica = msg->replica;
+    op_move(op, STAGE_ROUTE);
+    op_arm(w, op, op->deadline_ms);
+    leader_enqueue(w, op, out);
+}

@@ -1,0 +1,149 @@
+/* rule: see rule.h. A counter is decimal text, so that any client can read it with a get: an
+ * optional minus sign and digits, nothing before or after. */
+#include "server/core/strong/rule.h"
+
+#include "proto/err.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+bool rule_looks(const struct wire_update *update)
+{
+    return update->kind != UPDATE_PUT || update->condition != IF_ANY || update->gives_old ||
+           update->keeps_life;
+}
+
+bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms)
+{
+    if (update->kind == UPDATE_DELETE || update->kind >= UPDATE_GET)
+        return false;
+    return wire_life_is_set(&update->life) ? !update->life.forever : bucket_ttl_ms != 0;
+}
+
+static bool holds(const struct wire_update *update, const struct state *present)
+{
+    struct version shown = {0};
+
+    if (present)
+        shown = state_shown_version(present);
+    switch ((enum wire_condition)update->condition) {
+    case IF_ANY:
+        return true;
+    case IF_ABSENT:
+        return !present;
+    case IF_PRESENT:
+        return present != NULL;
+    case IF_VERSION:
+        return present && shown.hlc == update->if_version.hlc &&
+               (!update->if_version.actor || shown.actor == update->if_version.actor);
+    case IF_VALUE:
+        return present && slice_equal(present->value, update->if_value);
+    case IF_NOT_AFTER:
+        return shown.hlc <= update->if_version.hlc;
+    }
+    return false;
+}
+
+static bool read_number(struct slice text, int64_t *ret)
+{
+    bool is_negative = text.len > 0 && text.data[0] == '-';
+    int64_t n = 0;
+
+    if (text.len == (size_t)is_negative)
+        return false;
+    for (size_t i = is_negative; i < text.len; i++) {
+        int digit = text.data[i] - '0';
+
+        if (digit < 0 || digit > 9 || __builtin_mul_overflow(n, 10, &n) ||
+            __builtin_add_overflow(n, is_negative ? -digit : digit, &n))
+            return false;
+    }
+    *ret = n;
+    return true;
+}
+
+static int add(const struct rule_input *in, struct ruling *ret)
+{
+    int64_t n = 0;
+
+    if (in->present && !read_number(in->present->value, &n))
+        return -ERR_NOT_NUMBER;
+    if (__builtin_add_overflow(n, in->update->amount, &n))
+        return -ERR_OVERFLOW;
+    ret->next.value =
+        slice_of(ret->sum, (size_t)snprintf(ret->sum, sizeof ret->sum, "%" PRId64, n));
+    ret->result.value = ret->next.value;
+    return 0;
+}
+
+/* The moment of the value that the update writes; 0: none. */
+static uint64_t moment_of(const struct rule_input *in)
+{
+    const struct wire_update *u = in->update;
+    bool is_set = wire_life_is_set(&u->life);
+    uint64_t ttl_ms = is_set ? u->life.ttl_ms : in->bucket_ttl_ms;
+
+    if (in->present && (u->keeps_life || (u->kind == UPDATE_ADD && !is_set)))
+        return in->present->expires_ms;
+    if (!ttl_ms)
+        return u->life.expires_ms;
+    return in->time_ms < LIMIT_EXPIRES_MS - ttl_ms ? in->time_ms + ttl_ms : LIMIT_EXPIRES_MS;
+}
+
+static void tell_moment(uint64_t expires_ms, uint64_t time_ms, struct wire_update_result *result)
+{
+    result->expires_ms = expires_ms;
+    result->ttl_ms = expires_ms > time_ms ? expires_ms - time_ms : expires_ms != 0;
+}
+
+/* The result of an update that writes nothing. A delete of nothing is done all the same. */
+static void leave(const struct rule_input *in, bool done, struct wire_update_result *result)
+{
+    result->done = done;
+    if (!in->present)
+        return;
+    result->version = state_shown_version(in->present);
+    if (in->update->condition != IF_NOT_AFTER)
+        result->value = in->present->value;
+    tell_moment(in->present->expires_ms, in->time_ms, result);
+}
+
+int rule_apply(const struct rule_input *in, struct ruling *ret)
+{
+    const struct wire_update *u = in->update;
+    bool is_met = u->kind < UPDATE_GET && holds(u, in->present);
+
+    ret->result = (struct wire_update_result){.done = true, .existed = in->present != NULL};
+    ret->writes = is_met && (in->present || u->kind == UPDATE_PUT || u->kind == UPDATE_ADD);
+    if (!ret->writes) {
+        leave(in, is_met && u->kind == UPDATE_DELETE, &ret->result);
+        return 0;
+    }
+    ret->next = (struct state){.kind = STATE_STRONG, .deleted = u->kind == UPDATE_DELETE};
+    if (in->present && u->gives_old)
+        ret->result.value = in->present->value;
+    if (u->kind == UPDATE_DELETE)
+        return 0;
+    ret->next.value = in->present && u->kind == UPDATE_EXPIRE ? in->present->value : in->value;
+    ret->next.expires_ms = moment_of(in);
+    tell_moment(ret->next.expires_ms, in->time_ms, &ret->result);
+    return u->kind == UPDATE_ADD ? add(in, ret) : 0;
+}
+
+bool rule_recall(const struct wire_update *update, const struct state *written, uint64_t time_ms,
+                 struct wire_update_result *ret)
+{
+    *ret = (struct wire_update_result){.done = true,
+                                       .existed = update->kind == UPDATE_DELETE ||
+                                                  update->kind == UPDATE_EXPIRE ||
+                                                  update->condition > IF_ABSENT,
+                                       .version = state_shown_version(written)};
+    tell_moment(written->expires_ms, time_ms, ret);
+    if (update->kind == UPDATE_ADD) {
+        ret->value = written->value;
+        return !state_is_gone(written);
+    }
+    if (update->gives_old && update->condition == IF_VALUE)
+        ret->value = update->if_value;
+    return !update->gives_old || update->condition == IF_VALUE || update->condition == IF_ABSENT;
+}

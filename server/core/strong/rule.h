@@ -1,0 +1,35 @@
+/* rule: what an update makes of the value that a key has. Pure. */
+#ifndef QUOIT_CORE_RULE_H
+#define QUOIT_CORE_RULE_H
+
+#include "proto/update.h"
+
+struct rule_input {
+    const struct wire_update *update;
+    struct slice value; /* of a PUT */
+    const struct state
+        *present;     /* the key's value; NULL: it has none, or the update does not look */
+    uint64_t time_ms; /* by which records expire; needed if rule_needs_time */
+    uint64_t bucket_ttl_ms;
+};
+
+/* Its slices borrow from the input, or from `sum`. */
+struct ruling {
+    bool writes;
+    struct state next;                /* if it writes: all but version, origin and request id */
+    struct wire_update_result result; /* if it writes: without the version */
+    char sum[UPDATE_NUMBER_BYTES + 1];
+};
+
+/* False for a plain put: its outcome does not depend on what the key holds. */
+bool rule_looks(const struct wire_update *update);
+/* True if the update gives the value a moment of its own or of its bucket. */
+bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
+/* 0, -ERR_NOT_NUMBER or -ERR_OVERFLOW. */
+int rule_apply(const struct rule_input *in, struct ruling *ret);
+/* Makes the result of an update that was done earlier, from the record that it wrote. False: a
+ * value that the result needs is gone. */
+bool rule_recall(const struct wire_update *update, const struct state *written, uint64_t time_ms,
+                 struct wire_update_result *ret);
+
+#endif

@@ -1,0 +1,187 @@
+/* strong: passes replies, timers and turns to the file that has an operation's stage.
+ *
+ * An operation takes one step per unit of work. Whatever follows a round is not begun from the
+ * reply that ends it: the operation is woken, and goes on from worker.runnable. So a unit's effects
+ * are bounded, however long a key's queue is.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include <stdlib.h>
+
+void strong_wake(struct worker *w, struct op *op)
+{
+    list_remove(&op->strong.link);
+    list_append(&w->runnable, &op->strong.link);
+}
+
+void strong_leave_key(struct worker *w, struct op *op)
+{
+    struct strong_key *key = op->strong.key;
+    bool was_first = key && key->queue.next == &op->strong.in_key;
+
+    if (!key)
+        return;
+    list_remove(&op->strong.in_key);
+    op->strong.key = NULL;
+    if (list_empty(&key->queue))
+        keys_rest(w, &w->strong->keys, key);
+    else if (was_first)
+        strong_wake(w, list_entry(key->queue.next, struct op, strong.in_key));
+}
+
+/* ---- events -------------------------------------------------------------------------------- */
+
+static void step(struct worker *w, struct op *op, struct effects *out)
+{
+    list_remove(&op->strong.link);
+    if (op->stage == STAGE_ROUTE) {
+        route_choose(w, op, out);
+        return;
+    }
+    if (op->stage == STAGE_TERM)
+        op_move(op, STAGE_QUEUED);
+    leader_step(w, op, out);
+}
+
+static void expire(struct worker *w, struct op *op, struct effects *out)
+{
+    if (op->stage == STAGE_ELECT)
+        term_abandon(w, op);
+    else if (op->stage == STAGE_ACCEPT)
+        leader_abandon(w, op);
+    if (op->stage == STAGE_HANDED && strong_writes(op))
+        answer_unknown(w, op, NULL, out);
+    else
+        answer_error(w, op, ERR_DEADLINE, out);
+}
+
+void strong_go_on(struct worker *w, struct effects *out)
+{
+    struct op *op;
+
+    if (list_empty(&w->runnable)) {
+        route_settle(w, out);
+        return;
+    }
+    op = list_entry(w->runnable.next, struct op, strong.link);
+    if (w->now_ms >= op->deadline_ms)
+        expire(w, op, out);
+    else
+        step(w, op, out);
+}
+
+void strong_review(struct worker *w, struct op *op, struct effects *out)
+{
+    if (op->stage == STAGE_HANDED)
+        route_review(w, op, out);
+    else if (op->stage == STAGE_ELECT)
+        term_review(w, op, out);
+    else if (op->stage == STAGE_QUESTION)
+        question_review(w, op, out);
+    else if (op->stage == STAGE_ACCEPT)
+        leader_review(w, op, out);
+}
+
+void strong_timer(struct worker *w, struct op *op, struct effects *out)
+{
+    if (w->now_ms >= op->deadline_ms) {
+        expire(w, op, out);
+        return;
+    }
+    op_arm(w, op, op->deadline_ms);
+    if (op->stage == STAGE_ROUTE || op->stage == STAGE_TERM)
+        strong_wake(w, op);
+    else
+        strong_review(w, op, out);
+}
+
+void strong_recv_reply(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
+                       struct effects *out)
+{
+    if (op->stage == STAGE_HANDED) {
+        route_recv(w, op, slot, msg, out);
+        return;
+    }
+    round_recv(w, op, slot, msg);
+    if (op->stage == STAGE_QUESTION && op->slots[slot].phase == PHASE_DONE &&
+        !question_keep(w, op, slot, msg))
+        answer_error(w, op, ERR_OVERLOADED, out);
+    else
+        strong_review(w, op, out);
+}
+
+void strong_recv_refusal(struct worker *w, const struct wire_peer *msg)
+{
+    term_heard(w, msg->replica.partition, msg->term);
+}
+
+/* ---- what waits for whom ------------------------------------------------------------------- */
+
+static enum strong_wait wait_of(const struct op *op)
+{
+    if (op->stage == STAGE_ROUTE || op->stage == STAGE_HANDED)
+        return STRONG_WAIT_LEADER;
+    if (op->stage == STAGE_TERM || op->stage == STAGE_ELECT)
+        return STRONG_WAIT_TERM;
+    return op->stage == STAGE_QUEUED ? STRONG_WAIT_KEY : STRONG_WAIT_REPLICAS;
+}
+
+/* A node whose answer the operation lacks, another node rather than this one; or UINT32_MAX. */
+static uint32_t awaited_node(const struct worker *w, const struct op *op)
+{
+    uint32_t node = UINT32_MAX;
+
+    if (op->stage != STAGE_HANDED && op->stage < STAGE_ELECT)
+        return node;
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if ((op->slots[i].phase == PHASE_ASKED || op->slots[i].phase == PHASE_RETRY) &&
+            (node == UINT32_MAX || node == w->node))
+            node = op->entry.slots[i].node;
+    return node;
+}
+
+void strong_stats(const struct worker *w, struct worker_strong_stats *ret)
+{
+    *ret = w->strong->stats;
+    ret->longest_node = UINT32_MAX;
+    if (!w->has_strong)
+        return;
+    for (uint32_t p = 0; w->strong->terms && p < ring_wire(w->ring)->n_partitions; p++) {
+        struct ring_entry entry;
+
+        if (!w->strong->terms[p].number)
+            continue;
+        ring_lookup(w->ring, p, &entry);
+        ret->n_led += term_held(w, p, entry.fence) != 0;
+    }
+    for (const struct op *op = w->ops; op < w->ops + w->ops_high; op++) {
+        if (!op->used || !op_is_led(op))
+            continue;
+        ret->n_waiting[wait_of(op)]++;
+        if (w->now_ms - op->begun_ms <= ret->longest_ms)
+            continue;
+        ret->longest_ms = w->now_ms - op->begun_ms;
+        ret->longest_for = wait_of(op);
+        ret->longest_node = awaited_node(w, op);
+    }
+}
+
+/* ---- life ---------------------------------------------------------------------------------- */
+
+int strong_init(struct worker *w)
+{
+    w->strong = calloc(1, sizeof *w->strong);
+    if (!w->strong)
+        return -ERR_NO_MEMORY;
+    keys_init(&w->strong->keys, w->inflight_bytes_max);
+    return 0;
+}
+
+void strong_deinit(struct worker *w)
+{
+    if (!w->strong)
+        return;
+    keys_deinit(&w->strong->keys);
+    free(w->strong->terms);
+    free(w->strong);
+}

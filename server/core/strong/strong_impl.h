@@ -1,0 +1,154 @@
+/* strong_impl: what the files of this room share. */
+#ifndef QUOIT_CORE_STRONG_IMPL_H
+#define QUOIT_CORE_STRONG_IMPL_H
+
+#include "server/core/request/op.h"
+#include "server/core/strong/keys.h"
+#include "server/core/strong/strong.h"
+
+/* Rounds of one operation after which it is given up. Its message ids have 8 bits for them. */
+#define STRONG_ROUNDS_MAX 250u
+
+/* This worker's leadership of one partition. */
+struct term {
+    uint64_t number; /* the term that it has won; 0: none, or it has ended */
+    uint32_t fence;  /* with `incarnation`, of our slot: the term holds only for these */
+    uint64_t incarnation;
+    uint64_t stamp;      /* the highest that it has made, or heard of */
+    uint64_t heard;      /* the next term must lie above this */
+    bool is_forced;      /* the next term is for a client's repeat */
+    bool is_electing;    /* an operation is in ELECT */
+    bool is_stalled;     /* our own disk did not answer in the last election */
+    uint32_t n_duels;    /* terms and elections in a row that were lost within moments */
+    uint32_t n_silences; /* elections in a row that timed out */
+    uint64_t elected_ms; /* when the last election began */
+    uint64_t rest_ms;    /* no election begins before this time */
+    struct list waiting; /* operations in TERM; `next` is NULL before the first use */
+};
+
+struct strong {
+    struct term *terms; /* [LIMIT_PARTITIONS_MAX], made at the first use */
+    struct keys keys;
+    uint64_t n_arrived; /* requests that were queued here */
+    struct worker_strong_stats stats;
+};
+
+static inline uint32_t strong_majority(const struct op *op)
+{
+    return quorum_need(LEVEL_QUORUM, op->entry.n_counted);
+}
+
+static inline bool strong_writes(const struct op *op)
+{
+    return op->strong.update.kind < UPDATE_GET;
+}
+
+/* True if a round with the client's write has failed, and some slot may hold that write. */
+static inline bool strong_is_open(const struct op *op)
+{
+    return !version_is_none(op->strong.open);
+}
+
+/* ---- strong.c ---- */
+
+/* Has the operation taken one step further in this step of the worker. */
+void strong_wake(struct worker *w, struct op *op);
+/* Takes the operation out of its key's queue, if it is in one, and wakes the next. */
+void strong_leave_key(struct worker *w, struct op *op);
+
+/* ---- answer.c: each ends the operation ---- */
+
+void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
+                 struct effects *out);
+void answer_result(struct worker *w, struct op *op, const struct wire_update_result *result,
+                   struct effects *out);
+/* Refuses with `err`, or says "unknown" if the client's write is open. */
+void answer_error(struct worker *w, struct op *op, int err, struct effects *out);
+/* Says "unknown". why: for good, for this reason; NULL: a repeat may tell. */
+void answer_unknown(struct worker *w, struct op *op, const char *why, struct effects *out);
+/* Refuses an attempt, and names a mark with which it can be sent again. */
+void answer_mark(struct worker *w, struct op *op, uint64_t mark, struct effects *out);
+/* Tells the worker that has handed the request here that it was not begun. */
+void answer_not_begun(struct worker *w, struct addr to, uint64_t id,
+                      const struct wire_replica *replica, int err, struct effects *out);
+/* Gives an answer to the part of this worker that owns the cookie. */
+void answer_inside(struct worker *w, uint64_t cookie, const struct wire_lead_reply *reply,
+                   struct effects *out);
+
+/* ---- route.c ---- */
+
+void route_choose(struct worker *w, struct op *op, struct effects *out);
+void route_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
+                struct effects *out);
+void route_review(struct worker *w, struct op *op, struct effects *out);
+/* This node cannot lead the queued operation, because of `err`: another may. */
+void route_pass(struct worker *w, struct op *op, int err, struct effects *out);
+/* Makes an operation of the first of worker.settles. */
+void route_settle(struct worker *w, struct effects *out);
+
+/* ---- term.c ---- */
+
+/* The entry of the operation's partition. Not NULL once the operation is queued. */
+struct term *term_of(const struct worker *w, uint32_t partition);
+bool term_prepare(struct worker *w, uint32_t partition); /* makes that entry; false: no memory */
+/* The term in which this worker leads the partition under this fence version; 0: none. */
+uint64_t term_held(const struct worker *w, uint32_t partition, uint32_t fence);
+/* Ends the term `number`, if that is the present one. */
+void term_end(struct worker *w, uint32_t partition, uint64_t number);
+/* A slot serves no term below `lowest`. */
+void term_heard(struct worker *w, uint32_t partition, uint64_t lowest);
+/* Lets the operation wait for a term, and begins an election if none is under way. */
+void term_take(struct worker *w, struct op *op, struct effects *out);
+void term_review(struct worker *w, struct op *op, struct effects *out);
+/* Ends the election of the operation without a result. */
+void term_abandon(struct worker *w, struct op *op);
+/* The time as an hlc, and the highest that a client may name for it. */
+uint64_t term_now(const struct worker *w);
+uint64_t term_latest(const struct worker *w);
+/* The next version of the present term, with a stamp above `above`. */
+struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above);
+
+/* ---- round.c ---- */
+
+enum round_state {
+    ROUND_OPEN,
+    ROUND_WON, /* op.need slots have agreed; others may still answer */
+    ROUND_LOST
+};
+
+/* Begins a round under op.entry. Call round_go_on next. */
+void round_begin(struct worker *w, struct op *op, enum op_stage stage, uint64_t term,
+                 uint32_t need);
+void round_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
+/* Follows the ring, sends what is due, and arms the timer, for `latest_ms` at the latest. */
+enum round_state round_go_on(struct worker *w, struct op *op, uint64_t latest_ms,
+                             struct effects *out);
+/* Why a round was lost: ERR_TERM if a new term may help. */
+int round_refusal(const struct worker *w, const struct op *op);
+/* Returns the operation to the head of its queue, and wakes it. */
+void round_end(struct worker *w, struct op *op);
+
+/* ---- question.c ---- */
+
+/* Finds the chosen record of the key or, if that is known, only confirms the term. */
+void question_start(struct worker *w, struct op *op, uint64_t term, bool is_known,
+                    struct effects *out);
+/* Keeps the record of a reply. False: there is no room for it. */
+bool question_keep(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
+void question_review(struct worker *w, struct op *op, struct effects *out);
+
+/* ---- leader.c ---- */
+
+void leader_enqueue(struct worker *w, struct op *op, struct effects *out);
+/* Takes the first operation of a key's queue one step further. */
+void leader_step(struct worker *w, struct op *op, struct effects *out);
+/* Writes the record of the copy anew in `term`; with `expires`, as a tombstone. */
+void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob *copy, bool expires,
+                    struct effects *out);
+void leader_review(struct worker *w, struct op *op, struct effects *out);
+/* Ends the operation's ACCEPT without a result. */
+void leader_abandon(struct worker *w, struct op *op);
+/* Ends or passes on an operation whose round was lost because of `err`. */
+void leader_give_up(struct worker *w, struct op *op, int err, struct effects *out);
+
+#endif

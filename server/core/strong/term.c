@@ -1,0 +1,209 @@
+/* term: takes, keeps and ends this worker's terms as the leader of a partition.
+ *
+ * A term is taken when a request needs one, by the first such operation, and is kept until a slot
+ * refuses it, a write in it fails, or the fence version changes. A node leads when a majority of
+ * the slots has promised its number, its own slot among them. A slot promises a number once, so a
+ * term has one leader; and our own slot's disk remembers the numbers that earlier starts have won.
+ *
+ * Clocks only suggest numbers and stamps. Any higher number is as safe.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include "server/core/upkeep/fill.h"
+#include "server/core/upkeep/floor.h"
+
+#include <stdlib.h>
+
+/* Time by which a term's number lies in the past, if the promises allow. The marks of requests that
+ * are already on their way must not be below it. */
+#define TERM_BACK_MS (2u * LIMIT_CLOCK_AHEAD_MS)
+/* Random numbers added to a term, so that two nodes rarely try the same. */
+#define TERM_LOTS 256u
+/* Time-out of an election. It doubles with each one in a row that times out, up to the maximum. */
+#define TERM_ANSWER_MS 1000u
+#define TERM_SILENCES_MAX 3u
+/* A term that ends within this time was lost in a duel. The random pause before the next election
+ * then doubles, from 1 ms to 2^TERM_DUELS_MAX: enough for the rival to finish a slow write. */
+#define TERM_DUEL_MS 500u
+#define TERM_DUELS_MAX 8u
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+struct term *term_of(const struct worker *w, uint32_t partition)
+{
+    return w->strong->terms && partition < LIMIT_PARTITIONS_MAX ? &w->strong->terms[partition]
+                                                                : NULL;
+}
+
+bool term_prepare(struct worker *w, uint32_t partition)
+{
+    struct strong *all = w->strong;
+
+    if (!all->terms)
+        all->terms = calloc((size_t)LIMIT_PARTITIONS_MAX, sizeof *all->terms);
+    if (all->terms && !all->terms[partition].waiting.next)
+        list_init(&all->terms[partition].waiting);
+    return all->terms != NULL;
+}
+
+/* ---- time ---------------------------------------------------------------------------------- */
+
+uint64_t term_now(const struct worker *w)
+{
+    return clock_told(&w->clock, w->wall_ms);
+}
+
+uint64_t term_latest(const struct worker *w)
+{
+    return term_now(w) + version_hlc_from_ms(w->clock.behind_ms + LIMIT_CLOCK_AHEAD_MS);
+}
+
+struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above)
+{
+    struct term *t = term_of(w, partition);
+
+    t->stamp = higher(higher(higher(t->stamp, above), t->number) + 1, term_now(w));
+    clock_adopt(&w->clock, w->wall_ms, t->stamp); /* so that clients' next marks lie above it */
+    return (struct version){.hlc = t->number, .actor = t->stamp};
+}
+
+/* ---- keeping ------------------------------------------------------------------------------- */
+
+uint64_t term_held(const struct worker *w, uint32_t partition, uint32_t fence)
+{
+    const struct term *t = term_of(w, partition);
+    const struct floor *own = floor_of(w, partition);
+
+    if (!own || own->incarnation != t->incarnation || fence != t->fence)
+        return 0;
+    return own->promised.term == t->number && own->opened.hlc < t->number ? t->number : 0;
+}
+
+static void note_loss(struct worker *w, struct term *t)
+{
+    t->number = 0;
+    if (w->now_ms - t->elected_ms >= TERM_DUEL_MS) {
+        t->n_duels = 0;
+        return;
+    }
+    t->rest_ms = w->now_ms + 1 + prng_below(&w->prng, (uint64_t)1 << t->n_duels);
+    t->n_duels += t->n_duels < TERM_DUELS_MAX;
+}
+
+void term_end(struct worker *w, uint32_t partition, uint64_t number)
+{
+    struct term *t = term_of(w, partition);
+
+    if (t->number && t->number == number)
+        note_loss(w, t);
+}
+
+void term_heard(struct worker *w, uint32_t partition, uint64_t lowest)
+{
+    struct term *t = term_of(w, partition);
+
+    if (!t)
+        return;
+    t->heard = higher(t->heard, lowest);
+    if (lowest > t->number)
+        term_end(w, partition, t->number);
+}
+
+/* ---- electing ------------------------------------------------------------------------------ */
+
+/* 0, or why this node begins no election now. */
+static int check_own(const struct worker *w, const struct op *op, const struct term *t)
+{
+    const struct floor *own = floor_of(w, op->partition);
+    int slot = ring_entry_slot(&op->entry, w->node);
+
+    if (!own || slot < 0 || op->entry.slots[slot].state != SLOT_READY)
+        return ERR_NOT_OWNER;
+    if (fill_is_sealed(w, op->partition))
+        return ERR_NOT_YET;
+    if (t->is_stalled && own->kept.term < own->written.term)
+        return ERR_SLOW;
+    return clock_is_trusted(&w->clock) ? 0 : ERR_CLOCK; /* its numbers could lie far ahead */
+}
+
+static uint64_t next_number(struct worker *w, uint32_t partition, const struct term *t)
+{
+    const struct floor *own = floor_of(w, partition);
+    uint64_t now = term_now(w), back = t->is_forced ? 0 : version_hlc_from_ms(TERM_BACK_MS);
+    uint64_t taken = higher(t->heard, higher(own->promised.term, own->opened.hlc));
+
+    return higher(taken + 1, now > back ? now - back : 0) + prng_below(&w->prng, TERM_LOTS);
+}
+
+void term_take(struct worker *w, struct op *op, struct effects *out)
+{
+    struct term *t = term_of(w, op->partition);
+    int err = t->is_electing ? 0 : check_own(w, op, t);
+
+    term_end(w, op->partition, t->number);
+    if (err) {
+        route_pass(w, op, err, out);
+    } else if (t->is_electing) {
+        op_move(op, STAGE_TERM);
+        list_append(&t->waiting, &op->strong.link);
+    } else if (t->rest_ms > w->now_ms) {
+        op_move(op, STAGE_TERM);
+        op_arm(w, op, t->rest_ms);
+    } else {
+        t->is_electing = true;
+        t->elected_ms = w->now_ms;
+        t->heard = next_number(w, op->partition, t);
+        t->is_forced = false;
+        round_begin(w, op, STAGE_ELECT, t->heard, strong_majority(op));
+        term_review(w, op, out);
+    }
+}
+
+void term_abandon(struct worker *w, struct op *op)
+{
+    struct term *t = term_of(w, op->partition);
+
+    t->is_electing = false;
+    list_splice(&w->runnable, &t->waiting);
+}
+
+static void win(struct worker *w, struct op *op, struct term *t, uint32_t own)
+{
+    t->number = op->strong.term;
+    t->fence = op->entry.fence;
+    t->incarnation = op->entry.slots[own].incarnation;
+    t->n_silences = 0;
+    t->is_stalled = false;
+    w->strong->stats.n_terms++;
+    round_end(w, op);
+    term_abandon(w, op);
+}
+
+void term_review(struct worker *w, struct op *op, struct effects *out)
+{
+    struct term *t = term_of(w, op->partition);
+    uint64_t until_ms = t->elected_ms + ((uint64_t)TERM_ANSWER_MS << t->n_silences);
+    enum round_state state = round_go_on(w, op, until_ms, out);
+    int own = ring_entry_slot(&op->entry, w->node), err = ERR_TERM;
+
+    if (state == ROUND_WON && own >= 0 && op->slots[own].phase == PHASE_DONE) {
+        win(w, op, t, (uint32_t)own);
+        return;
+    }
+    if (state == ROUND_LOST) {
+        err = round_refusal(w, op);
+    } else if (own >= 0 && op->slots[own].phase == PHASE_REFUSED) {
+        err = op->slots[own].refusal;
+    } else if (own >= 0 && w->now_ms < until_ms) {
+        return;
+    } else if (own >= 0) {
+        t->is_stalled = op->slots[own].phase == PHASE_ASKED;
+        t->n_silences += t->n_silences < TERM_SILENCES_MAX;
+    }
+    note_loss(w, t);
+    term_abandon(w, op);
+    leader_give_up(w, op, err, out);
+}
