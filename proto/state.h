@@ -100,7 +100,7 @@ static inline bool purge_floor_covers(struct purge_floor floor, struct purge_flo
     return floor.hlc >= other.hlc && floor.expiry_ms >= other.expiry_ms;
 }
 
-/* What a slot has promised to the leaders of its partition (server/core/replica/replica_promise.c). */
+/* What a slot has promised to the leaders of its partition (server/core/strong/README.md). */
 struct promise {
     uint64_t term; /* it refuses lower terms; 0: none */
     uint64_t high; /* an hlc: it has taken no strong record that was stamped later */

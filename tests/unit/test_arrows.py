@@ -42,8 +42,8 @@ ROOMS = {
     "server/core/strong": ("server/core/request", "server/core/upkeep", "server/core/seam",
                            "server/core/value", "storage/merge.h"),
     # worker.c
-    "server/core": ("server/core/strong", "server/core/request", "server/core/replica", "server/core/upkeep",
-                    "server/core/seam", "server/core/value"),
+    "server/core": ("server/core/strong", "server/core/request", "server/core/replica",
+                    "server/core/upkeep", "server/core/seam", "server/core/value"),
     "server/core/placement": ("server/core/value",),
     "server/core/register": ("server/core/value",),
     "server/core/membership": ("server/core/placement", "server/core/seam", "server/core/value"),

@@ -11,8 +11,8 @@
  * The newest version of each key counts. Tombstones, expired records and other buckets are left out
  * after that, and only then do the limits on records and bytes apply.
  *
- * In a strong bucket a record counts only if all pages have it and it has not expired. Any other key
- * gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_patch.h).
+ * In a strong bucket a record counts only if all pages have it and it has not expired. Any other
+ * key gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_patch.h).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H

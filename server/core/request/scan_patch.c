@@ -39,7 +39,7 @@ static size_t encode_key(const struct worker *w, const struct key *key, uint8_t 
     return store_cursor_encode(ring_token(w->ring, key), key, to);
 }
 
-/* The number of leading records that the page can give. Sets *ret_error if a failed read ends it. */
+/* The number of leading records that the page gives. Sets *ret_error if a failed read ends it. */
 static size_t count_whole(const struct op *op, const struct patch *patch, int *ret_error)
 {
     const struct patch_place *place = patch->places, *end = place + patch->n_places;

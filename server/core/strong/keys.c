@@ -1,4 +1,4 @@
-/* keys: see keys.h. A hash table with chains, which doubles when it has more entries than chains. */
+/* keys: see keys.h. A hash table that doubles its chains when it has more entries than chains. */
 #include "server/core/strong/keys.h"
 
 #include "storage/merge.h"

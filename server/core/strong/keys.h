@@ -9,7 +9,7 @@
 
 #include "server/core/seam/core.h"
 
-/* Largest value that a resting entry keeps. Reading a larger one again costs less than writing it. */
+/* Largest copy that a resting entry keeps. To read a larger one costs less than to write it. */
 #define KEYS_VALUE_BYTES_MAX (64u << 10)
 
 struct strong_key {

@@ -4,7 +4,7 @@
  *
  *   a term               term.c. For a repeat, one above the marks of the attempts in doubt
  *   the chosen record    question.c, unless it is known in this term or the request does not look
- *   the fate of a write  that is in doubt: the record is that write, or is older, or nobody can tell
+ *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" before that is chosen
  *   its write            one round; or, if it writes nothing,
  *   a confirmation       of the term, by any round that began after the request came

@@ -293,7 +293,7 @@ void antientropy_range_changed(struct worker *w, struct store_range range);
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_scanned(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_stored(struct worker *w, const struct event *in);
-/* The leader's answer about a strong record that was fetched: the version chosen, unless `error`. */
+/* The leader's answer about a fetched strong record: the version chosen, unless `error`. */
 void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, struct version chosen,
                               struct effects *out);
 void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out);
