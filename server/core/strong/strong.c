@@ -173,7 +173,7 @@ int strong_init(struct worker *w)
     w->strong = calloc(1, sizeof *w->strong);
     if (!w->strong)
         return -ERR_NO_MEMORY;
-    keys_init(&w->strong->keys, w->inflight_bytes_max);
+    keys_init(&w->strong->keys, KEYS_RESTING_BYTES_MAX);
     return 0;
 }
 
