@@ -1,5 +1,5 @@
-/* wire_data: PEER_GET, PEER_PUT, PEER_LEAD and their replies, in a fixed layout instead of protobuf.
- * Private to proto/: wire_peer.c chooses the encoding of each message. */
+/* wire_data: PEER_GET, PEER_PUT, PEER_LEAD and their replies, in a fixed layout instead of
+ * protobuf. Private to proto/: wire_peer.c chooses the encoding of each message. */
 #ifndef QUOIT_PROTO_WIRE_DATA_H
 #define QUOIT_PROTO_WIRE_DATA_H
 

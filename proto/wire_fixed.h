@@ -183,8 +183,8 @@ static inline int take_head(const uint8_t **from, struct wire_peer *ret)
     return error > INT_MAX ? -ERR_BAD_REQUEST : 0;
 }
 
-/* wire_lead.c: what follows the head, from `from` to `end`. `flags` and `small` are the head's bytes
- * 2 and 3. 0 or -ERR_BAD_REQUEST. */
+/* wire_lead.c: what follows the head, from `from` to `end`. `flags` and `small` are the head's
+ * bytes 2 and 3. 0 or -ERR_BAD_REQUEST. */
 int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,
                    struct wire_peer *ret);
 int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags,

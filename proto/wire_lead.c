@@ -1,7 +1,7 @@
 /* wire_lead: a request that is handed to the leader of its partition, and the leader's answer.
  *
- * Every write to a strong bucket that reaches another node than the leader causes these two, so they
- * have a fixed layout. The head and the key are those of wire_data.c.
+ * Every write to a strong bucket that reaches another node than the leader causes these two, so
+ * they have a fixed layout. The head and the key are those of wire_data.c.
  *
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,

@@ -1,5 +1,5 @@
-/* wire_strong_load: what a node does for strong buckets, as a part of its load. quoit.proto says what
- * each figure counts.
+/* wire_strong_load: what a node does for strong buckets, as a part of its load. quoit.proto says
+ * what each figure counts.
  *
  * Packed, it takes LIMIT_LOAD_EXTRA_BYTES at most, so that older nodes pass it on. That is why a
  * node is named by half of its id.

@@ -824,7 +824,7 @@ static void last_message(struct conn *c, size_t from, struct arena *arena, struc
     assert_int_equal(wire_peer_unpack(body, arena, ret), 0);
 }
 
-/* Sends a leader's large messages where there is no room. `sent` returns the last that got through. */
+/* Sends a leader's large messages where there is no room. `sent` returns the last one sent. */
 static void assert_only_reads_are_refused(struct rig *r, struct addr to,
                                           const struct wire_peer *(*sent)(struct rig *r))
 {

@@ -42,7 +42,7 @@ static void a_quantile_is_at_most_a_quarter_too_high(void **state)
         }
         qsort(values, ARRAY_LEN(values), sizeof(values[0]), compare_u64);
         for (size_t i = 0; i < ARRAY_LEN(shares); i++) {
-            size_t rank = (size_t)(shares[i] * (double)ARRAY_LEN(values) + 0.9999);
+            size_t n = ARRAY_LEN(values), rank = (size_t)(shares[i] * (double)n + 0.9999);
             uint64_t true_us = values[rank - 1], got = meter_quantile_us(buckets, shares[i]);
 
             assert_true(got >= true_us);
