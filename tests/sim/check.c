@@ -29,7 +29,8 @@
  *   bounded    operations in flight stay within their limit; at the end nothing is in flight
  *
  * expiry.c adds what must hold of records that expire, and of buckets that are dropped.
- * scans_check.c and scans_delete.c add what must hold of ranges.
+ * scans_check.c and scans_delete.c add what must hold of ranges. Keys of a strong bucket have
+ * the rules of strong_check.c.
  */
 #include "tests/sim/sim.h"
 
@@ -124,8 +125,8 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version,    key,      state->deleted, value,
-                              state->expires_ms, w->now_us};
+        *x = (struct written){state->version,    key,       state->deleted,    value,
+                              state->expires_ms, w->now_us, state_stamp(state)};
         h->n_written++;
         scans_note_written(w, x);
         if (state->deleted && older(h->tombstone[key], state->version))
@@ -145,6 +146,10 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
     const struct written *whole = find_written(&w->history, op->state.version, key);
     struct call *c;
 
+    if (strong_has(w, key)) {
+        note_written(w, key, &op->state, strong_note_stored(w, key, &op->state));
+        return;
+    }
     if (op->state.hollow && whole) {
         w->stats.covers[COVER_HOLLOW_COPIED]++;
         value = whole->value;
@@ -196,8 +201,7 @@ static bool was_held(const struct world *w, const struct tenure *t, const struct
     return !older(t->known[c->key], v);
 }
 
-/* Slots of the call's key that hold the version, or a newer one, durably. */
-static uint32_t holders(const struct world *w, const struct call *c, struct version v)
+uint32_t check_holders(const struct world *w, const struct call *c, struct version v)
 {
     uint32_t partition = check_partition(w, c->key), n = 0;
     struct ring_entry e;
@@ -232,7 +236,7 @@ void check_message(struct world *w, const struct node *n, const struct wire_peer
         n->wall_most_ms + n->verdicts.behind_most_ms + LIMIT_CLOCK_AHEAD_MS)
         sim_fail(w, "%s says it is %llu ms ahead of its wall clock", n->name,
                  (unsigned long long)(version_wall_ms(msg->hlc) - n->wall_most_ms));
-    if (msg->type != PEER_PUT || !msg->u.put.first_hand)
+    if (msg->type != PEER_PUT || !msg->u.put.first_hand || msg->u.put.state.kind == STATE_STRONG)
         return;
     by = stamper(w, v);
     if (!by) {
@@ -277,6 +281,10 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
     const struct call *c = &w->history.calls[id];
     struct version v = is_write(c) ? res->u.write.version : res->u.get.version;
 
+    if (c->task) {
+        strong_check_reply(w, n, id, res);
+        return;
+    }
     w->stats.covers[COVER_UNJUDGED] += res->error.code == ERR_CLOCK && !is_write(c);
     if (res->error.code)
         return;
@@ -284,12 +292,12 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
     scans_check_reply(w, n->workers[worker], id, res);
     if (c->op == OP_SCAN || version_is_none(v) || expiry_is_dropped(w, c->key))
         return;
-    if (holders(w, c, v) < needed(w, n->workers[worker], c))
+    if (check_holders(w, c, v) < needed(w, n->workers[worker], c))
         sim_fail(w, "%s answers call %llu with a version that is durable on %u slots only", n->name,
-                 (unsigned long long)id, holders(w, c, v));
+                 (unsigned long long)id, check_holders(w, c, v));
 }
 
-static void raise_floor(struct world *w, uint32_t key, struct version v)
+void check_raise_floor(struct world *w, uint32_t key, struct version v)
 {
     if (older(w->history.floor[key], v))
         w->history.floor[key] = v;
@@ -307,14 +315,14 @@ static void check_write(struct world *w, uint64_t id, const struct call *c, stru
     if (!at_quorum(c))
         return;
     if (c->stamp) { /* it takes effect in the past, and may be older than the floor */
-        raise_floor(w, c->key, v);
+        check_raise_floor(w, c->key, v);
         return;
     }
     linear_seen(w, c, v, c->op == OP_PUT ? id : 0);
     if (!older(c->floor, v))
         sim_fail(w, "call %llu was acknowledged, older than what was at a quorum before it began",
                  (unsigned long long)id);
-    raise_floor(w, c->key, v);
+    check_raise_floor(w, c->key, v);
 }
 
 static void check_value(struct world *w, uint64_t id, uint32_t key, struct version v, bool found,
@@ -360,7 +368,7 @@ static bool is_hidden(const struct written *x, struct purge_floor closed)
 {
     bool has_expired = x->expires_ms > 0 && x->expires_ms <= closed.expiry_ms;
 
-    return (x->deleted || has_expired) && x->version.hlc <= closed.hlc;
+    return (x->deleted || has_expired) && x->stamp <= closed.hlc;
 }
 
 /* What an absent key stands for: the newest deletion or expired value that a floor closed there may
@@ -403,7 +411,7 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
                  (unsigned long long)id, (unsigned long long)get->version.hlc,
                  (unsigned long long)get->version.actor, (unsigned long long)c->floor.hlc,
                  (unsigned long long)c->floor.actor);
-    raise_floor(w, c->key, get->version);
+    check_raise_floor(w, c->key, get->version);
 }
 
 /* A scan is sent for the sake of one key, whose floor it remembers; the others may come along. */

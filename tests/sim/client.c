@@ -17,6 +17,8 @@ struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
     if (w->scans)
         return scans_key(w, key);
+    if (strong_has(w, key))
+        return strong_key(w, key);
     snprintf(text, 16, "key-%u", key);
     return (struct key){.bucket = expiry_bucket(w, key), .partition = slice_str(text)};
 }
@@ -27,6 +29,8 @@ int client_key_index(const struct world *w, const struct key *key)
 
     if (w->scans)
         return scans_key_index(w, key);
+    if (key->bucket == SIM_BUCKET_STRONG)
+        return strong_key_index(w, key);
     if (key->partition.len != 5 || key->sort.len != 0 ||
         memcmp(key->partition.data, "key-", 4) != 0)
         return -1;
@@ -73,6 +77,10 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
                                  .until = c->until,
                                  .op = c->op,
                                  .level = c->level};
+    if (c->task) {
+        strong_fill_request(w, c, req);
+        return;
+    }
     if (c->op == OP_SCAN && c->scanner) {
         scans_fill_request(w, c, req);
         return;
@@ -110,7 +118,7 @@ static void send_call(struct world *w, uint64_t id)
     w->stats.n_requests++;
     item.bytes = blob_copy(buf_slice(&w->scratch));
     item.worker = (uint16_t)sim_below(w, n->n_workers);
-    sim_push(w, w->now_us + n->slow_us + sim_delay(w, 2 * MS), item);
+    sim_push(w, w->now_us + c->late_us + n->slow_us + sim_delay(w, 2 * MS), item);
     sim_push(w, w->now_us + c->deadline_us + c->deadline_us / 50 + SLACK_US,
              (struct item){.type = ITEM_LATE, .a = id});
     if (w->enabled[FAULT_GONE] && !w->healed && sim_chance(w, 30)) {
@@ -118,9 +126,6 @@ static void send_call(struct world *w, uint64_t id)
         sim_push(w, w->now_us + sim_delay(w, 20 * MS), (struct item){.type = ITEM_CLOSED, .a = id});
     }
 }
-
-static const char *const op_names[] = {"none", "hello",  "ping", "get",
-                                       "put",  "delete", "scan", "ring"};
 
 void client_call(struct world *w, uint32_t client, struct call call)
 {
@@ -134,12 +139,12 @@ void client_call(struct world *w, uint32_t client, struct call call)
         return; /* nobody answers: nothing was sent */
     check_started(w, &call);
     /* As one that may be sent again. */
-    if (!call.must_succeed && !call.stamp && w->history.n_calls % 2)
+    if (!call.must_succeed && !call.stamp && w->history.n_calls % (call.task ? 16 : 2) == 1)
         call.until = version_hlc_from_ms(node_wall_ms(w, n) + w->history.n_calls * 7 % 400);
     id = remember(w, &call);
     w->clients[client].n_open++;
     sim_trace(w, "call %llu: client %u, %s %u (partition %u) at level %d through n%u",
-              (unsigned long long)id, client, op_names[call.op], call.key, call.partition,
+              (unsigned long long)id, client, op_table[call.op].label, call.key, call.partition,
               call.level, call.node);
     if (call.stamp)
         sim_trace(w, "  with the stamp %llx", (unsigned long long)call.stamp);
@@ -199,7 +204,7 @@ void client_act(struct world *w, uint32_t index)
     struct call call = {.op = draw_op(w),
                         .level = client_draw_level(w),
                         .node = (uint32_t)sim_below(w, w->n_nodes),
-                        .key = (uint32_t)sim_below(w, w->n_keys),
+                        .key = (uint32_t)sim_below(w, w->n_keys - w->n_strong_keys),
                         .whole = sim_chance(w, 500)};
 
     if (!client->active)
@@ -272,6 +277,10 @@ void client_answer(struct world *w, struct item *item)
         finish(w, item->a, CALL_DONE);
     else
         finish(w, item->a, code == ERR_UNKNOWN_OUTCOME ? CALL_UNKNOWN : CALL_REFUSED);
+    if (c->task) {
+        strong_answer(w, item->a, &res);
+        return;
+    }
     check_answer(w, item->a, &res);
     scans_answer(w, item->a, &res);
 }
@@ -282,7 +291,10 @@ void client_closed(struct world *w, uint64_t id)
         return;
     finish(w, id, CALL_UNKNOWN);
     sim_trace(w, "call %llu: connection closed", (unsigned long long)id);
-    scans_answer(w, id, NULL);
+    if (w->history.calls[id].task)
+        strong_answer(w, id, NULL);
+    else
+        scans_answer(w, id, NULL);
 }
 
 void client_lost_node(struct world *w, uint32_t node)
@@ -315,7 +327,7 @@ void client_init(struct world *w)
 {
     uint64_t pause = w->storm ? 30 * MS : (sim_chance(w, 300) ? 30 : 400) * MS;
 
-    w->clients[SIM_CLIENT_SCANS].active = true;
+    w->clients[SIM_CLIENT_SCANS].active = w->clients[SIM_CLIENT_STRONG].active = true;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         struct client *c = &w->clients[i];
 

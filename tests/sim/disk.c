@@ -481,6 +481,21 @@ static void make_read(struct world *w, struct node *n, struct item *item)
         s->ops->read_end(s, item->worker);
 }
 
+struct state disk_stored(const struct world *w, const struct node *n, uint32_t key)
+{
+    struct store *s = n->disk.store;
+    char text[16];
+    struct key k = client_key(w, key, text);
+    struct state state = {0};
+    uint64_t lsn;
+
+    if (ring_home(rings_newest(w), check_partition(w, key), n->index).stay != STAY_READY ||
+        s->ops->get(s, 0, ring_token(w->rings[0], &k), &k, &state, &lsn) < 0)
+        state = (struct state){0};
+    s->ops->read_end(s, 0);
+    return state;
+}
+
 static bool is_rotten(const struct world *w, struct node *n, uint32_t key)
 {
     struct store *s = n->disk.store;

@@ -36,6 +36,8 @@ uint32_t expiry_bucket(const struct world *w, uint32_t key)
 
     if (w->scans)
         return scans_key(w, key).bucket;
+    if (strong_has(w, key))
+        return SIM_BUCKET_STRONG;
     return w->options.expiry ? buckets[key % 4] : BUCKET_DEFAULT;
 }
 
@@ -51,7 +53,7 @@ void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena)
         {BUCKET_CREATE, {.name = slice_str("sessions"), .ttl_ms = SESSION_TTL_MS}}};
     uint32_t id;
 
-    if (!w->options.expiry && !w->options.scans)
+    if (!w->options.expiry && !w->options.scans && !w->options.strong)
         return;
     first->level = LEVEL_BUCKETS;
     for (size_t i = 0; i < 2; i++)
@@ -185,23 +187,6 @@ bool expiry_explains_absence(const struct world *w, const struct call *c)
 
 /* ---- disks ------------------------------------------------------------------------------- */
 
-/* The header of the key's record in a slot of the node. STATE_NONE: no slot, no record, or a
- * damaged one. */
-static struct state stored_at(const struct world *w, const struct node *n, uint32_t key)
-{
-    struct store *s = n->disk.store;
-    char text[16];
-    struct key k = client_key(w, key, text);
-    struct state state = {0};
-    uint64_t lsn;
-
-    if (ring_home(rings_newest(w), check_partition(w, key), n->index).stay != STAY_READY ||
-        s->ops->get(s, 0, ring_token(w->rings[0], &k), &k, &state, &lsn) < 0)
-        state = (struct state){0};
-    s->ops->read_end(s, 0);
-    return state;
-}
-
 /* A damaged record stops the rounds of its partition, and a version from a clock that was ahead
  * lies above every floor. */
 static bool is_overdue(const struct world *w, uint32_t key, const struct state *state)
@@ -212,14 +197,14 @@ static bool is_overdue(const struct world *w, uint32_t key, const struct state *
         if (w->rotten[other] && check_partition(w, other) == check_partition(w, key))
             return false;
     return state->expires_ms && state->expires_ms < long_ago_ms &&
-           version_wall_ms(state->version.hlc) < long_ago_ms;
+           version_wall_ms(state_stamp(state)) < long_ago_ms;
 }
 
 static void check_disks(struct world *w, bool hollow_may_stay)
 {
     for (uint32_t key = 0; key < w->n_keys; key++)
         for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
-            struct state state = stored_at(w, n, key);
+            struct state state = disk_stored(w, n, key);
 
             if (!n->alive || state.kind == STATE_NONE)
                 continue;
@@ -242,7 +227,7 @@ void expiry_check_gone(struct world *w)
 
 static void call_all(struct world *w, uint32_t node, enum wire_op op, struct wire_life life)
 {
-    for (uint32_t key = 0; key < w->n_keys; key++)
+    for (uint32_t key = 0; key < w->n_keys - w->n_strong_keys; key++)
         client_call(w, 0,
                     (struct call){.op = op,
                                   .level = LEVEL_QUORUM,

@@ -369,10 +369,10 @@ void fault_draw(struct world *w)
     uint64_t share = 100 + sim_below(w, 600); /* calm runs and wild ones */
 
     for (uint32_t f = 0; f < N_FAULTS; f++)
-        w->enabled[f] = sim_chance(w, (uint32_t)share);
+        w->enabled[f] = !w->is_calm && sim_chance(w, (uint32_t)share);
     w->one_clock =
         !w->enabled[FAULT_SKEW] && !w->enabled[FAULT_BAD_CLOCK] && w->options.seed % 4 != 0;
-    w->moves = w->options.moves || w->enabled[FAULT_MOVE];
+    w->moves = (w->options.moves && !w->is_calm) || w->enabled[FAULT_MOVE];
     w->enabled[FAULT_LOST] &= w->moves;
     ambush_draw(w);
     /* Who leaves keeps the driver busy, and an ambush waits for slots of its own. */
@@ -412,6 +412,8 @@ void fault_heal(struct world *w)
             restart_later(w, n);
         for (uint32_t k = 0; n->alive && k < w->n_nodes; k++)
             tell_seen(w, n, k, MEMBER_ALIVE);
+        if (w->strong) /* leaders go by what they have heard of disks and clocks */
+            tell_full(w, i, false);
     }
     rings_publish(w, SECOND);
 }

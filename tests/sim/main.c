@@ -7,6 +7,7 @@
  *   --nodes N                     instead of a drawn number
  *   --expiry                      records expire, a bucket is dropped, clocks are judged
  *   --scans                       keys have sort keys; ranges are scanned and deleted
+ *   --strong                      some keys lie in a strong bucket
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -78,7 +79,20 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "records newer than their range delete",
                                                     "deletes with a stamp",
                                                     "deletes that a floor has raised",
-                                                    "deletes just as a floor opens"};
+                                                    "deletes just as a floor opens",
+                                                    "strong writes done",
+                                                    "conditions that failed",
+                                                    "adds to a text, or beyond 64 bits",
+                                                    "pages of strong keys",
+                                                    "tasks refused",
+                                                    "tasks of unknown outcome",
+                                                    "doubts that a repeat has ended",
+                                                    "marks refused",
+                                                    "terms led",
+                                                    "writes sent below a promise",
+                                                    "strong records stored under a new version",
+                                                    "strikes at leaders",
+                                                    "runs whose strong tombstones went"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -147,27 +161,33 @@ static void run_minutes(struct report *r, double minutes)
 
 /* Seeds that see everything; the rarest things happen in some of them only. */
 #define COVERS_ALL 400
-/* Seeds with --expiry, and with --scans, that see everything about their mode. */
+/* Seeds with --expiry, with --scans, and with --strong, that see everything about their mode. */
 #define COVERS_EXPIRY 100
 #define COVERS_SCANS 60
+#define COVERS_STRONG 100
 
 enum mode {
     MODE_PLAIN,
     MODE_EXPIRY,
-    MODE_SCANS
+    MODE_SCANS,
+    MODE_STRONG
 };
 
-static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS};
+static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS, COVERS_STRONG};
 
 static enum mode mode_of_cover(uint32_t cover)
 {
     if (cover < COVER_EXPIRED || cover >= COVER_TRACE)
         return MODE_PLAIN;
+    if (cover >= COVER_STRONG_WROTE)
+        return MODE_STRONG;
     return cover < COVER_PAGE ? MODE_EXPIRY : MODE_SCANS;
 }
 
 static enum mode mode_of(const struct report *r)
 {
+    if (r->options.strong)
+        return MODE_STRONG;
     return r->options.scans ? MODE_SCANS : r->options.expiry ? MODE_EXPIRY : MODE_PLAIN;
 }
 
@@ -185,14 +205,16 @@ static int summary(const struct report *r)
     for (uint32_t i = 0; i < COVER_TRACE + sizeof(trace_text) / sizeof(trace_text[0]); i++) {
         const char *text = i < COVER_TRACE ? cover_text[i] : trace_text[i - COVER_TRACE];
 
-        if (!text || !text[0] || mode_of_cover(i) > mode_of(r))
+        if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
+            (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
         zeros += r->stats.covers[i] == 0 && mode_of_cover(i) == mode_of(r);
         if (!r->quiet)
             printf("  %-45s %8llu\n", text, (unsigned long long)r->stats.covers[i]);
     }
     for (uint32_t i = 0; stages_text(i); i++) {
-        zeros += r->stats.turns[i] == 0 && mode_of(r) == MODE_PLAIN;
+        zeros +=
+            r->stats.turns[i] == 0 && mode_of(r) == (stages_text(i + 1) ? MODE_PLAIN : MODE_STRONG);
         if (!r->quiet)
             printf("  fill: %-39s %8llu\n", stages_text(i), (unsigned long long)r->stats.turns[i]);
     }
@@ -209,7 +231,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans]\n",
+          "           [--expiry] [--scans | --strong]\n",
           stderr);
     return 2;
 }
@@ -227,6 +249,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.expiry = true;
     if (strcmp(argv[0], "--scans") == 0)
         return r->options.scans = true;
+    if (strcmp(argv[0], "--strong") == 0)
+        return r->options.strong = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -290,7 +314,7 @@ int main(int argc, char **argv)
         }
         i += taken;
     }
-    if (!option)
+    if (!option || (r.options.scans && r.options.strong))
         return usage();
     result = run_choice(&r, option, value);
     if (result)

@@ -1,8 +1,8 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'expiry.c', 'fault.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
-  'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'stages.c', 'verdict.c',
-  'world.c')
+  'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
+  'strong.c', 'strong_ambush.c', 'strong_check.c', 'strong_client.c', 'verdict.c', 'world.c')
 sim_exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
   include_directories: root_inc)
 
@@ -22,12 +22,20 @@ test('sim expiry seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeo
   args: ['--quiet', '--expiry', '--seeds', sim_plain ? '1..100' : '1..5'])
 test('sim scans seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--scans', '--seeds', sim_plain ? '1..60' : '1..3'])
+test('sim strong seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: ['--quiet', '--strong', '--seeds', sim_plain ? '1..100' : '1..6'])
 test('sim kept seeds', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--twice', '--seeds', sim_plain ? '2001..2010' : '2001..2003'])
 test('sim scans repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: ['--quiet', '--twice', '--scans', '--seeds', sim_plain ? '2001..2003' : '2001'])
+test('sim strong repeats itself', sim_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: ['--quiet', '--twice', '--strong', '--seeds', sim_plain ? '2001..2003' : '2001'])
+# The checker of strong keys, on histories that are made by hand.
+test('sim search', executable('test_search', ['search.c', 'test_search.c'],
+  dependencies: cmocka_dep, include_directories: root_inc),
+  suite: 'unit', protocol: 'tap', env: unit_env)
 
 # Who is there: clusters of membership alone. See gossip.c.
 gossip_exe = executable('gossip', ['gossip.c', 'heap.c'], dependencies: core_dep,

@@ -5,6 +5,7 @@
  * direction holds bytes back (TCP would send them again) until it is unblocked or a time-out breaks
  * the link. Workers of the dialling end hear of it in order, a little later. On top of that, as
  * stress beyond TCP, single messages may be lost, repeated and reordered when those faults are on.
+ * Only a request that is handed to a leader is never repeated: the protocol relies on TCP for that.
  *
  * A link's id names its ends, so that "back along the link that brought it" finds its way:
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
@@ -75,7 +76,7 @@ static void transmit(struct world *w, struct link *l, bool answer, uint32_t from
         blob_unref(item.bytes);
         return;
     }
-    if (sim_chance(w, w->duplicate)) {
+    if (!w->is_single && sim_chance(w, w->duplicate)) {
         struct item copy = item;
 
         w->stats.faults[FAULT_DUPLICATE]++;
@@ -180,7 +181,15 @@ static void describe(struct world *w, const struct node *n, uint32_t worker, con
         detail = (int)m->u.fill.step;
     } else if (m->type == PEER_PULL_REPLY) {
         detail = m->error ? -m->error : (int)m->u.pull_reply.n_records;
+    } else if (m->type == PEER_LEAD) {
+        v = (struct version){m->u.lead.attempt.id, m->u.lead.attempt.mark};
+        detail = m->u.lead.update.kind;
+    } else if (m->type == PEER_LEAD_REPLY) {
+        v = m->u.lead_reply.result.version;
+        detail = m->error ? -m->error : m->u.lead_reply.error.code;
     }
+    if (m->term)
+        v.hlc = m->term;
     sim_trace(w, "  %s.%u %s %u.%u: %s %llx slot %u.%u/%u as %llu %d %llx.%llx", n->name, worker,
               to->kind == ADDR_LINK ? "answers" : "to",
               to->kind == ADDR_LINK ? ID_FROM(to->link) : to->node,
@@ -200,6 +209,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     check_tenure(w, n, worker, msg);
     linear_sent(w, n, worker, msg);
     scans_check_sent(w, n, msg);
+    strong_check_sent(w, n, worker, to, msg);
     if (to->kind != ADDR_WORKER) /* which may be relaying what another node said */
         check_message(w, n, msg);
     if (w->options.trace)
@@ -213,9 +223,11 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         return;
     case ADDR_NODE:
         if (to->node < w->n_nodes && to->node != n->index) {
-            w->late_us = ambush_delays(w, to->node, msg);
+            w->late_us = ambush_delays(w, to->node, msg) + strong_delays(w, msg);
+            w->is_single = msg->type == PEER_LEAD;
             send_request(w, n, worker, to, bytes);
             w->late_us = 0;
+            w->is_single = false;
             return;
         }
         break;

@@ -102,6 +102,7 @@ void rings_init(struct world *w)
     if (ring_form(&in, &arena, &wire) < 0)
         abort();
     expiry_init(w, &wire, &arena);
+    strong_add_bucket(w, &wire, &arena);
     add_first(w, wire);
     arena_deinit(&arena);
 }
@@ -142,8 +143,7 @@ static int step_of(const struct job_edit *e, uint32_t partition)
     return -1;
 }
 
-/* A slot must not be lost where another one's record is. */
-static bool has_rot(const struct world *w, uint32_t partition)
+bool rings_has_rot(const struct world *w, uint32_t partition)
 {
     for (uint32_t key = 0; key < w->n_keys; key++)
         if (w->rotten[key] && check_partition(w, key) == partition)
@@ -151,11 +151,12 @@ static bool has_rot(const struct world *w, uint32_t partition)
     return false;
 }
 
-/* Without a slot, the others still have all that a quorum has acknowledged. */
+/* Without a slot, the others still have all that a quorum has acknowledged. A slot must not
+ * be lost where another one's record is. */
 static bool can_lose_one(const struct world *w, const struct row *row, uint32_t partition)
 {
     return row->n_counted == row->n_ready && row->n_ready > row->n_counted / 2 + 1 &&
-           !has_rot(w, partition);
+           !rings_has_rot(w, partition);
 }
 
 /* ---- steps --------------------------------------------------------------------------------- */

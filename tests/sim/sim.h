@@ -8,7 +8,7 @@
  *   orders   jobs are paused, cancelled         ambush   faults at a stage of those
  *   members  nodes join, and leave for good     linear   values of a key come and go once
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
- *   scans    sort keys, and scanners (scans.h)
+ *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -28,14 +28,16 @@
 #define SIM_NODES_MAX 7u
 #define SIM_WORKERS_MAX 3u
 #define SIM_CLIENTS_MAX 6u
-#define SIM_CLIENT_SCANS SIM_CLIENTS_MAX /* one more client sends all that scanners ask */
-#define SIM_DEPTH_MAX 4u                 /* requests of one client under way */
+#define SIM_CLIENT_SCANS SIM_CLIENTS_MAX        /* one more client sends all that scanners ask */
+#define SIM_CLIENT_STRONG (SIM_CLIENTS_MAX + 1) /* and one all requests for strong keys */
+#define SIM_DEPTH_MAX 4u                        /* requests of one client under way */
 #define SIM_KEYS_MAX 48u
 #define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
 #define SIM_PAGE_MAX 16u      /* records in one read of a store */
-/* The buckets beside the default one, in runs with expiry or scans. */
+/* The buckets beside the default one, in runs with expiry, scans or strong keys. */
 #define SIM_BUCKET_DOOMED 2u
 #define SIM_BUCKET_SESSIONS 3u
+#define SIM_BUCKET_STRONG 4u
 #define SIM_PARTITIONS 64u
 #define SIM_VALUE_MAX 600u
 #define SIM_NEVER UINT64_MAX
@@ -137,6 +139,19 @@ enum cover {
     COVER_STAMPED,
     COVER_RAISED,
     COVER_LATE,
+    COVER_STRONG_WROTE, /* from here on only in runs with strong keys */
+    COVER_STRONG_CONFLICT,
+    COVER_STRONG_NO_SUM,
+    COVER_STRONG_SCANNED,
+    COVER_STRONG_REFUSED,
+    COVER_STRONG_UNKNOWN,
+    COVER_STRONG_RESOLVED,
+    COVER_STRONG_MARK,
+    COVER_STRONG_TERM,
+    COVER_STRONG_OUTDATED,
+    COVER_STRONG_RESTAMPED,
+    COVER_STRONG_STRUCK,
+    COVER_STRONG_PURGED,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -186,7 +201,10 @@ enum item_type {
     ITEM_DROP,    /* a bucket is dropped */
     ITEM_FAULT,   /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
     ITEM_SCANNER, /* a = scanner */
-    ITEM_OVERDUE  /* a = key */
+    ITEM_OVERDUE, /* a = key */
+    ITEM_TASK,    /* clients of strong keys begin tasks */
+    ITEM_ATTEMPT, /* a = task */
+    ITEM_STRIKE   /* node: see strong_ambush.c */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -278,6 +296,8 @@ struct call {
     uint64_t until;        /* write: it is to get no version above this hlc; 0: any */
     uint64_t stamp;        /* delete: versions above this hlc stay; 0: an ordinary one */
     uint32_t scanner;      /* 1 + the scanner that waits for it; 0: none */
+    uint32_t task;         /* 1 + the task of which it is an attempt; 0: none */
+    uint64_t late_us;      /* it reaches its node this much later than others */
     struct version floor;  /* newest version known to be at a quorum when it started */
     struct wire_life life; /* put */
     uint64_t judged_ms;    /* read: the time that its node may go by, as it answers; 0: none */
@@ -303,6 +323,7 @@ struct written {
     uint64_t value; /* the call that wrote it, 0 for a deletion */
     uint64_t expires_ms;
     uint64_t since_us; /* when the first store was asked */
+    uint64_t stamp;    /* state_stamp */
 };
 
 struct history {
@@ -363,6 +384,7 @@ struct sim_options {
     bool moves;  /* the same of slots that change hands */
     bool expiry; /* records expire, buckets are dropped, and clocks are judged */
     bool scans;  /* keys have sort keys, and ranges of them are read and deleted */
+    bool strong; /* some keys lie in a strong bucket */
 };
 
 struct world {
@@ -387,8 +409,11 @@ struct world {
     bool was_silent; /* a node, for longer than a sealed slot is waited for */
     struct heard heard[SIM_PARTITIONS];
     struct tenure tenures[SIM_PARTITIONS][LIMIT_SLOTS_MAX];
-    struct client clients[SIM_CLIENTS_MAX + 1];
-    struct scans *scans; /* NULL in other runs */
+    struct client clients[SIM_CLIENT_STRONG + 1];
+    struct scans *scans;       /* NULL in other runs */
+    struct strong_run *strong; /* the same */
+    uint32_t n_strong_keys;    /* the last of n_keys */
+    bool is_calm;              /* the run has no fault */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -399,6 +424,7 @@ struct world {
     bool enabled[N_FAULTS], healed, demanding, storm;
     uint32_t loss, duplicate, reorder; /* per mille, now */
     uint64_t late_us;                  /* of the message that is being sent; 0: as any other */
+    bool is_single;                    /* that message is never repeated */
     bool rotten[SIM_KEYS_MAX];         /* some node has a corrupt record of the key */
 
     struct effects effects;
@@ -448,6 +474,9 @@ void disk_read(struct world *w, struct node *n, uint32_t worker, const struct ef
 void disk_lose(struct world *w, struct node *n);
 /* Damages the record of a key, if there is one and it is on the disk. */
 bool disk_rot(struct world *w, struct node *n, uint32_t key);
+/* The header of the key's record in a READY slot of the node. STATE_NONE: no slot, no record, or a
+ * damaged one. */
+struct state disk_stored(const struct world *w, const struct node *n, uint32_t key);
 void disk_item(struct world *w, struct node *n, struct item *item);
 void read_free(struct read *r);
 void item_free(struct item *item);
@@ -503,6 +532,10 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
                  const struct wire_response *res);
 /* The client has the answer. */
 void check_answer(struct world *w, uint64_t id, const struct wire_response *res);
+/* Slots of the call's key that hold the version, or a newer one, durably. */
+uint32_t check_holders(const struct world *w, const struct call *c, struct version v);
+/* A client knows that the version is at a quorum. */
+void check_raise_floor(struct world *w, uint32_t key, struct version v);
 void check_idle(struct world *w);
 void check_converged(struct world *w);
 /* No node has records of partitions of which it has no slot. */
@@ -581,6 +614,38 @@ void scans_answer(struct world *w, uint64_t id, const struct wire_response *res)
 /* After each key was read at all: scans must show exactly what these reads did. */
 void scans_settle(struct world *w);
 
+/* Only for runs with strong keys. */
+struct key strong_key(const struct world *w, uint32_t key);
+int strong_key_index(const struct world *w, const struct key *key);
+void strong_act(struct world *w);
+void strong_attempt(struct world *w, uint64_t name);
+void strong_strike(struct world *w, struct node *n);
+void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req);
+/* A disk is asked to keep the record. Returns a number that stands for its write. */
+uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state);
+/* A node is about to answer. */
+void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
+                        const struct wire_response *res);
+/* A call of a task has ended. res NULL: without an answer. */
+void strong_answer(struct world *w, uint64_t id, const struct wire_response *res);
+
+/* These do nothing, and draw nothing, in other runs. The first four are in the order of a start. */
+void strong_choose(struct world *w);
+void strong_draw_cluster(struct world *w);
+void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *arena);
+void strong_draw_keys(struct world *w);
+void strong_free(struct world *w);
+bool strong_has(const struct world *w, uint32_t key);
+/* How much later than others the message comes. */
+uint64_t strong_delays(struct world *w, const struct wire_peer *msg);
+void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
+                       const struct addr *to, const struct wire_peer *msg);
+/* A worker has taken a step, whose effects are in world.effects. */
+void strong_check_step(struct world *w, const struct node *n, const struct event *in);
+/* When all is healed: reads, deletes and writes each strong key once more. */
+void strong_finish(struct world *w);
+void strong_check_histories(struct world *w);
+
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);
 void verdict_init(struct world *w);
@@ -635,6 +700,8 @@ void rings_act(struct world *w);
 void rings_heard(struct world *w, uint64_t incarnation, uint32_t phase);
 void rings_publish(struct world *w, uint64_t delay_us);
 uint32_t rings_unfinished(const struct world *w);
+/* True if a record of the partition was damaged during the run. */
+bool rings_has_rot(const struct world *w, uint32_t partition);
 /* False: too much would be lost. */
 bool rings_lose_disk(struct world *w, struct node *n);
 /* The step of the partition, if one has begun. */

@@ -44,6 +44,7 @@ static const struct turn {
     {FILL_STAGE_TAKE, FILL_STAGE_ENDED, "ends in take"},
     {FILL_STAGE_READY, FILL_STAGE_ENDED, "ends in ready"},
     {FILL_STAGE_STUCK, FILL_STAGE_ENDED, "ends in stuck"},
+    {FILL_STAGE_COPY, FILL_STAGE_TAKE, "copy -> take"}, /* the last: only with strong keys */
 };
 
 #define N_TURNS (sizeof(turns) / sizeof(turns[0]))

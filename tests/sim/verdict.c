@@ -25,7 +25,7 @@ void verdict_init(struct world *w)
 {
     uint64_t at_us;
 
-    if (!w->options.expiry || w->lurks || !sim_chance(w, 200))
+    if (!w->options.expiry || w->lurks || w->is_calm || !sim_chance(w, 200))
         return;
     at_us = sim_below(w, 3 * SECOND + SECOND / 2); /* some nodes start with the wrong time */
     sim_push(w, at_us, (struct item){.type = ITEM_MISLEAD, .a = YEAR_MS});
@@ -66,7 +66,8 @@ static uint64_t judge(const struct world *w, const struct node *n)
 }
 
 /* One worker hears that another node's clock is off, or no longer. It is often wrong, so two nodes
- * drive the purge rounds of a partition side by side. */
+ * drive the purge rounds of a partition side by side. With strong keys that ends at the healing,
+ * since two leaders side by side fail requests. */
 static void spread_rumour(struct world *w, struct node *n)
 {
     const struct node *about = &w->nodes[sim_below(w, w->n_nodes)];
@@ -83,7 +84,7 @@ static void look(struct world *w, struct node *n)
     uint64_t verdict = judge(w, n), offset = node_wall_ms(w, n) - node_mono_ms(w, n);
 
     sim_push(w, w->now_us + LOOK_US, (struct item){.type = ITEM_LOOK, .node = (uint16_t)n->index});
-    if (w->enabled[FAULT_BAD_CLOCK] && sim_chance(w, 300))
+    if (w->enabled[FAULT_BAD_CLOCK] && !(w->strong && w->healed) && sim_chance(w, 300))
         spread_rumour(w, n);
     /* A step may have come and gone between two looks: a worker then waits for a verdict. */
     if (verdict == v->told && offset == v->told_offset && !w->enabled[FAULT_BAD_CLOCK])

@@ -161,6 +161,15 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_SCANNER:
         scans_act(w, (uint32_t)item->a);
         return;
+    case ITEM_TASK:
+        strong_act(w);
+        return;
+    case ITEM_ATTEMPT:
+        strong_attempt(w, item->a);
+        return;
+    case ITEM_STRIKE:
+        strong_strike(w, &w->nodes[item->node]);
+        return;
     default:
         sim_fail(w, "item %d is nobody's", item->type);
         return;
@@ -223,6 +232,7 @@ void sim_run_for(struct world *w, uint64_t us)
 static void build(struct world *w)
 {
     scans_choose(w);
+    strong_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -245,10 +255,12 @@ static void build(struct world *w)
         w->n_keys = 1;
         w->n_clients = SIM_CLIENTS_MAX;
     }
+    strong_draw_cluster(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
     rings_init(w);
     scans_init(w);
+    strong_draw_keys(w);
     fault_init(w);
     verdict_init(w);
     net_init(w);
@@ -262,7 +274,7 @@ static void build(struct world *w)
 /* Reads every key through every node. */
 static void read_all(struct world *w)
 {
-    for (uint32_t key = 0; key < w->n_keys; key++)
+    for (uint32_t key = 0; key < w->n_keys - w->n_strong_keys; key++)
         for (uint32_t node = 0; node < w->n_nodes; node++)
             for (int all = 0; all < 2 && members_has(w, w->n_rings - 1, &w->nodes[node]); all++)
                 client_call(w, 0,
@@ -277,7 +289,7 @@ static void read_all(struct world *w)
 
 static void set_clients(struct world *w, bool active)
 {
-    w->clients[SIM_CLIENT_SCANS].active = active;
+    w->clients[SIM_CLIENT_SCANS].active = w->clients[SIM_CLIENT_STRONG].active = active;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         w->clients[i].active = active;
         if (active)
@@ -359,12 +371,14 @@ static void run(struct world *w)
     run_until(w, w->now_us + 4 * SECOND);
     scans_settle(w);
     expiry_check_gone(w);
+    strong_finish(w);
     expiry_tell_absence(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
         run_until(w, w->now_us + MS);
     if (!w->failed) {
         check_idle(w);
         linear_check(w);
+        strong_check_histories(w);
     }
     if (w->moves && !w->compare_ms && !w->failed && sim_chance(w, 250)) {
         run_until(w, w->now_us + TIDY_GRACE_MS * MS + 3 * SECOND);
@@ -389,6 +403,7 @@ static void demolish(struct world *w)
     net_deinit(w);
     linear_free(w);
     scans_free(w);
+    strong_free(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_deinit(w, &w->nodes[i]);
     for (uint32_t i = 0; i < w->n_rings; i++)

@@ -89,7 +89,7 @@ ROOMS = {
                         "storage/*"),
     "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*"),
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
-    "tests/sim": ("server/core/*", "server/base", "storage", "storage/model"),
+    "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model"),
     "tests/fuzz": ("tests/unit/proto", "storage/*", "client/import", "client/library"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/e2e": ("client",),

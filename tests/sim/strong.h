@@ -1,0 +1,98 @@
+/* strong: the mode `sim --strong`. Some keys lie in a strong bucket, in the partitions of the other
+ * keys, and have clients of their own.
+ *
+ *   strong          the keys, and the end of a run       strong_client  tasks and their attempts
+ *   strong_ambush   faults that aim at leaders           strong_check   what must hold
+ *   search          whether a history is linearizable
+ *
+ * The strong keys are the last keys of the world, so they are damaged, moved and compared like the
+ * others. sim.h declares what the rest of the simulator calls. This file is private to strong*.c.
+ */
+#ifndef QUOIT_SIM_STRONG_H
+#define QUOIT_SIM_STRONG_H
+
+#include "tests/sim/search.h"
+#include "tests/sim/sim.h"
+
+#define STRONG_KEYS_MAX 5u
+#define STRONG_NAME_BYTES 12u
+
+/* A key, and what has happened to it. */
+struct strong_past {
+    char name[STRONG_NAME_BYTES]; /* the partition key */
+    struct slice sort;
+    uint32_t partition;
+    struct search_history history;
+    size_t cap_ops, cap_writes;
+    struct search_seen latest; /* the last value that any client was told of */
+};
+
+/* One operation of a client. Each of its attempts is a call. */
+struct task {
+    enum wire_op op;
+    enum wire_level level;
+    uint32_t key;          /* of the world */
+    struct search_op what; /* name: its place in strong.tasks */
+    bool gives_old;
+    struct wire_scan_request scan;
+    struct wire_attempt attempt; /* the latest */
+    uint64_t next_mark;          /* that a refusal has named; 0: none */
+    uint32_t node, n_attempts;
+    bool is_in_doubt; /* an attempt may have taken effect */
+    bool must_succeed;
+};
+
+/* The process that has sent messages under a term. */
+struct reign {
+    uint32_t partition, node, generation, fence;
+    uint64_t term;
+};
+
+/* The highest term that a slot has answered for. */
+struct pledge {
+    uint64_t incarnation, term;
+};
+
+struct strong_run {
+    struct strong_past keys[STRONG_KEYS_MAX];
+    uint64_t bucket_ttl_ms;
+    struct task *tasks;
+    size_t n_tasks, cap_tasks;
+    uint32_t n_open, n_open_max;
+    uint64_t pause_us;     /* between two tasks, at most */
+    uint32_t timed, hasty; /* per mille: writes with a moment; attempts that are given up early */
+    uint32_t late, struck; /* per mille of the leaders' messages: delayed; followed by a strike */
+    struct reign *reigns;
+    size_t n_reigns, cap_reigns;
+    struct pledge pledges[SIM_NODES_MAX][SIM_PARTITIONS];
+};
+
+/* ---- strong.c ---- */
+
+struct strong_past *strong_past_of(const struct world *w, uint32_t key);
+uint32_t strong_first_key(const struct world *w);
+/* The time of histories. */
+uint64_t strong_now_us(const struct world *w);
+/* Makes room for one more element. */
+void *strong_grow(void *list, size_t n, size_t *cap, size_t size);
+
+/* ---- strong_client.c ---- */
+
+/* Begins a task of one plain operation that must succeed. */
+void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
+/* False: no client writes such a value, and no sum is one. */
+bool strong_read_value(struct slice text, struct search_value *ret);
+
+/* ---- strong_ambush.c ---- */
+
+void strong_ambush_init(struct world *w);
+void strong_ambush_look(struct world *w, const struct node *n, const struct wire_peer *msg);
+
+/* ---- strong_check.c ---- */
+
+/* A task ends with this answer, which is a result, NOT_NUMBER or OVERFLOW. */
+void strong_note_result(struct world *w, const struct task *t, const struct wire_response *res);
+/* A write ends, and may take effect at any time. */
+void strong_note_unknown(struct world *w, const struct task *t);
+
+#endif

@@ -1,0 +1,84 @@
+/* strong_ambush: faults that aim at the leaders of strong keys. See strong.h.
+ *
+ * Faults at random times seldom leave a write on a minority while the term changes. So in most runs
+ * some messages of leaders are late by up to seconds, and some are followed by a strike at their
+ * sender:
+ *
+ *   CRASH    it crashes, and is back within some milliseconds
+ *   PAUSE    it is paused, and the others suspect it: it wakes up as a leader that was replaced
+ *   RUMOUR   one node suspects it, and lets another node lead beside it
+ */
+#include "tests/sim/strong.h"
+
+enum strike {
+    STRIKE_CRASH,
+    STRIKE_PAUSE,
+    STRIKE_RUMOUR,
+    N_STRIKES
+};
+
+void strong_ambush_init(struct world *w)
+{
+    if (w->is_calm || w->lurks)
+        return;
+    w->strong->late = sim_chance(w, 600) ? 10 + (uint32_t)sim_below(w, 250) : 0;
+    w->strong->struck = sim_chance(w, 700) ? 2 + (uint32_t)sim_below(w, 40) : 0;
+}
+
+static bool is_of_leader(const struct wire_peer *msg)
+{
+    return msg->type == PEER_PROMISE || msg->type == PEER_LEAD ||
+           (msg->type == PEER_GET && msg->term) ||
+           (msg->type == PEER_PUT && msg->u.put.state.kind == STATE_STRONG);
+}
+
+uint64_t strong_delays(struct world *w, const struct wire_peer *msg)
+{
+    if (!w->strong || w->healed || !is_of_leader(msg) || !sim_chance(w, w->strong->late))
+        return 0;
+    return MS + sim_delay(w, 2 * SECOND);
+}
+
+void strong_ambush_look(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    if (!w->healed && (is_of_leader(msg) || msg->type == PEER_PROMISE_REPLY) &&
+        sim_chance(w, w->strong->struck))
+        sim_push(w, w->now_us + sim_delay(w, 10 * MS),
+                 (struct item){.type = ITEM_STRIKE, .node = (uint16_t)n->index});
+}
+
+/* The teller suspects the node for some time. Each worker's news keep their order. */
+static void suspect(struct world *w, struct node *teller, const struct node *n, uint64_t for_us)
+{
+    struct item item = {.type = ITEM_NODE_SEEN, .node = (uint16_t)teller->index, .a = n->index};
+
+    for (uint32_t k = 0; teller != n && teller->alive && k < teller->n_workers; k++) {
+        item.worker = (uint16_t)k;
+        item.b = MEMBER_SUSPECT;
+        sim_push(w, w->now_us, item);
+        item.b = MEMBER_ALIVE;
+        sim_push(w, w->now_us + for_us, item);
+    }
+}
+
+void strong_strike(struct world *w, struct node *n)
+{
+    enum strike strike = (enum strike)sim_below(w, N_STRIKES);
+    uint64_t for_us = 10 * MS + sim_delay(w, 2 * SECOND);
+
+    if (w->healed || !n->alive)
+        return;
+    sim_trace(w, "strike %d at %s", strike, n->name);
+    w->stats.covers[COVER_STRONG_STRUCK]++;
+    if (strike == STRIKE_CRASH) {
+        node_crash(w, n);
+        sim_push(w, w->now_us + for_us / 10,
+                 (struct item){.type = ITEM_START, .node = (uint16_t)n->index});
+    } else if (strike == STRIKE_PAUSE) {
+        fault_pause(w, n, for_us);
+        for (uint32_t i = 0; i < w->n_nodes; i++)
+            suspect(w, &w->nodes[i], n, for_us);
+    } else {
+        suspect(w, &w->nodes[sim_below(w, w->n_nodes)], n, for_us);
+    }
+}

@@ -1,0 +1,411 @@
+/* strong_check: what must hold of the keys in a strong bucket.
+ *
+ *   linear     the history of each key has an order (search.h). It holds every write, and every
+ *              read at quorum or all; each key that a scan's page covers is a read. A search that
+ *              runs out of steps is a failure
+ *   real       a read at `one`, and every disk, shows a value only with the version and moment that
+ *              it was written with; a stored version stands for one write
+ *   durable    when a node answers, the version that it shows is synced on a majority
+ *   one        all messages of a term come from one process, under one fence version
+ *   promised   a promise is durable before it is answered. From then on the slot stores no write of
+ *              a lower term that a leader sends, and promises only higher terms
+ *   answered   once all is healed, and in runs without faults, every task gets a result
+ *
+ * check.c's rules `owned`, `answered` and `tidy` hold for these keys too, and so does repair.
+ */
+#include "tests/sim/strong.h"
+
+#include "proto/err.h"
+
+#include <inttypes.h>
+
+/* Steps of a search for each operation of the history. Two or three are usual. */
+#define STEPS_PER_OP 200u
+
+/* Shown versions have the two numbers of stored ones, the other way round. */
+static struct version turned(struct version v)
+{
+    return (struct version){.hlc = v.actor, .actor = v.hlc};
+}
+
+/* ---- writes ------------------------------------------------------------------------------ */
+
+static const struct search_write *find_write(const struct strong_past *k, struct version shown)
+{
+    for (size_t i = k->history.n_writes; i-- > 0;)
+        if (version_compare(k->history.writes[i].version, shown) == 0)
+            return &k->history.writes[i];
+    return NULL;
+}
+
+static bool has_value(const struct search_write *write, struct search_value value)
+{
+    return !write->deletes && write->value.is_text == value.is_text &&
+           write->value.number == value.number;
+}
+
+uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state)
+{
+    struct strong_past *k = strong_past_of(w, key);
+    struct search_history *h = &k->history;
+    struct search_write write = {.version = turned(state->origin),
+                                 .request_id = state->request_id,
+                                 .since_us = strong_now_us(w),
+                                 .deletes = state->deleted,
+                                 .expires_ms = state->expires_ms};
+    const struct search_write *known = find_write(k, write.version);
+
+    if (state->kind != STATE_STRONG ||
+        (!state_is_gone(state) && !strong_read_value(state->value, &write.value)))
+        sim_fail(w, "a disk is given a record of key %u that no task wrote", key);
+    if (!known) {
+        h->writes = strong_grow(h->writes, h->n_writes, &k->cap_writes, sizeof(*h->writes));
+        h->writes[h->n_writes++] = write;
+    } else if (known->request_id != write.request_id ||
+               (!state_is_gone(state) &&
+                (!has_value(known, write.value) || known->expires_ms != write.expires_ms))) {
+        sim_fail(w, "version %" PRIx64 " of key %u stands for two writes", write.version.hlc, key);
+    }
+    w->stats.covers[COVER_STRONG_RESTAMPED] += version_compare(state->origin, state->version) != 0;
+    return write.version.hlc;
+}
+
+/* ---- answers ----------------------------------------------------------------------------- */
+
+static void add_op(struct world *w, uint32_t key, struct search_op op)
+{
+    struct strong_past *k = strong_past_of(w, key);
+    struct search_history *h = &k->history;
+
+    op.answer_us = strong_now_us(w);
+    if (!wire_life_is_set(&op.life)) {
+        op.keeps_life |= op.kind == UPDATE_ADD;
+        op.life.ttl_ms = w->strong->bucket_ttl_ms;
+    }
+    h->ops = strong_grow(h->ops, h->n_ops, &k->cap_ops, sizeof(*h->ops));
+    h->ops[h->n_ops++] = op;
+    sim_trace(w, "  key %u: outcome %d, wrote %" PRIx64 "; exists %d, saw %" PRIx64 " %" PRId64,
+              key, op.outcome, op.version.hlc, op.seen.has_existence ? op.seen.exists : -1,
+              op.seen.version.hlc, op.seen.value.number);
+}
+
+void strong_note_unknown(struct world *w, const struct task *t)
+{
+    add_op(w, t->key, t->what);
+}
+
+static void see_value(struct world *w, struct search_seen *seen, struct slice value)
+{
+    seen->has_value = true;
+    if (!strong_read_value(value, &seen->value))
+        sim_fail(w, "a client is shown a value that nobody wrote");
+}
+
+/* value NULL: it was not sent. */
+static struct search_seen present(struct world *w, struct version v, const struct slice *value,
+                                  uint64_t expires_ms)
+{
+    struct search_seen seen = {.has_existence = true,
+                               .exists = true,
+                               .has_moment = true,
+                               .version = v,
+                               .expires_ms = expires_ms};
+
+    if (value)
+        see_value(w, &seen, *value);
+    return seen;
+}
+
+/* A read, or a condition that has failed. */
+static void note_unchanged(struct world *w, const struct task *t, uint32_t key,
+                           struct search_seen seen)
+{
+    struct strong_past *k = strong_past_of(w, key);
+    const struct search_write *write = seen.exists ? find_write(k, seen.version) : NULL;
+    struct search_op op = t->what;
+
+    if (seen.exists && (!write || write->deletes || write->expires_ms != seen.expires_ms ||
+                        (seen.has_value && !has_value(write, seen.value))))
+        sim_fail(w, "task %" PRIu64 " is shown what was not written to key %u", op.name, key);
+    if (seen.has_value)
+        k->latest = seen;
+    if (t->level == LEVEL_ONE && op.kind == UPDATE_GET)
+        return;
+    if (seen.exists)
+        check_raise_floor(w, key, turned(seen.version));
+    op.outcome = SEARCH_UNCHANGED;
+    op.seen = seen;
+    op.seen.has_existence = true;
+    add_op(w, key, op);
+}
+
+/* A write is done. told: the value that the key has now; NULL: the answer does not say. */
+static void note_wrote(struct world *w, const struct task *t, struct search_op op,
+                       uint64_t expires_ms, const struct search_value *told)
+{
+    struct strong_past *k = strong_past_of(w, t->key);
+    const struct search_write *write = find_write(k, op.version);
+
+    /* The tombstone of an expired value has no moment, so a repeat is told a later one. */
+    if (write && write->expires_ms && expires_ms && t->is_in_doubt)
+        expires_ms = write->expires_ms;
+    if (!write || write->expires_ms != expires_ms || (told && !has_value(write, *told))) {
+        sim_fail(w, "task %" PRIu64 " is told of a write that no disk has", op.name);
+        return;
+    }
+    w->stats.covers[COVER_STRONG_WROTE]++;
+    if (!write->deletes)
+        k->latest = (struct search_seen){.version = op.version, .value = write->value};
+    check_raise_floor(w, t->key, turned(op.version));
+    op.outcome = SEARCH_WROTE;
+    add_op(w, t->key, op);
+}
+
+static void note_write(struct world *w, const struct task *t, const struct wire_write_result *res)
+{
+    const struct search_write *write = find_write(strong_past_of(w, t->key), res->version);
+    struct search_op op = t->what;
+
+    if (op.condition == IF_NOT_AFTER && res->existed == EXISTED_YES && write && !write->deletes) {
+        note_unchanged(w, t, t->key, present(w, res->version, NULL, write->expires_ms));
+        return;
+    }
+    op.version = res->version;
+    if (t->op == OP_DELETE && res->existed == EXISTED_NOT_KNOWN)
+        sim_fail(w, "task %" PRIu64 " is not told whether its key existed", op.name);
+    if (t->op == OP_PUT || res->existed == EXISTED_YES) {
+        note_wrote(w, t, op, res->expires_ms, NULL);
+        return;
+    }
+    note_unchanged(w, t, t->key, (struct search_seen){0});
+}
+
+static void note_update(struct world *w, const struct task *t, const struct wire_update_result *res)
+{
+    struct search_op op = t->what;
+    struct search_seen sum = {0}, absent = {0};
+
+    if (!res->done || (op.kind == UPDATE_DELETE && !res->existed)) {
+        w->stats.covers[COVER_STRONG_CONFLICT] += !res->done;
+        if (res->done != (op.kind == UPDATE_DELETE && !res->existed && op.condition <= IF_ABSENT))
+            sim_fail(w, "task %" PRIu64 " is told the wrong one of done and not done", op.name);
+        note_unchanged(w, t, t->key,
+                       res->existed ? present(w, res->version, &res->value, res->expires_ms)
+                                    : absent);
+        return;
+    }
+    op.version = res->version;
+    op.seen.exists = res->existed;
+    /* The record does not say what it replaced, so a repeat cannot. */
+    op.seen.has_existence =
+        t->gives_old || (!t->is_in_doubt && (op.kind != UPDATE_PUT || op.condition != IF_ANY));
+    if (t->gives_old && res->existed)
+        see_value(w, &op.seen, res->value);
+    if (op.kind == UPDATE_ADD)
+        see_value(w, &sum, res->value);
+    note_wrote(w, t, op, res->expires_ms, sum.has_value ? &sum.value : NULL);
+}
+
+/* True if the page says that the key is absent, given that it has no record of it. */
+static bool covers(const struct world *w, const struct task *t, const struct wire_scan_result *page,
+                   uint32_t key)
+{
+    const struct range *range = &t->scan.range;
+    struct key k = strong_key(w, key);
+    int order;
+
+    if (check_partition(w, key) != check_partition(w, t->key) ||
+        (range->key.len && slice_compare(range->key, k.partition) != 0))
+        return false;
+    if (page->cursor.len == 0 || page->n_records == 0 || range->key.len == 0)
+        return page->cursor.len == 0;
+    order = slice_compare(k.sort, page->records[page->n_records - 1].key.sort);
+    return range->reverse ? order > 0 : order < 0;
+}
+
+static void note_page(struct world *w, const struct task *t, const struct wire_scan_result *page)
+{
+    bool is_shown[SIM_KEYS_MAX] = {false};
+
+    w->stats.covers[COVER_STRONG_SCANNED]++;
+    for (size_t i = 0; i < page->n_records; i++) {
+        const struct wire_record *r = &page->records[i];
+        int key = strong_key_index(w, &r->key);
+
+        if (key < 0 || is_shown[key]) {
+            sim_fail(w, "task %" PRIu64 " scans a key that is not there", t->what.name);
+            return;
+        }
+        is_shown[key] = true;
+        note_unchanged(w, t, (uint32_t)key,
+                       present(w, r->state.version,
+                               t->scan.gives == GIVES_VALUES ? &r->state.value : NULL,
+                               r->state.expires_ms));
+    }
+    for (uint32_t key = strong_first_key(w); key < w->n_keys; key++)
+        if (!is_shown[key] && covers(w, t, page, key))
+            note_unchanged(w, t, key, (struct search_seen){0});
+}
+
+void strong_note_result(struct world *w, const struct task *t, const struct wire_response *res)
+{
+    const struct wire_get_result *get = &res->u.get;
+    struct search_op op = t->what;
+
+    if (res->error.code) {
+        w->stats.covers[COVER_STRONG_NO_SUM]++;
+        op.outcome = res->error.code == ERR_OVERFLOW ? SEARCH_OVERFLOW : SEARCH_NOT_NUMBER;
+        add_op(w, t->key, op);
+    } else if (t->op == OP_GET && get->found) {
+        note_unchanged(w, t, t->key, present(w, get->version, &get->value, get->expires_ms));
+    } else if (t->op == OP_GET) {
+        note_unchanged(w, t, t->key, (struct search_seen){0});
+    } else if (t->op == OP_SCAN) {
+        note_page(w, t, &res->u.scan);
+    } else if (t->op == OP_UPDATE) {
+        note_update(w, t, &res->u.update);
+    } else {
+        note_write(w, t, &res->u.write);
+    }
+}
+
+void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
+                        const struct wire_response *res)
+{
+    const struct call *c = &w->history.calls[id];
+    struct version v = {0};
+    struct ring_entry first;
+
+    if (res->error.code)
+        return;
+    if (c->op == OP_GET && c->level != LEVEL_ONE && res->u.get.found)
+        v = res->u.get.version;
+    else if (c->op == OP_UPDATE && res->u.update.existed)
+        v = res->u.update.version;
+    else if (c->op == OP_PUT)
+        v = res->u.write.version;
+    ring_lookup(w->rings[0], c->partition, &first); /* later rings may need more slots */
+    if (!version_is_none(v) && check_holders(w, c, turned(v)) <= first.n_counted / 2)
+        sim_fail(w, "%s answers call %" PRIu64 " with a version that is durable on %u slots only",
+                 n->name, id, check_holders(w, c, turned(v)));
+}
+
+/* ---- terms and promises ------------------------------------------------------------------ */
+
+/* The term under which a leader asks or writes; 0: it is another message. */
+static uint64_t term_of(const struct wire_peer *msg)
+{
+    if (msg->type == PEER_PUT && msg->u.put.state.kind == STATE_STRONG)
+        return msg->u.put.state.version.hlc;
+    return msg->type == PEER_GET ? msg->term : 0;
+}
+
+static void check_reign(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    struct strong_run *s = w->strong;
+    struct reign r = {msg->replica.partition, n->index, n->generation, msg->replica.fence,
+                      term_of(msg)};
+
+    for (size_t i = s->n_reigns; i-- > 0;) {
+        const struct reign *known = &s->reigns[i];
+
+        if (known->term != r.term || known->partition != r.partition)
+            continue;
+        if (known->node != r.node || known->generation != r.generation)
+            sim_fail(w, "%s leads term %" PRIx64 ", as a process of n%u has", n->name, r.term,
+                     known->node);
+        else if (known->fence != r.fence)
+            sim_fail(w, "%s leads term %" PRIx64 " under two fence versions", n->name, r.term);
+        return;
+    }
+    s->reigns = strong_grow(s->reigns, s->n_reigns, &s->cap_reigns, sizeof(*s->reigns));
+    s->reigns[s->n_reigns++] = r;
+    w->stats.covers[COVER_STRONG_TERM]++;
+}
+
+static struct promise durable_promise(const struct node *n, const struct wire_replica *slot)
+{
+    struct floor_fact fact = {.partition = slot->partition, .incarnation = slot->incarnation};
+    struct promise none = {0};
+
+    if (floor_fact_read(n->disk.store, 0, &fact) <= 0)
+        return none;
+    return fact.promise;
+}
+
+static void check_promise(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    struct pledge *pledge = &w->strong->pledges[n->index][msg->replica.partition];
+
+    if (durable_promise(n, &msg->replica).term < msg->term)
+        sim_fail(w, "%s promises term %" PRIx64 " before that is durable", n->name, msg->term);
+    if (pledge->incarnation == msg->replica.incarnation && pledge->term == msg->term)
+        sim_fail(w, "%s promises term %" PRIx64 " twice", n->name, msg->term);
+    if (pledge->incarnation != msg->replica.incarnation || pledge->term < msg->term)
+        *pledge = (struct pledge){msg->replica.incarnation, msg->term};
+}
+
+void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
+                       const struct addr *to, const struct wire_peer *msg)
+{
+    if (!w->strong)
+        return;
+    if (to->kind == ADDR_NODE && term_of(msg))
+        check_reign(w, n, msg);
+    if (msg->type == PEER_PROMISE_REPLY && !msg->error &&
+        token_worker(token_partition_first(msg->replica.partition, SIM_PARTITIONS), n->n_workers) ==
+            worker)
+        check_promise(w, n, msg);
+    if (to->kind != ADDR_WORKER)
+        strong_ambush_look(w, n, msg);
+}
+
+void strong_check_step(struct world *w, const struct node *n, const struct event *in)
+{
+    const struct wire_peer *msg = in->u.peer.msg;
+    const struct pledge *pledge;
+
+    if (!w->strong || in->type != EVENT_PEER || msg->type != PEER_PUT || !term_of(msg))
+        return;
+    pledge = &w->strong->pledges[n->index][msg->replica.partition];
+    if (pledge->incarnation != msg->replica.incarnation || pledge->term <= term_of(msg))
+        return;
+    w->stats.covers[COVER_STRONG_OUTDATED]++;
+    for (const struct effect *e = w->effects.list; e < w->effects.list + w->effects.n; e++)
+        if (e->type == EFFECT_STORE && e->u.store.type == STORE_OP_MERGE &&
+            version_compare(e->u.store.state.version, msg->u.put.state.version) == 0)
+            sim_fail(w, "%s takes a write of term %" PRIx64 " after it has promised %" PRIx64,
+                     n->name, term_of(msg), pledge->term);
+}
+
+/* ---- the end ----------------------------------------------------------------------------- */
+
+/* By how much the time that a node goes by may be wrong. Without verdicts, or without a second
+ * slot, a node goes by its own clock. */
+static uint64_t slack_us(const struct world *w)
+{
+    struct ring_entry first;
+
+    ring_lookup(w->rings[0], 0, &first);
+    if (w->stats.covers[COVER_MISLED])
+        return SEARCH_ANY_TIME;
+    if (w->enabled[FAULT_BAD_CLOCK])
+        return w->options.expiry && first.n_counted > 1 ? MS * 3 * LIMIT_CLOCK_AHEAD_MS
+                                                        : SEARCH_ANY_TIME;
+    return w->one_clock ? 5 * MS : 250 * MS;
+}
+
+void strong_check_histories(struct world *w)
+{
+    for (uint32_t key = w->n_keys - w->n_strong_keys; key < w->n_keys && !w->failed; key++) {
+        struct search_history *h = &strong_past_of(w, key)->history;
+        enum search_verdict verdict;
+        uint64_t name;
+
+        h->slack_us = slack_us(w);
+        verdict = search_order(h, STEPS_PER_OP * (h->n_ops + 1), &name);
+        if (verdict != SEARCH_FOUND)
+            sim_fail(w, "key %u is not linearizable: no order takes task %" PRIu64 " in%s", key,
+                     name, verdict == SEARCH_OUT_OF_STEPS ? ", within the search's steps" : "");
+    }
+}

@@ -1,0 +1,383 @@
+/* strong_client: the clients of the strong bucket. See strong.h.
+ *
+ * A task is one operation. Most writes have attempts, by the rules of proto/README.md:
+ *
+ *   a result, NOT_NUMBER, OVERFLOW       the task ends
+ *   TERM                                 again at once, with the mark that the refusal names
+ *   no answer, or "ask again"            the attempt is in doubt; again, through any node
+ *   UNKNOWN_OUTCOME for good             the task ends, unknown
+ *   another refusal                      again, or the task ends: unknown if there is a doubt
+ *
+ * Any mark must be safe, so marks are also old, ahead, or absurd. Hasty clients give an attempt up
+ * after some milliseconds, and some of those attempts reach their node seconds later.
+ */
+#include "tests/sim/strong.h"
+
+#include "proto/err.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ATTEMPTS_MAX 8u
+/* Numbers that puts write lie this far apart, so that sums hardly meet them. */
+#define VALUE_STEP 1000000000ll
+#define TEXT_BYTES 24u
+
+/* ---- values ------------------------------------------------------------------------------ */
+
+/* A text is 't', its number, and dots: one blob or many. */
+static struct slice write_value(struct search_value v, char out[SIM_VALUE_MAX])
+{
+    int len = snprintf(out, SIM_VALUE_MAX, "%s%" PRId64, v.is_text ? "t" : "", v.number);
+    size_t n_dots = v.is_text ? (size_t)(v.number % 500) : 0;
+
+    memset(out + len, '.', n_dots);
+    return slice_of(out, (size_t)len + n_dots);
+}
+
+bool strong_read_value(struct slice text, struct search_value *ret)
+{
+    char head[TEXT_BYTES + 1] = "", again[SIM_VALUE_MAX];
+
+    if (text.len == 0)
+        return false;
+    memcpy(head, text.data, text.len < TEXT_BYTES ? text.len : TEXT_BYTES);
+    ret->is_text = head[0] == 't';
+    ret->number = strtoll(head + ret->is_text, NULL, 10);
+    return (!ret->is_text || ret->number >= 0) &&
+           slice_compare(write_value(*ret, again), text) == 0;
+}
+
+/* No two tasks put the same value. */
+static struct search_value draw_value(struct world *w, uint64_t name)
+{
+    uint64_t r = sim_below(w, 100);
+
+    if (r < 15)
+        return (struct search_value){true, (int64_t)name};
+    return (struct search_value){false,
+                                 r < 20 ? INT64_MAX - (int64_t)name : (int64_t)name * VALUE_STEP};
+}
+
+/* ---- drawing a task ---------------------------------------------------------------------- */
+
+static struct wire_life draw_life(struct world *w, uint32_t per_mille)
+{
+    struct wire_life life = {0};
+    uint64_t r = sim_below(w, 100);
+
+    if (!sim_chance(w, per_mille))
+        return life;
+    if (r < 20 || !w->strong->timed)
+        life.forever = true;
+    else if (r < 40)
+        life.expires_ms = verdict_true_ms(w) - 500 + sim_below(w, 2000);
+    else
+        life.ttl_ms = 1 + sim_delay(w, 4000);
+    return life;
+}
+
+static void draw_condition(struct world *w, struct task *t)
+{
+    const struct search_seen *latest = &strong_past_of(w, t->key)->latest;
+    enum wire_condition condition = (enum wire_condition)sim_below(w, IF_VALUE + 1);
+
+    if (version_is_none(latest->version) && condition >= IF_VERSION)
+        condition = IF_ABSENT;
+    t->what.condition = condition;
+    if (condition == IF_VALUE)
+        t->what.if_value = latest->value;
+    if (condition != IF_VERSION)
+        return;
+    t->what.if_version = latest->version;
+    if (sim_chance(w, 200))
+        t->what.if_version.actor = 0;
+}
+
+static void draw_update(struct world *w, struct task *t)
+{
+    static const enum wire_update_kind kinds[] = {UPDATE_PUT, UPDATE_PUT,    UPDATE_PUT,
+                                                  UPDATE_ADD, UPDATE_ADD,    UPDATE_ADD,
+                                                  UPDATE_ADD, UPDATE_DELETE, UPDATE_EXPIRE};
+    struct search_op *op = &t->what;
+
+    op->kind = kinds[sim_below(w, sizeof(kinds) / sizeof(kinds[0]))];
+    if (op->kind == UPDATE_PUT || sim_chance(w, 300))
+        draw_condition(w, t);
+    if (op->kind == UPDATE_ADD)
+        op->value = (struct search_value){false, (int64_t)sim_below(w, 2000000) - 500000};
+    if (op->kind == UPDATE_PUT || op->kind == UPDATE_DELETE)
+        t->gives_old = sim_chance(w, 300);
+    if (op->kind != UPDATE_DELETE)
+        op->life = draw_life(w, op->kind == UPDATE_EXPIRE ? 1000 : w->strong->timed);
+    if (op->kind == UPDATE_PUT || op->kind == UPDATE_ADD)
+        op->keeps_life = sim_chance(w, 200);
+}
+
+/* Often the version that the key has, or just below it. */
+static void draw_stamp(struct world *w, struct task *t)
+{
+    uint64_t latest = strong_past_of(w, t->key)->latest.version.hlc;
+    uint64_t past = version_hlc_from_ms(verdict_true_ms(w) - 200 - sim_delay(w, 2000));
+
+    t->what.condition = IF_NOT_AFTER;
+    t->what.if_version.hlc = latest && !w->demanding && !w->is_calm && sim_chance(w, 500)
+                                 ? latest - sim_below(w, 2)
+                                 : past;
+}
+
+static void draw_scan(struct world *w, struct task *t)
+{
+    t->scan.is_range = sim_chance(w, 800);
+    if (t->scan.is_range && sim_chance(w, 300))
+        t->scan.gives = GIVES_KEYS;
+    if (t->scan.is_range && sim_chance(w, 600)) {
+        t->scan.range.key = strong_key(w, t->key).partition;
+        t->scan.range.reverse = sim_chance(w, 500);
+        t->scan.limit = (uint32_t)sim_below(w, 3);
+        return;
+    }
+    t->scan.partition = check_partition(w, t->key);
+    t->scan.n_partitions = SIM_PARTITIONS;
+}
+
+static enum wire_op draw_op(struct world *w)
+{
+    uint64_t r = sim_below(w, 100);
+
+    return r < 25 ? OP_GET : r < 32 ? OP_SCAN : r < 42 ? OP_PUT : r < 52 ? OP_DELETE : OP_UPDATE;
+}
+
+static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)
+{
+    struct strong_run *s = w->strong;
+    struct task *t;
+
+    s->tasks = strong_grow(s->tasks, s->n_tasks, &s->cap_tasks, sizeof(*s->tasks));
+    t = &s->tasks[s->n_tasks];
+    *t = (struct task){.op = op, .level = LEVEL_QUORUM, .key = key};
+    t->what.name = s->n_tasks++;
+    t->what.call_us = strong_now_us(w);
+    t->what.kind = op == OP_PUT ? UPDATE_PUT : op == OP_DELETE ? UPDATE_DELETE : UPDATE_GET;
+    t->what.value = draw_value(w, t->what.name);
+    if (op != OP_GET && op != OP_SCAN && sim_chance(w, 850))
+        t->what.request_id = t->attempt.id = t->what.name + 1;
+    s->n_open++;
+    return t;
+}
+
+/* ---- attempts ---------------------------------------------------------------------------- */
+
+void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req)
+{
+    static char value[SIM_VALUE_MAX], if_value[SIM_VALUE_MAX]; /* until the request is packed */
+    const struct task *t = &w->strong->tasks[c->task - 1];
+    const struct search_op *op = &t->what;
+
+    req->key.bucket = SIM_BUCKET_STRONG;
+    req->attempt = t->attempt;
+    if (t->op == OP_SCAN) {
+        req->u.scan = t->scan;
+        return;
+    }
+    req->key = strong_key(w, t->key);
+    if (op->kind == UPDATE_PUT)
+        req->value = write_value(op->value, value);
+    if (t->op == OP_PUT)
+        req->u.life = op->life;
+    if (t->op == OP_DELETE)
+        req->u.stamp = op->if_version.hlc;
+    if (t->op != OP_UPDATE)
+        return;
+    req->u.update = (struct wire_update){.kind = (uint8_t)op->kind,
+                                         .condition = (uint8_t)op->condition,
+                                         .gives_old = t->gives_old,
+                                         .keeps_life = op->keeps_life,
+                                         .amount = op->kind == UPDATE_ADD ? op->value.number : 0,
+                                         .if_version = op->if_version,
+                                         .life = op->life};
+    if (op->condition == IF_VALUE)
+        req->u.update.if_value = write_value(op->if_value, if_value);
+}
+
+static uint64_t draw_mark(struct world *w)
+{
+    uint64_t r = sim_below(w, 100), now_ms = verdict_true_ms(w);
+
+    if (r < 70)
+        return version_hlc_from_ms(now_ms);
+    if (r < 85)
+        return version_hlc_from_ms(now_ms - sim_delay(w, 8000));
+    if (r < 97)
+        return version_hlc_from_ms(now_ms + sim_delay(w, 3000));
+    return r < 99 ? 1 : UINT64_MAX - sim_below(w, 2);
+}
+
+static void end_task(struct world *w, const struct task *t, const char *how)
+{
+    w->strong->n_open--;
+    sim_trace(w, "task %" PRIu64 " ends: %s", t->what.name, how);
+}
+
+static void give_up(struct world *w, const struct task *t)
+{
+    if (t->must_succeed)
+        sim_fail(w, "task %" PRIu64 " is not done after %u attempts although nothing is wrong",
+                 t->what.name, t->n_attempts);
+    if (t->is_in_doubt)
+        strong_note_unknown(w, t);
+    w->stats.covers[t->is_in_doubt ? COVER_STRONG_UNKNOWN : COVER_STRONG_REFUSED]++;
+    end_task(w, t, t->is_in_doubt ? "unknown" : "refused");
+}
+
+static void retry(struct world *w, struct task *t)
+{
+    bool is_wanted = t->must_succeed || w->clients[SIM_CLIENT_STRONG].active;
+
+    if (!t->attempt.id || t->n_attempts >= ATTEMPTS_MAX || !is_wanted) {
+        give_up(w, t);
+        return;
+    }
+    if (!t->next_mark)
+        t->node = (uint32_t)sim_below(w, w->n_nodes);
+    sim_push(w, w->now_us + (t->next_mark ? 0 : sim_delay(w, 300 * MS)),
+             (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
+}
+
+static void trace_attempt(struct world *w, const struct task *t)
+{
+    const struct search_op *op = &t->what;
+
+    sim_trace(w,
+              "  task %" PRIu64 ": kind %d, value %" PRId64 ", if %d %" PRIx64 " %" PRId64
+              "; id %" PRIu64 ", mark %" PRIx64 ", doubts %" PRIx64 " to %" PRIx64,
+              op->name, op->kind, op->value.number, op->condition, op->if_version.hlc,
+              op->if_value.number, t->attempt.id, t->attempt.mark, t->attempt.doubt_first,
+              t->attempt.doubt_last);
+}
+
+void strong_attempt(struct world *w, uint64_t name)
+{
+    struct task *t = &w->strong->tasks[name];
+    struct call call = {.op = t->op,
+                        .level = t->level,
+                        .node = t->node,
+                        .key = t->key,
+                        .partition = check_partition(w, t->key),
+                        .deadline_us = 3 * SECOND,
+                        .task = (uint32_t)name + 1,
+                        .must_succeed = t->must_succeed};
+    bool is_hasty = !t->must_succeed && !w->healed && sim_chance(w, w->strong->hasty);
+
+    t->n_attempts++;
+    if (t->attempt.id)
+        t->attempt.mark = t->next_mark ? t->next_mark : draw_mark(w);
+    t->next_mark = 0;
+    if (!w->nodes[t->node].alive) {
+        retry(w, t);
+        return;
+    }
+    if (!t->must_succeed && !w->demanding)
+        client_draw_deadline(w, &call);
+    if (is_hasty) {
+        call.late_us = sim_chance(w, 500) ? sim_delay(w, 4 * SECOND) : 0;
+        sim_push(w, w->now_us + sim_delay(w, 40 * MS),
+                 (struct item){.type = ITEM_CLOSED, .a = w->history.n_calls});
+    }
+    client_call(w, SIM_CLIENT_STRONG, call);
+    trace_attempt(w, t);
+}
+
+/* ---- answers ----------------------------------------------------------------------------- */
+
+static void doubt(struct task *t, uint64_t limit)
+{
+    struct wire_attempt *a = &t->attempt;
+    uint64_t first = limit ? limit : a->mark;
+
+    t->is_in_doubt = t->what.kind != UPDATE_GET;
+    if (!a->doubt_first || first < a->doubt_first)
+        a->doubt_first = first;
+    if (a->mark > a->doubt_last)
+        a->doubt_last = a->mark;
+    if (a->doubt_first > a->doubt_last)
+        a->doubt_last = a->doubt_first;
+}
+
+void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)
+{
+    struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
+    int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
+
+    if (code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW) {
+        w->stats.covers[COVER_STRONG_RESOLVED] += t->is_in_doubt;
+        strong_note_result(w, t, res);
+        end_task(w, t, "answered");
+        return;
+    }
+    if (code == ERR_INTERNAL || code == ERR_BAD_REQUEST || code == ERR_NOT_STRONG ||
+        (t->must_succeed && (code != ERR_TERM || !t->attempt.id)))
+        sim_fail(w, "call %" PRIu64 " of task %" PRIu64 " fails although nothing is wrong: %s", id,
+                 t->what.name, err_name(code));
+    if (code == ERR_UNKNOWN_OUTCOME)
+        doubt(t, res ? res->error.limit : 0);
+    if (code == ERR_TERM) {
+        w->stats.covers[COVER_STRONG_MARK]++;
+        t->next_mark = res->error.limit;
+    }
+    if (code == ERR_UNKNOWN_OUTCOME ? res && !res->error.retryable
+                                    : code != ERR_TERM && !t->is_in_doubt && sim_chance(w, 600))
+        give_up(w, t);
+    else
+        retry(w, t);
+}
+
+/* ---- beginning --------------------------------------------------------------------------- */
+
+void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
+{
+    struct task *t = task_new(w, op, key);
+
+    t->node = node;
+    t->must_succeed = true;
+    strong_attempt(w, t->what.name);
+}
+
+/* A scan meets the damaged records of other keys, too. */
+static bool meets_rot(const struct world *w, const struct task *t)
+{
+    return t->op == OP_SCAN ? rings_has_rot(w, check_partition(w, t->key))
+                            : t->level != LEVEL_QUORUM && w->rotten[t->key];
+}
+
+static void begin_task(struct world *w)
+{
+    uint32_t key = strong_first_key(w) + (uint32_t)sim_below(w, w->n_strong_keys);
+    struct task *t = task_new(w, draw_op(w), key);
+
+    t->node = (uint32_t)sim_below(w, w->n_nodes);
+    if (sim_chance(w, 300))
+        t->level = client_draw_level(w);
+    if (t->op == OP_PUT)
+        t->what.life = draw_life(w, w->strong->timed);
+    else if (t->op == OP_DELETE && sim_chance(w, 300))
+        draw_stamp(w, t);
+    else if (t->op == OP_UPDATE)
+        draw_update(w, t);
+    else if (t->op == OP_SCAN)
+        draw_scan(w, t);
+    t->must_succeed = (w->demanding || w->is_calm) && w->nodes[t->node].alive && !meets_rot(w, t);
+    strong_attempt(w, t->what.name);
+}
+
+void strong_act(struct world *w)
+{
+    const struct strong_run *s = w->strong;
+
+    if (w->clients[SIM_CLIENT_STRONG].active && s->n_open < s->n_open_max)
+        for (uint64_t n = sim_chance(w, 200) ? 3 : 1; n > 0; n--)
+            begin_task(w);
+    sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 600 * MS : s->pause_us),
+             (struct item){.type = ITEM_TASK});
+}
