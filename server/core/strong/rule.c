@@ -138,7 +138,9 @@ bool rule_recall(const struct wire_update *update, const struct state *written, 
                                                   update->kind == UPDATE_EXPIRE ||
                                                   update->condition > IF_ABSENT,
                                        .version = state_shown_version(written)};
-    tell_moment(written->expires_ms, time_ms, ret);
+    /* The tombstone of an expired value has lost the moment, but 0 would say "never". */
+    tell_moment(written->deleted && update->kind != UPDATE_DELETE ? time_ms : written->expires_ms,
+                time_ms, ret);
     if (update->kind == UPDATE_ADD) {
         ret->value = written->value;
         return !state_is_gone(written);
