@@ -9,6 +9,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     link_with: libquoit.get_shared_lib())
   library_order_exe = executable('library_order', 'library_order.c', include_directories: root_inc,
     link_with: libquoit.get_shared_lib())
+  library_strong_exe = executable('library_strong', 'library_strong.c',
+    include_directories: root_inc, link_with: libquoit.get_shared_lib())
   strong_client = executable('strong_client', '../chaos/strong_client.c',
     include_directories: root_inc, link_with: libquoit.get_shared_lib())
   # name: number of tests that share its cases and run side by side, arguments. Where there are
@@ -19,6 +21,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, library_exe]],
     'queries': [1, [quoitd, quoit_exe, library_order_exe]],
+    'updates': [1, [quoitd, quoit_exe, library_strong_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper]],
