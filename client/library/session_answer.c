@@ -216,7 +216,7 @@ uint32_t slot_pause_ms(struct session *s, const struct session_slot *r)
  * continues the same write, so it needs neither REPEAT nor a pause. */
 static bool needs_more(const struct session_slot *r, const struct wire_error *e)
 {
-    return op_writes((enum wire_op)r->op) && r->until && e->actual > r->until &&
+    return op_writes((enum wire_op)r->op) && !r->is_strong && r->until && e->actual > r->until &&
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 

@@ -133,7 +133,7 @@ static bool classify(const struct session *s, struct session_slot *r)
 
 void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
-    uint64_t mark;
+    uint64_t mark, clock;
 
     if (!classify(s, r)) {
         r->attempt = (struct wire_attempt){0};
@@ -145,11 +145,12 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
     r->named.hlc = 0;
     r->attempt.mark = mark ? mark : 1;
-    /* An attempt that lies in a stopped node is not carried out long after the call has ended. */
+    /* An attempt that lies in a stopped node is not carried out long after the call has ended. Of
+     * two clocks the later one counts here: a bound that is too early refuses every attempt. */
+    clock = mark_advance(pool_target_of(&s->pool, r->conn)->clock, now_ms);
+    clock = clock > mark ? clock : mark;
     r->until_ms = r->deadline_ms;
-    r->until = mark ? mark + version_hlc_from_ms(r->deadline_ms - now_ms) : 0;
-    if (r->until && r->until < r->needs)
-        r->until = r->needs;
+    r->until = clock ? clock + version_hlc_from_ms(r->deadline_ms - now_ms) : 0;
 }
 
 void strong_note_kinds(struct session *s)
@@ -175,8 +176,8 @@ void strong_doubt(struct session_slot *r, uint64_t first)
         a->doubt_first = first;
     if (a->mark > a->doubt_last)
         a->doubt_last = a->mark;
-    if (a->doubt_first > a->doubt_last) /* nodes refuse that; a higher bound only fences more */
-        a->doubt_last = a->doubt_first;
+    if (a->doubt_first > a->doubt_last) /* nodes refuse that, and a lower bound is safe */
+        a->doubt_first = a->doubt_last;
     r->lost = true;
     r->flags &= ~(uint32_t)SESSION_FAIL_FAST; /* a node that comes back can still tell */
 }

@@ -324,18 +324,17 @@ static void terms_without_end_are_a_deadline_and_no_sooner(void **state)
     end(&t);
 }
 
-static void a_record_of_the_future_raises_the_bound(void **state)
+static void another_nodes_slow_clock_does_not_make_a_write_late(void **state)
 {
-    struct wire_error e = {.code = ERR_DEADLINE};
+    struct wire_response slow = {.id = SESSION_PROBE_ID};
     struct story t;
 
     begin_strong(&t);
+    slow.now = node_hlc(&t) - MS(60000);
+    deliver(&t, conn_of(&t, 'b'), &slow);
     add(&t, "k", 0);
-    run(&t);
-    e.actual = t.request.until + MS(60000);
-    reply_to(&t, sent_of(&t, "k"), (struct wire_response){.error = e});
-    run(&t);
-    assert_true(t.request.until >= e.actual && t.request.attempt.doubt_last == 0);
+    EXPECT(&t, "send a k");
+    assert_int_equal(t.request.until, node_hlc(&t) + MS(TIMEOUT_MS));
     end(&t);
 }
 
@@ -365,7 +364,7 @@ static void doubts_span_the_marks_of_all_unknown_attempts(void **state)
     end(&t);
 }
 
-static void the_leader_may_narrow_a_doubt(void **state)
+static void a_leaders_limit_never_raises_the_last_doubt(void **state)
 {
     struct story t;
 
@@ -374,7 +373,8 @@ static void the_leader_may_narrow_a_doubt(void **state)
     run(&t);
     shrug(&t, "k", node_hlc(&t) + 5);
     run(&t);
-    assert_int_equal(t.request.attempt.doubt_first, node_hlc(&t) + 5);
+    assert_int_equal(t.request.attempt.doubt_first, node_hlc(&t));
+    assert_int_equal(t.request.attempt.doubt_last, node_hlc(&t));
     end(&t);
 }
 
@@ -656,9 +656,9 @@ int main(void)
         cmocka_unit_test(a_write_before_the_ring_is_not_repeated_otherwise),
         cmocka_unit_test(after_term_the_same_node_gets_the_named_mark_at_once),
         cmocka_unit_test(terms_without_end_are_a_deadline_and_no_sooner),
-        cmocka_unit_test(a_record_of_the_future_raises_the_bound),
+        cmocka_unit_test(another_nodes_slow_clock_does_not_make_a_write_late),
         cmocka_unit_test(doubts_span_the_marks_of_all_unknown_attempts),
-        cmocka_unit_test(the_leader_may_narrow_a_doubt),
+        cmocka_unit_test(a_leaders_limit_never_raises_the_last_doubt),
         cmocka_unit_test(a_refusal_lifts_no_doubt_and_ends_no_search),
         cmocka_unit_test(only_answers_that_rule_out_all_attempts_say_not_written),
         cmocka_unit_test(a_write_that_was_only_refused_is_not_unknown),
