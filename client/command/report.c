@@ -136,11 +136,12 @@ static void report_limit(const struct cli *cli, const char *head, const struct q
 {
     bool key = r->code == -QUOIT_ERR_KEY_TOO_LARGE;
     const char *keys = cli->sort_len ? "key with its sort key" : "key";
+    const char *values = cli->opt.of[OPT_IF_VALUE] ? "value with its --if-value" : "value";
     char limit[32], actual[32];
 
     text_show_bytes(r->limit, limit, sizeof(limit));
     text_show_bytes(r->actual, actual, sizeof(actual));
-    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : "value", actual, limit,
+    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : values, actual, limit,
            key ? "" : " Split it.");
 }
 
@@ -201,6 +202,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
     char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[300];
+    bool says_unwritten = is_write(what) && !strstr(r->text, "nothing was written");
 
     cli_show_key(cli, key, shown);
     text_show(slice_str(r->text), text, sizeof(text));
@@ -227,7 +229,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:
-        report("%s: refused%s: %s.", head, is_write(what) ? ", nothing was written" : "", text);
+        report("%s: refused%s: %s.", head, says_unwritten ? ", nothing was written" : "", text);
         break;
     case QUOIT_ERR_KEY_TOO_LARGE:
     case QUOIT_ERR_VALUE_TOO_LARGE:
@@ -243,7 +245,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         break;
     default:
         report("%s: %s%s%s%s.%s", head, text, *r->node ? " (" : "", r->node, *r->node ? ")" : "",
-               is_write(what) ? " Nothing was written." : "");
+               says_unwritten ? " Nothing was written." : "");
     }
     if (cli->verbose)
         report("error %s, sent %u time%s, last to %s", quoit_error_name(r->code), r->attempts,

@@ -340,13 +340,10 @@ def the_command_has_the_terminal(c):
 
 
 def lease_is_renewed(c):
-    with started(c, "lock", "renewed", "--ttl", "8s", "--", *HOLD) as p:
-        line_of(p.stdout)
-        first = told(c, "get", "renewed")
-        wait_until("a renewal", lambda: told(c, "get", "renewed")["expires_ms"] >
-                   first["expires_ms"])
-        p.stdin.close()
-        ends(p, OK)
+    """The command lasts longer than one lease, and then still finds the key."""
+    p = quoit(c, "lock", "renewed", "--ttl", "6s", "--", "sh", "-c", 'sleep 6; "$@"', "sh",
+              *command(c, "get", "renewed"))
+    has(p.stdout, " pid ")
 
 
 def lock_is_taken_away(c):
