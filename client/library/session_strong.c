@@ -176,8 +176,8 @@ void strong_doubt(struct session_slot *r, uint64_t first)
         a->doubt_first = first;
     if (a->mark > a->doubt_last)
         a->doubt_last = a->mark;
-    if (a->doubt_first > a->doubt_last) /* nodes refuse that, and a lower bound is safe */
-        a->doubt_first = a->doubt_last;
+    if (a->doubt_first > a->doubt_last) /* a higher doubt_last only asks for a higher term */
+        a->doubt_last = a->doubt_first;
     r->lost = true;
     r->flags &= ~(uint32_t)SESSION_FAIL_FAST; /* a node that comes back can still tell */
 }

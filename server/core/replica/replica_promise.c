@@ -21,8 +21,8 @@
 #include "server/core/upkeep/floor.h"
 
 /* Time by which the bound on disk leads the stamps. After a restart, stamps may be that far ahead
- * of the clock, less the time that the node was down. */
-#define PROMISE_AHEAD_MS 1000u
+ * of the clock. The clocks must still adopt them, or a range delete would take them for later. */
+#define PROMISE_AHEAD_MS (LIMIT_CLOCK_AHEAD_MS - 100u)
 
 /* The lowest term that the slot serves. */
 static uint64_t lowest_term(const struct floor *f)

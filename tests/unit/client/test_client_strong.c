@@ -364,7 +364,7 @@ static void doubts_span_the_marks_of_all_unknown_attempts(void **state)
     end(&t);
 }
 
-static void a_leaders_limit_never_raises_the_last_doubt(void **state)
+static void a_leaders_limit_above_the_mark_raises_both_doubts(void **state)
 {
     struct story t;
 
@@ -373,8 +373,8 @@ static void a_leaders_limit_never_raises_the_last_doubt(void **state)
     run(&t);
     shrug(&t, "k", node_hlc(&t) + 5);
     run(&t);
-    assert_int_equal(t.request.attempt.doubt_first, node_hlc(&t));
-    assert_int_equal(t.request.attempt.doubt_last, node_hlc(&t));
+    assert_int_equal(t.request.attempt.doubt_first, node_hlc(&t) + 5);
+    assert_int_equal(t.request.attempt.doubt_last, node_hlc(&t) + 5);
     end(&t);
 }
 
@@ -658,7 +658,7 @@ int main(void)
         cmocka_unit_test(terms_without_end_are_a_deadline_and_no_sooner),
         cmocka_unit_test(another_nodes_slow_clock_does_not_make_a_write_late),
         cmocka_unit_test(doubts_span_the_marks_of_all_unknown_attempts),
-        cmocka_unit_test(a_leaders_limit_never_raises_the_last_doubt),
+        cmocka_unit_test(a_leaders_limit_above_the_mark_raises_both_doubts),
         cmocka_unit_test(a_refusal_lifts_no_doubt_and_ends_no_search),
         cmocka_unit_test(only_answers_that_rule_out_all_attempts_say_not_written),
         cmocka_unit_test(a_write_that_was_only_refused_is_not_unknown),
