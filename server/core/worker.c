@@ -603,7 +603,7 @@ struct worker *worker_new(const struct worker_config *config)
     if (!w->name || !w->software || init_tables(w) < 0 ||
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
-        kept_init(w) < 0 || settles_init(w) < 0 || strong_init(w) < 0) {
+        kept_init(w) < 0 || settles_init(w) < 0 || strong_init(w, config->known_bytes) < 0) {
         worker_free(w);
         return NULL;
     }

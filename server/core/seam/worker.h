@@ -31,6 +31,10 @@ struct worker;
 /* Trust time: a clock must have been steady this long before it destroys expired values (clock.h).
  * Within it, time synchronisation or an operator can correct the clock after a start. */
 #define WORKER_CLOCK_TRUST_MS 3600000u
+/* Bytes in which a worker remembers the strong keys that it leads: some hundred thousand counters.
+ * All workers together take at most one part in WORKER_KNOWN_PARTS of the node's memory. */
+#define WORKER_KNOWN_BYTES (32u << 20)
+#define WORKER_KNOWN_PARTS 32u
 
 struct worker_config {
     struct wire_id node_id;
@@ -49,6 +53,7 @@ struct worker_config {
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
     uint32_t load_bytes;       /* 0 = ANTIENTROPY_LOAD_BYTES */
+    size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
 };
 
 /* Counters since start: comparisons of replicas, and the records that they fetched. */

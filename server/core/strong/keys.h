@@ -11,8 +11,6 @@
 
 /* Largest copy that a resting entry keeps. To read a larger one costs less than to write it. */
 #define KEYS_VALUE_BYTES_MAX (64u << 10)
-/* Bytes of one worker's resting entries: some hundred thousand counters. */
-#define KEYS_RESTING_BYTES_MAX (32u << 20)
 
 struct strong_key {
     struct strong_key *next; /* in its chain of the table */

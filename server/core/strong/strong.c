@@ -168,12 +168,12 @@ void strong_stats(const struct worker *w, struct worker_strong_stats *ret)
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-int strong_init(struct worker *w)
+int strong_init(struct worker *w, size_t known_bytes)
 {
     w->strong = calloc(1, sizeof *w->strong);
     if (!w->strong)
         return -ERR_NO_MEMORY;
-    keys_init(&w->strong->keys, KEYS_RESTING_BYTES_MAX);
+    keys_init(&w->strong->keys, known_bytes ? known_bytes : WORKER_KNOWN_BYTES);
     return 0;
 }
 

@@ -5,7 +5,8 @@
 
 #include "server/core/seam/core.h"
 
-int strong_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
+/* known_bytes: as in struct worker_config. 0 or -ERR_NO_MEMORY. */
+int strong_init(struct worker *w, size_t known_bytes);
 /* Call after the operations have been freed. */
 void strong_deinit(struct worker *w);
 

@@ -459,6 +459,7 @@ static const struct loop_hooks hooks = {
 static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
 {
     const struct node *node = wl->node;
+    uint64_t share = node->machine.memory_bytes / WORKER_KNOWN_PARTS / node->n_workers;
     struct worker_config config = {.node_id = node->disk.node_id,
                                    .node = 0,
                                    .worker = wl->index,
@@ -470,6 +471,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .name = slice_str(node->disk.name),
                                    .software = slice_str("quoitd " QUOIT_VERSION),
                                    .compare_ms = WORKER_COMPARE_MS,
+                                   .known_bytes = share < WORKER_KNOWN_BYTES ? (size_t)share : 0,
                                    .purge_age_ms = node->config.purge_age_ms,
                                    .clock_trust_ms = node->config.clock_trust_ms};
     wl->core = worker_new(&config);
