@@ -140,6 +140,11 @@ class Client:
         return self.call(**{"del": self.pb.DeleteRequest(
             key=self.key(partition_key, sort_key), level=level)}, **options)
 
+    def update(self, partition_key, bucket, attempt=None, **fields):
+        """fields: of an UpdateRequest. attempt: a dictionary of an Attempt, or None."""
+        return self.call(update=self.pb.UpdateRequest(
+            key=self.key(partition_key, bucket=bucket), **fields), attempt=attempt)
+
     def bucket(self, order, name=b"", **definition):
         """Returns {name: id} of all buckets after the order. Later requests name that epoch."""
         told = self.call(bucket=self.pb.BucketRequest(

@@ -493,6 +493,40 @@ def the_status_says_when_requests_at_all_fail():
     check(fails not in screen(64, 0, 0, n_up=1), "who is away has none")
 
 
+def the_status_tells_who_leads_and_what_waits():
+    def member(i, state=1, **strong):
+        return PB.MemberStatus(member=Cluster().share(i, 0).member, state=state,
+                               load={"number": 1, "strong": strong})
+    n2 = int.from_bytes(member(2).member.id[:8], "big")
+    status = PB.StatusResult(
+        verdict=2, text=b"so it is", node_id=bytes([1] * 16), cluster_id=NODE_ID, epoch=1,
+        n_partitions=64, n_replicas=3, n_up=3, n_by_live=[0, 0, 0, 64], candidates=[member(5)],
+        buckets=[{"bucket": {"id": 1, "name": b"default"}}],
+        members=[member(1, n_led=21, n_terms=22, n_settled=23, n_conflicts=2400, n_waiting=4,
+                        longest_ms=2500, longest_for=PB.WAIT_LEADER, longest_node=n2),
+                 member(2, state=3, n_led=9, longest_ms=9000, longest_for=PB.WAIT_TERM),
+                 member(3, n_waiting=1, longest_ms=999, longest_for=PB.WAIT_REPLICAS),
+                 member(4, n_waiting=2, longest_ms=1000, longest_for=PB.WAIT_KEY)])
+    with FakeNode(PB, {"status": lambda _: status}) as node:
+        before = quoit(node, "status").stdout + quoit(node, "status", "n1").stdout
+        status.buckets.add(bucket={"id": 2, "name": b"locks", "kind": 1})
+        screen, alone = quoit(node, "status").stdout, quoit(node, "status", "n1").stdout
+        check("strong" not in quoit(node, "status", "n5").stdout, "a candidate leads nothing")
+        told = json.loads(quoit(node, "status", "-o", "json").stdout)
+    check(not re.search("strong|wait", before, re.I), before)
+    has(screen, "STRONG LEADS TERMS SETTLED CONFLICTS WAITING n2 - - - - - n1 21 22 23 2.4k 4 "
+                "n3 0 0 0 0 1 n4 0 0 0 0 2 "
+                "WAITS a request at n1 has waited 2 s for the leader: n2 has not answered "
+                "a request at n4 has waited 1 s for earlier requests for its key TO DO")
+    check(max(map(len, (screen + alone).splitlines())) <= 80, screen + alone)
+    has(alone, "strong partitions led 21, terms 22, settled reads 23, conflicts 2400, waiting 4 "
+               "waits a request at n1 has waited 2 s")
+    equal(told["nodes"][0]["load"]["strong"],
+          {"leads": 21, "terms": 22, "settled_reads": 23, "conflicts": 2400, "waiting": 4,
+           "longest_wait_ms": 2500, "longest_wait_for": "leader", "longest_wait_node": "n2"})
+    equal(told["candidates"][0]["load"]["strong"]["longest_wait_for"], None)
+
+
 def without_any_member_there_is_something_to_recover():
     """A node that waits to be added answers."""
     def member(i, state, **fields):
@@ -771,7 +805,7 @@ def the_json_is_what_the_page_says():
 TESTS = [a_plan_is_shown_and_changes_nothing, a_plan_says_which_job_it_replaces,
          what_is_asked_for_is_a_sentence,
          a_plan_has_the_words_of_its_job, the_status_tells_of_the_job_and_of_new_nodes,
-         the_status_says_when_requests_at_all_fail,
+         the_status_says_when_requests_at_all_fail, the_status_tells_who_leads_and_what_waits,
          without_any_member_there_is_something_to_recover,
          nobody_recovers_a_cluster_that_is_being_upgraded,
          wrong_lines_change_nothing, a_refusal_tells_all_reasons,

@@ -31,7 +31,7 @@ SLOW_SYNC_MS = 700
 (INTERNAL, BAD_REQUEST, UNSUPPORTED, KEY_TOO_LARGE, KEY_EMPTY, VALUE_TOO_LARGE, FRAME_TOO_LARGE,
  UNKNOWN_BUCKET, OVERLOADED, TOO_MANY_CONNECTIONS, DEADLINE, UNKNOWN_OUTCOME, NO_QUORUM,
  NO_SPACE, CLOCK, NOT_OWNER, NOT_YET, CORRUPT, NOT_READY, SHUTTING_DOWN) = range(1, 21)
-SLOW = 31
+SLOW, NOT_STRONG, TERM = 31, 38, 41
 
 QUOITD = Path(sys.argv[1]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-e2e-")
@@ -413,6 +413,9 @@ def values_beyond_the_limit(node):
         e = refused(VALUE_TOO_LARGE, c.put, b"large", bytes((8 << 20) + 1))
         equal((e.limit, e.actual), (8 << 20, (8 << 20) + 1), "limit, actual")
         check(not c.get(b"large").found, "nothing was written")
+        e = refused(VALUE_TOO_LARGE, c.update, b"large", 0, value=bytes(8 << 20),
+                    condition=PB.IF_VALUE, if_value=b"old")
+        equal((e.limit, e.actual), (8 << 20, (8 << 20) + 3), "both values count")
 
 
 def an_unknown_bucket(node):
@@ -432,6 +435,43 @@ def broken_streams(node):
 
 
 # ---- errors: what a node can be ------------------------------------------------------------------
+
+def a_write_is_repeated_by_the_rules_of_attempts():
+    with Node() as node, node.client() as c:
+        strong = c.bucket("CREATE", b"counters", kind=PB.BUCKET_KIND_STRONG)[b"counters"]
+
+        def send(attempt):
+            return c.update(b"n", strong, attempt, kind=PB.UPDATE_ADD, amount=1)
+
+        def add(attempt):
+            """Takes the marks that the leader names. attempt keeps the last one."""
+            for _ in range(10):
+                try:
+                    return send(attempt)
+                except QuoitError as e:
+                    if e.code != TERM:
+                        raise
+                    attempt["mark"] = e.limit
+            raise AssertionError("no mark will do")
+
+        def repeat_of(lost):
+            return {**lost, "doubt_first": lost["mark"], "doubt_last": lost["mark"]}
+
+        refused(NOT_STRONG, c.update, b"n", 0)
+        check(refused(TERM, send, {"id": 1, "mark": 1}).retryable, "retryable")
+        first = {"id": 1, "mark": 1}
+        done = add(first)
+        equal((done.done, done.value), (True, b"1"))
+        check(done.version.hlc > first["mark"], "written above its mark")
+        again = add(repeat_of(first))
+        equal((again.done, again.value, again.version), (True, b"1", done.version), "done once")
+
+        delayed = {"id": 2, "mark": max(done.version.hlc, c.hlc) + (100 << 16)}  # not sent yet
+        equal(add(repeat_of(delayed)).value, b"2")
+        refused(TERM, send, delayed)
+        check(not refused(UNKNOWN_OUTCOME, add, repeat_of(first)).retryable, "nobody can tell")
+        equal(c.get(b"n", bucket=strong).value, b"2")
+
 
 def too_many_connections():
     with Node(settings={"max-connections": 2}) as node:
@@ -664,7 +704,8 @@ ON_ONE_NODE = [names_itself, put_get_delete, any_bytes, any_value, every_level, 
                keys_beyond_the_limits, values_beyond_the_limit, an_unknown_bucket, broken_streams,
                survives_a_restart]
 ALONE = [moves_to_the_worker_asked_for, too_many_connections, slow_frames, slow_uploads, not_ready,
-         no_space, corrupt, unknown_outcome, overloaded, shutting_down, with_two_of_three_gone]
+         no_space, corrupt, unknown_outcome, overloaded, shutting_down, with_two_of_three_gone,
+         a_write_is_repeated_by_the_rules_of_attempts]
 
 
 def main():

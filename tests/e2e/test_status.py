@@ -29,7 +29,7 @@ from harness import (START_S, Skip, check, chosen, equal, free_port, has, n_acce
 
 QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-status-")
-OK, USAGE, NOT_FOUND, UNREACHABLE, ASSERTION = 0, 2, 3, 5, 11
+OK, USAGE, NOT_FOUND, CONFLICT, UNREACHABLE, ASSERTION = 0, 2, 3, 4, 5, 11
 
 
 class Node:
@@ -643,6 +643,34 @@ def what_deletions_leave_behind_is_purged(_):
         check(value(metrics(n2), "quoit_purge_rounds_total") > 0, "n2 has driven some")
 
 
+def leaders_and_what_waits_for_them_are_told(_):
+    with Cluster() as c:
+        n1 = c.nodes[0]
+        wait_until("all are healthy", lambda: all(map(is_healthy, c.nodes)))
+        quoit("admin", "bucket", "create", "seats", "--kind", "strong", e=n1)
+        for i in range(12):
+            quoit("put", "--direct", "-b", "seats", f"k{i}", "v", e=n1)
+        quoit("put", "--direct", "-b", "seats", "--if-absent", "k0", "w", e=n1, ok=CONFLICT)
+        equal(value(metrics(n1), "quoit_requests_total", verb="update", outcome="conflict"), 1)
+
+        def has_arrived():
+            """n1 tells of each node what that node's metrics say."""
+            told = [node_of(status(n1), n.name)["load"] for n in c.nodes]
+            if None in told:
+                return False
+            told = [(t["strong"]["leads"], t["strong"]["terms"], t["strong"]["conflicts"])
+                    for t in told]
+            own = [tuple(value(m, "quoit_strong_" + name)
+                         for name in ("led_partitions", "terms_total", "conflicts_total"))
+                   for m in map(metrics, c.nodes)]
+            leads, terms, conflicts = map(sum, zip(*told))
+            return told == own and 1 < leads <= min(terms, 12) and conflicts == 1
+        wait_until("the figures of all nodes arrive", has_arrived)
+        wait_until("n1 counts what it has handed on",
+                   lambda: value(metrics(n1), "quoit_strong_handed_requests_total") > 0)
+        has(quoit("admin", "status", e=n1).stdout, "STRONG LEADS TERMS")
+
+
 TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_what_the_page_says,
          a_vnode_is_told_with_its_owners, a_replicas_records_are_counted,
          replicas_that_hold_the_same_have_one_digest, one_node_is_told_alone,
@@ -655,7 +683,7 @@ TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_wh
          a_node_that_stops_says_so,
          a_member_that_never_came_is_told, nobody_answers,
          a_node_that_waits_for_its_cluster_says_so, what_is_full_is_told_with_what_goes_on,
-         what_deletions_leave_behind_is_purged]
+         what_deletions_leave_behind_is_purged, leaders_and_what_waits_for_them_are_told]
 
 
 if __name__ == "__main__":
