@@ -108,7 +108,7 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
 {
     size_t key_size = varint_size(key->bucket) + bytes_size(key->partition) + bytes_size(key->sort);
     struct version version = state_shown_version(state);
-    size_t version_size = (version.hlc ? 9 : 0) + (version.actor ? 9 : 0);
+    size_t version_size = (version.hlc ? 9u : 0) + (version.actor ? 9u : 0);
     size_t size = head_size(key_size) + key_size + head_size(version_size) + version_size +
                   bytes_size(state->value) + varint_size(state->expires_ms);
 
