@@ -438,7 +438,7 @@ def broken_streams(node):
 
 def a_write_is_repeated_by_the_rules_of_attempts():
     with Node() as node, node.client() as c:
-        strong = c.bucket("CREATE", b"counters", kind=PB.BUCKET_KIND_STRONG)[b"counters"]
+        strong = c.bucket("CREATE", b"counters", kind="BUCKET_KIND_STRONG")[b"counters"]
 
         def send(attempt):
             return c.update(b"n", strong, attempt, kind=PB.UPDATE_ADD, amount=1)

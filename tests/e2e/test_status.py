@@ -670,6 +670,23 @@ def leaders_and_what_waits_for_them_are_told(_):
                    lambda: value(metrics(n1), "quoit_strong_handed_requests_total") > 0)
         has(quoit("admin", "status", e=n1).stdout, "STRONG LEADS TERMS")
 
+        for node in c.nodes[1:]:
+            node.process.send_signal(signal.SIGSTOP)
+        put = [str(QUOIT), "-e", n1.address, "put", "--direct", "--timeout", "60s", "-b", "seats",
+               "k0", "w"]
+
+        def is_told():
+            page, strong = metrics(n1), node_of(status(n1), "n1")["load"]["strong"]
+            waiting = sum(value(page, "quoit_strong_waiting_requests", reason=reason)
+                          for reason in ("leader", "term", "key", "replicas"))
+            return (waiting > 0 and value(page, "quoit_strong_longest_wait_seconds") > 0
+                    and strong["waiting"] > 0 and strong["longest_wait_node"] in ("n2", "n3"))
+        with subprocess.Popen(put, stderr=subprocess.DEVNULL) as writer:
+            try:
+                wait_until("a write waits for a node that is stopped", is_told)
+            finally:
+                writer.kill()
+
 
 TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_what_the_page_says,
          a_vnode_is_told_with_its_owners, a_replicas_records_are_counted,
