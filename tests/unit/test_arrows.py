@@ -256,7 +256,7 @@ PLANTED_BAD = [
     ("server/core/x.c", '#include "../edge/loop/loop.h"'),
     ("server/core/x.c", "#  include <uv.h>"),
     ("server/core/x.c", "#include <pthread.h>"),
-    ("server/core/strong/x.c", ""),  # no such room
+    ("server/core/attic/x.c", ""),  # no such room
     ("server/edge/process/x.c", '#include "server/edge/loop/loop.h"'),
     ("server/edge/loop/x.c", '#include "server/edge/worker/worker_loop.h"'),
     ("server/edge/worker/x.c", '#include "server/edge/control/control.h"'),
