@@ -14,6 +14,7 @@ foreach name, r : {
   'fill': ['core/fill_scene.c', 'cluster', core_dep],
   'round': ['core/round.c', 'cluster', core_dep],
   'scan': ['core/scan_scene.c', 'cluster', core_dep],
+  'strong': ['core/strong_scene.c', 'cluster', core_dep],
 }
   rigs += {name: declare_dependency(dependencies: [rigs.get(r[1], []), r[2]],
     link_whole: static_library('rig_' + name, r[0], dependencies: [r[2], cmocka_dep],
@@ -75,6 +76,7 @@ unit_tests = {
     'scan_merge': rigs['scan'],
     'scan_every_replica': rigs['scan'],
     'stamped_delete': [rigs['story'], rigs['round']],
+    'strong_leader': rigs['strong'],
     'form': core_dep,
     'latency': core_dep,
     'membership': core_dep,

@@ -4,6 +4,7 @@
  * and each of those steps has a list of its own.
  */
 #include "tests/unit/core/cluster.h"
+#include "proto/level.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/floor_facts.h"
 
@@ -13,6 +14,7 @@
 #define DEFAULT_PARTITIONS 64u
 #define DEFAULT_REPLICAS 3u
 #define CLIENT 1u
+#define ID_BESIDE 2u     /* of the request for c->beside[0] */
 #define ANSWER_MS 30000u /* longer than any deadline */
 
 static void notify(void *ctx, uint32_t queue)
@@ -38,6 +40,7 @@ static void send(struct cluster *c, uint32_t node, const struct effect *e)
     m.to = to->kind == ADDR_NODE ? to->node : (uint32_t)to->link;
     c->scratch.len = 0;
     assert_int_equal(wire_peer_pack(&e->u.send.msg, &c->scratch), 0);
+    assert_true(e->u.send.msg.type < CLUSTER_TYPES);
     c->n_sent[e->u.send.msg.type]++;
     if (!c->refusals[e->u.send.msg.type])
         c->refusals[e->u.send.msg.type] = e->u.send.msg.error;
@@ -52,24 +55,41 @@ static void send(struct cluster *c, uint32_t node, const struct effect *e)
     c->queue[c->n++] = m;
 }
 
+static void keep_value(struct cluster_answer *a, struct slice value)
+{
+    assert_true(value.len < sizeof(a->value));
+    if (value.len)
+        memcpy(a->value, value.data, value.len);
+}
+
 static void reply(struct cluster *c, const struct wire_response *res)
 {
-    struct cluster_answer *a = &c->answer;
+    struct cluster_answer *a = res->id < ID_BESIDE ? &c->answer : &c->beside[res->id - ID_BESIDE];
 
     assert_false(a->done);
     if (c->on_reply)
         c->on_reply(c, res);
-    *a = (struct cluster_answer){.done = true, .error = res->error.code};
+    *a = (struct cluster_answer){.done = true,
+                                 .error = res->error.code,
+                                 .retryable = res->error.retryable,
+                                 .limit = res->error.limit};
     if (res->type == RESULT_GET) {
         a->found = res->u.get.found;
         a->version = res->u.get.version;
         a->replicas = res->u.get.replicas;
         a->expires_ms = res->u.get.expires_ms;
         a->ttl_ms = res->u.get.ttl_ms;
-        assert_true(res->u.get.value.len < sizeof(a->value));
-        if (res->u.get.value.len)
-            memcpy(a->value, res->u.get.value.data, res->u.get.value.len);
+        keep_value(a, res->u.get.value);
+    } else if (res->type == RESULT_UPDATE) {
+        a->applied = res->u.update.done;
+        a->found = res->u.update.existed;
+        a->version = res->u.update.version;
+        a->replicas = res->u.update.replicas;
+        a->expires_ms = res->u.update.expires_ms;
+        a->ttl_ms = res->u.update.ttl_ms;
+        keep_value(a, res->u.update.value);
     } else if (res->type == RESULT_WRITE) {
+        a->found = res->u.write.existed == EXISTED_YES;
         a->version = res->u.write.version;
         a->replicas = res->u.write.replicas;
         a->expires_ms = res->u.write.expires_ms;
@@ -144,6 +164,7 @@ static void reap(struct cluster *c, uint32_t node)
 
     if (c->hung[node])
         return;
+    c->n_syncs[node] += store_mem_last_lsn(s) > s->ops->durable(s);
     store_mem_sync(s, UINT64_MAX);
     while (s->ops->reap(s, 0, &done, 1) == 1) {
         struct event in = {.type = EVENT_STORED, .u.stored = done};
@@ -220,7 +241,7 @@ void cluster_step(struct cluster *c, uint32_t node, struct event *e)
     assert_non_null(effects);
     do {
         e->now_ms = c->now_ms;
-        e->wall_ms = c->wall_ms;
+        e->wall_ms = c->wall_ms + (uint64_t)c->ahead_ms[node];
         r = worker_step(c->workers[node], e, effects);
         /* Effects' bytes live until the next step, and what is read leads to one: scans keep their
          * cursor in the worker, which copies; so only the list is kept. */
@@ -361,6 +382,17 @@ void cluster_request(struct cluster *c, uint32_t node, struct wire_request *r)
     cluster_settle(c);
 }
 
+void cluster_request_beside(struct cluster *c, uint32_t node, uint32_t number,
+                            struct wire_request *r)
+{
+    struct event e = {.type = EVENT_REQUEST, .u.request = {.conn = CLIENT, .request = r}};
+
+    assert_true(number < CLUSTER_BESIDE_MAX);
+    r->id = ID_BESIDE + number;
+    c->beside[number] = (struct cluster_answer){0};
+    cluster_step(c, node, &e);
+}
+
 void cluster_await_answer(struct cluster *c)
 {
     for (uint64_t ms = 0; ms < ANSWER_MS && !c->answer.done; ms += CLUSTER_TICK_MS)
@@ -412,10 +444,10 @@ void cluster_set_level(struct cluster *c, uint32_t level)
     cluster_set_ring(c, &wire);
 }
 
-uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
-                              uint64_t ttl_ms)
+static uint32_t change_buckets(struct cluster *c, enum wire_bucket_order order,
+                               struct bucket bucket)
 {
-    struct wire_bucket_request request = {order, {.name = slice_str(name), .ttl_ms = ttl_ms}};
+    struct wire_bucket_request request = {order, bucket};
     struct wire_ring wire = *ring_wire(c->ring);
     const char *why;
     uint32_t id;
@@ -426,6 +458,20 @@ uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, c
     wire.epoch++;
     cluster_set_ring(c, &wire);
     return id;
+}
+
+uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
+                              uint64_t ttl_ms)
+{
+    return change_buckets(c, order, (struct bucket){.name = slice_str(name), .ttl_ms = ttl_ms});
+}
+
+uint32_t cluster_create_strong(struct cluster *c, const char *name, uint64_t ttl_ms)
+{
+    struct bucket bucket = {.kind = BUCKET_STRONG, .name = slice_str(name), .ttl_ms = ttl_ms};
+
+    cluster_set_level(c, LEVEL_STRONG);
+    return change_buckets(c, BUCKET_CREATE, bucket);
 }
 
 static void *copy_of(const void *from, size_t bytes)
@@ -508,12 +554,30 @@ void cluster_tell_links(struct cluster *c, uint32_t node, bool up)
     }
 }
 
+void cluster_tell_seen(struct cluster *c, uint32_t node, uint32_t other,
+                       enum wire_member_state state)
+{
+    struct event e = {.type = EVENT_NODE_SEEN, .u.node_seen = {.node = other, .state = state}};
+
+    cluster_step(c, node, &e);
+    cluster_settle(c);
+}
+
+void cluster_tell_full(struct cluster *c, uint32_t node, bool full)
+{
+    for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
+        struct event e = {.type = EVENT_NODE_FULL, .u.node_full = {.node = node, .full = full}};
+
+        cluster_step(c, i, &e);
+    }
+}
+
 void cluster_judge_clock(struct cluster *c, uint32_t node, bool right)
 {
     struct event e = {.type = EVENT_CLOCK};
 
     e.u.clock.right = right;
-    e.u.clock.offset_ms = (int64_t)(c->wall_ms - c->now_ms);
+    e.u.clock.offset_ms = (int64_t)(c->wall_ms - c->now_ms) + c->ahead_ms[node];
     cluster_step(c, node, &e);
 }
 
@@ -521,7 +585,7 @@ void cluster_confirm_clock(struct cluster *c, uint32_t node, enum clock_witnesse
 {
     struct event e = {.type = EVENT_CLOCK, .u.clock = {.right = true, .witnesses = witnesses}};
 
-    e.u.clock.offset_ms = (int64_t)(c->wall_ms - c->now_ms);
+    e.u.clock.offset_ms = (int64_t)(c->wall_ms - c->now_ms) + c->ahead_ms[node];
     cluster_step(c, node, &e);
 }
 
@@ -553,6 +617,14 @@ void cluster_restart(struct cluster *c, uint32_t node)
     cluster_publish(c, node);
     cluster_tell_links(c, node, true);
     cluster_settle(c);
+}
+
+void cluster_cut_power(struct cluster *c, uint32_t node)
+{
+    cluster_tell_links(c, node, false);
+    store_mem_crash(c->stores[node], 0, 1);
+    c->hung[node] = false;
+    cluster_restart(c, node);
 }
 
 struct cluster *cluster_new(const struct cluster_options *options)

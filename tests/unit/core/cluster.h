@@ -24,7 +24,8 @@
 #define CLUSTER_COMPARE_MS 10000u
 #define CLUSTER_QUEUE_MAX 65536u
 #define CLUSTER_HELD_MAX 64u
-#define CLUSTER_TYPES (PEER_FILL_REPLY + 1)
+#define CLUSTER_TYPES 64u /* more than there are of peer messages */
+#define CLUSTER_BESIDE_MAX 8u
 #define CLUSTER_TICK_MS 20u
 /* Where answers to what a test has asked by hand go. */
 #define CLUSTER_HAND CLUSTER_NODES
@@ -50,6 +51,9 @@ struct cluster_answer {
     uint32_t replicas;
     size_t n_records;
     uint64_t expires_ms, ttl_ms;
+    bool retryable; /* of the error, like `limit` */
+    uint64_t limit;
+    bool applied; /* an update's `done`; `found` is its `existed`, and a delete's */
 };
 
 struct cluster_options {
@@ -67,6 +71,7 @@ struct cluster {
     struct ring *ring; /* the next to be published */
     struct arena ring_arena, arena, hand_arena;
     uint64_t now_ms, wall_ms;
+    int64_t ahead_ms[CLUSTER_NODES]; /* of a node's wall clock */
     struct cluster_message queue[CLUSTER_QUEUE_MAX], held[CLUSTER_HELD_MAX];
     uint32_t at, n, n_held;
     uint64_t n_sent[CLUSTER_TYPES], n_bytes, n_lost;
@@ -76,8 +81,9 @@ struct cluster {
     uint64_t pause_us[CLUSTER_NODES];
     bool is_damaged[CLUSTER_NODES]; /* the last filling told: waits for a damaged record */
     uint32_t n_wipes[CLUSTER_NODES], n_loads[CLUSTER_NODES];
-    bool cut[CLUSTER_NODES];  /* nothing goes in or out */
-    bool hung[CLUSTER_NODES]; /* its disk: no sync ends, until cluster_sync */
+    uint32_t n_syncs[CLUSTER_NODES]; /* those that made something durable */
+    bool cut[CLUSTER_NODES];         /* nothing goes in or out */
+    bool hung[CLUSTER_NODES];        /* its disk: no sync ends, until cluster_sync */
     enum cluster_fate (*fate)(struct cluster *c, uint32_t from, uint32_t to,
                               const struct wire_peer *msg);
     void (*on_purge)(struct cluster *c, uint32_t node, struct store_range range);
@@ -85,7 +91,7 @@ struct cluster {
     void (*on_filling)(struct cluster *c, uint32_t node, const struct wire_filling *filling);
     void (*on_reply)(struct cluster *c, const struct wire_response *res); /* to a client */
     void *ctx;                                                            /* the test's */
-    struct cluster_answer answer;
+    struct cluster_answer answer, beside[CLUSTER_BESIDE_MAX];
     struct wire_peer hand; /* the last answer to what was asked by hand; its bytes until the next */
     struct blob *hand_bytes;
     struct buf scratch;
@@ -109,6 +115,8 @@ void cluster_set_level(struct cluster *c, uint32_t level);
 /* The next epoch in c->ring, with the order carried out. Returns the bucket's id. */
 uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
                               uint64_t ttl_ms);
+/* The next epochs in c->ring: level 3, and a new strong bucket. Returns its id. */
+uint32_t cluster_create_strong(struct cluster *c, const char *name, uint64_t ttl_ms);
 /* Any other, as c->ring. */
 void cluster_set_ring(struct cluster *c, const struct wire_ring *wire);
 /* c->ring, with the facts of slots that are new in it. */
@@ -119,6 +127,13 @@ void cluster_tell_link(struct cluster *c, uint32_t node, uint32_t other, bool up
 void cluster_tell_links(struct cluster *c, uint32_t node, bool up);
 /* The worker is freed, as by a kill; another one over the same store takes its place. */
 void cluster_restart(struct cluster *c, uint32_t node);
+/* As cluster_restart, and the store forgets all that was not synced. */
+void cluster_cut_power(struct cluster *c, uint32_t node);
+/* Tells `node` how the cluster sees `other`. */
+void cluster_tell_seen(struct cluster *c, uint32_t node, uint32_t other,
+                       enum wire_member_state state);
+/* Tells all nodes whether this one lacks space. Its store is left as it is. */
+void cluster_tell_full(struct cluster *c, uint32_t node, bool full);
 void cluster_judge_clock(struct cluster *c, uint32_t node, bool right);
 /* The clock is right, say these. */
 void cluster_confirm_clock(struct cluster *c, uint32_t node, enum clock_witnesses witnesses);
@@ -142,7 +157,10 @@ void cluster_ask(struct cluster *c, uint32_t partition, uint32_t slot, struct wi
 
 /* As of a client of this node; the answer in c->answer, if it came without time going by. */
 void cluster_request(struct cluster *c, uint32_t node, struct wire_request *r);
-/* Lets time go by until it is there. */
+/* One of several requests at a time; its answer in c->beside[number]. Delivers no message. */
+void cluster_request_beside(struct cluster *c, uint32_t node, uint32_t number,
+                            struct wire_request *r);
+/* Lets time go by until c->answer is there. */
 void cluster_await_answer(struct cluster *c);
 
 /* ---- records ---- */
