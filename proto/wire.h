@@ -599,7 +599,7 @@ struct wire_known {
     struct version version;
 };
 
-/* A request that is handed to the leader of its partition. It is never sent twice. */
+/* A request that is handed to the leader of its partition. A write is never sent twice. */
 struct wire_lead {
     struct key key;
     struct slice value;
