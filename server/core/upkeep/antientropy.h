@@ -229,6 +229,7 @@ struct comparison {
     bool sealed; /* the source is sealed: the rate does not hold it back */
     bool reads;  /* pulls all leaves after the first n_read, whether they differ or not */
     uint32_t n_read;
+    bool skips_sources;  /* filling: the fill may end without having read all other slots */
     bool urgent;         /* young versions are fetched too */
     bool looks;          /* a LOOK; on a difference it becomes a repair, or ends */
     bool young, differs; /* young records were left out; leaves were found to differ */

@@ -15,6 +15,10 @@
  * back. So a READY slot stores it only after the leader has said that this very version is chosen.
  * If an older one is, the leader writes that anew, which ends the difference too.
  *
+ * The replacement of a lost slot does the same if there are five replicas or more, because it reads
+ * only a majority of them. Its copy could otherwise give an old write its majority, while a slot
+ * that it has not read holds a newer one. Readers would see the old write, and then lose it.
+ *
  * A fill fetches a whole slot. Through the log each record would be written three times, and synced
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
  * fetched from a sealed source go through the log, which is quicker for them.
@@ -373,12 +377,19 @@ static bool records_belong(const struct worker *w, const struct comparison *s,
     return true;
 }
 
+/* True if the record may be stored only after its leader has found it chosen. */
+static bool needs_leader(const struct comparison *s, const struct wire_record *r)
+{
+    return r->state.kind == STATE_STRONG && (!s->filling || s->skips_sources);
+}
+
 void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                struct effects *out)
 {
     struct pull *p = &s->pull;
     const struct wire_record *records = msg->u.pull_reply.records;
     size_t n = msg->u.pull_reply.n_records, charged = 0;
+    bool asks_leader = false;
 
     if (!records_belong(w, s, records, n) || !advance(w, s, msg->u.pull_reply.cursor)) {
         comparison_end(w, s, COMPARISON_FAILED);
@@ -393,6 +404,7 @@ void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *m
 
         if (s->filling && records[i].state.kind == STATE_STRONG)
             fill_take_promise(w, s->partition, promise_of(&records[i].state));
+        asks_leader |= needs_leader(s, &records[i]);
         charged += size > ANTIENTROPY_RECORD_BYTES_MIN ? size : ANTIENTROPY_RECORD_BYTES_MIN;
     }
     settle(w, s, charged);
@@ -407,7 +419,7 @@ void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *m
     }
     p->n_records = (uint32_t)n;
     p->n_emitted = 0;
-    p->loads = s->filling && !s->sealed && charged >= w->antientropy->load_bytes;
+    p->loads = s->filling && !s->sealed && !asks_leader && charged >= w->antientropy->load_bytes;
     comparison_move(s, COMPARISON_MERGE); /* goes on in pull_merge */
 }
 
@@ -538,7 +550,7 @@ static bool take_next(struct worker *w, struct comparison *s, struct effects *ou
     const struct wire_record *r = &p->records[p->n_emitted];
     int rc;
 
-    if (s->filling || r->state.kind != STATE_STRONG) {
+    if (!needs_leader(s, r)) {
         emit_merge(w, s, p->n_emitted++, out);
         return true;
     }
@@ -647,8 +659,8 @@ void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, stru
         s->failed = s->no_leader = true;
     else if (version_compare(chosen, s->pull.records[number].state.version) == 0)
         emit_merge(w, s, number, out);
-    else
-        s->young = true; /* the leader has sent a newer one */
+    else if (!s->filling) /* a fill can do without: a majority of the other slots has the key */
+        s->young = true;  /* a newer one is chosen, and may be on its way here */
 }
 
 void antientropy_recv_stored(struct worker *w, const struct event *in)

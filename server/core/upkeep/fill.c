@@ -399,6 +399,13 @@ static bool compares(const struct fill *f)
     return f->stage == FILL_STAGE_COPY || f->stage == FILL_STAGE_FINAL;
 }
 
+/* Number of slots that a joining slot has to copy. An added slot needs all READY slots. A
+ * replacement needs a majority of the counted slots, which include the lost one. */
+static uint32_t n_sources(const struct fill *f, const struct ring_entry *e)
+{
+    return e->slots[f->slot].state == SLOT_JOINING ? e->n_ready : e->n_counted / 2 + 1;
+}
+
 /* True if a comparison may begin now. Then fills *s in. */
 static bool may_compare(struct worker *w, const struct fill *f, struct comparison *s)
 {
@@ -422,6 +429,7 @@ static bool may_compare(struct worker *w, const struct fill *f, struct compariso
     s->closed = floor_closed(w, f->partition);
     s->sealed = f->stage == FILL_STAGE_FINAL;
     s->urgent = true;
+    s->skips_sources = !f->moves && n_sources(f, &e) + 1 < e.n_counted;
     s->n_read = f->n_read[slot];
     /* A fill whose source is sealed has read all leaves already, perhaps before a restart. */
     s->reads = f->stage == FILL_STAGE_COPY && s->n_read < n_leaves(w);
@@ -450,15 +458,13 @@ static uint32_t count_whole(const struct fill *f, const struct ring_entry *e)
     return n;
 }
 
-/* True if a joining slot has copied enough. An added slot needs all READY slots. A replacement
- * needs a majority of the counted slots, which include the lost one. */
+/* True if a joining slot has copied enough. */
 static bool has_joined(const struct worker *w, const struct fill *f)
 {
     struct ring_entry e;
 
     ring_lookup(w->ring, f->partition, &e);
-    return count_whole(f, &e) >=
-           (e.slots[f->slot].state == SLOT_JOINING ? e.n_ready : e.n_counted / 2 + 1);
+    return count_whole(f, &e) >= n_sources(f, &e);
 }
 
 void fill_compared(struct worker *w, const struct comparison *s, bool equal, bool whole)

@@ -34,7 +34,9 @@
  * in the partition refuses a fill's comparisons until that is healed.
  *
  * Strong records are copied as they are, and with them the highest promise of the sources. A slot
- * that joins gets no strong write meanwhile: comparisons bring it those when it is READY.
+ * that joins gets no strong write meanwhile: comparisons bring it those when it is READY. With five
+ * replicas or more, a replacement takes only those that their leader finds chosen
+ * (antientropy_pull.c).
  *
  * A sealed slot serves again only when the ring shows that the move was given up: then nobody can
  * take over as the incarnation for which it was sealed. Private to server/core.
