@@ -23,6 +23,7 @@
     "the write may have been done: its answer was lost, and the key has been written since"
 #define TEXT_VALUE_GONE                                                                            \
     "the write was done, but its answer was lost, and the value for that answer is gone"
+#define TEXT_NOT_ALL "the write was done, but only a majority of the replicas has confirmed it"
 
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 {
@@ -211,14 +212,19 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
 {
     const struct op_strong *s = &op->strong;
     uint64_t before = s->attempt.doubt_last ? s->attempt.doubt_first : UINT64_MAX, time_ms = 0;
+    bool is_open_write = strong_is_open(op) && version_compare(chosen->origin, s->open) == 0;
+    bool is_earlier_attempt = s->attempt.id && chosen->request_id == s->attempt.id;
     struct wire_update_result result = s->result;
 
     if (strong_is_open(op) && s->open.actor - 1 < before)
         before = s->open.actor - 1;
-    if (strong_is_open(op) && version_compare(chosen->origin, s->open) == 0) {
+    if ((is_open_write || is_earlier_attempt) && op->level == LEVEL_ALL &&
+        strong_majority(op) < op->entry.n_counted) {
+        answer_unknown(w, op, TEXT_NOT_ALL, out);
+    } else if (is_open_write) {
         result.replicas = strong_majority(op);
         answer_result(w, op, &result, out);
-    } else if (s->attempt.id && chosen->request_id == s->attempt.id) {
+    } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
         if (rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
             answer_known(w, op, &result, out);
