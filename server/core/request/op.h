@@ -134,6 +134,7 @@ struct op_strong {
     struct wire_replica replica; /* PEER: as it was addressed */
     uint8_t passed;              /* a bit for each slot whose node cannot lead */
     uint8_t n_waits;             /* for the node that is asked to lead now */
+    bool lacks_clock;            /* the last node that would not lead distrusts its clock */
     bool restamps;               /* ACCEPT: the record is not the client's write */
     bool confirms;               /* QUESTION: the key is known, only the term is in question */
     bool wants_values;           /* QUESTION: of all slots, not only of our own */

@@ -70,7 +70,7 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     slot = choose_slot(w, op);
     if (slot < 0 || op->round >= STRONG_ROUNDS_MAX) {
-        answer_error(w, op, ERR_NO_QUORUM, out);
+        answer_error(w, op, op->strong.lacks_clock ? ERR_CLOCK : ERR_NO_QUORUM, out);
         return;
     }
     op->holder = (uint32_t)slot;
@@ -93,6 +93,7 @@ static void choose_again(struct worker *w, struct op *op, int err, struct effect
 
     op_move(op, STAGE_ROUTE);
     op->round++;
+    s->lacks_clock = err == ERR_CLOCK;
     if (err == ERR_OVERLOADED || err == ERR_UNKNOWN_BUCKET || err == ERR_DEADLINE) {
         answer_error(w, op, err, out); /* another leader would not help */
         return;

@@ -51,6 +51,8 @@ static void expire(struct worker *w, struct op *op, struct effects *out)
         leader_abandon(w, op);
     if (op->stage == STAGE_HANDED && strong_writes(op))
         answer_unknown(w, op, NULL, out);
+    else if (op->stage == STAGE_ROUTE && op->strong.lacks_clock)
+        answer_error(w, op, ERR_CLOCK, out);
     else
         answer_error(w, op, ERR_DEADLINE, out);
 }
