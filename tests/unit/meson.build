@@ -97,6 +97,9 @@ unit_tests = {
     'fill': rigs['fill'],
     'fill_faults': rigs['fill'],
     'fill_pace': rigs['fill'],
+    'strong_edges': rigs['strong'],
+    'strong_five': declare_dependency(sources: 'core/cluster.c', compile_args: '-DCLUSTER_NODES=5u',
+      dependencies: [core_dep, storage_dep]),
   },
   'edge': {
     'edge_config': edge_dep,

@@ -413,7 +413,7 @@ void cluster_set_ring(struct cluster *c, const struct wire_ring *wire)
 
 void cluster_make_ring(struct cluster *c, uint64_t epoch)
 {
-    static const char *const names[] = {"n0", "n1", "n2"};
+    static const char *const names[] = {"n0", "n1", "n2", "n3", "n4"};
     struct wire_member members[CLUSTER_NODES] = {0};
     struct ring_form_input in = {.members = members,
                                  .n_members = CLUSTER_NODES,

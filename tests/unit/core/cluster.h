@@ -20,7 +20,9 @@
 #include "storage/model/store_mem.h"
 #include "tests/unit/test.h"
 
+#ifndef CLUSTER_NODES /* a test may be built with up to five */
 #define CLUSTER_NODES 3u
+#endif
 #define CLUSTER_COMPARE_MS 10000u
 #define CLUSTER_QUEUE_MAX 65536u
 #define CLUSTER_HELD_MAX 64u

@@ -1,0 +1,68 @@
+/* Strong requests in rare corners: the level `all` after a failure, and clocks that nobody
+ * trusts. */
+#include "tests/unit/core/strong_scene.h"
+
+static void assert_unknown_for_good(struct cluster_answer answer)
+{
+    assert_true(answer.done);
+    assert_int_equal(answer.error, ERR_UNKNOWN_OUTCOME);
+    assert_false(answer.retryable);
+}
+
+static void a_write_at_all_that_one_slot_misses_is_no_success(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request put = strong_put(s, 0, "one");
+
+    put.level = LEVEL_ALL;
+    put.attempt = (struct wire_attempt){.id = 7, .mark = strong_now(s)};
+    strong_lose(s, PEER_PUT, ANY, s->z);
+    strong_begin(s, s->a, put);
+    assert_false(s->c->answer.done);
+    cluster_tell_links(s->c, s->z, false);
+    cluster_await_answer(s->c);
+    assert_unknown_for_good(s->c->answer);
+    assert_string_equal(strong_held(s, 0), "one one -");
+}
+
+static void nor_is_its_repeat(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request add = strong_add(s, 0, 1);
+
+    add.level = LEVEL_ALL;
+    add.deadline_ms = 100;
+    add.attempt = (struct wire_attempt){.id = 7, .mark = strong_now(s)};
+    strong_lose(s, PEER_PUT, ANY, s->z);
+    assert_true(strong_ask(s, s->a, add).retryable);
+    add.attempt.doubt_first = add.attempt.doubt_last = add.attempt.mark;
+    add.attempt.mark = strong_now(s) + version_hlc_from_ms(200);
+    assert_unknown_for_good(strong_ask(s, s->a, add));
+    assert_string_equal(strong_held(s, 0), "1 1 -");
+}
+
+/* The first request ends at its deadline, the second when its rounds are used up. */
+static void without_a_trusted_clock_the_error_names_the_clock(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request put = strong_put(s, 0, "one");
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        cluster_judge_clock(s->c, node, false);
+    put.deadline_ms = 500;
+    assert_int_equal(strong_ask(s, s->b, put).error, ERR_CLOCK);
+    put.deadline_ms = 20000;
+    assert_int_equal(strong_ask(s, s->b, put).error, ERR_CLOCK);
+    assert_string_equal(strong_held(s, 0), "- - -");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STRONG_TEST(a_write_at_all_that_one_slot_misses_is_no_success),
+        STRONG_TEST(nor_is_its_repeat),
+        STRONG_TEST(without_a_trusted_clock_the_error_names_the_clock),
+    };
+
+    return cmocka_run_group_tests_name("strong_edges", tests, NULL, NULL);
+}
