@@ -53,6 +53,15 @@ uint64_t mark_guess(const struct mark *m, const struct pool *p, uint32_t target,
     return m->told > clock && !is_far_ahead(m->told, clock) ? m->told : clock;
 }
 
+/* A leader whose term lies far ahead of its clock takes no other mark than that term. */
+uint64_t mark_named(const struct mark *m, const struct pool *p, uint32_t target, uint64_t now_ms,
+                    struct pool_reading named)
+{
+    uint64_t mark = mark_advance(named, now_ms);
+
+    return is_far_ahead(mark, agreed_clock(m, p, target, now_ms)) ? named.hlc : mark;
+}
+
 void mark_note_version(struct mark *m, const struct pool *p, uint32_t target, uint64_t now_ms,
                        uint64_t hlc)
 {

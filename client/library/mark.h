@@ -28,6 +28,10 @@ struct mark {
 uint64_t mark_advance(struct pool_reading reading, uint64_t now_ms);
 /* The mark for a request to this target; 0 if no node has told its clock. */
 uint64_t mark_guess(const struct mark *m, const struct pool *p, uint32_t target, uint64_t now_ms);
+/* The mark for the attempt after a refusal in which the leader has named one: that mark plus the
+ * time since, unless it is far ahead of the clocks. */
+uint64_t mark_named(const struct mark *m, const struct pool *p, uint32_t target, uint64_t now_ms,
+                    struct pool_reading named);
 /* Notes a version in an answer of this target. */
 void mark_note_version(struct mark *m, const struct pool *p, uint32_t target, uint64_t now_ms,
                        uint64_t hlc);

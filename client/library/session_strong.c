@@ -141,7 +141,7 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     }
     if (!r->attempt.id)
         r->attempt.id = next_id(s);
-    mark = r->named.hlc ? mark_advance(r->named, now_ms)
+    mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
     r->named.hlc = 0;
     r->attempt.mark = mark ? mark : 1;

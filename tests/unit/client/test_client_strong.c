@@ -298,6 +298,25 @@ static void after_term_the_same_node_gets_the_named_mark_at_once(void **state)
     end(&t);
 }
 
+/* As after all clocks were set back: the leader takes its term as a mark, and nothing above it. */
+static void a_named_mark_far_ahead_is_sent_unchanged_after_a_pause(void **state)
+{
+    struct story t;
+    uint64_t term;
+
+    begin_strong(&t);
+    term = node_hlc(&t) + MS(60000);
+    add(&t, "k", 0);
+    for (uint32_t i = 0; i <= SESSION_QUICK_TERMS; i++) {
+        EXPECT(&t, "send a k");
+        refuse(&t, "k", ERR_TERM, term);
+    }
+    assert_true(await(&t) > 1);
+    EXPECT(&t, "send a k");
+    assert_int_equal(attempt_of(&t, "k").mark, term);
+    end(&t);
+}
+
 /* Refuses each attempt of k until the request has ended. */
 static void refuse_always(struct story *t, int code)
 {
@@ -655,6 +674,7 @@ int main(void)
         cmocka_unit_test(a_write_before_the_ring_is_repeated_once_the_ring_calls_it_strong),
         cmocka_unit_test(a_write_before_the_ring_is_not_repeated_otherwise),
         cmocka_unit_test(after_term_the_same_node_gets_the_named_mark_at_once),
+        cmocka_unit_test(a_named_mark_far_ahead_is_sent_unchanged_after_a_pause),
         cmocka_unit_test(terms_without_end_are_a_deadline_and_no_sooner),
         cmocka_unit_test(another_nodes_slow_clock_does_not_make_a_write_late),
         cmocka_unit_test(doubts_span_the_marks_of_all_unknown_attempts),
