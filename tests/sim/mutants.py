@@ -271,7 +271,7 @@ MOVE_MUTANTS = [
      "return move && move->incarnation == f->sealed_for;",
      "return move && move->incarnation == f->sealed_for && w->now_ms % 200 < 100;"),
     ("a slot that joins copies from one alone", "server/core",
-     "(e.slots[f->slot].state == SLOT_JOINING ? e.n_ready : e.n_counted / 2 + 1);", "1;"),
+     "count_whole(f, &e) >= n_sources(f, &e);", "count_whole(f, &e) >= 1;"),
     ("whatever is there is tidied away", "server/core",
      "ring_home(w->ring, partition, w->node).stay == STAY_NONE;", "true;"),
 ]
