@@ -133,6 +133,17 @@ static void stop_copying(struct worker *w, uint32_t partition)
     floor->has_copies_landing = antientropy_is_merging(w, partition);
 }
 
+/* A slot that has joined lacks the strong writes since its last comparison. */
+static void catch_up(struct worker *w, const struct fill *f)
+{
+    struct ring_entry e;
+
+    ring_lookup(w->ring, f->partition, &e);
+    for (uint32_t i = 0; i < e.n_slots; i++)
+        if (e.slots[i].state == SLOT_READY && i != f->slot)
+            antientropy_heard(w, f->partition, i, false);
+}
+
 /* Ends the fills that the ring has decided: the slot is READY here, or no longer to be filled
  * here. */
 static void end_decided(struct worker *w)
@@ -156,6 +167,8 @@ static void end_decided(struct worker *w)
         fill_enter(w, f, FILL_STAGE_ENDED);
         if (home.incarnation == f->incarnation)
             stop_copying(w, f->partition);
+        if (home.incarnation == f->incarnation && !f->moves && w->has_strong)
+            catch_up(w, f);
     }
 }
 
