@@ -82,6 +82,31 @@ static void only_a_moment_makes_a_fact_longer(void **state)
     cluster_free(c);
 }
 
+/* A cluster below level 3 has promised nothing, so the versions before read its facts. */
+static void a_promise_follows_the_floors_and_their_moments(void **state)
+{
+    struct floor_fact fact = {.incarnation = 9, .opened = {7, 3}, .closed.hlc = 6};
+    struct floor_fact read = {.partition = 3, .incarnation = 9};
+    char name[STORE_META_NAME_MAX + 1];
+    uint8_t shorter[FLOOR_FACT_BYTES_MAX], bytes[FLOOR_FACT_BYTES_MAX];
+    struct cluster *c = cluster_new(NULL);
+
+    assert_int_equal(floor_fact_pack(&fact, shorter), 48);
+    fact.promise = (struct promise){.term = 0x0102030405060708u, .high = 0xfffefdfcfbfaf9f8u};
+    assert_int_equal(floor_fact_pack(&fact, bytes), 64);
+    assert_memory_equal(bytes, shorter, 48);
+    assert_memory_equal(bytes + 48, "\1\2\3\4\5\6\7\10\377\376\375\374\373\372\371\370", 16);
+    put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, 64));
+    assert_int_equal(floor_fact_read(c->stores[0], 0, &read), 1);
+    assert_true(read.promise.term == fact.promise.term && read.promise.high == fact.promise.high);
+    assert_true(read.opened.hlc == 7 && read.opened.expiry_ms == 3 && read.closed.hlc == 6);
+    put_fact(c->stores[0], floor_fact_name(3, name), slice_of(shorter, 48));
+    assert_int_equal(floor_fact_read(c->stores[0], 0, &read), 1);
+    assert_true(read.promise.term == 0 && read.promise.high == 0);
+    assert_int_equal(floor_fact_pack(&(struct floor_fact){.promise.term = 1}, bytes), 64);
+    cluster_free(c);
+}
+
 static void a_fact_of_another_length_is_corrupt(void **state)
 {
     struct cluster *c = cluster_new(NULL);
@@ -94,7 +119,7 @@ static void a_fact_of_another_length_is_corrupt(void **state)
     ring_lookup(c->ring, 3, &entry);
     fact.incarnation = entry.slots[ring_entry_slot(&entry, 0)].incarnation;
     for (size_t len = 0; len <= FLOOR_FACT_BYTES_MAX + 1; len++) {
-        bool right = len == 32 || len == 48;
+        bool right = len == 32 || len == 48 || len == 64;
 
         floor_fact_pack(&(struct floor_fact){.incarnation = fact.incarnation}, bytes);
         put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, len));
@@ -161,6 +186,7 @@ int main(void)
         cmocka_unit_test(facts_are_named_by_partition),
         cmocka_unit_test(facts_are_read_as_they_were_written),
         cmocka_unit_test(only_a_moment_makes_a_fact_longer),
+        cmocka_unit_test(a_promise_follows_the_floors_and_their_moments),
         cmocka_unit_test(a_fact_of_another_length_is_corrupt),
         cmocka_unit_test(facts_of_own_slots_are_read),
     };
