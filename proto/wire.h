@@ -210,14 +210,15 @@ struct wire_scan_result {
 };
 
 enum wire_load_flag {
-    LOAD_NO_SPACE = 1,   /* refuses writes */
-    LOAD_CLOCK = 2,      /* its clock is off: it stamps nothing */
-    LOAD_BEHIND = 4,     /* it was away, or full, and may lack what was written meanwhile */
-    LOAD_HANGS = 8,      /* a worker or the disk does not answer */
-    LOAD_MAP = 16,       /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
-    LOAD_UNREACHED = 32, /* in a status only: up, but the answering node has no link to it */
-    LOAD_LOW_SPACE = 64, /* little room is left for writes, or none */
-    LOAD_UPROOTED = 128  /* its data directory was moved or replaced: it refuses writes */
+    LOAD_NO_SPACE = 1,     /* refuses writes */
+    LOAD_CLOCK = 2,        /* its clock is off: it stamps nothing */
+    LOAD_BEHIND = 4,       /* it was away, or full, and may lack what was written meanwhile */
+    LOAD_HANGS = 8,        /* a worker or the disk does not answer */
+    LOAD_MAP = 16,         /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
+    LOAD_UNREACHED = 32,   /* in a status only: up, but the answering node has no link to it */
+    LOAD_LOW_SPACE = 64,   /* little room is left for writes, or none */
+    LOAD_UPROOTED = 128,   /* its data directory was moved or replaced: it refuses writes */
+    LOAD_WAS_SUSPECT = 256 /* its store was accepted as suspect: it is out of strong buckets */
 };
 
 #define LOAD_DAMAGED_MAX 4u
@@ -271,7 +272,8 @@ enum wire_problem_kind {
     PROBLEM_UNREACHED = 12,
     PROBLEM_LOW_SPACE = 13,
     PROBLEM_UPROOTED = 14,
-    PROBLEM_LAST = PROBLEM_UPROOTED
+    PROBLEM_WAS_SUSPECT = 15,
+    PROBLEM_LAST = PROBLEM_WAS_SUSPECT
 };
 
 struct wire_problem {

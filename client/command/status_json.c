@@ -6,9 +6,10 @@
 
 #include "client/command/bucket_view.h"
 
-static const char *const problem_words[] = {
-    "other",  "down",  "stopped", "never_came", "no_space",  "clock",     "more",    "voters",
-    "behind", "hangs", "leaving", "unfinished", "unreached", "low_space", "uprooted"};
+static const char *const problem_words[] = {"other",     "down",      "stopped",  "never_came",
+                                            "no_space",  "clock",     "more",     "voters",
+                                            "behind",    "hangs",     "leaving",  "unfinished",
+                                            "unreached", "low_space", "uprooted", "was_suspect"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {

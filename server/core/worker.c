@@ -307,6 +307,7 @@ static void recv_node(struct worker *w, uint32_t node, bool up, uint32_t n_worke
     w->nodes[node].missed |= w->nodes[node].up && !up; /* messages under way may be lost */
     w->nodes[node].up = up;
     w->nodes[node].met |= up;
+    w->nodes[node].was_suspect = false;
     if (up)
         w->nodes[node].n_workers = n_workers ? n_workers : 1;
     node_changed(w, node, out);
@@ -579,6 +580,7 @@ struct worker *worker_new(const struct worker_config *config)
         return NULL;
     w->node_id = config->node_id;
     w->node = config->node;
+    w->nodes[w->node].was_suspect = config->was_suspect;
     w->index = config->worker;
     w->n_workers = config->n_workers;
     w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;

@@ -172,10 +172,15 @@ static int open_store(struct node *n)
     };
     bool suspect = suspect_is_marked(n->disk.store, why, sizeof(why));
 
+    /* Before the store opens, which removes its mark. */
+    if (suspect && n->config.accept_suspect && !suspect_set_past(n->disk.store, true))
+        return fail("cannot write %s/" SUSPECT_PAST_NAME ": %s", n->disk.store, strerror(errno));
     int rc = store_log_open(&config, &options, &n->store, why);
     if (rc == -ERR_SUSPECT)
         return fail("%s\nThe node does not serve it. Replace this node, or, to take the risk that "
-                    "its last acknowledged writes are lost, start it once with --accept-suspect.",
+                    "its last acknowledged writes are lost, start it once with --accept-suspect. "
+                    "With three replicas or more, it then takes no part in strong buckets until it "
+                    "is replaced.",
                     why);
     if (rc < 0)
         return fail("%s", why);
@@ -186,6 +191,66 @@ static int open_store(struct node *n)
                  "data=%s", LOG_STR(n->disk.dir));
     store_log_guard_faults(n->store);
     return 0;
+}
+
+/* Reads the ring of an earlier run into *ret, which points into bytes and arena. 0; 1: there is
+ * none; negative. */
+static int read_ring(struct control *c, struct buf *bytes, struct arena *arena,
+                     struct wire_ring *ret)
+{
+    struct store *s = c->node->store;
+    int rc = s->ops->meta_get(s, c->loop.index, slice_str(FORM_META_RING), bytes);
+
+    s->ops->read_end(s, c->loop.index); /* or control would pin this snapshot */
+    return rc == 0 ? wire_ring_unpack(buf_slice(bytes), arena, ret) : rc;
+}
+
+/* True if the stored ring has a strong bucket, and a partition that can do without one slot; or if
+ * the ring cannot be read. */
+static bool has_strong_majorities(struct control *c)
+{
+    struct ring *ring = NULL;
+    struct ring_entry entry;
+    struct wire_ring wire;
+    struct arena arena;
+    struct buf bytes;
+    bool has = false;
+
+    buf_init(&bytes);
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    int rc = read_ring(c, &bytes, &arena, &wire);
+    if (rc == 0)
+        rc = ring_new(&wire, NULL, NULL, &ring);
+    for (uint32_t p = 0; rc == 0 && !has && p < wire.n_partitions; p++) {
+        ring_lookup(ring, p, &entry);
+        has = ring_has_strong_bucket(ring) && ring_entry_has_spare(&entry);
+    }
+    ring_unref(ring);
+    arena_deinit(&arena);
+    buf_deinit(&bytes);
+    return has || rc < 0;
+}
+
+/* A store that was accepted as suspect may have forgotten promises and strong writes. That harms
+ * nothing without a strong bucket, and with fewer than three replicas every majority has all that
+ * there is. Buckets and replicas that are added later have lost nothing, so the mark goes then. */
+static void settle_past(struct control *c)
+{
+    struct node *n = c->node;
+
+    if (!suspect_has_past(n->disk.store))
+        return;
+    n->was_suspect = has_strong_majorities(c);
+    if (!n->was_suspect) {
+        suspect_set_past(n->disk.store, false); /* if that fails, the next start tries again */
+        return;
+    }
+    log_warn(
+        &n->log,
+        "this node takes no part in strong buckets, because its store was accepted as suspect. "
+        "Stop it, remove its data directory, start it with --join and the peer address of a "
+        "member, and run quoit admin replace with its name twice",
+        "node=%s data=%s", LOG_STR(n->disk.name), LOG_STR(n->disk.dir));
 }
 
 /* One processor is left to the threads of control and of the store. */
@@ -250,17 +315,13 @@ static int start_workers(struct node *n, struct listener_fds fds[LIMIT_WORKERS_M
 /* Serves the ring of an earlier run. 0; 1: there is none; negative. */
 static int load_ring(struct control *c)
 {
-    struct store *s = c->node->store;
     struct wire_ring wire;
     struct arena arena;
     struct buf bytes;
 
     buf_init(&bytes);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
-    int rc = s->ops->meta_get(s, c->loop.index, slice_str(FORM_META_RING), &bytes);
-    s->ops->read_end(s, c->loop.index); /* or control would pin this snapshot */
-    if (rc == 0)
-        rc = wire_ring_unpack(buf_slice(&bytes), &arena, &wire);
+    int rc = read_ring(c, &bytes, &arena, &wire);
     if (rc == 0) {
         ring_shelf_put(&c->shelf, wire.epoch, buf_slice(&bytes));
         control_set_ring(c, &wire);
@@ -387,7 +448,10 @@ static int start(struct daemon *d)
                  "reason=--insecure");
     directory_init(n->directory, &n->disk.node_id, n->disk.boot, n->start);
     if (bind_clients(n, fds) < 0 || bind_peers(n, &peers) < 0 || bind_monitors(n, &monitors) < 0 ||
-        open_store(n) < 0 || start_workers(n, fds) < 0 || start_control(d, &peers, &monitors) < 0)
+        open_store(n) < 0)
+        return -1;
+    settle_past(&d->control);
+    if (start_workers(n, fds) < 0 || start_control(d, &peers, &monitors) < 0)
         return -1;
     return start_ring(&d->control) < 0 ? -1 : start_mark(n);
 }

@@ -77,3 +77,34 @@ bool suspect_clear(const char *dir)
 
     return suspect_path(dir, path) && unlink(path) == 0 && store_dir_sync(dir);
 }
+
+static bool past_path(const char *dir, char path[SUSPECT_PATH_MAX])
+{
+    errno = ENAMETOOLONG;
+    return snprintf(path, SUSPECT_PATH_MAX, "%s/" SUSPECT_PAST_NAME, dir) < SUSPECT_PATH_MAX;
+}
+
+bool suspect_set_past(const char *dir, bool is_so)
+{
+    char path[SUSPECT_PATH_MAX];
+    bool ok;
+    int fd;
+
+    if (!past_path(dir, path))
+        return false;
+    if (!is_so)
+        return unlink(path) == 0 && store_dir_sync(dir);
+    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    ok = fsync(fd) == 0;
+    close(fd);
+    return ok && store_dir_sync(dir);
+}
+
+bool suspect_has_past(const char *dir)
+{
+    char path[SUSPECT_PATH_MAX];
+
+    return past_path(dir, path) && (access(path, F_OK) == 0 || errno != ENOENT);
+}

@@ -4,6 +4,9 @@
  * written when a failed write or sync leaves the disk's content unknown. The page cache may then
  * show data that the disk never got, so a successful restart proves nothing. Only an operator, or
  * wiping the directory, removes the mark.
+ *
+ * The empty file WAS_SUSPECT says that an operator has accepted such a store. The store itself
+ * ignores it: the node keeps it for as long as lost writes may matter.
  */
 #ifndef QUOIT_STORAGE_SUSPECT_H
 #define QUOIT_STORAGE_SUSPECT_H
@@ -12,6 +15,7 @@
 #include <stddef.h>
 
 #define SUSPECT_NAME "SUSPECT"
+#define SUSPECT_PAST_NAME "WAS_SUSPECT"
 
 /* Most bytes that suspect_mark_told adds to the message. */
 #define SUSPECT_SENTENCE_BYTES 320u
@@ -25,5 +29,9 @@ bool suspect_mark_told(const char *dir, const char *sentence, char *told, size_t
 /* True if dir is marked; the sentence (may be empty) goes to why, without its newline. */
 bool suspect_is_marked(const char *dir, char *why, size_t why_len);
 bool suspect_clear(const char *dir);
+
+/* Makes or removes WAS_SUSPECT durably. False: see errno. */
+bool suspect_set_past(const char *dir, bool is_so);
+bool suspect_has_past(const char *dir);
 
 #endif

@@ -10,6 +10,7 @@ import os
 import pty
 import re
 import select
+import shutil
 import signal
 import subprocess
 import sys
@@ -486,6 +487,70 @@ def counters_and_locks_outlive_their_leader(c):
     check(len(sums) <= total <= len(sums) + sum(n_unknown), f"{total} after {len(sums)} adds")
 
 
+@contextmanager
+def suspect_leader(size):
+    """A cluster whose counter "n" is 1, and the counter's leader, accepted as suspect."""
+    with Nodes((QUOITD, QUOIT), SCRATCH.name, size) as c:
+        quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
+        epoch = max(c.epoch(i) for i in c.nodes(None))
+        c.all_have(epoch)
+        quoit(c, "add", "n", "1")
+        i = owners(c, "n")[0]
+        c.stop([i])
+        (c.data(i) / "store" / "SUSPECT").write_text("fdatasync failed: Input/output error\n")
+        c.options = lambda _: ["--accept-suspect"]
+        c.start([i])
+        del c.options
+        c.all_have(epoch)
+        c.stop([i])  # what follows must outlast the start that accepted it
+        c.start([i])
+        c.all_have(epoch)
+        yield c, i
+
+
+def a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced(_):
+    def problems(i):
+        return {p["kind"]: p for p in c.status(i).get("problems", [{"kind": "no answer"}])}
+
+    def all_up():
+        wait_until("all see each other", lambda: all(
+            set(problems(i)) <= {"was_suspect", "behind"} for i in range(3)))
+
+    with suspect_leader(1) as (c, _):
+        equal(quoit(c, "add", "n", "1").stdout, "2\n")
+        check("was_suspect" not in problems(0), "one node has nothing to be replaced from")
+    with suspect_leader(3) as (c, bad):
+        good, other, name = (bad + 1) % 3, (bad + 2) % 3, f"n{bad}"
+        at = [f"127.0.0.1:{p}" for p in c.clients]
+        has(c.log(bad), "takes no part in strong buckets")
+        all_up()
+        wait_until("status tells", lambda: "was_suspect" in problems(good))
+        has(problems(good)["was_suspect"]["advice"], f"quoit admin replace {name} {name}")
+        for i in range(3):
+            equal(quoit(at[i], "--direct", "add", "n", "1").stdout, f"{i + 2}\n")
+        c.join(c.add(), good)
+        c.wait_candidates(["n3"], [good])
+        p = c.quoit(good, "admin", "add", "n3", "--dry-run")
+        has(" ".join((p.stdout + p.stderr).split()), "no data moves from it or to it")
+        c.stop([3, other])
+        for i in good, bad:
+            wait_until("the stop is known", lambda: "stopped" in problems(i))
+            for request in ("get", "n"), ("add", "m", "1"):
+                has(quoit(at[i], "--direct", "--timeout", "1s", *request, ok=NO_QUORUM).stderr,
+                    f"Down: n{other}. Suspect, and out of strong buckets until replaced: {name}")
+        quoit(at[bad], "--direct", "-b", "default", "put", "k", "v")
+        c.start([other])
+        all_up()
+        c.stop([bad])
+        shutil.rmtree(c.data(bad))
+        c.join(bad, good)
+        c.wait_candidates([name], [good])
+        quoit(at[good], "admin", "replace", name, name, "--yes")
+        all_up()
+        c.stop([other])
+        equal(quoit(at[good], "add", "n", "1").stdout, "5\n")
+
+
 def main():
     tests = [a_bucket_has_its_kind_for_good, a_write_is_done_only_if_its_condition_holds,
              get_and_set_tells_what_was_there, stored_bytes_stay_text,
@@ -498,6 +563,7 @@ def main():
              an_unknown_outcome_is_told_as_such,
              an_interrupted_write_says_that_its_outcome_is_unknown,
              a_lock_whose_answer_is_lost_is_read, a_lock_is_lost_when_no_node_answers,
+             a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced,
              counters_and_locks_outlive_their_leader]  # the last: it leaves nodes down
     signal.signal(signal.SIGINT, signal.default_int_handler)  # if ignored, children inherit that
     with SCRATCH, ExitStack() as stack:

@@ -72,6 +72,7 @@ unit_tests = {
     'core_values': core_dep,
     'disk_watch': core_dep,
     'replica': rigs['story'],
+    'replica_suspect': rigs['story'],
     'scan_range': rigs['scan'],
     'scan_merge': rigs['scan'],
     'scan_every_replica': rigs['scan'],

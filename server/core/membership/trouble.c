@@ -161,6 +161,25 @@ static void tell_uprooted(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
+static bool was_suspect(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_WAS_SUSPECT);
+}
+
+static void tell_was_suspect(const struct subject *s, char *text, char *advice)
+{
+    snprintf(
+        text, TROUBLE_TEXT_BYTES,
+        "%.*s was started with --accept-suspect and may have lost writes: strong buckets count "
+        "it as down",
+        s->name_len, s->name);
+    snprintf(
+        advice, TROUBLE_TEXT_BYTES,
+        "when all other nodes are up: stop quoitd on %.*s, remove its data directory, start it "
+        "with --join and the peer address of a member, and then: quoit admin replace %.*s %.*s",
+        s->name_len, s->name, s->name_len, s->name, s->name_len, s->name);
+}
+
 static bool is_full(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && (m->load.flags & LOAD_NO_SPACE);
@@ -282,6 +301,7 @@ static const struct {
     {PROBLEM_UNREACHED, is_unreached, tell_unreached},
     {PROBLEM_HANGS, hangs, tell_hangs},
     {PROBLEM_UPROOTED, is_uprooted, tell_uprooted},
+    {PROBLEM_WAS_SUSPECT, was_suspect, tell_was_suspect},
     {PROBLEM_NO_SPACE, is_full, tell_full},
     {PROBLEM_LOW_SPACE, is_filling_up, tell_filling_up},
     {PROBLEM_UNFINISHED, has_unfinished, tell_unfinished, .of_idleness = true},

@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
-static const uint32_t worrying =
-    LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_CLOCK | LOAD_HANGS | LOAD_UNREACHED | LOAD_UPROOTED;
+static const uint32_t worrying = LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_CLOCK | LOAD_HANGS |
+                                 LOAD_UNREACHED | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
 
 bool verdict_is_up(enum wire_member_state state)
 {

@@ -23,7 +23,8 @@
  * store reads when it takes the operation. A write-back names a slot that holds its record. If the
  * floor refuses it, the record is fetched from that slot, and the reply is NOT_YET meanwhile.
  *
- * Gets and puts of a strong key's leader must also pass the slot's promise (replica_promise.c).
+ * Gets and puts of a strong key's leader must also pass the slot's promise (replica_promise.c). A
+ * slot whose store was accepted as suspect refuses all that concerns a strong bucket, and its move.
  *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
  * coordinator with an older ring must not take that for an answer.
@@ -272,6 +273,23 @@ static uint32_t bucket_of(const struct wire_peer *msg)
                                     : BUCKET_DEFAULT;
 }
 
+/* True if the request counts on our slot to remember its promises and strong writes, and it may not
+ * (../strong/README.md, T13). So does a move: the new slot would be trusted with what we have. */
+static bool is_barred(const struct worker *w, const struct wire_peer *msg)
+{
+    const struct ring_move *move;
+    struct ring_entry entry;
+
+    if (!w->has_strong || !w->nodes[w->node].was_suspect)
+        return false;
+    ring_lookup(w->ring, msg->replica.partition, &entry);
+    move = ring_move(w->ring, msg->replica.partition);
+    return worker_node_barred(w, w->node, &entry) &&
+           (msg->type == PEER_PROMISE || msg->type == PEER_LEAD ||
+            ring_bucket_is_strong(w->ring, bucket_of(msg)) ||
+            (move && move->incarnation == filling_of(msg)));
+}
+
 int pending_check_read(const struct worker *w, const struct pending *p, int error)
 {
     if (ring_has_dropped(w->ring, p->bucket))
@@ -408,6 +426,8 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
         err = ERR_NOT_YET;
     if (!err && ring_has_dropped(w->ring, bucket_of(msg)))
         err = ERR_UNKNOWN_BUCKET;
+    if (!err && is_barred(w, msg))
+        err = ERR_SUSPECT;
     if (err) {
         replica_refuse(w, from, msg, err, out);
         return false;

@@ -339,6 +339,8 @@ struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_
         return NULL; /* only replies of one fence version count, one per slot and incarnation */
     if (op->slots[slot].phase == PHASE_DONE)
         return NULL; /* duplicated by the network */
+    if (msg->error == ERR_SUSPECT && node < WORKER_NODES_MAX)
+        w->nodes[node].was_suspect = true;
     op->slots[slot].missing_bytes =
         msg->error && msg->type == PEER_PUT_REPLY ? msg->u.put_reply.missing_bytes : 0;
     *ret_slot = slot;

@@ -227,11 +227,16 @@ struct op *op_of_message(struct worker *w, const struct wire_peer *msg, uint32_t
 
 /* ---- slots --------------------------------------------------------------------------------- */
 
+static bool is_barred(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    return op->is_strong && worker_node_barred(w, op->entry.slots[slot].node, &op->entry);
+}
+
 bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot)
 {
     const struct ring_slot *s = &op->entry.slots[slot];
 
-    return s->state != SLOT_NONE && worker_node_up(w, s->node);
+    return s->state != SLOT_NONE && worker_node_up(w, s->node) && !is_barred(w, op, slot);
 }
 
 static struct addr op_slot_addr(const struct worker *w, const struct op *op, uint32_t slot)
@@ -328,6 +333,7 @@ static int refusal_weight(int err)
 {
     switch (err) {
     case 0:
+    case ERR_SUSPECT: /* as if the node were down: the text of NO_QUORUM names it */
         return 0;
     case ERR_UNKNOWN_BUCKET:
         return 6;
@@ -436,26 +442,31 @@ void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, 
  * written. */
 static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
 {
-    char names[OP_NAMES_BYTES], text[sizeof(names) + 128];
+    char names[OP_NAMES_BYTES], barred_names[OP_NAMES_BYTES], text[2 * sizeof(names) + 256];
     bool starts = false;
-    uint32_t up = 0, unreached = 0;
+    uint32_t up = 0, unreached = 0, barred = 0;
     int n;
 
     for (uint32_t s = 0; s < op->entry.n_slots; s++) {
         up += op->entry.slots[s].state == SLOT_READY && op_slot_reachable(w, op, s);
         starts |= is_awaited(w, &op->entry.slots[s]);
-        if (op->entry.slots[s].state != SLOT_NONE && !op_slot_reachable(w, op, s))
+        if (op->entry.slots[s].state == SLOT_NONE || op_slot_reachable(w, op, s))
+            continue;
+        if (is_barred(w, op, s))
+            barred |= 1u << s;
+        else
             unreached |= 1u << s;
     }
+    op_name_nodes(w, op, barred, barred_names);
     op_name_nodes(w, op, unreached, names);
-    n = snprintf(text, sizeof(text), "%s%u of %u replicas %s %s, %u %s needed%s%s",
-                 starts ? "this node is starting: " : "", up, op->entry.n_ready,
-                 up == 1 ? "is" : "are", starts ? "reached" : "up", (unsigned)op->need,
-                 op->need == 1 ? "is" : "are",
-                 !names[0] ? ""
-                 : starts  ? ". Not yet: "
-                           : ". Down: ",
-                 names);
+    n = snprintf(
+        text, sizeof(text), "%s%u of %u replicas %s %s, %u %s needed%s%s%s%s",
+        starts ? "this node is starting: " : "", up, op->entry.n_ready, up == 1 ? "is" : "are",
+        starts ? "reached" : "up", (unsigned)op->need, op->need == 1 ? "is" : "are",
+        !names[0] ? ""
+        : starts  ? ". Not yet: "
+                  : ". Down: ",
+        names, barred ? ". Suspect, and out of strong buckets until replaced: " : "", barred_names);
     return blob_copy(slice_of(text, (size_t)n));
 }
 

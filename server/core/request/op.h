@@ -239,6 +239,7 @@ struct op_tally {
     int refusal; /* the refusal that tells the client most */
 };
 struct op_tally op_tally(const struct op *op);
+/* False also for a strong key's slot that is known not to count (worker_node_barred). */
 bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot);
 /* True if the refusal is temporary: a retry within the deadline may succeed. */
 bool op_refusal_passes(int err);

@@ -74,6 +74,9 @@ struct node_state {
     bool missed;           /* puts that this worker coordinates may not have reached it */
     bool suspect;          /* asked last */
     bool near;             /* in our zone, by the ring */
+    /* Its store was accepted as suspect, so its slots do not count for strong buckets. Of another
+     * node this is learnt from a refusal, and forgotten with the link. */
+    bool was_suspect;
     uint32_t n_workers;
     uint64_t mute_ms; /* a comparison with it timed out: begin no other before this time */
     struct hedge_node reads;
@@ -184,6 +187,8 @@ void worker_bury(struct worker *w, struct blob *blob);
 /* The worker that owns the partition, on a node with n_workers workers. */
 uint32_t worker_owner(const struct worker *w, uint32_t partition, uint32_t n_workers);
 bool worker_node_up(const struct worker *w, uint32_t node);
+/* True if the node's slot of this partition is known not to count for strong buckets. */
+bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry);
 /* Replies to a client with an error and its standard text. */
 void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, struct effects *out);
 /* The same with another text, which must be static. */

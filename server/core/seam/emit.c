@@ -67,6 +67,11 @@ uint32_t worker_owner(const struct worker *w, uint32_t partition, uint32_t n_wor
     return token_worker(token_partition_first(partition, n_partitions), n_workers);
 }
 
+bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry)
+{
+    return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);
+}
+
 bool worker_node_up(const struct worker *w, uint32_t node)
 {
     return node == w->node ||

@@ -49,6 +49,7 @@ struct worker_config {
     uint32_t ops_max;        /* 0 = WORKER_OPS_MAX */
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
+    bool was_suspect;          /* the store may have lost what it acknowledged: see node_state */
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */

@@ -60,6 +60,12 @@ static inline bool ring_slot_fills(const struct ring_slot *slot)
     return slot->state == SLOT_JOINING || slot->state == SLOT_REPLACING;
 }
 
+/* True if the partition has a majority without any one of its slots. */
+static inline bool ring_entry_has_spare(const struct ring_entry *entry)
+{
+    return entry->n_counted >= 3;
+}
+
 /* A slot that is moving from its holder to another node. The new holder appears in the partition's
  * entry only after it has taken over. */
 struct ring_move {

@@ -287,6 +287,9 @@ void load_look(struct load *l)
     look_at_store(l, c->node);
     look_at_anchors(l);
     l->now.flags = (l->now.flags & ~(uint32_t)LOAD_UPROOTED) | (l->uprooted ? LOAD_UPROOTED : 0);
+    l->now.flags &= ~(uint32_t)LOAD_WAS_SUSPECT;
+    if (c->node->was_suspect && (!c->ring || ring_has_strong_bucket(c->ring)))
+        l->now.flags |= LOAD_WAS_SUSPECT;
     look_at_work(l, c->node, loop_now_ms(&c->loop));
     look_at_strong(l, c->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));

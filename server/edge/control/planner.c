@@ -297,6 +297,38 @@ static int tell_refusals(struct work *w)
     return rc;
 }
 
+/* True if the plan moves a slot away from its member `index`, or gives one to it. */
+static bool is_moved(const struct plan *plan, uint32_t index)
+{
+    for (const struct plan_step *s = plan->steps; s < plan->steps + plan->n_steps; s++)
+        if (s->to == index || (s->kind == PLAN_STEP_MOVE && s->from == index))
+            return true;
+    return false;
+}
+
+/* A node whose store was accepted as suspect lets no slot move away (replica.c), and a slot that it
+ * got would not count for strong buckets. */
+static int refuse_suspects(struct work *w)
+{
+    const struct plan *plan = &w->out->plan;
+    struct membership_view view;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < plan->n_members && rc == 0; i++) {
+        int member = ring_member_of(w->out->ring, &plan->members[i].id);
+
+        if (member >= 0 &&
+            membership_driver_view(&w->c->membership,
+                                   ring_member_node(w->out->ring, (uint32_t)member), &view) &&
+            verdict_is_up(view.state) && (view.load.flags & LOAD_WAS_SUSPECT) && is_moved(plan, i))
+            rc =
+                refuse_name(w, plan->members[i].name,
+                            "was started with --accept-suspect, so no data moves from it or to it: "
+                            "replace it first, as `quoit admin status` says");
+    }
+    return rc;
+}
+
 static int tell_shares(struct work *w)
 {
     const struct plan *plan = &w->out->plan;
@@ -395,6 +427,8 @@ static int tell(struct work *w)
     told->zone_permille = plan->zone_cost_permille;
     told->left_moves = plan->left_moves;
     tell_replaced(w);
+    if (rc == 0)
+        rc = refuse_suspects(w);
     if (rc == 0)
         rc = tell_shares(w);
     return rc < 0 ? rc : tell_steps(w);

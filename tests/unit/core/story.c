@@ -234,6 +234,7 @@ void story_start(struct story *s, const struct story_options *given)
     config.n_workers = o.n_workers ? o.n_workers : 1;
     config.clock_bound_ms = o.clock_bound_ms;
     config.ops_max = o.ops_max;
+    config.was_suspect = o.was_suspect;
     config.name = slice_str("n0");
     config.software = slice_str("quoitd test");
     s->worker = worker_new(&config);
@@ -307,7 +308,8 @@ void story_confirm_clock(struct story *s, enum clock_witnesses witnesses)
 uint32_t story_order_bucket(struct story *s, enum wire_bucket_order order, const char *name,
                             uint64_t ttl_ms)
 {
-    struct wire_bucket_request request = {order, {.name = slice_str(name), .ttl_ms = ttl_ms}};
+    struct wire_bucket_request request = {
+        order, {.name = slice_str(name), .ttl_ms = ttl_ms, .kind = s->kind}};
     struct ring *old = s->ring;
     struct wire_ring wire = *ring_wire(old);
     struct event e = {.type = EVENT_RING};

@@ -37,6 +37,7 @@ struct story {
     uint64_t seen;                         /* of client requests: their hlc */
     uint64_t ring_epoch;                   /* of client requests */
     uint32_t bucket;                       /* of client requests */
+    enum bucket_kind kind;                 /* of buckets that are ordered */
     struct wire_life life;                 /* of puts */
     uint64_t moment;                       /* of the last put sent or stored */
     uint64_t told_expires_ms, told_ttl_ms; /* of the last reply */
@@ -62,7 +63,8 @@ struct story_options {
     uint32_t n_workers;
     uint64_t clock_bound_ms;
     uint32_t ops_max;
-    uint32_t level; /* of the cluster; default 1 */
+    uint32_t level;   /* of the cluster; default 1 */
+    bool was_suspect; /* our store */
     bool no_ring;
     bool no_links;        /* yet: story_up makes them */
     const char *zones[5]; /* of the nodes; NULL: none */
