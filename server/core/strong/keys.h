@@ -19,9 +19,10 @@ struct strong_key {
     uint64_t hash;
     struct blob *known; /* a copy of the chosen record, or NULL */
     uint64_t term;      /* `known` and `confirmed` hold only in this term */
-    /* Requests up to this number came before a round began in which a majority still served us. */
+    /* Requests whose op_strong.arrival is at most this may be answered from `known`: a round that
+     * began after they came has shown that we still lead. */
     uint64_t confirmed;
-    bool stays; /* a write has looked at the key */
+    bool stays; /* a write has looked at the key, so the entry outlives its queue */
     uint32_t bucket;
     uint16_t partition_len, sort_len;
     uint8_t bytes[]; /* partition key, then sort key */
@@ -30,7 +31,7 @@ struct strong_key {
 struct keys {
     struct strong_key **chains; /* [n_chains], a power of two */
     size_t n_chains, n;
-    struct list resting; /* the longest first */
+    struct list resting; /* entries without requests, the oldest first */
     size_t resting_bytes, resting_bytes_max;
 };
 

@@ -85,8 +85,9 @@ void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
     write_state(w, op, copy, strong_majority(op), out);
 }
 
-/* 0, or why the client's write would not get its replies. Where only some slots have space it would
- * be stored there and fail, which ends the term; where none has, they say what they lack. */
+/* 0, or why the client's write is refused before it is sent. A write for which too few slots have
+ * space would be stored on those and then fail, which ends the term. If no slot has space it is
+ * sent all the same: their refusals say how many bytes are missing. */
 static int check_slots(const struct worker *w, const struct op *op, const struct state *state)
 {
     uint32_t n_up = 0, n_roomy = 0, n_filling = 0;
@@ -193,7 +194,8 @@ static void answer_known(struct worker *w, struct op *op, struct wire_update_res
     answer_result(w, op, result, out);
 }
 
-/* A chosen record stays chosen, so this needs no confirmation of the term. */
+/* Answers upkeep with the chosen version, after writing the record anew if it is older than the one
+ * asked for. A chosen record stays chosen, so this needs no confirmation of the term. */
 static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                    struct effects *out)
 {
@@ -238,7 +240,8 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
     return true;
 }
 
-/* Our own opened floor covers all that any slot may have removed. */
+/* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
+ * a value before all slots have opened such a floor. */
 static bool has_expired(const struct worker *w, const struct op *op, const struct state *state,
                         uint64_t time_ms)
 {
@@ -300,7 +303,8 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
         answer_unwritten(w, op, rc, &ruling, out);
 }
 
-/* Our open write is not chosen. It never will be once the key has a record above it. */
+/* Rules out our open write, which is not chosen: gives the key a chosen record above it. Then the
+ * request is tried again, or refused. */
 static void close_open(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                        struct effects *out)
 {

@@ -124,8 +124,9 @@ static bool waits_for_more(struct worker *w, struct op *op)
     return true;
 }
 
-/* A value lies below a floor: the question is repeated once, as in a get. A second time, one slot
- * has lost the record or brought it back. True: that has been dealt with. */
+/* Handles a live value below another slot's floor. The key may have been purged between the two
+ * answers, so the question is repeated once. If the value is still there, a slot has lost it or
+ * brought it back: CORRUPT. False: the key counts as absent, and the caller goes on. */
 static bool doubt_value(struct worker *w, struct op *op, const struct quorum_answer *a,
                         struct effects *out)
 {

@@ -13,11 +13,11 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/seam/settle.h"
 
-/* Refusals of a passing kind after which the next node is asked to lead. The pauses between them
- * double from 1 ms, and together outlast the seal of a move. */
+/* A node that refuses for a temporary reason is asked again this many times, then the next one. The
+ * pauses double from 1 ms, and together outlast the seal of a move. */
 #define ROUTE_WAITS_MAX 7u
-/* A leader ends a request this part of its time early, but at most ROUTE_MARGIN_MS, so that its
- * "nothing was written" still arrives. */
+/* A leader's deadline is earlier than the front's by 1/ROUTE_MARGIN_PARTS of the time left, at most
+ * by ROUTE_MARGIN_MS, so that its "nothing was written" still arrives. */
 #define ROUTE_MARGIN_PARTS 8u
 #define ROUTE_MARGIN_MS 100u
 
@@ -125,7 +125,8 @@ void route_recv(struct worker *w, struct op *op, uint32_t slot, const struct wir
         answer_with(w, op, &msg->u.lead_reply, out);
 }
 
-/* A write that its client will not repeat waits for a suspect leader: that may still answer. */
+/* Leaves a leader that is down or suspect, and sends an unanswered read again. A write that its
+ * client will not repeat stays with a suspect leader, which may still answer. */
 void route_review(struct worker *w, struct op *op, struct effects *out)
 {
     uint32_t slot = op->holder, node = op->entry.slots[slot].node;

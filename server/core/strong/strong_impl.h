@@ -6,24 +6,24 @@
 #include "server/core/strong/keys.h"
 #include "server/core/strong/strong.h"
 
-/* Rounds of one operation after which it is given up. Its message ids have 8 bits for them. */
+/* An operation is given up after this many rounds: a message id has 8 bits for the round. */
 #define STRONG_ROUNDS_MAX 250u
 
 /* This worker's leadership of one partition. */
 struct term {
-    uint64_t number; /* the term that it has won; 0: none, or it has ended */
-    uint32_t fence;  /* with `incarnation`, of our slot: the term holds only for these */
-    uint64_t incarnation;
-    uint64_t stamp;      /* the highest that it has made, or heard of */
-    uint64_t heard;      /* the next term must lie above this */
-    bool is_forced;      /* the next term is for a client's repeat */
-    bool is_electing;    /* an operation is in ELECT */
-    bool is_stalled;     /* our own disk did not answer in the last election */
-    uint32_t n_duels;    /* terms and elections in a row that were lost within moments */
-    uint32_t n_silences; /* elections in a row that timed out */
-    uint64_t elected_ms; /* when the last election began */
-    uint64_t rest_ms;    /* no election begins before this time */
-    struct list waiting; /* operations in TERM; `next` is NULL before the first use */
+    uint64_t number;      /* the term that it has won; 0: none, or it has ended */
+    uint32_t fence;       /* the term holds only under this fence version */
+    uint64_t incarnation; /* and only for this incarnation of our slot */
+    uint64_t stamp;       /* the highest stamp that it has made, or heard of */
+    uint64_t heard;       /* the next term must lie above this */
+    bool is_forced;       /* a client's repeat needs the next term: it is not dated back */
+    bool is_electing;     /* an operation is in ELECT */
+    bool is_stalled;      /* our own disk did not answer in the last election */
+    uint32_t n_duels;     /* terms and elections in a row that were lost within moments */
+    uint32_t n_silences;  /* elections in a row that timed out */
+    uint64_t elected_ms;  /* when the last election began */
+    uint64_t rest_ms;     /* no election begins before this time */
+    struct list waiting;  /* operations in TERM; `next` is NULL before the first use */
 };
 
 struct strong {
@@ -51,7 +51,7 @@ static inline bool strong_is_open(const struct op *op)
 
 /* ---- strong.c ---- */
 
-/* Has the operation taken one step further in this step of the worker. */
+/* Queues the operation in worker.runnable: it goes on before this step of the worker ends. */
 void strong_wake(struct worker *w, struct op *op);
 /* Takes the operation out of its key's queue, if it is in one, and wakes the next. */
 void strong_leave_key(struct worker *w, struct op *op);
@@ -64,7 +64,7 @@ void answer_result(struct worker *w, struct op *op, const struct wire_update_res
                    struct effects *out);
 /* Refuses with `err`, or says "unknown" if the client's write is open. */
 void answer_error(struct worker *w, struct op *op, int err, struct effects *out);
-/* Says "unknown". why: for good, for this reason; NULL: a repeat may tell. */
+/* Answers UNKNOWN_OUTCOME. With a text `why` that is final; with NULL the client may repeat. */
 void answer_unknown(struct worker *w, struct op *op, const char *why, struct effects *out);
 /* Refuses an attempt, and names a mark with which it can be sent again. */
 void answer_mark(struct worker *w, struct op *op, uint64_t mark, struct effects *out);
@@ -83,7 +83,7 @@ void route_recv(struct worker *w, struct op *op, uint32_t slot, const struct wir
 void route_review(struct worker *w, struct op *op, struct effects *out);
 /* This node cannot lead the queued operation, because of `err`: another may. */
 void route_pass(struct worker *w, struct op *op, int err, struct effects *out);
-/* Makes an operation of the first of worker.settles. */
+/* Begins an operation for the oldest wish in worker.settles. */
 void route_settle(struct worker *w, struct effects *out);
 
 /* ---- term.c ---- */
@@ -95,14 +95,14 @@ bool term_prepare(struct worker *w, uint32_t partition); /* makes that entry; fa
 uint64_t term_held(const struct worker *w, uint32_t partition, uint32_t fence);
 /* Ends the term `number`, if that is the present one. */
 void term_end(struct worker *w, uint32_t partition, uint64_t number);
-/* A slot serves no term below `lowest`. */
+/* Notes that some slot serves no term below `lowest`. Ends our term if it is lower. */
 void term_heard(struct worker *w, uint32_t partition, uint64_t lowest);
 /* Lets the operation wait for a term, and begins an election if none is under way. */
 void term_take(struct worker *w, struct op *op, struct effects *out);
 void term_review(struct worker *w, struct op *op, struct effects *out);
 /* Ends the election of the operation without a result. */
 void term_abandon(struct worker *w, struct op *op);
-/* The time as an hlc, and the highest that a client may name for it. */
+/* term_now: the time, as an hlc. term_latest: the highest mark that a client may send now. */
 uint64_t term_now(const struct worker *w);
 uint64_t term_latest(const struct worker *w);
 /* The next version of the present term, with a stamp above `above`. */

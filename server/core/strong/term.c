@@ -14,8 +14,8 @@
 
 #include <stdlib.h>
 
-/* Time by which a term's number lies in the past, if the promises allow. The marks of requests that
- * are already on their way must not be below it. */
+/* A new term is dated back by this time, if the promises allow. Requests that are already on their
+ * way would be refused if their marks lay below the term. */
 #define TERM_BACK_MS (2u * LIMIT_CLOCK_AHEAD_MS)
 /* Random numbers added to a term, so that two nodes rarely try the same. */
 #define TERM_LOTS 256u
