@@ -47,14 +47,14 @@ class Node:
         self.host, (self.client_port, self.peer_port) = host, ports
         self.data = cluster.directory / self.name
         self.log_path = cluster.directory / f"{self.name}.log"
-        self.wrap, self.env = [], {}
+        self.wrap, self.env, self.options = [], {}, []
         self.process = None
 
     def command(self, *options, data=None):
         return [*self.wrap, str(self.cluster.quoitd), "--data", str(data or self.data),
                 "--name", self.name, "--listen", f"{self.host}:{self.client_port}",
                 "--peer-listen", f"{self.host}:{self.peer_port}", "--http-listen", "off",
-                *self.cluster.options,
+                *self.cluster.options, *self.options,
                 *map(str, options)]
 
     def start(self, *options, data=None):

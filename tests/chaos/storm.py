@@ -10,7 +10,8 @@ fault every lane of clients must write again. A light load of `lww` keys shares 
     cut       one of the cuts of partitions.py, or two in a row
     clock     a wall clock jumps ahead or back, by less than a second or by hours
     move      a new node is added and an old one drained, while members are killed
-    replace   a node dies or hangs, and a new one is made from the others; one that hung wakes up
+    replace   a node dies or hangs, and a new one is made from the others, while members are killed.
+              One that hung wakes up afterwards
 """
 
 import collections
@@ -30,6 +31,7 @@ from trial import HEALED_S, Skip, Violated
 
 BUCKET_STRONG, CHANGE_REPLACE = 1, 5
 JUMPS_S = (0.4, -0.4, 5, -5, clocks.JUMP, -clocks.JUMP)
+WORKERS = (2, 1, 3)  # of the nodes in turn, so that requests also pass between workers
 WRITES_MIN = 20  # of each workload in a stage
 TIMEOUT_MS = 2500  # of a call; some faults last longer
 
@@ -45,8 +47,9 @@ class Storm(Moving):
                          options=["--insecure", *options] if self.network else options, **more)
         self.strong_rate, self.timeouts_ms = strong_rate, timeouts_ms
         self.library = self.strong = None
-        for node in self.nodes if self.network else []:
-            node.wrap = self.network.inside(node.index)
+        for node in self.nodes:
+            node.options = ["--workers", str(WORKERS[node.index % len(WORKERS)])]
+            node.wrap = self.network.inside(node.index) if self.network else []
         try:
             if not no_clocks:
                 clocks.give_clocks(self)
@@ -226,13 +229,16 @@ def replace(t, rng, seconds):
     else:
         old.kill()
     t.members.remove(old)
-    t.change(others=[{"kind": CHANGE_REPLACE, "node": old.name.encode(), "by": new.name.encode()}])
     t.members.append(new)
+    killer = Killer(t, rng, rng.randrange(3))
+    t.change(others=[{"kind": CHANGE_REPLACE, "node": old.name.encode(), "by": new.name.encode()}],
+             meanwhile=killer, afterwards=killer.finish)
     if hangs:
         old.resume()
         t.run_for(seconds)
         old.kill()
-    return f"{new.name} for {old.name}, which {'hung' if hangs else 'died'}"
+    return f"{new.name} for {old.name}, which {'hung' if hangs else 'died'}, " \
+           f"{len(killer.gaps)} kills meanwhile"
 
 
 FAULTS = {f.__name__: f for f in (kill, restart, stop, cut, clock, move, replace)}
