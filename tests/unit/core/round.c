@@ -159,7 +159,7 @@ uint64_t round_pulled(struct round *r, uint32_t slot)
     return stats.n_pulled;
 }
 
-void round_start(struct round *r)
+void round_launch(struct round *r)
 {
     struct purge *pu = r->c->workers[0]->purge;
 
@@ -170,7 +170,7 @@ void round_start(struct round *r)
     cluster_pass(r->c, CLUSTER_TICK_MS);
 }
 
-void round_stop(struct round *r)
+void round_finish(struct round *r)
 {
     for (uint32_t ms = 0; ms < (PURGE_TRIES + 1) * (PURGE_AGAIN_MS + PURGE_ANSWER_MS);
          ms += CLUSTER_TICK_MS) {
@@ -184,8 +184,8 @@ void round_stop(struct round *r)
 
 void round_make(struct round *r)
 {
-    round_start(r);
-    round_stop(r);
+    round_launch(r);
+    round_finish(r);
 }
 
 uint64_t round_hlc(const struct round *r, uint64_t age_ms)

@@ -1,7 +1,7 @@
 /* round: a small cluster on whose stage rounds that let tombstones go are made.
  *
  * All records lie in one partition whose rounds node 0 drives; its slots are those of the ring. A
- * test makes its turn come (round_start), loses or holds what it names in a fault, and looks what
+ * test makes its turn come (round_launch), loses or holds what it names in a fault, and looks what
  * the stores hold in the end. Every question of a round that goes to another node is counted.
  */
 #ifndef QUOIT_TESTS_ROUND_H
@@ -53,9 +53,9 @@ void round_run_long(struct round *r);
 void round_deinit(struct round *r);
 
 /* The partition's turn comes now, and for an age not again; nor does any other's. */
-void round_start(struct round *r);
+void round_launch(struct round *r);
 /* Advances time until the round has ended, at most until every retry and time-out is over. */
-void round_stop(struct round *r);
+void round_finish(struct round *r);
 /* Both. */
 void round_make(struct round *r);
 uint32_t round_n_closed(struct round *r);

@@ -16,7 +16,7 @@ static void old_tombstones_go_and_nothing_else(void **state)
         round_write_all(&r, k, k < 10 ? OLD_MS : 0, k < 5 || k >= 10 ? NULL : "v");
     cluster_start(r.c);
     round_run_long(&r);
-    round_stop(&r); /* its turn comes by itself */
+    round_finish(&r); /* its turn comes by itself */
     assert_int_equal(round_n_closed(&r), 1);
     assert_int_equal(round_n_abandoned(&r), 0);
     for (uint32_t k = 0; k < 15; k++)
@@ -27,7 +27,7 @@ static void old_tombstones_go_and_nothing_else(void **state)
     }
     assert_true(version_wall_ms(r.floor) <= r.c->wall_ms - AGE_MS);
     assert_int_equal(r.c->n_purges, N_NODES);
-    round_stop(&r); /* when the rest is old enough */
+    round_finish(&r); /* when the rest is old enough */
     for (uint32_t k = 0; k < 15; k++)
         round_assert_all(&r, k, k >= 5 && k < 10 ? VALUE : NOTHING);
     assert_true(cluster_is_equal(r.c));
@@ -44,10 +44,10 @@ static void few_tombstones_are_not_worth_a_round(void **state)
         round_write_all(&r, k, OLD_MS, k == 0 ? NULL : "v");
     round_start(&r);
     for (uint32_t n = 1; n < PURGE_PERIODS_MAX; n++)
-        round_start(&r);
+        round_launch(&r);
     assert_int_equal(r.n_asked[PURGE_OPEN], 0);
-    round_start(&r);
-    round_stop(&r);
+    round_launch(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     round_assert_all(&r, 0, NOTHING);
     round_deinit(&r);
@@ -92,11 +92,11 @@ static void where_a_node_is_full_tombstones_go_at_once(void **state)
         round_make(&r);
         round_assert_all(&r, 0, TOMBSTONE); /* too young */
         tell_full(&r, round_node(&r, slot), true);
-        round_stop(&r);
+        round_finish(&r);
         round_assert_all(&r, 0, NOTHING);
         round_assert_all(&r, 1, TOMBSTONE);
         tell_full(&r, round_node(&r, slot), false);
-        round_stop(&r); /* the rest still goes */
+        round_finish(&r); /* the rest still goes */
         round_assert_all(&r, 1, NOTHING);
         round_deinit(&r);
     }
@@ -114,7 +114,7 @@ static void assert_no_round(struct round *r)
 
 static void assert_no_round_for(struct round *r, uint64_t ms)
 {
-    round_start(r);
+    round_launch(r);
     cluster_pass(r->c, ms);
     assert_int_equal(r->n_asked[PURGE_OPEN], 0);
     round_assert_all(r, 0, TOMBSTONE);
@@ -236,7 +236,7 @@ static void begin_and_hold_a_list(struct round *r)
                                         .from = round_node(r, 2),
                                         .to = 0,
                                         .n = 1};
-    round_start(r);
+    round_launch(r);
     assert_int_equal(r->c->n_held, 1);
 }
 
@@ -281,7 +281,7 @@ static void the_entry_of_another_partition_does_not(void **state)
     cluster_change_slot(r.c, r.p + 1, 2, SLOT_READY, 1000, entry.fence + 1);
     cluster_publish_all(r.c);
     cluster_release(r.c);
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     round_assert_all(&r, 0, NOTHING);
     round_deinit(&r);
@@ -328,12 +328,12 @@ static void a_large_leaf_has_half_an_age(void **state)
     round_start(&r);
     r.c->workers[0]->purge->age_ms = age_ms;
     r.on_question = differ_and_hold_a_leaf;
-    round_start(&r);
+    round_launch(&r);
     cluster_pass(r.c, age_ms / 2 - 1000);
     assert_int_equal(r.c->n_held, 1);
     assert_int_equal(round_n_abandoned(&r), 0);
     cluster_release(r.c);
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     round_assert_all(&r, 0, NOTHING);
     round_deinit(&r);
@@ -401,7 +401,7 @@ static void a_slot_that_goes_down_between_questions_ends_the_round(void **state)
     round_write_all(&r, 0, OLD_MS, NULL);
     round_start(&r);
     r.on_question = differ_at_once;
-    round_start(&r);
+    round_launch(&r);
     while (r.c->workers[0]->purge->rounds[0].stage != PURGE_WAITING)
         cluster_pass(r.c, 1);
     assert_int_equal(round_n_abandoned(&r), 0);
@@ -498,11 +498,11 @@ static void what_enters_after_the_list_repeats_the_round(void **state)
 
     hold_a_pull(&r);
     hold_an_answer(&r, PURGE_LIST);
-    round_start(&r);
+    round_launch(&r);
     assert_int_equal(r.c->n_held, 2);
     cluster_release(r.c); /* the record enters, and then the last list comes */
     assert_int_equal(round_pulled(&r, 1), 1);
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     assert_int_equal(r.n_asked[PURGE_OPEN], 2);
     assert_int_equal(r.n_asked[PURGE_LIST], 4);
@@ -627,12 +627,12 @@ static void a_round_that_waits_does_not_hold_up_another(void **state)
         cluster_write_record(r.c, i, cluster_key_in(r.c, p, 0, text), OLD_MS, slice_str(""), true);
     pu = r.c->workers[0]->purge;
     pu->turns[p].due_ms = pu->look_ms = pu->due_ms = r.c->now_ms;
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     cluster_assert_holds(r.c, 0, cluster_key_in(r.c, p, 0, text), NULL);
     round_assert_all(&r, 0, TOMBSTONE);
     cluster_release(r.c);
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 2);
     round_assert_all(&r, 0, NOTHING);
     round_deinit(&r);
@@ -667,7 +667,7 @@ static void two_rounds_side_by_side_do_no_harm(void **state)
     cluster_pass(r.c, 20);
     round_assert_all(&r, 0, NOTHING);
     cluster_release(r.c);
-    round_stop(&r);
+    round_finish(&r);
     assert_int_equal(round_n_closed(&r), 1);
     for (uint32_t i = 0; i < N_NODES; i++) {
         assert_true(round_opened(&r, i) == floor && floor > ours);

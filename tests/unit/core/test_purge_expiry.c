@@ -156,7 +156,7 @@ static void live_records_are_worth_no_round_but_more_turns(void **state)
 
     begin(&r);
     write_all(&r, 0, timed(&r, HOUR_MS));
-    round_start(&r);
+    round_launch(&r);
     assert_int_equal(r.n_asked[PURGE_OPEN], 0);
     assert_true(r.c->workers[0]->purge->turns[r.p].due_ms <=
                 r.c->now_ms + AGE_MS / PURGE_EXPIRING_TURNS);
