@@ -125,8 +125,8 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version,    key,       state->deleted,    value,
-                              state->expires_ms, w->now_us, state_stamp(state)};
+        *x = (struct written){state->version,    key,       state->deleted,     value,
+                              state->expires_ms, w->now_us, state_stamp(state), 0};
         h->n_written++;
         scans_note_written(w, x);
         if (state->deleted && older(h->tombstone[key], state->version))
@@ -148,6 +148,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
 
     if (strong_has(w, key)) {
         note_written(w, key, &op->state, strong_note_stored(w, key, &op->state));
+        w->history.written[slot_of(&w->history, op->state.version, key)].nodes |= 1u << node;
         return;
     }
     if (op->state.hollow && whole) {

@@ -91,6 +91,7 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "terms led",
                                                     "writes sent below a promise",
                                                     "strong records stored under a new version",
+                                                    "strong records repaired or healed",
                                                     "strikes at leaders",
                                                     "runs whose strong tombstones went"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
@@ -143,7 +144,7 @@ static int run_file(struct report *r, const char *path)
         return 2;
     }
     while (fgets(line, sizeof(line), f))
-        if (line[0] >= '0' && line[0] <= '9')
+        if (line[0] >= '0' && line[0] <= '9' && !(r->first && r->n_failed))
             run_seed(r, strtoull(line, NULL, 10));
     fclose(f);
     return 0;

@@ -2,7 +2,8 @@
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'expiry.c', 'fault.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
-  'strong.c', 'strong_ambush.c', 'strong_check.c', 'strong_client.c', 'verdict.c', 'world.c')
+  'strong.c', 'strong_ambush.c', 'strong_check.c', 'strong_client.c', 'strong_terms.c',
+  'verdict.c', 'world.c')
 sim_exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
   include_directories: root_inc)
 

@@ -5,7 +5,7 @@
  * direction holds bytes back (TCP would send them again) until it is unblocked or a time-out breaks
  * the link. Workers of the dialling end hear of it in order, a little later. On top of that, as
  * stress beyond TCP, single messages may be lost, repeated and reordered when those faults are on.
- * Only a request that is handed to a leader is never repeated: the protocol relies on TCP for that.
+ * Strong writes are never repeated: that a refused one was not done relies on TCP.
  *
  * A link's id names its ends, so that "back along the link that brought it" finds its way:
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
@@ -224,7 +224,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     case ADDR_NODE:
         if (to->node < w->n_nodes && to->node != n->index) {
             w->late_us = ambush_delays(w, to->node, msg) + strong_delays(w, msg);
-            w->is_single = msg->type == PEER_LEAD;
+            w->is_single = strong_is_single(msg);
             send_request(w, n, worker, to, bytes);
             w->late_us = 0;
             w->is_single = false;
@@ -232,7 +232,9 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         }
         break;
     case ADDR_LINK:
+        w->late_us = strong_delays(w, msg);
         send_answer(w, n, worker, to->link, bytes);
+        w->late_us = 0;
         return;
     case ADDR_SELF:
         break;

@@ -145,7 +145,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
         n->wall_most_ms = in->wall_ms;
     do {
         r = worker_step(n->workers[worker], in, &w->effects);
-        strong_check_step(w, n, in);
+        strong_check_step(w, n, worker, in);
         carry_out(w, n, worker);
         if (w->moves)
             stages_look(w, n, worker);

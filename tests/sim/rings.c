@@ -312,6 +312,7 @@ static void finish(struct world *w, struct job_edit *e, size_t i)
     if (step.kind == STEP_MOVE)
         check_switched(w, step.partition, members_node(w, e, e->slot_member[at]),
                        members_node(w, e, step.member));
+    strong_check_filled(w, members_node(w, e, step.member), &step);
     w->stats.covers[COVER_FINISHED]++;
     job_finish(e, i);
 }

@@ -150,6 +150,7 @@ enum cover {
     COVER_STRONG_TERM,
     COVER_STRONG_OUTDATED,
     COVER_STRONG_RESTAMPED,
+    COVER_STRONG_REPAIRED,
     COVER_STRONG_STRUCK,
     COVER_STRONG_PURGED,
     COVER_TRACE, /* + enum trace_type */
@@ -324,6 +325,7 @@ struct written {
     uint64_t expires_ms;
     uint64_t since_us; /* when the first store was asked */
     uint64_t stamp;    /* state_stamp */
+    uint32_t nodes;    /* a bit for each whose store was asked */
 };
 
 struct history {
@@ -414,6 +416,7 @@ struct world {
     struct strong_run *strong; /* the same */
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
+    bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -636,12 +639,17 @@ void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *a
 void strong_draw_keys(struct world *w);
 void strong_free(struct world *w);
 bool strong_has(const struct world *w, uint32_t key);
+/* True for a message that the network must not repeat. */
+bool strong_is_single(const struct wire_peer *msg);
+/* The node is about to become the holder of a slot that it has filled. */
+void strong_check_filled(struct world *w, uint32_t node, const struct wire_step *step);
 /* How much later than others the message comes. */
 uint64_t strong_delays(struct world *w, const struct wire_peer *msg);
 void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
                        const struct addr *to, const struct wire_peer *msg);
 /* A worker has taken a step, whose effects are in world.effects. */
-void strong_check_step(struct world *w, const struct node *n, const struct event *in);
+void strong_check_step(struct world *w, const struct node *n, uint32_t worker,
+                       const struct event *in);
 /* When all is healed: reads, deletes and writes each strong key once more. */
 void strong_finish(struct world *w);
 void strong_check_histories(struct world *w);

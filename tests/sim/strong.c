@@ -29,6 +29,14 @@ void *strong_grow(void *list, size_t n, size_t *cap, size_t size)
     return list;
 }
 
+uint32_t strong_least_majority(const struct world *w)
+{
+    struct ring_entry first;
+
+    ring_lookup(w->rings[0], 0, &first);
+    return first.n_counted / 2 + 1;
+}
+
 uint64_t strong_now_us(const struct world *w)
 {
     return WALL_BASE_MS * MS + w->now_us;
@@ -94,9 +102,10 @@ void strong_choose(struct world *w)
 {
     if (!w->options.strong)
         return;
-    w->options.expiry |= w->options.seed % 3 == 0;
-    w->options.purge |= w->options.seed % 3 == 1;
+    w->options.expiry |= w->options.seed % 4 == 0;
+    w->options.purge |= w->options.seed % 4 == 1;
     w->is_calm = w->options.seed % CALM_SEEDS == CALM_SEEDS / 2;
+    w->is_dense = sim_chance(w, 600);
     w->strong = calloc(1, sizeof(*w->strong));
     if (!w->strong)
         abort();
@@ -140,7 +149,7 @@ void strong_draw_keys(struct world *w)
 
     if (!s)
         return;
-    n = w->storm ? 1 : 1 + (uint32_t)sim_below(w, STRONG_KEYS_MAX);
+    n = w->storm ? 1 : 1 + (uint32_t)sim_below(w, w->is_dense ? 3 : STRONG_KEYS_MAX);
     for (uint32_t i = 0; i < n; i++) {
         s->keys[i].sort = slice_str(sorts[i]);
         place(w, &s->keys[i], letters[i],
@@ -148,8 +157,8 @@ void strong_draw_keys(struct world *w)
     }
     w->n_keys += n;
     w->n_strong_keys = n;
-    s->n_open_max = w->storm ? 12 : 1 + (uint32_t)sim_below(w, 10);
-    s->pause_us = (w->storm ? 20 : sim_chance(w, 500) ? 80 : 600) * MS;
+    s->n_open_max = w->storm || w->is_dense ? 16 : 1 + (uint32_t)sim_below(w, 10);
+    s->pause_us = (w->storm || w->is_dense ? 60 : sim_chance(w, 500) ? 150 : 600) * MS;
     s->timed = w->options.expiry || sim_chance(w, 300) ? 300 : 0;
     s->hasty = !w->is_calm && sim_chance(w, 600) ? 100 : 0;
     sim_push(w, (w->is_calm ? 4 : 1) * SECOND, (struct item){.type = ITEM_TASK});

@@ -3,7 +3,7 @@
  *
  *   strong          the keys, and the end of a run       strong_client  tasks and their attempts
  *   strong_ambush   faults that aim at leaders           strong_check   what must hold
- *   search          whether a history is linearizable
+ *   search          whether a history is linearizable    strong_terms   what must hold of terms
  *
  * The strong keys are the last keys of the world, so they are damaged, moved and compared like the
  * others. sim.h declares what the rest of the simulator calls. This file is private to strong*.c.
@@ -45,6 +45,8 @@ struct task {
 /* The process that has sent messages under a term. */
 struct reign {
     uint32_t partition, node, generation, fence;
+    uint32_t slot; /* the leader's own; LIMIT_SLOTS_MAX: not known */
+    uint32_t ring; /* the newest when it began: an index in world.rings */
     uint64_t term;
 };
 
@@ -62,6 +64,7 @@ struct strong_run {
     uint64_t pause_us;     /* between two tasks, at most */
     uint32_t timed, hasty; /* per mille: writes with a moment; attempts that are given up early */
     uint32_t late, struck; /* per mille of the leaders' messages: delayed; followed by a strike */
+    uint64_t late_us;      /* the longest such delay */
     struct reign *reigns;
     size_t n_reigns, cap_reigns;
     struct pledge pledges[SIM_NODES_MAX][SIM_PARTITIONS];
@@ -71,6 +74,8 @@ struct strong_run {
 
 struct strong_past *strong_past_of(const struct world *w, uint32_t key);
 uint32_t strong_first_key(const struct world *w);
+/* The majority of the first ring. Later rings may need more slots. */
+uint32_t strong_least_majority(const struct world *w);
 /* The time of histories. */
 uint64_t strong_now_us(const struct world *w);
 /* Makes room for one more element. */

@@ -1,18 +1,20 @@
 /* strong_ambush: faults that aim at the leaders of strong keys. See strong.h.
  *
  * Faults at random times seldom leave a write on a minority while the term changes. So in most runs
- * some messages of leaders are late by up to seconds, and some are followed by a strike at their
- * sender:
+ * some messages of leaders, and replies of slots, are late by up to seconds. Some messages are
+ * followed by a strike at their sender:
  *
  *   CRASH    it crashes, and is back within some milliseconds
  *   PAUSE    it is paused, and the others suspect it: it wakes up as a leader that was replaced
- *   RUMOUR   one node suspects it, and lets another node lead beside it
+ *   CUT      it is cut off, and the others suspect it: it goes on as a leader that was replaced
+ *   RUMOUR   some nodes suspect it, and let another node lead beside it
  */
 #include "tests/sim/strong.h"
 
 enum strike {
     STRIKE_CRASH,
     STRIKE_PAUSE,
+    STRIKE_CUT,
     STRIKE_RUMOUR,
     N_STRIKES
 };
@@ -21,8 +23,9 @@ void strong_ambush_init(struct world *w)
 {
     if (w->is_calm || w->lurks)
         return;
-    w->strong->late = sim_chance(w, 600) ? 10 + (uint32_t)sim_below(w, 250) : 0;
-    w->strong->struck = sim_chance(w, 700) ? 2 + (uint32_t)sim_below(w, 40) : 0;
+    w->strong->late = sim_chance(w, w->is_dense ? 850 : 500) ? 10 + (uint32_t)sim_below(w, 400) : 0;
+    w->strong->late_us = (sim_chance(w, 700) ? 400 : 2000) * MS;
+    w->strong->struck = w->is_dense || sim_chance(w, 500) ? 5 + (uint32_t)sim_below(w, 40) : 0;
 }
 
 static bool is_of_leader(const struct wire_peer *msg)
@@ -34,9 +37,18 @@ static bool is_of_leader(const struct wire_peer *msg)
 
 uint64_t strong_delays(struct world *w, const struct wire_peer *msg)
 {
-    if (!w->strong || w->healed || !is_of_leader(msg) || !sim_chance(w, w->strong->late))
+    bool is_reply = msg->type == PEER_GET_REPLY || msg->type == PEER_PUT_REPLY ||
+                    msg->type == PEER_PROMISE_REPLY;
+
+    if (!w->strong || w->healed || !(is_reply || is_of_leader(msg)) ||
+        !sim_chance(w, w->strong->late / (is_reply ? 2 : 1)))
         return 0;
-    return MS + sim_delay(w, 2 * SECOND);
+    return MS + sim_delay(w, w->strong->late_us);
+}
+
+bool strong_is_single(const struct wire_peer *msg)
+{
+    return msg->type == PEER_LEAD || (msg->type == PEER_PUT && is_of_leader(msg));
 }
 
 void strong_ambush_look(struct world *w, const struct node *n, const struct wire_peer *msg)
@@ -61,6 +73,17 @@ static void suspect(struct world *w, struct node *teller, const struct node *n, 
     }
 }
 
+static void cut_off(struct world *w, const struct node *n, uint64_t for_us)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if (i != n->index) {
+            net_block(w, i, n->index, true);
+            net_block(w, n->index, i, true);
+        }
+    sim_push(w, w->now_us + for_us,
+             (struct item){.type = ITEM_FAULT, .a = FAULT_PARTITION, .b = 1});
+}
+
 void strong_strike(struct world *w, struct node *n)
 {
     enum strike strike = (enum strike)sim_below(w, N_STRIKES);
@@ -74,11 +97,13 @@ void strong_strike(struct world *w, struct node *n)
         node_crash(w, n);
         sim_push(w, w->now_us + for_us / 10,
                  (struct item){.type = ITEM_START, .node = (uint16_t)n->index});
-    } else if (strike == STRIKE_PAUSE) {
-        fault_pause(w, n, for_us);
-        for (uint32_t i = 0; i < w->n_nodes; i++)
-            suspect(w, &w->nodes[i], n, for_us);
-    } else {
-        suspect(w, &w->nodes[sim_below(w, w->n_nodes)], n, for_us);
+        return;
     }
+    if (strike == STRIKE_PAUSE)
+        fault_pause(w, n, for_us);
+    if (strike == STRIKE_CUT)
+        cut_off(w, n, for_us);
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if (strike != STRIKE_RUMOUR || sim_chance(w, 500))
+            suspect(w, &w->nodes[i], n, for_us);
 }

@@ -6,12 +6,10 @@
  *   real       a read at `one`, and every disk, shows a value only with the version and moment that
  *              it was written with; a stored version stands for one write
  *   durable    when a node answers, the version that it shows is synced on a majority
- *   one        all messages of a term come from one process, under one fence version
- *   promised   a promise is durable before it is answered. From then on the slot stores no write of
- *              a lower term that a leader sends, and promises only higher terms
  *   answered   once all is healed, and in runs without faults, every task gets a result
  *
  * check.c's rules `owned`, `answered` and `tidy` hold for these keys too, and so does repair.
+ * strong_terms.c has the rules for the messages of leaders and slots.
  */
 #include "tests/sim/strong.h"
 
@@ -274,7 +272,6 @@ void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
 {
     const struct call *c = &w->history.calls[id];
     struct version v = {0};
-    struct ring_entry first;
 
     if (res->error.code)
         return;
@@ -284,98 +281,9 @@ void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
         v = res->u.update.version;
     else if (c->op == OP_PUT)
         v = res->u.write.version;
-    ring_lookup(w->rings[0], c->partition, &first); /* later rings may need more slots */
-    if (!version_is_none(v) && check_holders(w, c, turned(v)) <= first.n_counted / 2)
+    if (!version_is_none(v) && check_holders(w, c, turned(v)) < strong_least_majority(w))
         sim_fail(w, "%s answers call %" PRIu64 " with a version that is durable on %u slots only",
                  n->name, id, check_holders(w, c, turned(v)));
-}
-
-/* ---- terms and promises ------------------------------------------------------------------ */
-
-/* The term under which a leader asks or writes; 0: it is another message. */
-static uint64_t term_of(const struct wire_peer *msg)
-{
-    if (msg->type == PEER_PUT && msg->u.put.state.kind == STATE_STRONG)
-        return msg->u.put.state.version.hlc;
-    return msg->type == PEER_GET ? msg->term : 0;
-}
-
-static void check_reign(struct world *w, const struct node *n, const struct wire_peer *msg)
-{
-    struct strong_run *s = w->strong;
-    struct reign r = {msg->replica.partition, n->index, n->generation, msg->replica.fence,
-                      term_of(msg)};
-
-    for (size_t i = s->n_reigns; i-- > 0;) {
-        const struct reign *known = &s->reigns[i];
-
-        if (known->term != r.term || known->partition != r.partition)
-            continue;
-        if (known->node != r.node || known->generation != r.generation)
-            sim_fail(w, "%s leads term %" PRIx64 ", as a process of n%u has", n->name, r.term,
-                     known->node);
-        else if (known->fence != r.fence)
-            sim_fail(w, "%s leads term %" PRIx64 " under two fence versions", n->name, r.term);
-        return;
-    }
-    s->reigns = strong_grow(s->reigns, s->n_reigns, &s->cap_reigns, sizeof(*s->reigns));
-    s->reigns[s->n_reigns++] = r;
-    w->stats.covers[COVER_STRONG_TERM]++;
-}
-
-static struct promise durable_promise(const struct node *n, const struct wire_replica *slot)
-{
-    struct floor_fact fact = {.partition = slot->partition, .incarnation = slot->incarnation};
-    struct promise none = {0};
-
-    if (floor_fact_read(n->disk.store, 0, &fact) <= 0)
-        return none;
-    return fact.promise;
-}
-
-static void check_promise(struct world *w, const struct node *n, const struct wire_peer *msg)
-{
-    struct pledge *pledge = &w->strong->pledges[n->index][msg->replica.partition];
-
-    if (durable_promise(n, &msg->replica).term < msg->term)
-        sim_fail(w, "%s promises term %" PRIx64 " before that is durable", n->name, msg->term);
-    if (pledge->incarnation == msg->replica.incarnation && pledge->term == msg->term)
-        sim_fail(w, "%s promises term %" PRIx64 " twice", n->name, msg->term);
-    if (pledge->incarnation != msg->replica.incarnation || pledge->term < msg->term)
-        *pledge = (struct pledge){msg->replica.incarnation, msg->term};
-}
-
-void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
-                       const struct addr *to, const struct wire_peer *msg)
-{
-    if (!w->strong)
-        return;
-    if (to->kind == ADDR_NODE && term_of(msg))
-        check_reign(w, n, msg);
-    if (msg->type == PEER_PROMISE_REPLY && !msg->error &&
-        token_worker(token_partition_first(msg->replica.partition, SIM_PARTITIONS), n->n_workers) ==
-            worker)
-        check_promise(w, n, msg);
-    if (to->kind != ADDR_WORKER)
-        strong_ambush_look(w, n, msg);
-}
-
-void strong_check_step(struct world *w, const struct node *n, const struct event *in)
-{
-    const struct wire_peer *msg = in->u.peer.msg;
-    const struct pledge *pledge;
-
-    if (!w->strong || in->type != EVENT_PEER || msg->type != PEER_PUT || !term_of(msg))
-        return;
-    pledge = &w->strong->pledges[n->index][msg->replica.partition];
-    if (pledge->incarnation != msg->replica.incarnation || pledge->term <= term_of(msg))
-        return;
-    w->stats.covers[COVER_STRONG_OUTDATED]++;
-    for (const struct effect *e = w->effects.list; e < w->effects.list + w->effects.n; e++)
-        if (e->type == EFFECT_STORE && e->u.store.type == STORE_OP_MERGE &&
-            version_compare(e->u.store.state.version, msg->u.put.state.version) == 0)
-            sim_fail(w, "%s takes a write of term %" PRIx64 " after it has promised %" PRIx64,
-                     n->name, term_of(msg), pledge->term);
 }
 
 /* ---- the end ----------------------------------------------------------------------------- */
@@ -384,14 +292,11 @@ void strong_check_step(struct world *w, const struct node *n, const struct event
  * slot, a node goes by its own clock. */
 static uint64_t slack_us(const struct world *w)
 {
-    struct ring_entry first;
-
-    ring_lookup(w->rings[0], 0, &first);
     if (w->stats.covers[COVER_MISLED])
         return SEARCH_ANY_TIME;
     if (w->enabled[FAULT_BAD_CLOCK])
-        return w->options.expiry && first.n_counted > 1 ? MS * 3 * LIMIT_CLOCK_AHEAD_MS
-                                                        : SEARCH_ANY_TIME;
+        return w->options.expiry && strong_least_majority(w) > 1 ? MS * 3 * LIMIT_CLOCK_AHEAD_MS
+                                                                 : SEARCH_ANY_TIME;
     return w->one_clock ? 5 * MS : 250 * MS;
 }
 

@@ -280,6 +280,8 @@ void strong_attempt(struct world *w, uint64_t name)
     }
     if (!t->must_succeed && !w->demanding)
         client_draw_deadline(w, &call);
+    if (!t->must_succeed && w->is_dense && sim_chance(w, 400))
+        call.deadline_us = (10 + sim_below(w, 150)) * MS;
     if (is_hasty) {
         call.late_us = sim_chance(w, 500) ? sim_delay(w, 4 * SECOND) : 0;
         sim_push(w, w->now_us + sim_delay(w, 40 * MS),
@@ -357,7 +359,7 @@ static void begin_task(struct world *w)
     struct task *t = task_new(w, draw_op(w), key);
 
     t->node = (uint32_t)sim_below(w, w->n_nodes);
-    if (sim_chance(w, 300))
+    if (sim_chance(w, 150))
         t->level = client_draw_level(w);
     if (t->op == OP_PUT)
         t->what.life = draw_life(w, w->strong->timed);

@@ -1,0 +1,216 @@
+/* strong_terms: what must hold of the messages of leaders and slots. See strong.h.
+ *
+ * Breaking one of these rules shows in a history only if several more things go wrong. Here it
+ * shows at once.
+ *
+ *   one        all messages of a term come from one process, under one fence version
+ *   elected    a majority has promised a term before it is used (checked where no slot moves)
+ *   promised   a promise is durable before it is answered, and is given once. From then on the slot
+ *              stores no write of a lower term that a leader sends
+ *   asked      a slot reads for a leader only if its durable promise is that leader's term
+ *   covered    a slot's durable promise covers term and stamp of each write that it acknowledges
+ *   inherited  a slot that was filled has promised each term that was used before the fill began
+ *   chosen     repair and healing give a READY slot only records that a majority was given
+ */
+#include "tests/sim/strong.h"
+
+#include "server/core/seam/id.h"
+
+#include <inttypes.h>
+
+static struct promise durable_promise(const struct node *n, const struct wire_replica *slot)
+{
+    struct floor_fact fact = {.partition = slot->partition, .incarnation = slot->incarnation};
+    struct promise none = {0};
+
+    if (floor_fact_read(n->disk.store, 0, &fact) <= 0)
+        return none;
+    return fact.promise;
+}
+
+static uint32_t count_promises(const struct world *w, uint32_t partition, uint64_t term)
+{
+    struct ring_entry e;
+    uint32_t n = 0;
+
+    ring_lookup(rings_newest(w), partition, &e);
+    for (uint32_t s = 0; s < e.n_slots; s++) {
+        struct wire_replica slot = {.partition = partition, .incarnation = e.slots[s].incarnation};
+
+        n += durable_promise(&w->nodes[e.slots[s].node], &slot).term >= term;
+    }
+    return n;
+}
+
+/* ---- messages ---------------------------------------------------------------------------- */
+
+/* The term under which a leader asks or writes; 0: it is another message. */
+static uint64_t term_of(const struct wire_peer *msg)
+{
+    if (msg->type == PEER_PUT && msg->u.put.state.kind == STATE_STRONG)
+        return msg->u.put.state.version.hlc;
+    return msg->type == PEER_GET ? msg->term : 0;
+}
+
+static void check_reign(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    struct strong_run *s = w->strong;
+    struct reign r = {msg->replica.partition, n->index,       n->generation, msg->replica.fence,
+                      LIMIT_SLOTS_MAX,        w->n_rings - 1, term_of(msg)};
+    struct ring_entry e;
+
+    for (size_t i = s->n_reigns; i-- > 0;) {
+        const struct reign *known = &s->reigns[i];
+
+        if (known->term != r.term || known->partition != r.partition)
+            continue;
+        if (known->node != r.node || known->generation != r.generation)
+            sim_fail(w, "%s leads term %" PRIx64 ", as a process of n%u has", n->name, r.term,
+                     known->node);
+        else if (known->fence != r.fence)
+            sim_fail(w, "%s leads term %" PRIx64 " under two fence versions", n->name, r.term);
+        return;
+    }
+    ring_lookup(rings_newest(w), r.partition, &e);
+    for (uint32_t i = 0; i < e.n_slots; i++)
+        if (e.slots[i].node == n->index && e.slots[i].state == SLOT_READY && e.fence == r.fence &&
+            n->ring == r.ring)
+            r.slot = i;
+    if (!w->moves && count_promises(w, r.partition, r.term) < strong_least_majority(w))
+        sim_fail(w, "%s leads term %" PRIx64 " without a majority", n->name, r.term);
+    s->reigns = strong_grow(s->reigns, s->n_reigns, &s->cap_reigns, sizeof(*s->reigns));
+    s->reigns[s->n_reigns++] = r;
+    w->stats.covers[COVER_STRONG_TERM]++;
+}
+
+static void check_promise(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    struct pledge *pledge = &w->strong->pledges[n->index][msg->replica.partition];
+
+    if (durable_promise(n, &msg->replica).term < msg->term)
+        sim_fail(w, "%s promises term %" PRIx64 " before that is durable", n->name, msg->term);
+    if (pledge->incarnation == msg->replica.incarnation && pledge->term == msg->term)
+        sim_fail(w, "%s promises term %" PRIx64 " twice", n->name, msg->term);
+    if (pledge->incarnation != msg->replica.incarnation || pledge->term < msg->term)
+        *pledge = (struct pledge){msg->replica.incarnation, msg->term};
+}
+
+static void check_ack(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    struct version v = msg->u.put_reply.version;
+
+    for (uint32_t key = strong_first_key(w); key < w->n_keys; key++) {
+        struct promise promise;
+
+        if (msg->u.put_reply.outcome != OUTCOME_STORED || !check_written(w, v, key))
+            continue;
+        promise = durable_promise(n, &msg->replica);
+        if (promise.term < v.hlc || promise.high < v.actor)
+            sim_fail(w, "%s acknowledges a write that its promise does not cover", n->name);
+    }
+}
+
+/* False for a worker that passes on what the slot's owner has said. */
+static bool is_owner(const struct node *n, uint32_t worker, const struct wire_peer *msg)
+{
+    return token_worker(token_partition_first(msg->replica.partition, SIM_PARTITIONS),
+                        n->n_workers) == worker;
+}
+
+void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
+                       const struct addr *to, const struct wire_peer *msg)
+{
+    if (!w->strong)
+        return;
+    if (to->kind == ADDR_NODE && term_of(msg))
+        check_reign(w, n, msg);
+    if (msg->type == PEER_PROMISE_REPLY && !msg->error && is_owner(n, worker, msg))
+        check_promise(w, n, msg);
+    if (msg->type == PEER_PUT_REPLY && !msg->error && is_owner(n, worker, msg))
+        check_ack(w, n, msg);
+    if (to->kind != ADDR_WORKER)
+        strong_ambush_look(w, n, msg);
+}
+
+/* ---- steps ------------------------------------------------------------------------------- */
+
+static void check_accept(struct world *w, const struct node *n, const struct wire_peer *msg)
+{
+    const struct pledge *pledge = &w->strong->pledges[n->index][msg->replica.partition];
+
+    if (pledge->incarnation != msg->replica.incarnation || pledge->term <= term_of(msg))
+        return;
+    w->stats.covers[COVER_STRONG_OUTDATED]++;
+    for (const struct effect *e = w->effects.list; e < w->effects.list + w->effects.n; e++)
+        if (e->type == EFFECT_STORE && e->u.store.type == STORE_OP_MERGE &&
+            id_owner(e->u.store.cookie) == OWNER_PENDING &&
+            version_compare(e->u.store.state.version, msg->u.put.state.version) == 0)
+            sim_fail(w, "%s takes a write of term %" PRIx64 " after it has promised %" PRIx64,
+                     n->name, term_of(msg), pledge->term);
+}
+
+/* The step's first effect is the read or the refusal, unless the message has waited and is dropped. */
+static void check_question(struct world *w, const struct node *n, const struct event *in)
+{
+    const struct wire_peer *msg = in->u.peer.msg;
+
+    if (!in->u.peer.waited_ms && w->effects.n > 0 && w->effects.list[0].type == EFFECT_GET &&
+        durable_promise(n, &msg->replica).term != msg->term)
+        sim_fail(w, "%s reads for term %" PRIx64 ", which is not its promise", n->name, msg->term);
+}
+
+static void check_copy(struct world *w, const struct node *n, uint32_t worker,
+                       const struct store_op *op)
+{
+    enum id_owner owner = id_owner(op->cookie);
+    const struct written *x;
+    uint32_t key;
+
+    if (op->type != STORE_OP_MERGE || op->state.kind != STATE_STRONG ||
+        (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
+        return;
+    key = (uint32_t)strong_key_index(w, &op->key);
+    x = check_written(w, op->state.version, key);
+    if (ring_home(worker_ring(n->workers[worker]), check_partition(w, key), n->index).stay !=
+            STAY_READY ||
+        op->state.version.hlc == op->state.version.actor) /* a heal's tombstone for an absent key */
+        return;
+    w->stats.covers[COVER_STRONG_REPAIRED]++;
+    if (!x || (uint32_t)__builtin_popcount(x->nodes) < strong_least_majority(w))
+        sim_fail(w, "%s copies a record of key %u that is not chosen", n->name, key);
+}
+
+void strong_check_step(struct world *w, const struct node *n, uint32_t worker,
+                       const struct event *in)
+{
+    if (!w->strong)
+        return;
+    for (uint32_t i = 0; i < w->effects.n; i++)
+        if (w->effects.list[i].type == EFFECT_STORE)
+            check_copy(w, n, worker, &w->effects.list[i].u.store);
+    if (in->type != EVENT_PEER || !term_of(in->u.peer.msg))
+        return;
+    if (in->u.peer.msg->type == PEER_PUT)
+        check_accept(w, n, in->u.peer.msg);
+    else
+        check_question(w, n, in);
+}
+
+void strong_check_filled(struct world *w, uint32_t node, const struct wire_step *step)
+{
+    struct wire_replica slot = {.partition = step->partition, .incarnation = step->incarnation};
+
+    for (size_t i = w->strong ? w->strong->n_reigns : 0; i-- > 0;) {
+        const struct reign *r = &w->strong->reigns[i];
+        uint64_t term = r->term;
+
+        if (r->partition != step->partition ||
+            ring_home(w->rings[r->ring], r->partition, node).incarnation == step->incarnation)
+            continue;
+        if (step->kind == STEP_MOVE) /* of all slots, only the leader's own has surely promised */
+            term = r->slot == step->slot ? term : 0;
+        if (durable_promise(&w->nodes[node], &slot).term < term)
+            sim_fail(w, "n%u takes a slot over without the promise of term %" PRIx64, node, term);
+        return;
+    }
+}
