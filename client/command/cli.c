@@ -160,7 +160,7 @@ static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
     snprintf(what, sizeof(what), "%s: looking up bucket %s", cli->verb->name, name);
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
         return report_result(cli, what, slice_of(NULL, 0), &r);
-    report_no_bucket(cli->verb->name, name, cli->opt.from_env[OPT_BUCKET]);
+    report_no_bucket(cli, name);
     return CLI_ERROR; /* exit 3 would say that the key is missing */
 }
 

@@ -150,7 +150,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
 /* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
 /* Says that no bucket has the name, and what to do. */
-void report_no_bucket(const char *what, const char *name, bool from_env);
+void report_no_bucket(const struct cli *cli, const char *name);
 /* Says that `what` needs a strong bucket, and how to get one. */
 void report_not_strong(const struct cli *cli, const char *what);
 int exit_of_code(int code);

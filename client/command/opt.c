@@ -208,8 +208,11 @@ static int parse_short(struct cursor *c, const char *text, struct opt_values *re
         for (i = 0; i < N_OPTIONS && options[i].letter != *text; i++)
             ;
         if (i == N_OPTIONS) {
-            snprintf(message, size,
-                     "unknown option -%c; a key that starts with a dash goes behind `--`", *text);
+            bool is_lock = ret->n_args && !strcmp(ret->args[0], "lock");
+
+            snprintf(message, size, "unknown option -%c; %s behind `--`", *text,
+                     is_lock ? "the command of a lock and its options go"
+                             : "a key that starts with a dash goes");
             return -1;
         }
         if (options[i].arg)

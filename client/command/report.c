@@ -155,11 +155,23 @@ static void report_unreachable(const struct cli *cli, const struct quoit_result 
            *why ? " (" : "", why, *why ? ")" : "");
 }
 
-void report_no_bucket(const char *what, const char *name, bool from_env)
+static bool needs_strong(const struct cli *cli)
+{
+    static const char *const verbs[] = {"add", "expire", "persist", "lock"};
+
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+        if (!strcmp(cli->verb->name, verbs[i]))
+            return true;
+    }
+    return condition_option(&cli->opt) != NULL;
+}
+
+void report_no_bucket(const struct cli *cli, const char *name)
 {
     report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
-           "`quoit admin bucket create %s` makes this one.",
-           what, name, from_env ? " (QUOIT_BUCKET names it)" : "", name);
+           "`quoit admin bucket create %s%s` makes this one.",
+           cli->verb->name, name, cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "",
+           name, needs_strong(cli) ? " --kind strong" : "");
 }
 
 void report_not_strong(const struct cli *cli, const char *what)
@@ -226,6 +238,10 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report_not_strong(cli, head);
         break;
     case QUOIT_ERR_NOT_NUMBER:
+        report("%s: refused, nothing was written: the key's value is no whole number of 64 bits. "
+               "A blank or a newline beside the digits is enough; `quoit get -o json` shows them.",
+               head);
+        break;
     case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:

@@ -253,6 +253,6 @@ void strong_answered(struct session *s, uint64_t now_ms, const struct session_sl
 void strong_tell_doubt(struct session_slot *r, int code)
 {
     snprintf(r->text, sizeof(r->text),
-             "the write may have been stored, and asking again has failed with %s", err_name(code));
+             "the write was not confirmed, and asking again has failed with %s", err_name(code));
     r->limit = r->actual = 0;
 }

@@ -211,6 +211,9 @@ def an_lww_bucket_refuses_and_names_the_cure(c):
         for part in cure, "--kind strong", "nothing was written":
             has(said, part)
     equal(quoit(c, "count", "-b", "default").stdout, "0\n")
+    for line in "lock k -- true", "put k v --if-absent":
+        has(quoit(c, "-b", "new", *line.split(), ok=ERROR).stderr, "create new --kind strong`")
+    has(quoit(c, "-b", "new", "put", "k", "v", ok=ERROR).stderr, "create new`")
 
 
 def mistakes_are_told_before_anything_is_sent(_):
@@ -224,6 +227,7 @@ def mistakes_are_told_before_anything_is_sent(_):
             ("del a b --if-value x", "one key"), ("del - --get", "one key"),
             ("del k --all --if-present", "not for a range"), ("get a b --with-version", "jsonl"),
             ("del k --hex-value", "--if-value"), ("del k --hex-value --if-value x", "hexadecimal"),
+            ("lock k ls -l", "the command of a lock"),
             ("del k -5", "unknown option"), ("add k 1.5", "whole number"),
             (f"add k {2**63}", "64 bits"), ("add n4", "admin add"), ("add n4 n5 n6", "admin add"),
             ("add n4 --yes", "admin add"), ("expire k -1", "quoit persist"),
