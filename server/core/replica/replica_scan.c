@@ -144,6 +144,8 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
         pending_refuse(w, p, err, out);
         return;
     }
+    if (w->has_strong && ring_bucket_is_strong(w->ring, p->bucket))
+        heal_note_page(w, p->until_ms);
     replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);
     reply.u.scan_reply.records = page->items;
     reply.u.scan_reply.n_records = sift(p, page->items, page->n);

@@ -23,6 +23,7 @@ struct strong_key {
      * began after they came has shown that we still lead. */
     uint64_t confirmed;
     bool stays; /* a write has looked at the key, so the entry outlives its queue */
+    uint32_t n_queued;
     uint32_t bucket;
     uint16_t partition_len, sort_len;
     uint8_t bytes[]; /* partition key, then sort key */

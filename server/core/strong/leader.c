@@ -31,10 +31,12 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
     struct strong_key *key =
         term_prepare(w, op->partition) ? keys_open(&all->keys, op->token, &op->key) : NULL;
 
-    if (!key) {
-        answer_error(w, op, ERR_NO_MEMORY, out);
+    /* One key gets half of the worker's admission at most: its queue must not shut others out. */
+    if (!key || key->n_queued >= (w->writes.limit + 1) / 2) {
+        answer_error(w, op, key ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
         return;
     }
+    key->n_queued++;
     op_move(op, STAGE_QUEUED);
     op->strong.key = key;
     op->strong.arrival = ++all->n_arrived;

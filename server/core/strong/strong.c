@@ -22,6 +22,7 @@ void strong_leave_key(struct worker *w, struct op *op)
     if (!key)
         return;
     list_remove(&op->strong.in_key);
+    key->n_queued--;
     op->strong.key = NULL;
     if (list_empty(&key->queue))
         keys_rest(w, &w->strong->keys, key);

@@ -123,7 +123,7 @@ static bool is_known(const struct worker *w, uint64_t token, struct slice store_
 
 void heal_note_unseen_replies(struct worker *w)
 {
-    w->heals->unseen_until_ms = w->now_ms + LIMIT_DEADLINE_DEFAULT_MS;
+    heal_note_page(w, w->now_ms + LIMIT_DEADLINE_DEFAULT_MS);
 }
 
 static uint64_t replies_count_until_ms(const struct heals *all, uint64_t token)

@@ -51,7 +51,7 @@ struct heals {
     struct heal list[HEAL_MAX];
     uint64_t n_healed, n_refused; /* refused: the table was full */
     uint64_t deadlines_ms[HEAL_DEADLINES];
-    uint64_t unseen_until_ms; /* replies that this process has not sent may count until then */
+    uint64_t unseen_until_ms; /* replies for any token may count until then */
 };
 
 /* A slot here has told a coordinator that it holds a version of the token's record. The coordinator
@@ -61,6 +61,13 @@ static inline void heal_note_reply(struct worker *w, uint64_t token, uint64_t un
     uint64_t *deadline_ms = &w->heals->deadlines_ms[token % HEAL_DEADLINES];
 
     *deadline_ms = until_ms > *deadline_ms ? until_ms : *deadline_ms;
+}
+
+/* The same for a page of strong records, whatever their tokens: a scan counts it like a get. */
+static inline void heal_note_page(struct worker *w, uint64_t until_ms)
+{
+    if (until_ms > w->heals->unseen_until_ms)
+        w->heals->unseen_until_ms = until_ms;
 }
 
 /* A slot here may have sent replies that this process knows nothing of: the node has just started,

@@ -1,6 +1,8 @@
-/* Strong requests in rare corners: the level `all` after a failure, and clocks that nobody
- * trusts. */
+/* Strong requests in rare corners: the level `all` after a failure, clocks that nobody trusts, a
+ * key that all clients want. */
 #include "tests/unit/core/strong_scene.h"
+
+#include "server/core/value/admission.h"
 
 static void assert_unknown_for_good(struct cluster_answer answer)
 {
@@ -56,12 +58,29 @@ static void without_a_trusted_clock_the_error_names_the_clock(void **state)
     assert_string_equal(strong_held(s, 0), "- - -");
 }
 
+static void a_long_queue_at_one_key_leaves_room_for_other_keys(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request add = strong_add(s, 0, 1);
+
+    strong_do(s, s->a, add);
+    strong_hold(s, PEER_PUT, ANY, ANY);
+    for (uint32_t i = 0; i < ADMISSION_FIRST / 2; i++)
+        strong_begin(s, s->a, add);
+    assert_false(s->c->answer.done);
+    for (uint32_t i = 0; i < ADMISSION_FIRST; i++)
+        assert_int_equal(strong_ask(s, s->a, add).error, ERR_OVERLOADED);
+    strong_mend(s);
+    assert_string_equal(strong_do(s, s->a, strong_add(s, 1, 7)).value, "7");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STRONG_TEST(a_write_at_all_that_one_slot_misses_is_no_success),
         STRONG_TEST(nor_is_its_repeat),
         STRONG_TEST(without_a_trusted_clock_the_error_names_the_clock),
+        STRONG_TEST(a_long_queue_at_one_key_leaves_room_for_other_keys),
     };
 
     return cmocka_run_group_tests_name("strong_edges", tests, NULL, NULL);

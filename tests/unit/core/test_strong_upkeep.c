@@ -157,6 +157,21 @@ static void a_damaged_record_is_healed_from_slots_that_agree(void **state)
                 !version_compare(after.origin, before.origin) && after.request_id == 77);
 }
 
+static void a_heal_waits_while_a_scan_may_count_the_slots_page(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request scan = {.op = OP_SCAN, .key.bucket = s->bucket, .deadline_ms = 20000};
+
+    scan.u.scan =
+        (struct wire_scan_request){.is_range = true, .range.key = strong_key_of(s, 0).partition};
+    strong_do(s, s->a, strong_put(s, 0, "one"));
+    strong_do(s, s->z, scan);
+    damage(s, s->z);
+    cluster_pass(s->c, scan.deadline_ms - 1000);
+    assert_int_equal(repair_of(s, s->z).n_damaged, 1);
+    await_heal(s, s->z);
+}
+
 static void slots_that_differ_are_settled_before_they_heal_another(void **state)
 {
     struct strong_scene *s = *state;
@@ -318,6 +333,7 @@ int main(void)
         STRONG_TEST(nothing_is_stored_while_no_leader_answers),
         STRONG_TEST(a_young_record_of_an_old_term_is_not_pulled),
         STRONG_TEST(a_damaged_record_is_healed_from_slots_that_agree),
+        STRONG_TEST(a_heal_waits_while_a_scan_may_count_the_slots_page),
         STRONG_TEST(slots_that_differ_are_settled_before_they_heal_another),
         STRONG_TEST(a_damaged_record_that_no_other_slot_has_becomes_a_tombstone),
         STRONG_TEST(a_leader_whose_own_record_is_damaged_goes_by_the_others),
