@@ -2,10 +2,12 @@
 """Checks the models of the protocols with Spin: what is right holds in every order of steps, and
 each mistake that a model knows is caught.
 
-    run.py [NAME ...]      prints TAP; NAME: a part of a line's name
+    run.py [NAME ...]           prints TAP; NAME: a model, or a part of a line's name
+    run.py --large [NAME ...]   instead, the models of strong buckets with larger bounds
 
 A model that is searched to its end without an error holds, within its bounds; one that is not
-searched to its end within CPU_S has failed as well. A mistake must end in an error.
+searched to its end within CPU_S has failed as well. A mistake must end in a failed assertion of the
+model.
 """
 
 import resource
@@ -24,6 +26,15 @@ TWO = ["START=3", "ONE=7", "TWO=11"]
 MOVE = ["MOVE", "PUTS=1"]
 REPLACE = ["REPLACE", "PUTS=1"]
 GROW = ["GROW", "PUTS=1"]
+THREE_TERMS = ["TERMS=3", "WRITES=1"]
+OLD_FENCE = ["REPLACE=0", "ADDS=1"]  # both terms belong to the fence before the replacement
+NEW_FENCE = ["REPLACE=2", "ADDS=1"]  # the second term belongs to the fence after it
+CROSSED = ["REPLACE=1"]  # the first one does
+PURGED = ["PURGE=1", "WRITES=3", "ADDS=1"]
+HEALED = ["HEAL", "ADDS=1"]
+ONE_TERM = ["TERMS=1"]
+TWICE = ["TIME=4"]
+THRICE = ["TIME=4", "ATTEMPTS=3"]
 
 # (what it says, model, switches, whether it holds)
 RUNS = [
@@ -101,6 +112,123 @@ RUNS = [
     ("mistake: the fence stays as it is when growing ends", "owners",
      ["GROW", "PUTS=2", "GETS=0", "BUG_NO_FENCE_END"], False),
     ("mistake: two slots join at a time", "owners", GROW + ["BUG_TWO"], False),
+    ("a strong key is linearizable, in two terms of two writes", "strong", [], True),
+    ("a strong key is linearizable, in three terms of one write", "strong", THREE_TERMS, True),
+    ("mistake: a promise of a term is lost in a restart", "strong", ["BUG_VOLATILE"], False),
+    ("mistake: a write is taken below the promise", "strong", ["BUG_ACCEPT_BELOW"], False),
+    ("mistake: a question does not raise the promise", "strong", ["BUG_ASK_NO_PROMISE"], False),
+    ("mistake: a read answers the newest of slots that differ", "strong",
+     ["BUG_READ_NEWEST"], False),
+    ("mistake: a leader answers from memory", "strong", ["BUG_MEMORY"], False),
+    ("mistake: answers to an earlier question are counted", "strong", ["BUG_OLD_ANSWER"], False),
+    ("mistake: a key is settled by value", "strong", ["BUG_BY_VALUE"], False),
+    ("mistake: the newest record is sent as it is", "strong",
+     THREE_TERMS + ["BUG_AS_IT_IS"], False),
+    ("mistake: knowledge is kept over a new term", "strong", THREE_TERMS + ["BUG_KEEP"], False),
+    ("mistake: a leader goes on after an unknown outcome without settling", "strong",
+     ["BUG_GO_ON"], False),
+    ("mistake: a leader goes on after an unknown outcome in the same term", "strong",
+     ["BUG_SAME_TERM"], False),
+    ("mistake: an unknown outcome is reported as refused", "strong",
+     ["PUTS=0", "BUG_REFUSED"], False),
+    ("mistake: a leader counts nodes instead of slots", "strong",
+     ["ADDS=1", "BUG_NODES"], False),
+    ("mistake: repair copies a record that no leader has confirmed", "strong",
+     ["BUG_UNCONFIRMED"], False),
+    ("a strong slot is replaced after two terms", "strong", OLD_FENCE, True),
+    ("a strong slot is replaced between two terms", "strong", NEW_FENCE, True),
+    ("a strong slot is replaced, and the lower term has the new fence", "strong", CROSSED, True),
+    ("mistake: knowledge is kept over a new fence", "strong",
+     OLD_FENCE + ["WRITES=1", "BUG_KEEP_TERM"], False),
+    ("mistake: an open write is sent again under a new fence", "strong",
+     OLD_FENCE + ["WRITES=1", "BUG_RESEND"], False),
+    ("mistake: a strong read counts answers under two fences", "strong",
+     NEW_FENCE + ["BUG_MIX"], False),
+    ("mistake: a strong slot is replaced without a fence", "strong",
+     NEW_FENCE + ["BUG_NO_FENCE"], False),
+    ("mistake: a new slot has no promise, and acks what is superseded", "strong",
+     CROSSED + ["BUG_NO_PROMISE", "BUG_SUPERSEDED"], False),
+    ("mistake: a strong slot is replaced by a copy of one slot", "strong",
+     NEW_FENCE + ["BUG_COPY_ONE"], False),
+    ("mistake: a strong slot counts while it is filled", "strong",
+     NEW_FENCE + ["BUG_COUNTED"], False),
+    ("a strong tombstone is purged", "strong", PURGED, True),
+    ("mistake: an opened floor refuses no term", "strong", PURGED + ["BUG_NO_FLOOR"], False),
+    ("mistake: a strong tombstone is purged by a majority", "strong",
+     PURGED + ["BUG_MAJORITY"], False),
+    ("mistake: a confirmed record from before the closing enters", "strong",
+     PURGED + ["BUG_PULL_STALE"], False),
+    ("a damaged strong record is healed", "strong", HEALED, True),
+    ("mistake: healed from the newest of slots that differ", "strong",
+     HEALED + ["BUG_HEAL_NEWEST"], False),
+    ("mistake: healed while earlier answers still count", "strong",
+     HEALED + ["BUG_HEAL_EARLY"], False),
+    ("mistake: a leader's write replaces a damaged record", "strong",
+     HEALED + ["BUG_HEAL_BY_WRITE"], False),
+    ("mistake: a confirmed record replaces a damaged one", "strong",
+     HEALED + ["BUG_HEAL_BY_PULL"], False),
+    ("a term is led once, with restarts and stale replies", "terms", [], True),
+    ("mistake: a term is promised twice", "terms", ONE_TERM + ["BUG_EQUAL"], False),
+    ("mistake: a term is promised again to the same node", "terms",
+     ONE_TERM + ["BUG_SAME_ASKER"], False),
+    ("mistake: a term is promised again after a restart or a move", "terms",
+     ONE_TERM + ["BUG_VOLATILE"], False),
+    ("mistake: a node leads without its own slot", "terms", ONE_TERM + ["BUG_ANY_MAJORITY"], False),
+    ("mistake: the own slot's reply to an earlier try is counted", "terms",
+     ONE_TERM + ["BUG_OWN_STALE"], False),
+    ("mistake: the own slot's promise is counted before it is synced", "terms",
+     ONE_TERM + ["BUG_OWN_UNSYNCED"], False),
+    ("mistake: a new slot takes over no promise", "terms", ONE_TERM + ["BUG_NO_PROMISE"], False),
+    ("mistake: a new slot takes over promises from before the fence", "terms",
+     ONE_TERM + ["BUG_COPY_EARLY"], False),
+    ("mistake: a new slot takes over the promise of one slot", "terms",
+     ONE_TERM + ["BUG_COPY_ONE"], False),
+    ("an add that is attempted three times is done once at most", "repeats", THRICE, True),
+    ("mistake: a repeat takes no term above the marks in doubt", "repeats",
+     TWICE + ["BUG_OLD_TERM"], False),
+    ("mistake: an attempt is done under a term above its mark", "repeats",
+     TWICE + ["BUG_ABOVE_MARK"], False),
+    ("mistake: an attempt is stamped at or below its mark", "repeats",
+     TWICE + ["BUG_LOW_STAMP"], False),
+    ("mistake: only writes after the last mark in doubt count", "repeats",
+     THRICE + ["BUG_LAST_MARK"], False),
+    ("mistake: a new leader ignores the slots' highest stamps", "repeats",
+     TWICE + ["BUG_NO_HIGH"], False),
+    ("mistake: a slot's highest stamp is lost in a restart", "repeats",
+     TWICE + ["BUG_HIGH_VOLATILE"], False),
+    ("mistake: a leader stamps below a record that it was shown", "repeats",
+     TWICE + ["ONLY_ONCE", "BUG_HIGH_ONLY"], False),
+    ("mistake: a repeat's condition fails without a write in the new term", "repeats",
+     TWICE + ["BUG_FAILED_EARLY"], False),
+    ("mistake: an open write counts as not done without a write in the new term", "repeats",
+     TWICE + ["BUG_NOT_DONE_EARLY"], False),
+    ("mistake: an open write is done again without the checks", "repeats",
+     TWICE + ["BUG_AGAIN_BLINDLY"], False),
+    ("mistake: an expired value's tombstone has neither origin nor id", "repeats",
+     TWICE + ["BUG_NO_ORIGIN"], False),
+    ("an add is repeated while slots are replaced", "repeats", TWICE + ["REPLACE"], True),
+    ("mistake: a new slot does not take over the highest stamp", "repeats",
+     TWICE + ["REPLACE", "BUG_HIGH_NOT_COPIED"], False),
+    ("an add is repeated after a purge", "repeats", TWICE + ["PURGE"], True),
+    ("mistake: a tombstone is forgotten by its term", "repeats",
+     TWICE + ["PURGE", "BUG_FORGET_BY_TERM"], False),
+    ("mistake: a purge compares records by their stamps", "repeats",
+     TWICE + ["PURGE", "BUG_AGREE_BY_STAMP"], False),
+    ("mistake: a purged key counts as never written", "repeats",
+     TWICE + ["PURGE", "BUG_ABSENT_IS_OLD"], False),
+]
+
+LARGE_RUNS = [
+    ("three terms of two writes, with two adds", "strong", ["TERMS=3", "PUTS=0"], True),
+    ("two terms of three writes", "strong", ["WRITES=3"], True),
+    ("replaced after two terms, with two adds", "strong", ["REPLACE=0"], True),
+    ("replaced between two terms, with two adds", "strong", ["REPLACE=2"], True),
+    ("purged, with two adds", "strong", ["PURGE=1", "WRITES=3"], True),
+    ("healed, with two adds", "strong", ["HEAL"], True),
+    ("a term is led once, with the new slot on a fourth node", "terms", ["FOURTH"], True),
+    ("two attempts within five times", "repeats", ["TIME=5"], True),
+    ("two attempts, with a purge and replaced slots", "repeats",
+     TWICE + ["PURGE", "REPLACE"], True),
 ]
 
 
@@ -108,15 +236,22 @@ def limit_time():
     resource.setrlimit(resource.RLIMIT_CPU, (CPU_S, CPU_S + 10))
 
 
-def search(model, switches):
-    """(errors found, or None if the search came to no end; what it said)"""
+def effort(model, holds, is_large):
+    """(options for gcc, for the search). For a short search the compiler's time counts most."""
+    if is_large or model not in ("strong", "terms", "repeats"):
+        return ["-O2", "-DCOLLAPSE"], ["-w24"]
+    return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
+
+
+def search(model, switches, gcc_options, pan_options):
+    """(errors found, or None if the search came to no verdict; what it said)"""
     with tempfile.TemporaryDirectory(prefix="spin-") as work:
         flags = [f"-D{s}" for s in switches]
         subprocess.run(["spin", "-a", *flags, HERE / f"{model}.pml"], cwd=work, check=True,
                        stdout=subprocess.DEVNULL)
-        subprocess.run(["gcc", "-O2", "-w", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=6000",
+        subprocess.run(["gcc", *gcc_options, "-w", "-DSAFETY", "-DMEMLIM=6000",
                         "-DVECTORSZ=2048", "-o", "pan", "pan.c"], cwd=work, check=True)
-        run = subprocess.run(["./pan", "-E", f"-m{DEPTH}", "-w24"], cwd=work, text=True,
+        run = subprocess.run(["./pan", "-E", f"-m{DEPTH}", *pan_options], cwd=work, text=True,
                              stdout=subprocess.PIPE, preexec_fn=limit_time, check=False)
         if run.returncode == -signal.SIGXCPU:
             return None, f"no end within {CPU_S} s of CPU"
@@ -126,15 +261,20 @@ def search(model, switches):
     errors = [int(line.split("errors: ")[1]) for line in told if "errors: " in line]
     if not errors or (not ended and errors[0] == 0):
         return None, "; ".join(told)
+    if errors[0] and ("assertion violated" not in out or "invalid array index" in out):
+        return None, "the model itself is broken: " + out.splitlines()[0]
     return errors[0], "; ".join(told)
 
 
 def main():
-    runs = [r for r in RUNS if not sys.argv[1:] or any(n in r[0] for n in sys.argv[1:])]
+    is_large = "--large" in sys.argv
+    names = [n for n in sys.argv[1:] if n != "--large"]
+    runs = [r for r in (LARGE_RUNS if is_large else RUNS)
+            if not names or any(n == r[1] or n in r[0] for n in names)]
     failed = 0
     print(f"1..{len(runs)}", flush=True)
     for number, (name, model, switches, holds) in enumerate(runs, 1):
-        errors, told = search(model, switches)
+        errors, told = search(model, switches, *effort(model, holds, is_large))
         good = errors is not None and (errors == 0) == holds
         failed += not good
         print(f"{'ok' if good else 'not ok'} {number} - {name}\n# {model} {' '.join(switches)}: "
