@@ -203,8 +203,9 @@ static void report_unknown(const struct cli *cli, const char *head, const char *
     else
         text_show(slice_str(r->text), why, sizeof(why));
     if (*key)
-        snprintf(look, sizeof(look), " (`quoit get %s%s%s%s`)", bucket ? "-b " : "",
-                 bucket ? bucket : "", bucket ? " " : "", key);
+        snprintf(look, sizeof(look), " (`quoit get %s%s%s%s`%s)", bucket ? "-b " : "",
+                 bucket ? bucket : "", bucket ? " " : "", key,
+                 cli->opt.of[OPT_SORT] ? " with this --sort" : "");
     report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Look first%s, then "
            "decide.",
            head, why, look);

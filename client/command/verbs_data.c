@@ -90,19 +90,18 @@ static const struct verb verbs[] = {
         .alias = "delete",
         .usage = "KEY...|-|--prefix P",
         .summary = "Delete each KEY, or a range of records.",
-        .about =
-            "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
-            "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
-            "as `quoit export` writes them. `quoit delete` is another name for del.\n"
-            "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
-            "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
-            "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
-            "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
-            "records, and asks. A range is no transaction: its records go one by one, and\n"
-            "those written after the start stay. If a node was away, run the command again.\n"
-            "--dry-run is for ranges only.\n"
-            "In a strong bucket, del of one key tells whether it existed (on a terminal, with\n"
-            "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
+        .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
+                 "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
+                 "as `quoit export` writes them. `quoit delete` is another name for del.\n"
+                 "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
+                 "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
+                 "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
+                 "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
+                 "records, and asks. A range is no transaction: its records go one by one, and\n"
+                 "those written after the start stay. If a node was away, run the command again.\n"
+                 "--dry-run is for ranges only.\n"
+                 "In a strong bucket, del tells whether a key existed (on a terminal, with\n"
+                 "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
         .examples =
             "  quoit del user:42\n"
             "  quoit del user:43 user:44\n"

@@ -14,10 +14,10 @@ bool batch_goes_on(const struct batch *b)
 }
 
 static void tell(struct batch *b, size_t i, const struct quoit_result *r,
-                 const struct quoit_expiry *expiry)
+                 const struct quoit_expiry *expiry, enum quoit_existed existed)
 {
     outcomes_key(b->outcomes, b->places[i], slice_of(b->records[i].key, b->records[i].key_len), r,
-                 expiry);
+                 expiry, existed);
 }
 
 static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
@@ -74,7 +74,8 @@ static size_t send_some(struct batch *b, size_t from, size_t n)
         if (i > 0 && b->outcomes->op == MANY_GET && result->code == -QUOIT_ERR_FULL &&
             result->attempts == 0)
             return i;
-        tell(b, from + i, result, &expiry);
+        tell(b, from + i, result, &expiry,
+             r < 0 ? QUOIT_EXISTED_NOT_KNOWN : (enum quoit_existed)many.existed[i]);
     }
     return n;
 }
@@ -114,7 +115,8 @@ void batch_add(struct batch *b, uint64_t place, const struct line_record *record
 
         batch_send(b);
         if (!b->has_left_out)
-            outcomes_key(b->outcomes, place, record->key, &lack, &(struct quoit_expiry){0});
+            outcomes_key(b->outcomes, place, record->key, &lack, &(struct quoit_expiry){0},
+                         QUOIT_EXISTED_NOT_KNOWN);
         return;
     }
     buf_append_slice(&b->bytes, record->key);

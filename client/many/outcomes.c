@@ -89,11 +89,16 @@ static void print_line(struct outcomes *o, struct slice key, const struct quoit_
 }
 
 static void done(struct outcomes *o, struct slice key, const struct quoit_result *r,
-                 const struct quoit_expiry *e)
+                 const struct quoit_expiry *e, enum quoit_existed existed)
 {
+    o->n_absent += existed == QUOIT_EXISTED_NO;
     if (cli_is_json(o->cli)) {
-        print_json(o, o->op == MANY_GET ? kv_view_get_json(o->cli, key, r, e)
-                                        : kv_view_write_json(o->cli, key, r, e));
+        json_t *object = o->op == MANY_GET ? kv_view_get_json(o->cli, key, r, e)
+                                           : kv_view_write_json(o->cli, key, r, e);
+
+        if (existed != QUOIT_EXISTED_NOT_KNOWN)
+            json_object_set_new(object, "existed", json_boolean(existed == QUOIT_EXISTED_YES));
+        print_json(o, object);
     } else if (o->cli->output == OUTPUT_TABLE) {
         if (o->n_done > 0)
             putchar('\n');
@@ -105,7 +110,8 @@ static void done(struct outcomes *o, struct slice key, const struct quoit_result
 }
 
 void outcomes_key(struct outcomes *o, uint64_t place, struct slice key,
-                  const struct quoit_result *r, const struct quoit_expiry *expiry)
+                  const struct quoit_result *r, const struct quoit_expiry *expiry,
+                  enum quoit_existed existed)
 {
     o->last_place = place;
     if (r->code < 0)
@@ -113,7 +119,7 @@ void outcomes_key(struct outcomes *o, uint64_t place, struct slice key,
     else if (r->code == QUOIT_NOT_FOUND)
         not_found(o, key, r, expiry);
     else
-        done(o, key, r, expiry);
+        done(o, key, r, expiry, existed);
 }
 
 void outcomes_mistake(struct outcomes *o, uint64_t line, const char *why)
@@ -143,12 +149,13 @@ static void summarise(const struct outcomes *o, bool has_unnamed)
     static const char *const done_is[] = {
         [MANY_GET] = "found", [MANY_PUT] = "stored", [MANY_DEL] = "deleted"};
     char done[32], missing[64], refused[64], unknown[64];
+    uint64_t n_done = o->n_done - o->n_absent;
 
-    text_show_count(o->n_done, done, sizeof(done));
-    show_part(o->n_not_found, "not found", missing);
+    text_show_count(n_done, done, sizeof(done));
+    show_part(o->n_not_found + o->n_absent, "not found", missing);
     show_part(o->n_failed, "failed", refused);
     show_part(o->n_unknown, "of UNKNOWN OUTCOME", unknown);
-    report("%s: %s key%s %s%s%s%s.%s", o->cli->verb->name, done, text_plural(o->n_done),
+    report("%s: %s key%s %s%s%s%s.%s", o->cli->verb->name, done, text_plural(n_done),
            done_is[o->op], missing, refused, unknown,
            has_unnamed && !cli_is_json(o->cli) ? " With -o jsonl each key has its line." : "");
 }

@@ -24,6 +24,7 @@ struct outcomes {
     enum many_op op;
     bool from_input; /* places are lines */
     uint64_t n_done, n_not_found;
+    uint64_t n_absent;            /* of n_done: deletes in a strong bucket that found no value */
     uint64_t n_failed, n_unknown; /* keys and lines that failed; writes that may have been done */
     uint64_t last_place;          /* of the last outcome; 0: none */
     uint64_t first_bad_place;     /* of the first outcome that is a failure or unknown; 0: none */
@@ -36,7 +37,8 @@ struct outcomes {
 void outcomes_deinit(struct outcomes *o);
 
 void outcomes_key(struct outcomes *o, uint64_t place, struct slice key,
-                  const struct quoit_result *r, const struct quoit_expiry *expiry);
+                  const struct quoit_result *r, const struct quoit_expiry *expiry,
+                  enum quoit_existed existed);
 /* Counts a line that could not be read. */
 void outcomes_mistake(struct outcomes *o, uint64_t line, const char *why);
 /* Prints the summary. is_early: keys behind the last outcome were left out. Returns the exit

@@ -152,6 +152,10 @@ def get_and_set_tells_what_was_there(c):
     has(quoit(c, "del", "g", "-v").stderr, "did not exist")
     quoit(c, "put", "g", "four")
     equal(told(c, "del", "g")["existed"], True)
+    quoit(c, "put", "g", "five")
+    lines = quoit(c, "del", "g", "never", "-o", "jsonl").stdout.splitlines()
+    equal([json.loads(line)["existed"] for line in lines], [True, False])
+    has(quoit(c, "del", "g", "never", "-v").stderr, "0 keys deleted, 2 not found")
     check("existed" not in told(c, "del", "g", "-b", "default"), "lww does not know")
 
 

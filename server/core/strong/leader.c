@@ -19,8 +19,7 @@
 
 #include <assert.h>
 
-#define TEXT_OVERWRITTEN                                                                           \
-    "the write may have been done: its answer was lost, and the key has been written since"
+#define TEXT_OVERWRITTEN "the answer to the write was lost, and the key has been written since"
 #define TEXT_VALUE_GONE                                                                            \
     "the write was done, but its answer was lost, and the value for that answer is gone"
 #define TEXT_NOT_ALL "the write was done, but only a majority of the replicas has confirmed it"
@@ -103,7 +102,9 @@ static int check_slots(const struct worker *w, const struct op *op, const struct
     }
     if (n_up < op->need || (op->level == LEVEL_ALL && n_filling > 0))
         return ERR_NO_QUORUM;
-    return !state->deleted && n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
+    if (state->deleted || op->strong.update.kind == UPDATE_EXPIRE) /* may use reserved space */
+        return 0;
+    return n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
 }
 
 /* Begins the client's write. known: the copy that the ruling borrows from, or NULL. */

@@ -540,6 +540,18 @@ static void full_disks_take_a_term_and_a_deletion(void **state)
     assert_string_equal(strong_held(s, 0), "old x x");
 }
 
+static void full_disks_take_a_new_time_to_live(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request renew = strong_add(s, 0, 0);
+
+    renew.u.update = (struct wire_update){.kind = UPDATE_EXPIRE, .life.ttl_ms = 5000};
+    strong_do(s, s->a, strong_put(s, 0, "holder"));
+    fill_disk(s, s->b, true);
+    fill_disk(s, s->z, true);
+    assert_int_equal(strong_do(s, s->a, renew).ttl_ms, 5000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -581,6 +593,7 @@ int main(void)
         STRONG_TEST(a_write_that_all_refuse_for_space_leaves_the_term),
         STRONG_TEST(a_write_that_only_a_minority_takes_is_undone_before_it_is_refused),
         STRONG_TEST(full_disks_take_a_term_and_a_deletion),
+        STRONG_TEST(full_disks_take_a_new_time_to_live),
     };
 
     return cmocka_run_group_tests_name("strong_leader", tests, NULL, NULL);
