@@ -73,6 +73,18 @@ static void an_open_write_that_another_leader_has_chosen_is_done(void **state)
     assert_int_equal(strong_stats_of(s, s->a).n_terms, 2);
 }
 
+/* No slot says that it has the write: a has no space, b refuses, and z's reply is lost. */
+static void a_write_that_no_slot_has_confirmed_may_still_be_done(void **state)
+{
+    struct strong_scene *s = counting(*state);
+
+    store_mem_set_full(s->c->stores[s->a], true);
+    open_add(s, s->z);
+    usurp(s, strong_swap(s, 0, NULL, "fails"));
+    assert_string_equal(resume(s).value, "11");
+    assert_string_equal(strong_read(s, s->b, 0), "11");
+}
+
 static void an_open_write_that_is_not_chosen_is_done_in_the_next_term(void **state)
 {
     struct strong_scene *s = counting(*state);
@@ -116,6 +128,19 @@ static void a_write_that_fails_ends_the_term_and_what_is_known(void **state)
     assert_int_equal(strong_stats_of(s, s->a).n_led, 0);
     cluster_tell_links(s->c, s->z, false);
     assert_string_equal(strong_do(s, s->a, strong_add(s, 0, 100)).value, "111");
+}
+
+static void an_open_write_is_not_sent_in_a_term_that_has_ended(void **state)
+{
+    struct strong_scene *s = counting(*state);
+    struct wire_request add = strong_add(s, 0, 1);
+    uint64_t term = strong_lowest_term(s, s->a);
+
+    cluster_request_beside(s->c, s->a, 0, &add);
+    strong_strand(s, s->a, strong_add(s, 1, 1));
+    cluster_pass(s->c, 1000);
+    assert_string_equal(s->c->beside[0].value, "11");
+    assert_true(strong_record(s, s->b, 0).version.hlc > term);
 }
 
 static void an_open_write_is_not_sent_under_a_new_fence_version(void **state)
@@ -374,10 +399,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STRONG_TEST(a_write_whose_messages_are_lost_is_sent_again_in_its_term),
         STRONG_TEST(an_open_write_that_another_leader_has_chosen_is_done),
+        STRONG_TEST(a_write_that_no_slot_has_confirmed_may_still_be_done),
         STRONG_TEST(an_open_write_that_is_not_chosen_is_done_in_the_next_term),
         STRONG_TEST(an_open_write_that_was_overwritten_is_unknown_for_good),
         STRONG_TEST(an_open_write_is_unknown_when_the_majority_goes),
         STRONG_TEST(a_write_that_fails_ends_the_term_and_what_is_known),
+        STRONG_TEST(an_open_write_is_not_sent_in_a_term_that_has_ended),
         STRONG_TEST(an_open_write_is_not_sent_under_a_new_fence_version),
         STRONG_TEST(a_write_is_stamped_above_its_mark),
         STRONG_TEST(a_mark_that_does_not_fit_is_refused_with_one_that_does),

@@ -376,6 +376,53 @@ static void stamps_grow_when_a_slower_clock_takes_over(void **state)
     assert_true(strong_do(s, s->b, strong_put(s, 0, "three")).version.hlc > stamp);
 }
 
+static struct state record_at(uint64_t term, uint64_t stamp, const char *value)
+{
+    return (struct state){.kind = STATE_STRONG,
+                          .version = {term, stamp},
+                          .origin = {term, stamp},
+                          .value = slice_str(value)};
+}
+
+static void stamps_grow_above_a_record_that_no_promising_slot_had(void **state)
+{
+    struct strong_scene *s = *state;
+    uint64_t stamp = strong_now(s) + version_hlc_from_ms(HOUR_MS);
+
+    cluster_write_state(s->c, s->z, strong_key_of(s, 0), record_at(1000, stamp, "1"));
+    strong_lose(s, PEER_PROMISE, ANY, s->z);
+    strong_lose(s, PEER_GET, ANY, s->b);
+    assert_string_equal(strong_do(s, s->a, strong_add(s, 0, 1)).value, "2");
+    assert_true(s->c->answer.version.hlc > stamp);
+}
+
+/* Gives b and z a record of the next term, as repair does: without a promise. */
+static void repair_from_later_term(struct strong_scene *s)
+{
+    uint64_t term = strong_do(s, s->a, strong_put(s, 1, "takes a term")).version.actor + 1;
+
+    cluster_write_state(s->c, s->b, strong_key_of(s, 0), record_at(term, term, "later"));
+    cluster_write_state(s->c, s->z, strong_key_of(s, 0), record_at(term, term, "later"));
+}
+
+static void a_record_of_a_later_term_refuses_a_write(void **state)
+{
+    struct strong_scene *s = *state;
+
+    repair_from_later_term(s);
+    strong_do(s, s->a, strong_put(s, 0, "new"));
+    assert_string_equal(strong_held(s, 0), "new new new");
+}
+
+static void a_record_of_a_later_term_refuses_a_question(void **state)
+{
+    struct strong_scene *s = *state;
+
+    repair_from_later_term(s);
+    assert_string_equal(strong_do(s, s->a, strong_swap(s, 0, NULL, "new")).value, "later");
+    assert_int_equal(strong_stats_of(s, s->a).n_terms, 2);
+}
+
 static void a_new_fence_version_ends_the_term(void **state)
 {
     struct strong_scene *s = *state;
@@ -581,6 +628,9 @@ int main(void)
         STRONG_TEST(a_node_does_not_lead_before_its_own_slot_has_promised),
         STRONG_TEST(a_term_far_ahead_is_outbid),
         STRONG_TEST(stamps_grow_when_a_slower_clock_takes_over),
+        STRONG_TEST(stamps_grow_above_a_record_that_no_promising_slot_had),
+        STRONG_TEST(a_record_of_a_later_term_refuses_a_write),
+        STRONG_TEST(a_record_of_a_later_term_refuses_a_question),
         STRONG_TEST(a_new_fence_version_ends_the_term),
         STRONG_TEST(a_ring_with_the_same_fence_version_leaves_the_term),
         STRONG_TEST(a_value_is_read_without_the_leader_until_its_moment),

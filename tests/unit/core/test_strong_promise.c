@@ -171,6 +171,27 @@ static void a_question_of_a_higher_term_is_served_once_that_is_on_disk(void **st
     assert_int_equal(strong_lowest_term(s, s->z), TERM);
 }
 
+static void a_question_is_refused_if_the_promise_rises_during_its_read(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_peer get = {.type = PEER_GET, .term = TERM, .u.get.key = strong_key_of(s, 0)};
+    struct event e = {.type = EVENT_PEER, .now_ms = s->c->now_ms, .wall_ms = s->c->wall_ms};
+    static struct effects effects;
+
+    assert_int_equal(promise(s, TERM), 0);
+    get.replica = s->c->hand.replica;
+    e.u.peer.node = s->a;
+    e.u.peer.from = (struct addr){.kind = ADDR_LINK, .node = s->a, .link = CLUSTER_HAND};
+    e.u.peer.msg = &get;
+    assert_int_equal(worker_step(s->c->workers[s->z], &e, &effects), 0);
+    assert_true(effects.n == 1 && effects.list[0].type == EFFECT_GET);
+    assert_int_equal(promise(s, TERM + 1), 0);
+    e = (struct event){.type = EVENT_GOT, .u.got.cookie = effects.list[0].u.get.cookie};
+    cluster_step(s->c, s->z, &e);
+    cluster_settle(s->c);
+    assert_true(s->c->hand.type == PEER_GET_REPLY && s->c->hand.error == ERR_TERM);
+}
+
 static void an_opened_floor_refuses_terms_up_to_it(void **state)
 {
     struct strong_scene *s = *state;
@@ -221,6 +242,7 @@ int main(void)
         STRONG_TEST(a_put_of_a_higher_term_is_a_promise_in_the_same_sync),
         STRONG_TEST(no_power_cut_leaves_a_record_without_its_promise),
         STRONG_TEST(a_question_of_a_higher_term_is_served_once_that_is_on_disk),
+        STRONG_TEST(a_question_is_refused_if_the_promise_rises_during_its_read),
         STRONG_TEST(an_opened_floor_refuses_terms_up_to_it),
         STRONG_TEST(a_slot_that_is_being_filled_serves_no_leader),
         STRONG_TEST(a_node_whose_directory_is_gone_promises_nothing),

@@ -1,7 +1,7 @@
 /* test_strong_scan: pages of a strong bucket, whose keys the leader reads where the slots differ.
  *
- * The front is z, which lags, and b's pages are lost, so that the pages are those of a and z. A page
- * is written as "0=one 2=two ...": numbers of keys, values, and dots for a cursor.
+ * The front is z, which lags, and b's pages are lost, so that the pages are those of a and z.
+ * A page is written as "0=one 2=two ...": numbers of keys, values, and dots for a cursor.
  */
 #include "server/core/request/scan_merge.h"
 #include "tests/unit/core/strong_scene.h"

@@ -88,6 +88,20 @@ static void a_record_of_a_minority_does_not_spread_and_is_ended(void **state)
     assert_int_equal(strong_record(s, s->a, 0).origin.actor, shown.hlc);
 }
 
+static void a_pulled_record_is_dropped_if_the_leader_chooses_another(void **state)
+{
+    struct strong_scene *s = *state;
+
+    strong_do(s, s->a, strong_put(s, 0, "old"));
+    strong_strand(s, s->a, strong_put(s, 0, "open"));
+    strong_lose(s, PEER_PULL, s->b, ANY);
+    strong_lose(s, PEER_PUT, ANY, s->z);
+    for (uint32_t i = 0; i < 3000 && !strong_stats_of(s, s->a).n_restamped; i++)
+        cluster_pass(s->c, CLUSTER_TICK_MS);
+    assert_int_equal(strong_stats_of(s, s->z).n_handed, 1);
+    assert_string_equal(strong_held(s, 0), "old old old");
+}
+
 static void nothing_is_stored_while_no_leader_answers(void **state)
 {
     struct strong_scene *s = *state;
@@ -306,6 +320,23 @@ static void no_floor_is_closed_over_a_young_write_of_an_old_term_that_a_slot_lac
     strong_scene_free(s);
 }
 
+static void a_value_that_comes_back_below_the_floor_is_not_chosen(void **state)
+{
+    struct strong_scene *s = purging_scene();
+    struct state old;
+
+    strong_do(s, s->a, strong_put(s, 0, "41"));
+    old = strong_record(s, s->a, 0);
+    old.value = slice_str("41");
+    delete_long_ago(s, 0);
+    make_round(s);
+    cluster_write_state(s->c, s->a, strong_key_of(s, 0), old);
+    cluster_tell_links(s->c, s->z, false);
+    assert_int_equal(strong_ask(s, s->a, strong_add(s, 0, 1)).error, ERR_CORRUPT);
+    assert_string_equal(strong_held(s, 0), "41 - -");
+    strong_scene_free(s);
+}
+
 static void a_repeat_of_a_write_whose_tombstone_was_removed_is_unknown(void **state)
 {
     struct strong_scene *s = purging_scene();
@@ -330,6 +361,7 @@ int main(void)
         STRONG_TEST(more_records_than_can_be_settled_at_once_are_repaired),
         STRONG_TEST(a_chosen_record_is_taken_whatever_the_slot_has_promised),
         STRONG_TEST(a_record_of_a_minority_does_not_spread_and_is_ended),
+        STRONG_TEST(a_pulled_record_is_dropped_if_the_leader_chooses_another),
         STRONG_TEST(nothing_is_stored_while_no_leader_answers),
         STRONG_TEST(a_young_record_of_an_old_term_is_not_pulled),
         STRONG_TEST(a_damaged_record_is_healed_from_slots_that_agree),
@@ -341,6 +373,7 @@ int main(void)
         cmocka_unit_test(a_round_ends_an_old_term_and_fails_no_request),
         cmocka_unit_test(a_round_removes_tombstones_by_their_stamp_not_their_term),
         cmocka_unit_test(no_floor_is_closed_over_a_young_write_of_an_old_term_that_a_slot_lacks),
+        cmocka_unit_test(a_value_that_comes_back_below_the_floor_is_not_chosen),
         cmocka_unit_test(a_repeat_of_a_write_whose_tombstone_was_removed_is_unknown),
     };
 
