@@ -40,7 +40,6 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
     op->strong.key = key;
     op->strong.arrival = ++all->n_arrived;
     key->stays |= strong_writes(op) && rule_looks(&op->strong.update);
-    all->stats.n_repeats += op->strong.attempt.doubt_last != 0;
     list_append(&key->queue, &op->strong.in_key);
     if (key->queue.next == &op->strong.in_key)
         leader_step(w, op, out);

@@ -238,7 +238,7 @@ static void a_repeat_of_a_write_that_was_done_gets_its_old_outcome(void **state)
     assert_string_equal(again.value, "11");
     assert_int_equal(version_compare(again.version, first.version), 0);
     assert_string_equal(strong_held(s, 0), "11 11 11");
-    assert_true(strong_stats_of(s, s->b).n_repeats > 0 && !strong_stats_of(s, s->a).n_repeats);
+    assert_true(strong_stats_of(s, s->b).n_repeats == 1 && !strong_stats_of(s, s->a).n_repeats);
 }
 
 static void a_repeat_of_a_swap_that_was_done_does_not_fail_on_its_own_value(void **state)
