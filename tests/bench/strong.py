@@ -106,8 +106,8 @@ def etcd_loads(options: argparse.Namespace, directory: str) -> dict[str, Callabl
 
     def rate(what: str) -> float:
         return float(json.loads(compare.run(command(what, options.keys)))["ops_per_s"])
-    compare.wait_until("etcd", lambda: subprocess.run(command("load", 1), capture_output=True,
-                                                      check=False).returncode == 0)
+    compare.wait_until("etcd", lambda: subprocess.run(command("load", options.clients),
+                                                      capture_output=True).returncode == 0)
     rate("load")
     return {f"etcd {what}": partial(rate, what) for what in ("put", "get")}
 
@@ -134,6 +134,7 @@ def run_syncs(options: argparse.Namespace, nodes: Nodes) -> None:
     """One round trip and one sync: a strong write needs what an lww write needs."""
     for name in "lww put", "strong put", "strong add":
         nodes.fill(name)
+        time.sleep(compare.SETTLE_S)  # comparisons of replicas send messages too
         metrics = "quoit_store_syncs_total", "quoit_peer_messages_total"
         before = [nodes.metric(metric) for metric in metrics]
         result = nodes.load(name, 3 * options.seconds, 1)
@@ -159,8 +160,10 @@ def pause_after(options: argparse.Namespace, nodes: Nodes, fault: signal.Signals
         victim.wait()
         nodes.server.start(victim.args)
         nodes.server.processes[i] = nodes.server.processes.pop()
-    compare.wait_until("the node", lambda: subprocess.run(
-        nodes.command("status"), capture_output=True, check=False).returncode == 0, 60)
+    for endpoint in nodes.endpoints.split(","):
+        argv = [*nodes.command("put", "ready", 1, "-c", "all", "--direct")[:-1], endpoint]
+        compare.wait_until("the node", lambda: subprocess.run(argv, capture_output=True
+                                                              ).returncode == 0, 60)
     return result
 
 
