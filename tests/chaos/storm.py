@@ -209,7 +209,7 @@ def clock(t, rng, seconds):
     clocks.set_clock(node, jump_s)
     t.run_for(FILE_READ_S + seconds)
     clocks.set_clock(node, 0)
-    t.run_for(FILE_READ_S + 1.0)  # the fault lasts until the node has read its clock again
+    t.run_for(FILE_READ_S)
     return f"{node.name} {jump_s:+} s for {FILE_READ_S + seconds:.1f} s"
 
 

@@ -18,10 +18,11 @@ import bisect
 import collections
 
 from linear import check_linearizable
-from strong_history import FAIL, INFO, OK
+from strong_history import FAIL, INFO, NS, OK
 
 WORKLOADS = ("counter", "lock", "chain", "register")
 LEASE_SLACK_NS = 10_000_000  # nodes count in milliseconds, and read their clocks once per turn
+CLOCK_KNOWN_NS = 5 * NS  # after a clock is right again, until the nodes have agreed on the time
 # What a fault may cause. Any other error is a bug, or a lost record.
 ERRORS = {None, "CONFLICT", "UNKNOWN_OUTCOME", "DEADLINE", "NO_QUORUM", "UNREACHABLE", "OVERLOADED",
           "CLOCK", "NOT_READY", "NOT_YET", "SHUTTING_DOWN"}
@@ -112,7 +113,8 @@ def lease_end_ns(own, clock_faults, before_ns):
     own = [c for c in own if c.began_ns < before_ns]
     last = max((c for c in own if c.wrote and c.f != "release"), key=lambda c: c.began_ns)
     end_ns = last.began_ns + last.ttl_ms * 1_000_000 - LEASE_SLACK_NS
-    if any(f.began_ns < end_ns and last.began_ns < f.ended_ns for f in clock_faults):
+    if any(f.began_ns < end_ns and last.began_ns < f.ended_ns + CLOCK_KNOWN_NS
+           for f in clock_faults):
         return 0
     return min([end_ns, *(c.began_ns for c in own if c.f == "release" and c.outcome != FAIL)])
 

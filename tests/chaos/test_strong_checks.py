@@ -110,7 +110,8 @@ def a_lock_has_one_holder_inside_a_lease():
 
 def a_clock_fault_excuses_a_lease_but_not_its_token():
     held().clock_fault(500, 600).do("acquire", "b", at=(700, 710)).is_right()
-    held().clock_fault(0, 50).clock_fault(1200, 1300).do("acquire", "b").is_wrong("two holders")
+    held().clock_fault(-6000, -4000).do("acquire", "b").is_right()
+    held().clock_fault(-6000, -5000).clock_fault(1200, 1300).do("acquire", "b").is_wrong("two hold")
     Story("lock").clock_fault(0, 900).do("acquire", "a", version=9).do("acquire", "b", version=8) \
         .is_wrong("version 8")
 
