@@ -76,6 +76,23 @@ static void a_write_and_its_term_outlast_the_move_of_another_slot(void **state)
     strong_scene_free(s);
 }
 
+static void a_slot_that_moves_during_a_write_counts_once(void **state)
+{
+    uint32_t slot;
+    struct strong_scene *s = moving_scene(&slot);
+
+    s->c->hung[s->a] = true;
+    strong_begin(s, s->a, strong_add(s, 0, 1));
+    seal(s);
+    hand_over(s, slot, 0);
+    cluster_pass(s->c, 200);
+    assert_false(s->c->answer.done);
+    cluster_sync(s->c, s->a);
+    cluster_await_answer(s->c);
+    assert_string_equal(s->c->answer.value, "11");
+    strong_scene_free(s);
+}
+
 static void the_lead_moves_with_the_primary(void **state)
 {
     struct strong_scene *s = strong_scene_new(&(struct cluster_options){.replicas = 2});
@@ -166,6 +183,7 @@ int main(void)
         cmocka_unit_test(a_move_carries_the_last_promise_before_the_seal_to_disk),
         cmocka_unit_test(a_sealed_slot_promises_nothing),
         cmocka_unit_test(a_write_and_its_term_outlast_the_move_of_another_slot),
+        cmocka_unit_test(a_slot_that_moves_during_a_write_counts_once),
         cmocka_unit_test(the_lead_moves_with_the_primary),
         STRONG_TEST(a_replaced_slot_takes_the_highest_promise_of_the_others_to_disk),
         STRONG_TEST(a_write_that_the_lost_slot_had_made_chosen_survives),

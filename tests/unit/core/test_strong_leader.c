@@ -298,6 +298,24 @@ static void a_deposed_leader_fails_no_condition_from_memory(void **state)
     assert_int_equal(strong_stats_of(s, s->a).n_terms, 2);
 }
 
+static void late_acks_confirm_no_request_that_came_after_their_write(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request first = strong_swap(s, 0, "older", "old");
+    struct wire_request second = strong_swap(s, 0, "new", "newer");
+
+    strong_do(s, s->a, strong_swap(s, 0, NULL, "older"));
+    strong_hold(s, PEER_PUT_REPLY, ANY, s->a);
+    cluster_request_beside(s->c, s->a, 0, &first);
+    cluster_settle(s->c);
+    depose(s, strong_put(s, 0, "new"));
+    cluster_request_beside(s->c, s->a, 1, &second);
+    cluster_release(s->c);
+    cluster_pass(s->c, 1000);
+    assert_true(s->c->beside[0].applied);
+    assert_true(s->c->beside[1].applied);
+}
+
 static void a_deposed_leader_answers_no_read_from_memory(void **state)
 {
     struct strong_scene *s = *state;
@@ -552,6 +570,21 @@ static void a_write_for_which_too_few_have_space_is_not_sent(void **state)
     assert_string_equal(strong_cost(s), "");
 }
 
+static void a_slot_that_refuses_a_resent_write_may_hold_it(void **state)
+{
+    struct strong_scene *s = *state;
+
+    strong_do(s, s->a, strong_add(s, 0, 10));
+    store_mem_set_full(s->c->stores[s->a], true);
+    strong_lose(s, PEER_PUT_REPLY, ANY, s->a);
+    strong_begin(s, s->a, strong_add(s, 0, 1));
+    strong_mend(s);
+    assert_int_equal(strong_promise(s, s->b, strong_now(s)), 0);
+    assert_int_equal(strong_promise(s, s->z, strong_now(s)), 0);
+    cluster_await_answer(s->c);
+    assert_string_equal(s->c->answer.value, "11");
+}
+
 static void a_write_that_all_refuse_for_space_leaves_the_term(void **state)
 {
     struct strong_scene *s = *state;
@@ -621,6 +654,7 @@ int main(void)
         STRONG_TEST(a_record_that_is_written_anew_keeps_the_version_that_clients_see),
         STRONG_TEST(a_leader_that_lacks_the_value_asks_the_others_for_it),
         STRONG_TEST(a_deposed_leader_fails_no_condition_from_memory),
+        STRONG_TEST(late_acks_confirm_no_request_that_came_after_their_write),
         STRONG_TEST(a_deposed_leader_answers_no_read_from_memory),
         STRONG_TEST(a_deposed_leader_says_not_a_number_only_if_that_still_holds),
         STRONG_TEST(a_leader_that_is_cut_off_answers_nothing),
@@ -640,6 +674,7 @@ int main(void)
         STRONG_TEST(a_condition_fails_on_an_expired_value_after_its_deletion),
         STRONG_TEST(a_leader_with_a_full_disk_writes_to_the_others),
         STRONG_TEST(a_write_for_which_too_few_have_space_is_not_sent),
+        STRONG_TEST(a_slot_that_refuses_a_resent_write_may_hold_it),
         STRONG_TEST(a_write_that_all_refuse_for_space_leaves_the_term),
         STRONG_TEST(a_write_that_only_a_minority_takes_is_undone_before_it_is_refused),
         STRONG_TEST(full_disks_take_a_term_and_a_deletion),
