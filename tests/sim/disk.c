@@ -199,6 +199,10 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
     if (n_ops == 1 && is_held_up(w, n, worker, ops))
         return;
 
+    if (n_ops > 1 && strong_refuses_fact(w, ops)) {
+        refuse(w, n, worker, ops++, 1, -ERR_NO_SPACE);
+        n_ops--;
+    }
     draw_room(w, d);
     r = refuses(w, d, 1) ? -ERR_FULL : d->store->ops->submit(d->store, worker, ops, n_ops, &lsn);
 

@@ -372,6 +372,7 @@ void fault_draw(struct world *w)
         share /= 3;
     for (uint32_t f = 0; f < N_FAULTS; f++)
         w->enabled[f] = !w->is_calm && sim_chance(w, (uint32_t)share);
+    w->enabled[FAULT_SKEW] |= w->strong && w->options.expiry && !w->is_calm;
     w->one_clock =
         !w->enabled[FAULT_SKEW] && !w->enabled[FAULT_BAD_CLOCK] && w->options.seed % 4 != 0;
     w->moves = (w->options.moves && !w->is_calm) || w->enabled[FAULT_MOVE];

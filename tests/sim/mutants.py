@@ -12,7 +12,8 @@ a failure: the list has to follow the code.
 
 A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
 MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry, those of SCAN_MUTANTS with
---scans. Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
+--scans, those of STRONG_MUTANTS with --strong, from the seed on that they name.
+Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
 the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
 register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
 within JOB_SEEDS runs of jobs.
@@ -29,8 +30,9 @@ import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
+from mutants_strong import STRONG_MUTANTS, STRONG_STORY_MUTANTS
 
-STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS}
+STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **STRONG_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -89,7 +91,7 @@ MUTANTS = [
     ("never gives back the bytes of an operation", "server/core",
      "w->inflight_bytes -= op->charged;", ""),
     ("a get answers what it saw on one slot", "server/core",
-     "else if (view.agree)", "else if (true)"),
+     "else if (view.agree || op->is_strong)", "else if (true)"),
     ("a get answers with any whole state", "server/core",
      "if (fresh && version_compare(fresh->version, answer->version) == 0)",
      "if (fresh)"),
@@ -110,8 +112,7 @@ MUTANTS = [
     ("the store keeps the older state", "storage",
      "return order > 0 ? OUTCOME_STORED", "return order < 0 ? OUTCOME_STORED"),
     ("what was fetched is not stored", "server/core",
-     "            emit_merge(w, s, p->n_emitted++, out);",
-     "            p->n_emitted++;"),
+     "        emit_merge(w, s, p->n_emitted++, out);", "        p->n_emitted++;"),
     ("sends what the asker has, and not what it lacks", "server/core",
      "    if (!has)\n        return true;\n    order",
      "    if (!has)\n        return false;\n    order"),
@@ -213,7 +214,7 @@ UNIT_MUTANTS = [
     ("heals while its ack from before the damage may still be counted", "server/core",
      "!h->source && w->now_ms < h->ask_from_ms", "false"),
     ("counts an ack after the deadline", "server/core",
-     "    if (w->now_ms >= op->deadline_ms)\n        return;\n    s =", "    s ="),
+     "    if (w->now_ms >= op->deadline_ms)\n        return NULL;\n    s =", "    s ="),
     ("heals at once after a slot has moved", "server/core",
      "stage == FILL_STAGE_READY && f->moves", "false"),
     ("a new ring forgets who has had the write", "server/core",
@@ -525,6 +526,7 @@ def build_mutant(source, build, work, program, folder, old, new):
 ARGUMENTS = {"sim": ["--first", "--quiet", "--seeds", f"1..{SEEDS}"], "gossip": ["--check"],
              "registers": ["--seeds", f"1..{REGISTER_SEEDS}"],
              "jobs": ["--seeds", f"1..{JOB_SEEDS}"]}
+SIM_MODES = ("purge", "moves", "expiry", "scans", "strong")
 ARGUMENTS["purge"] = ["--purge"] + ARGUMENTS["sim"]
 ARGUMENTS["moves"] = ["--moves"] + ARGUMENTS["sim"]
 ARGUMENTS["expiry"] = ["--expiry"] + ARGUMENTS["sim"]
@@ -547,10 +549,13 @@ def try_stories(source, build, work, tests, folder, old, new):
     return False, f"survived {', '.join(tests)}"
 
 
-def try_mutant(source, build, program, folder, old, new):
+def try_mutant(source, build, program, folder, old, new, seed=1):
     """Returns (caught, what happened)."""
+    arguments = ARGUMENTS.get(program)
+    if program == "strong":
+        arguments = ["--strong", "--first", "--quiet", "--seeds", f"{seed}..{seed + SEEDS - 1}"]
     with tempfile.TemporaryDirectory(prefix="mutant-") as work:
-        made = "sim/sim" if program in ("purge", "moves", "expiry", "scans") else f"sim/{program}"
+        made = "sim/sim" if program in SIM_MODES else f"sim/{program}"
         if program == "unit":
             tests = [f"unit/{test}" for test in UNIT_TESTS]
             return try_stories(source, build, work, tests, folder, old, new)
@@ -560,7 +565,7 @@ def try_mutant(source, build, program, folder, old, new):
         if isinstance(exe, list):
             return False, exe[0]
         try:
-            run = subprocess.run([exe] + ARGUMENTS[program], stdout=subprocess.PIPE,
+            run = subprocess.run([exe] + arguments, stdout=subprocess.PIPE,
                                  stderr=subprocess.STDOUT, text=True, timeout=600, check=False)
         except subprocess.TimeoutExpired:
             return False, "no end within ten minutes"
@@ -570,18 +575,18 @@ def try_mutant(source, build, program, folder, old, new):
             return True, line
     if run.returncode < 0 or "Assertion" in run.stdout:
         return True, f"it crashes (signal {-run.returncode})"
-    return False, f"survived {' '.join(ARGUMENTS[program])}"
+    return False, f"survived {' '.join(arguments)}"
 
 
 def check_texts(source):
     """Whether each mutant's text occurs once, and each name."""
     every = MUTANTS + PURGE_MUTANTS + UNIT_MUTANTS + GOSSIP_MUTANTS + REGISTER_MUTANTS
-    every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS
+    every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS + STRONG_MUTANTS
     every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
     failed = 0
-    for number, (name, folder, old, new) in enumerate(every, 1):
+    for number, (name, folder, old, new, *_) in enumerate(every, 1):
         n = len(places_of(source, folder, old))
         good = n == 1 and new != old and names.count(name) == 1
         failed += not good
@@ -597,7 +602,7 @@ def main():
     source, build, names = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2]), sys.argv[3:]
     every = [("sim",) + m for m in MUTANTS] + [("purge",) + m for m in PURGE_MUTANTS]
     every += [("moves",) + m for m in MOVE_MUTANTS] + [("expiry",) + m for m in EXPIRY_MUTANTS]
-    every += [("scans",) + m for m in SCAN_MUTANTS]
+    every += [("scans",) + m for m in SCAN_MUTANTS] + [("strong",) + m for m in STRONG_MUTANTS]
     every += [("unit",) + m for m in UNIT_MUTANTS]
     every += [(test,) + m for test, mutants in STORY_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]

@@ -3,6 +3,10 @@
 The rules that they break are in server/core/request/expiry.h and server/core/upkeep/floor.h.
 """
 
+BEFORE_LIFE = ("    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
+               "    if (w->has_strong && ring_bucket_is_strong(w->ring, req->key.bucket))\n"
+               "        take_update(op, req);\n")
+
 # Caught by `sim --expiry`.
 EXPIRY_MUTANTS = [
     # the record carries its moment
@@ -11,11 +15,9 @@ EXPIRY_MUTANTS = [
     ("repair loses the moment", "proto",
      "    ret->expires_ms = state->expires_ms;\n    ret->hollow = state->hollow;\n", ""),
     ("a put without a time keeps that of an earlier one", "server/core",
-     "    op->ttl_ms = 0;\n    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
-     "    if (req->op == OP_PUT)\n",
-     "    op->ttl_ms *= req->op == OP_PUT;\n"
-     "    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
-     "    if (req->op == OP_PUT && (wire_life_is_set(&req->u.life) || !op->ttl_ms))\n"),
+     "    op->ttl_ms = 0;\n" + BEFORE_LIFE + "    else if (req->op == OP_PUT)\n",
+     "    op->ttl_ms *= req->op == OP_PUT;\n" + BEFORE_LIFE +
+     "    else if (req->op == OP_PUT && (wire_life_is_set(&req->u.life) || !op->ttl_ms))\n"),
     ("the time to live of a bucket is ignored", "server/core",
      "return at < 0 ? 0 : ring->wire.definitions[at].ttl_ms;", "return 0;"),
     # only the coordinator judges
@@ -24,7 +26,7 @@ EXPIRY_MUTANTS = [
      "    if (state->kind == STATE_NONE || (state->expires_ms && state->expires_ms < w->wall_ms))"
      " {\n        reply->u.get_reply.found"),
     ("an expired record is not written back", "server/core",
-     "    else if (view.agree)\n",
+     "    else if (view.agree || op->is_strong)\n",
      "    else if (view.agree || (state->expires_ms && state->expires_ms < w->wall_ms))\n"),
     ("a get shows an expired value", "server/core",
      "get->found = get->ttl_ms > 0;", "get->found = !state->hollow;"),
@@ -92,11 +94,10 @@ EXPIRY_STORY_MUTANTS = {
     ],
     "unit/test_record": [
         ("a record without a moment has other bytes than before", "storage",
-         "    if (state->expires_ms) {\n        out[0] = RECORD_FORMAT_FIELDS;",
-         "    out[0] = RECORD_FORMAT_FIELDS;\n    if (state->expires_ms) {"),
+         "? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN;",
+         "? RECORD_FORMAT_FIELDS : RECORD_FORMAT_FIELDS;"),
         ("a hollow record is damaged", "storage",
-         "RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT | RECORD_FLAG_HOLLOW;",
-         "RECORD_FLAG_DELETED | RECORD_FLAG_MOMENT;"),
+         "if (h[2] != flags_of(&state) ||", "if (h[2] != flags_of(&state) || state.hollow ||"),
     ],
     "unit/test_store_tally": [
         ("a summary does not lower its first moment", "storage",
@@ -115,7 +116,7 @@ EXPIRY_STORY_MUTANTS = {
          "    return purge_floor_forgets(floor, &header);",
          "    return a->deleted && purge_floor_forgets(floor, &header);"),
         ("a hollow record is judged by the clock", "server/core",
-         "if (!get_is_gone(op, state) && !expiry_left_ms(", "if (!expiry_left_ms("),
+         "get_is_gone(op, state) || expiry_left_ms(", "expiry_left_ms("),
     ],
     "unit/test_purge_expiry": [
         ("a scan asks its clock before the floor", "server/core",

@@ -82,7 +82,7 @@ SCAN_MUTANTS = [
     ("every replica keeps quiet about unheard nodes", "server/core",
      "op->all_until_ms ? slots_unheard(op) : 0, room->unheard", "0, room->unheard"),
     ("every replica takes the newest version", "server/core",
-     "m->op->all_until_ms ? choose_oldest(m, &copies) :", "false ? choose_oldest(m, &copies) :"),
+     "    if (m->op->all_until_ms)\n        return choose_oldest(m, &copies);\n", ""),
     ("every replica takes the newest value", "server/core",
      "version_compare(r->state.version, oldest->state.version) < 0",
      "version_compare(r->state.version, oldest->state.version) > 0"),

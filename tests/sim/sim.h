@@ -639,6 +639,8 @@ void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *a
 void strong_draw_keys(struct world *w);
 void strong_free(struct world *w);
 bool strong_has(const struct world *w, uint32_t key);
+/* True if a disk refuses this promise, and takes the operations that come with it. */
+bool strong_refuses_fact(struct world *w, const struct store_op *op);
 /* True for a message that the network must not repeat. */
 bool strong_is_single(const struct wire_peer *msg);
 /* The node is about to become the holder of a slot that it has filled. */

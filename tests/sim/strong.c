@@ -159,7 +159,9 @@ void strong_draw_keys(struct world *w)
     w->n_strong_keys = n;
     s->n_open_max = w->storm || w->is_dense ? 16 : 1 + (uint32_t)sim_below(w, 10);
     s->pause_us = (w->storm || w->is_dense ? 60 : sim_chance(w, 500) ? 150 : 600) * MS;
-    s->timed = w->options.expiry || sim_chance(w, 300) ? 300 : 0;
+    /* Among few writes, a minority's record or an expired value lasts until it is read twice. */
+    s->reading = sim_chance(w, 450) ? 800 : 0;
+    s->timed = w->options.expiry || sim_chance(w, 300) ? 300 + s->reading / 2 : 0;
     s->hasty = !w->is_calm && sim_chance(w, 600) ? 100 : 0;
     sim_push(w, (w->is_calm ? 4 : 1) * SECOND, (struct item){.type = ITEM_TASK});
     strong_ambush_init(w);

@@ -62,6 +62,7 @@ struct strong_run {
     size_t n_tasks, cap_tasks;
     uint32_t n_open, n_open_max;
     uint64_t pause_us;     /* between two tasks, at most */
+    uint32_t reading;      /* per mille of the tasks that are reads in any case */
     uint32_t timed, hasty; /* per mille: writes with a moment; attempts that are given up early */
     uint32_t late, struck; /* per mille of the leaders' messages: delayed; followed by a strike */
     uint64_t late_us;      /* the longest such delay */

@@ -11,6 +11,11 @@
  */
 #include "tests/sim/strong.h"
 
+#include "server/core/seam/id.h"
+
+/* In one seed of this many, disks refuse promises and still take the writes behind them. */
+#define FACT_SEEDS 10u
+
 enum strike {
     STRIKE_CRASH,
     STRIKE_PAUSE,
@@ -44,6 +49,12 @@ uint64_t strong_delays(struct world *w, const struct wire_peer *msg)
         !sim_chance(w, w->strong->late / (is_reply ? 2 : 1)))
         return 0;
     return MS + sim_delay(w, w->strong->late_us);
+}
+
+bool strong_refuses_fact(struct world *w, const struct store_op *op)
+{
+    return w->strong && w->options.seed % FACT_SEEDS == FACT_SEEDS - 1 && !w->healed &&
+           op->type == STORE_OP_META && id_owner(op->cookie) == OWNER_PENDING && sim_chance(w, 300);
 }
 
 bool strong_is_single(const struct wire_peer *msg)

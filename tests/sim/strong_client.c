@@ -74,7 +74,7 @@ static struct wire_life draw_life(struct world *w, uint32_t per_mille)
     else if (r < 40)
         life.expires_ms = verdict_true_ms(w) - 500 + sim_below(w, 2000);
     else
-        life.ttl_ms = 1 + sim_delay(w, 4000);
+        life.ttl_ms = 1 + sim_delay(w, 2000);
     return life;
 }
 
@@ -144,9 +144,9 @@ static void draw_scan(struct world *w, struct task *t)
 
 static enum wire_op draw_op(struct world *w)
 {
-    uint64_t r = sim_below(w, 100);
+    uint64_t r = sim_below(w, sim_chance(w, w->strong->reading) ? 32 : 100);
 
-    return r < 25 ? OP_GET : r < 32 ? OP_SCAN : r < 42 ? OP_PUT : r < 52 ? OP_DELETE : OP_UPDATE;
+    return r < 22 ? OP_GET : r < 32 ? OP_SCAN : r < 42 ? OP_PUT : r < 52 ? OP_DELETE : OP_UPDATE;
 }
 
 static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)

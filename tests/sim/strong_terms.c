@@ -149,7 +149,7 @@ static void check_accept(struct world *w, const struct node *n, const struct wir
                      n->name, term_of(msg), pledge->term);
 }
 
-/* The step's first effect is the read or the refusal, unless the message has waited and is dropped. */
+/* The step's first effect is the read or the refusal, unless the message waited and is dropped. */
 static void check_question(struct world *w, const struct node *n, const struct event *in)
 {
     const struct wire_peer *msg = in->u.peer.msg;
