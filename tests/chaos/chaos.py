@@ -7,6 +7,7 @@ run. See README.md in this folder.
 import argparse
 import fcntl
 import json
+import random
 import shutil
 import signal
 import subprocess
@@ -236,7 +237,7 @@ class Chaos:
                              no_network=self.options.no_namespace,
                              options=["--replicas", str(n_replicas), *PURGES]) as t:
                 self._run(storm.Storms(own, n_replicas, self._keep_history), t,
-                          lambda t, part, rng, until: part.run(t, rng, until),
+                          lambda t, part, _, until: part.run(t, random.Random(t.seed), until),
                           share=len(own) / sum(len(run[0]) for run in runs))
         self.skipped += [("strong", f"the fault {name}: {why}") for name, why in t.lacks.items()]
 

@@ -340,6 +340,7 @@ class Load:
         self.n_shared = max(1, n_keys // 10)  # written by every client; the others by one each
         self.n_clients, self.rate = n_clients, rate
         self.deadline_ms = deadline_ms  # of the clients' requests; sanitizers need more
+        self.purges = False  # True: a deletion's version may be purged between two sweeps
         self.engine = Engine(pb, addresses)
         self.engine.start()
         self.clients, self.ending, self.round = None, False, 0
@@ -465,7 +466,8 @@ class Load:
         first = self.sweep(nodes[0], ALL, patience_s=patience_s)
         for node in nodes[1:]:
             for name, got in self.sweep(node, ALL, patience_s=patience_s).items():
-                if got != first[name]:
+                purged = not (got[0] or first[name][0]) and NONE in (got[2], first[name][2])
+                if got != first[name] and not (self.purges and purged):
                     self.history.contradict(name, f"all replicas read through {self.names[node]} "
                                             f"give {brief(got)}, and through "
                                             f"{self.names[nodes[0]]} {brief(first[name])}")

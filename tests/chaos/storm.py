@@ -68,6 +68,7 @@ class Storm(Moving):
 
     def begin(self):
         super().begin()
+        self.load.purges = "--purge-age" in self.cluster.options
         bucket = self.ask("bucket", "CREATE", BUCKET.encode(), kind=BUCKET_STRONG)[BUCKET.encode()]
         self.library = Library(self.tools.strong_client, bucket, self.cluster.addresses)
         self._learn(ROUTED)
@@ -213,10 +214,10 @@ def clock(t, rng, seconds):
     return f"{node.name} {jump_s:+} s for {FILE_READ_S + seconds:.1f} s"
 
 
-def move(t, rng, _seconds):
+def move(t, rng, seconds):
     new, old = t.spares[0], rng.choice(t.members)
     t.join([new])
-    killer = Killer(t, rng, rng.randrange(3))
+    killer = Killer(t, rng, rng.randint(0, int(seconds)))
     t.change(adds=[new], drains=[old], meanwhile=killer, afterwards=killer.finish)
     return f"{new.name} for {old.name}, {len(killer.gaps)} kills meanwhile"
 
@@ -230,7 +231,7 @@ def replace(t, rng, seconds):
         old.kill()
     t.members.remove(old)
     t.members.append(new)
-    killer = Killer(t, rng, rng.randrange(3))
+    killer = Killer(t, rng, rng.randint(0, int(seconds)))
     t.change(others=[{"kind": CHANGE_REPLACE, "node": old.name.encode(), "by": new.name.encode()}],
              meanwhile=killer, afterwards=killer.finish)
     if hangs:

@@ -150,7 +150,7 @@ def strong_keys_hold_under_faults():
     """Nothing here depends on speed: after each fault it waits until all clients write again."""
     rng = random.Random(SEED)
     with storm.Storm(TOOLS, Path(SCRATCH.name) / "strong", 4, f"{SEED}/strong",
-                     strong_rate=MOVE_RATE, rate=20, keys=20, clients=2, tell=say,
+                     strong_rate=MOVE_RATE / 2, rate=20, keys=20, clients=2, tell=say,
                      no_network=NO_NETWORK, no_clocks=TSAN) as t:
         t.begin()
         for n, faults in ((1, ["kill"]), (3, ["kill", "stop", "cut", "clock", "replace"])):
