@@ -67,7 +67,7 @@ struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above)
 
     t->stamp = higher(higher(higher(t->stamp, above), t->number) + 1, term_now(w));
     /* Clients' next marks are to lie above it. But a stamp that is ahead, as after a restart, would
-     * take the clock to the edge of the guard, where slower nodes refuse our puts in lww buckets. */
+     * take the clock to the edge of the guard, where slower nodes refuse our lww puts. */
     if (version_wall_ms(t->stamp) <= version_wall_ms(term_now(w)))
         clock_adopt(&w->clock, w->wall_ms, t->stamp);
     return (struct version){.hlc = t->number, .actor = t->stamp};

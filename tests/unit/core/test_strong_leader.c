@@ -573,16 +573,20 @@ static void a_write_for_which_too_few_have_space_is_not_sent(void **state)
 static void a_slot_that_refuses_a_resent_write_may_hold_it(void **state)
 {
     struct strong_scene *s = *state;
+    struct ring_entry e;
 
     strong_do(s, s->a, strong_add(s, 0, 10));
     store_mem_set_full(s->c->stores[s->a], true);
     strong_lose(s, PEER_PUT_REPLY, ANY, s->a);
     strong_begin(s, s->a, strong_add(s, 0, 1));
     strong_mend(s);
-    assert_int_equal(strong_promise(s, s->b, strong_now(s)), 0);
-    assert_int_equal(strong_promise(s, s->z, strong_now(s)), 0);
+    ring_lookup(s->c->ring, 0, &e);
+    cluster_change_slot(s->c, 0, 0, SLOT_READY, e.slots[0].incarnation, e.fence + 1);
+    cluster_publish(s->c, s->b);
+    cluster_publish(s->c, s->z);
     cluster_await_answer(s->c);
-    assert_string_equal(s->c->answer.value, "11");
+    assert_int_equal(s->c->answer.error, ERR_UNKNOWN_OUTCOME);
+    assert_string_equal(strong_held(s, 0), "10 11 11");
 }
 
 static void a_write_that_all_refuse_for_space_leaves_the_term(void **state)
