@@ -66,7 +66,7 @@ struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above)
     struct term *t = term_of(w, partition);
 
     t->stamp = higher(higher(higher(t->stamp, above), t->number) + 1, term_now(w));
-    /* Clients' next marks are to lie above it. But a stamp that is ahead, as after a restart, would
+    /* Clients' next marks are to lie above it. But a stamp that is ahead, as after a restart,
      * take the clock to the edge of the guard, where slower nodes refuse our lww puts. */
     if (version_wall_ms(t->stamp) <= version_wall_ms(term_now(w)))
         clock_adopt(&w->clock, w->wall_ms, t->stamp);
@@ -117,6 +117,16 @@ void term_heard(struct worker *w, uint32_t partition, uint64_t lowest)
 
 /* ---- electing ------------------------------------------------------------------------------ */
 
+/* True if our clock may suggest a term. One that lies far ahead would stay there, so after a start
+ * the other nodes first get their time to object. */
+static bool has_clock(const struct worker *w, const struct op *op)
+{
+    uint64_t time_ms;
+
+    return clock_is_trusted(&w->clock) &&
+           (strong_majority(op) == 1 || clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms));
+}
+
 /* 0, or why this node begins no election now. */
 static int check_own(const struct worker *w, const struct op *op, const struct term *t)
 {
@@ -129,7 +139,7 @@ static int check_own(const struct worker *w, const struct op *op, const struct t
         return ERR_NOT_YET;
     if (t->is_stalled && own->kept.term < own->written.term)
         return ERR_SLOW;
-    return clock_is_trusted(&w->clock) ? 0 : ERR_CLOCK; /* its numbers could lie far ahead */
+    return has_clock(w, op) ? 0 : ERR_CLOCK;
 }
 
 static uint64_t next_number(struct worker *w, uint32_t partition, const struct term *t)

@@ -74,12 +74,25 @@ static void a_long_queue_at_one_key_leaves_room_for_other_keys(void **state)
     assert_string_equal(strong_do(s, s->a, strong_add(s, 1, 7)).value, "7");
 }
 
+static void a_clock_that_nobody_has_confirmed_since_the_start_takes_no_term(void **state)
+{
+    struct strong_scene *s = *state;
+
+    s->c->ahead_ms[s->a] = 3 * 3600000L;
+    cluster_restart(s->c, s->a);
+    cluster_confirm_clock(s->c, s->a, CLOCK_BY_NOBODY);
+    assert_true(strong_do(s, s->b, strong_put(s, 0, "one")).version.hlc <
+                strong_now(s) + version_hlc_from_ms(1000));
+    assert_int_equal(strong_stats_of(s, s->a).n_terms, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STRONG_TEST(a_write_at_all_that_one_slot_misses_is_no_success),
         STRONG_TEST(nor_is_its_repeat),
         STRONG_TEST(without_a_trusted_clock_the_error_names_the_clock),
+        STRONG_TEST(a_clock_that_nobody_has_confirmed_since_the_start_takes_no_term),
         STRONG_TEST(a_long_queue_at_one_key_leaves_room_for_other_keys),
     };
 
