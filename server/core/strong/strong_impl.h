@@ -88,7 +88,7 @@ void route_settle(struct worker *w, struct effects *out);
 
 /* ---- term.c ---- */
 
-/* The entry of the operation's partition. Not NULL once the operation is queued. */
+/* The entry of a partition for which an operation has been queued. */
 struct term *term_of(const struct worker *w, uint32_t partition);
 bool term_prepare(struct worker *w, uint32_t partition); /* makes that entry; false: no memory */
 /* The term in which this worker leads the partition under this fence version; 0: none. */

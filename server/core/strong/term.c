@@ -12,6 +12,7 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* A new term is dated back by this time, if the promises allow. Requests that are already on their
@@ -34,8 +35,8 @@ static uint64_t higher(uint64_t a, uint64_t b)
 
 struct term *term_of(const struct worker *w, uint32_t partition)
 {
-    return w->strong->terms && partition < LIMIT_PARTITIONS_MAX ? &w->strong->terms[partition]
-                                                                : NULL;
+    assert(w->strong->terms && partition < LIMIT_PARTITIONS_MAX);
+    return &w->strong->terms[partition];
 }
 
 bool term_prepare(struct worker *w, uint32_t partition)
@@ -106,10 +107,11 @@ void term_end(struct worker *w, uint32_t partition, uint64_t number)
 
 void term_heard(struct worker *w, uint32_t partition, uint64_t lowest)
 {
-    struct term *t = term_of(w, partition);
+    struct term *t;
 
-    if (!t)
-        return;
+    if (!w->strong->terms || partition >= LIMIT_PARTITIONS_MAX)
+        return; /* a reply that we have not asked for */
+    t = term_of(w, partition);
     t->heard = higher(t->heard, lowest);
     if (lowest > t->number)
         term_end(w, partition, t->number);
