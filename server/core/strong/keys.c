@@ -34,7 +34,8 @@ static struct strong_key **chain_of(const struct keys *keys, uint64_t hash)
 
 static size_t size_of(const struct strong_key *k)
 {
-    return sizeof *k + k->partition_len + k->sort_len + k->known->len + KEYS_OVERHEAD_BYTES;
+    return sizeof *k + k->partition_len + k->sort_len + blob_slice(k->known).len +
+           KEYS_OVERHEAD_BYTES;
 }
 
 static bool is_entry_of(const struct strong_key *k, uint64_t hash, const struct key *key)
@@ -132,9 +133,12 @@ void keys_rest(struct worker *w, struct keys *keys, struct strong_key *key)
         return;
     }
     /* An operation holds its own reference to a copy that its reply shows. */
-    while (!list_empty(&keys->resting) &&
-           keys->resting_bytes + size_of(key) > keys->resting_bytes_max)
-        blob_unref(drop(keys, list_entry(keys->resting.next, struct strong_key, resting)));
+    for (struct list *at = keys->resting.next, *next;
+         at != &keys->resting && keys->resting_bytes + size_of(key) > keys->resting_bytes_max;
+         at = next) {
+        next = at->next;
+        blob_unref(drop(keys, list_entry(at, struct strong_key, resting)));
+    }
     keys->resting_bytes += size_of(key);
     list_append(&keys->resting, &key->resting);
 }
