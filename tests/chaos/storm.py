@@ -46,7 +46,7 @@ class Storm(Moving):
         super().__init__(tools, directory, n, seed, hosts=self.network and self.network.hosts,
                          options=["--insecure", *options] if self.network else options, **more)
         self.strong_rate, self.timeouts_ms = strong_rate, timeouts_ms
-        self.library = self.strong = None
+        self.libquoit = self.strong = None
         for node in self.nodes:
             node.options = ["--workers", str(WORKERS[node.index % len(WORKERS)])]
             node.wrap = self.network.inside(node.index) if self.network else []
@@ -59,9 +59,9 @@ class Storm(Moving):
     def __exit__(self, *_):
         if self.strong is not None:
             self.strong.ending.set()
-        if self.library is not None:
-            self.library.process.kill()
-            self.library.process.wait()
+        if self.libquoit is not None:
+            self.libquoit.process.kill()
+            self.libquoit.process.wait()
         super().__exit__()
         if self.network is not None:
             self.network.close()
@@ -70,16 +70,16 @@ class Storm(Moving):
         super().begin()
         self.load.purges = "--purge-age" in self.cluster.options
         bucket = self.ask("bucket", "CREATE", BUCKET.encode(), kind=BUCKET_STRONG)[BUCKET.encode()]
-        self.library = Library(self.tools.strong_client, bucket, self.cluster.addresses)
+        self.libquoit = Library(self.tools.strong_client, bucket, self.cluster.addresses)
         self._learn(ROUTED)
         self._learn(ANY_NODE)
 
     def _learn(self, handle):
         wait_until("the library finds the bucket",
-                   lambda: self.library.call(handle, "learn", BUCKET, TIMEOUT_MS)[0] == "OK")
+                   lambda: self.libquoit.call(handle, "learn", BUCKET, TIMEOUT_MS)[0] == "OK")
 
     def end(self, converge=None):
-        self.library.close()
+        self.libquoit.close()
         super().end()
 
     @property
@@ -87,8 +87,8 @@ class Storm(Moving):
         return [node for node in self.nodes if node not in self.members]
 
     def begin_stage(self, n):
-        self.strong = StrongLoad(self.library, lambda: [m for m in self.members if m.runs()], n,
-                                 self.seed, self.strong_rate, self.timeouts_ms)
+        self.strong = StrongLoad(self.libquoit, lambda: [m for m in self.members if m.runs()],
+                                 n, self.seed, self.strong_rate, self.timeouts_ms)
         self.wait_writes("at first")
         if new := self.spares[:n - len(self.members)]:
             with self.fault_named("grow"):

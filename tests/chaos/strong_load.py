@@ -115,7 +115,7 @@ class Client:
         load = self.load
         handle, via = self._handle()
         call = load.history.begin(Call(self.process, f, key, via=via, **asked), load.now_ns())
-        code, hlc, existed, call.attempts, found = load.library.call(
+        code, hlc, existed, call.attempts, found = load.libquoit.call(
             handle, verb, key, self.rng.choice(load.timeouts_ms), condition,
             if_version or call.expected, call.value, call.ttl_ms)
         call.ended_ns = load.now_ns()
@@ -202,8 +202,9 @@ class StrongLoad:
     """nodes_at_hand() names the nodes that clients may turn to; `name` keeps the keys apart from
     those of other loads."""
 
-    def __init__(self, library, nodes_at_hand, name, seed, rate, timeouts_ms):
-        self.library, self.nodes_at_hand, self.timeouts_ms = library, nodes_at_hand, timeouts_ms
+    def __init__(self, libquoit, nodes_at_hand, name, seed, rate, timeouts_ms):
+        self.libquoit, self.nodes_at_hand = libquoit, nodes_at_hand
+        self.timeouts_ms = timeouts_ms
         self.history, self.began_ns = StrongHistory(), time.monotonic_ns()
         self.processes, self.values = itertools.count(), itertools.count(1)
         self.n_written = collections.Counter()  # by lane
