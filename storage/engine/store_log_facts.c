@@ -3,9 +3,9 @@
  * Each fact written since the start stays in memory: its newest durable value, and later values
  * that are not durable yet. So reading a fact needs no matching snapshot, and the apply thread may
  * write all dirty facts in any one transaction. The clock bound is a fact like the others, except
- * that it never falls. A node has up to one fact per partition and may write each every second, so
- * facts are found by a hash of their name, and the dirty ones are kept in a list. FACTS_MAX stops a
- * bug from adding facts without end.
+ * that it never falls. A node has up to one fact per partition and may write each several times a
+ * second, so facts are found by a hash of their name, and the dirty ones are kept in a list.
+ * FACTS_MAX stops a bug from adding facts without end.
  *
  * A fact is appended to the log and set here under one lock. So facts are set in LSN order,
  * whatever queue they come from, and a thread that reads `durable` before it takes the lock finds
