@@ -37,6 +37,7 @@ murmur_dep = dependency('libmurmurhash')
 pbc_dep = dependency('libprotobuf-c', version: '>= 1.4.1')
 isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
+openssl_dep = dependency('openssl', version: '>= 3.0')
 zstd_dep = dependency('libzstd', version: '>= 1.4')
 
 subdir('proto')

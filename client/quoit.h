@@ -134,7 +134,10 @@ enum quoit_error {
     QUOIT_ERR_NOT_STRONG = 38, /* the request needs a strong bucket */
     QUOIT_ERR_NOT_NUMBER = 39, /* add: the value is no whole number of 64 bits */
     QUOIT_ERR_OVERFLOW = 40,   /* add: the sum does not fit 64 bits */
-    QUOIT_ERR_TERM = 41        /* the library asks again by itself; no call returns it */
+    QUOIT_ERR_TERM = 41,       /* the library asks again by itself; no call returns it */
+    QUOIT_ERR_LOGIN = 42,      /* nobody is logged in, or certificate or password were refused */
+    QUOIT_ERR_DENIED = 43,     /* the user lacks a right; nothing was done */
+    QUOIT_ERR_TLS = 44         /* one side has no TLS, or refuses the other's certificate */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive

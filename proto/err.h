@@ -57,7 +57,10 @@
     X(NOT_STRONG, 38, false, "this needs a strong bucket; nothing was written")                    \
     X(NOT_NUMBER, 39, false, "the value is no whole number of 64 bits; nothing was written")       \
     X(OVERFLOW, 40, false, "the sum does not fit 64 bits; nothing was written")                    \
-    X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")
+    X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")          \
+    X(LOGIN, 42, false, "nobody is logged in, or the login was refused")                           \
+    X(DENIED, 43, false, "the user lacks the right to do this")                                    \
+    X(TLS, 44, false, "no encrypted connection could be made")
 
 enum err {
     ERR_OK = 0,

@@ -25,11 +25,15 @@ enum wire_result {
     RESULT_JOB,
     RESULT_UPGRADE,
     RESULT_BUCKET,
-    RESULT_UPDATE
+    RESULT_UPDATE,
+    RESULT_LOGIN,
+    RESULT_ACCESS,
+    RESULT_JOIN
 };
 
 enum op_handler {
     OP_BY_WORKER,  /* server/core/request/coordinator.c */
+    OP_BY_DOOR,    /* server/edge/front/door.c */
     OP_BY_CONTROL, /* server/edge/control/answers.c */
     OP_BY_ADMIN    /* server/edge/control/admin.c, which gets the request as the client packed it */
 };
@@ -56,7 +60,10 @@ enum op_access {
     X(JOB, "job", JOB, ADMIN, NO_RECORD)                                                           \
     X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD)                                               \
     X(BUCKET, "bucket", BUCKET, ADMIN, NO_RECORD)                                                  \
-    X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY)
+    X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY)                                                \
+    X(LOGIN, "login", LOGIN, DOOR, NO_RECORD)                                                      \
+    X(ACCESS, "access", ACCESS, ADMIN, NO_RECORD)                                                  \
+    X(JOIN, "join", JOIN, ADMIN, NO_RECORD)
 
 enum wire_op {
 #define OP_ENUM(name, label, result, handler, access) OP_##name,

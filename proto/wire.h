@@ -21,6 +21,7 @@
 #include "proto/token.h"
 #include "proto/update.h"
 #include "proto/version.h"
+#include "proto/wire_access.h"
 #include "proto/wire_ring.h"
 #include "proto/wire_strong_load.h"
 
@@ -145,6 +146,9 @@ struct wire_request {
         uint64_t stamp;         /* delete: versions above it stay; 0: an ordinary delete */
         struct wire_bucket_request bucket;
         struct wire_update update;
+        struct wire_login_request login;
+        const struct wire_access_request *access;
+        struct wire_join_request join;
     } u;
     const char *wrong; /* after a BAD_REQUEST from unpack: the reason; a static string */
 };
@@ -420,6 +424,9 @@ struct wire_response {
         const struct wire_upgrade_result *upgrade;
         struct wire_bucket_result bucket;
         struct wire_update_result update;
+        struct wire_login_result login;
+        struct wire_access_result access;
+        struct slice join_parcel;
     } u;
 };
 

@@ -114,6 +114,7 @@ struct wire_ring {
     const struct bucket *definitions;
     uint32_t next_bucket; /* the next id to give out; 0 while there are no definitions */
     struct bucket_ids dropped;
+    struct slice access; /* packed (wire_access.h). No response to a client carries it */
     struct slice extra;
 };
 

@@ -21,13 +21,14 @@ edge_lib = static_library('edge', [
   'process/config_check.c', 'process/config_file.c', 'process/config_value.c',
   'process/directory.c', 'process/disk.c', 'process/log.c', 'process/log_json.c',
   'process/machine.c',
+  'process/access_shelf.c',
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/meter.c',
   'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/worker_effects.c',
   'worker/worker_loop.c',
   ],
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, jansson_dep, microhttpd_dep,
-    zstd_dep, threads_dep],
+    zstd_dep, tls_dep, threads_dep],
   include_directories: root_inc)
 edge_dep = declare_dependency(link_with: edge_lib,
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, jansson_dep, microhttpd_dep,
-    zstd_dep, threads_dep])
+    zstd_dep, tls_dep, threads_dep])

@@ -23,6 +23,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 # Every room may also include proto, and every room of the server may include server/base.
 ROOMS = {
     "proto": (),
+    "proto/tls": (),
 
     "storage": (),
     "storage/disk": ("storage",),
@@ -34,6 +35,7 @@ ROOMS = {
     "server/base": (),
 
     "server/core/value": ("storage/store.h",),
+    "server/core/access": (),
     "server/core/seam": ("server/core/value", "storage/store.h"),
     "server/core/request": ("server/core/seam", "server/core/value", "storage/merge.h"),
     "server/core/upkeep": ("server/core/seam", "server/core/value", "storage/merge.h"),
@@ -52,7 +54,8 @@ ROOMS = {
 
     # The headers are those of limits and defaults that options have.
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
-                            "storage/store.h", "storage/lmdb/store_lmdb.h"),
+                            "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
+                            "proto/tls"),
     "server/edge/loop": ("server/edge/process", "server/core/seam", "server/core/value"),
     "server/edge/worker": ("server/edge/loop", "server/edge/process", "server/core/seam",
                            "server/core/value", "server/core/membership/verdict.h",

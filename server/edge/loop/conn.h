@@ -63,7 +63,8 @@ enum conn_hold {
     HOLD_OUT = 1,     /* CONN_OUT_PAUSE_BYTES */
     HOLD_ANSWERS = 2, /* CONN_ANSWERS_MAX, CONN_OWED_BYTES_MAX */
     HOLD_LARGE = 4,   /* struct frame_room */
-    HOLD_TURN = 8     /* CONN_TURN_NS; until the next flush */
+    HOLD_TURN = 8,    /* CONN_TURN_NS; until the next flush */
+    HOLD_LOGIN = 16   /* a password is being checked */
 };
 
 enum conn_verdict {
@@ -108,6 +109,8 @@ struct conn {
     struct loop *loop;
     const struct conn_handler *handler;
     uint64_t id;
+    /* With TLS, once the handshake is complete: who the other side is. NULL: plain text. */
+    const struct identity *other;
     enum conn_state state;
     int error;    /* why it was closed: 0 by the other side, or a negative err */
     int os_error; /* libuv's error code, or 0 */

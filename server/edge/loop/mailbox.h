@@ -37,6 +37,12 @@ enum socket_kind {
     SOCKET_LINK
 };
 
+/* Who has sent a question, as the node itself has found out. */
+struct asker {
+    char user[LIMIT_NAME_BYTES + 1]; /* "": nobody is logged in */
+    char from[64];                   /* numeric host:port */
+};
+
 struct letter {
     struct list link;
     enum letter_type type;
@@ -72,7 +78,8 @@ struct letter {
             bool ring;              /* the status is to include the ring */
             uint64_t epoch;         /* of the ring that the counts are of */
             struct blob *counts;    /* of records: see counts.c; or NULL */
-            struct blob *frame;     /* ANSWER: the packed response, or NULL: no memory */
+            struct asker asker;
+            struct blob *frame; /* ANSWER: the packed response, or NULL: no memory */
         } question;
         struct {
             struct wire_filling filling;

@@ -38,6 +38,10 @@ struct config {
     uint32_t purge_age_ms, clock_trust_ms;
     enum log_level log_level;
     enum log_format log_format;
+    char tls[CONFIG_PATH_BYTES];       /* the folder of certificates; "": no TLS */
+    char audit_log[CONFIG_PATH_BYTES]; /* "": in the node's log */
+    uint64_t plain_until_ms;           /* since 1970: with TLS, plain text is taken until then */
+    uint32_t user_connections_max;     /* of a user that has no limit of its own; 0: by default */
     bool insecure, accept_suspect, check_config;
 
     /* Only in the file: bounds that tests and unusual sites change. */

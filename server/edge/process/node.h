@@ -3,11 +3,15 @@
 #define QUOIT_EDGE_NODE_H
 
 #include "proto/level.h"
+#include "proto/tls/tls_files.h"
+#include "server/edge/process/access_shelf.h"
+#include "server/edge/process/audit.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
+#include "server/edge/process/passwords.h"
 #include "storage/store.h"
 #include <stdatomic.h>
 
@@ -23,6 +27,10 @@ struct node {
     struct logger log;                           /* thread-safe */
     struct store *store;                         /* thread-safe by queue */
     struct directory *directory;                 /* thread-safe */
+    struct tls_files *tls;                       /* thread-safe; NULL: this node has no TLS */
+    struct access_shelf access;                  /* thread-safe */
+    struct passwords *passwords;                 /* thread-safe */
+    struct audit *audit;                         /* thread-safe */
     struct address client_address, peer_address; /* as advertised */
     struct address http_address;                 /* host "": none */
     char client_text[ADDRESS_TEXT_BYTES], peer_text[ADDRESS_TEXT_BYTES];

@@ -1,0 +1,66 @@
+/* tls_files: a folder of certificates, as a node or a client uses it. Any thread.
+ *
+ *     ca.crt     the authorities that are trusted: one or more certificates
+ *     tls.crt    the holder's certificate, then any that lie between it and an authority
+ *     tls.key    its private key
+ *     ca.crl     optional: revocation lists of the authorities
+ *
+ * All are PEM, and have the names that Kubernetes gives them. A client that logs in by password
+ * needs ca.crt alone. tls_files_look reads the files again when they have changed; what it cannot
+ * use leaves the old ones in force.
+ */
+#ifndef QUOIT_PROTO_TLS_FILES_H
+#define QUOIT_PROTO_TLS_FILES_H
+
+#include "proto/identity.h"
+
+#define TLS_FILE_AUTHORITY "ca.crt"
+#define TLS_FILE_CERTIFICATE "tls.crt"
+#define TLS_FILE_KEY "tls.key"
+#define TLS_FILE_REVOKED "ca.crl"
+
+#define TLS_WHY_BYTES 400u
+
+enum tls_holder {
+    TLS_OF_NODE = 1, /* needs a node's certificate; accepts and dials */
+    TLS_OF_CLIENT    /* has a user's certificate or none; dials */
+};
+
+struct tls_files;
+
+/* 0, -ERR_NO_MEMORY, or -ERR_CONFIG with a sentence that names the file and what to do. */
+int tls_files_open(const char *dir, enum tls_holder holder, struct tls_files **ret,
+                   char why[TLS_WHY_BYTES]);
+/* All its sessions must have been freed. Accepts NULL. */
+void tls_files_close(struct tls_files *f);
+
+enum tls_look {
+    TLS_LOOK_SAME = 0,
+    TLS_LOOK_TAKEN, /* new sessions use the new files */
+    TLS_LOOK_KEPT   /* the files have changed and cannot be used: see why. Told once per change */
+};
+
+/* A node's new certificate must have the name and cluster of the old one. */
+enum tls_look tls_files_look(struct tls_files *f, char why[TLS_WHY_BYTES]);
+/* Grows with each TLS_LOOK_TAKEN; from 1. Costs one atomic load. */
+uint64_t tls_files_generation(const struct tls_files *f);
+
+struct tls_state {
+    struct identity self;          /* IDENTITY_NONE: a client without a certificate */
+    uint64_t authority_expires_ms; /* of the authority in which its own chain ends */
+    bool is_stale;                 /* the files on disk could not be used */
+};
+
+void tls_files_state(struct tls_files *f, struct tls_state *ret);
+/* False: the authority of a certificate that was accepted earlier has since been taken away. */
+bool tls_files_trusts(struct tls_files *f, const struct identity *other);
+
+/* For another TLS library: appends the files in force, as PEM. 0 or -ERR_NO_MEMORY. */
+int tls_files_pem(struct tls_files *f, struct buf *ret_chain, struct buf *ret_key,
+                  struct buf *ret_authorities);
+/* For another TLS library: checks a client's chain (DER, the holder's first) as a handshake here
+ * would. 0, -ERR_NO_MEMORY, or -ERR_TLS with a sentence. */
+int tls_files_verify(struct tls_files *f, const struct slice *chain, size_t n, struct identity *ret,
+                     char why[TLS_WHY_BYTES]);
+
+#endif

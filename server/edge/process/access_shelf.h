@@ -1,0 +1,38 @@
+/* access_shelf: the users and roles that hold on this node now. Control puts them there with each
+ * ring, and any thread takes a reference. */
+#ifndef QUOIT_EDGE_ACCESS_SHELF_H
+#define QUOIT_EDGE_ACCESS_SHELF_H
+
+#include "server/core/access/access.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+struct access_shelf {
+    pthread_mutex_t lock;
+    struct access *access;
+    atomic_uint_fast64_t generation;
+    /* Control sets it while this node has been without a majority of the voters for longer than
+     * ACCESS_CUT_OFF_MS. What is on the shelf may then be out of date. */
+    atomic_bool is_cut_off;
+};
+
+/* Time for which a node without a majority of the voters still lets administrators in: longer than
+ * a restart or a short cut, and short enough that a dismissed administrator gains little. */
+#define ACCESS_CUT_OFF_MS 60000u
+
+void access_shelf_init(struct access_shelf *s);
+void access_shelf_deinit(struct access_shelf *s);
+/* Makes the value of these bytes the present one, unless it is already. Control thread. 0, or an
+ * error of access_new. */
+int access_shelf_put(struct access_shelf *s, struct slice packed);
+/* A reference to the present value, and its generation. NULL: the node has not read its ring yet.
+ */
+struct access *access_shelf_take(struct access_shelf *s, uint64_t *ret_generation);
+
+/* Grows with each new value; 0 before the first. */
+static inline uint64_t access_shelf_generation(const struct access_shelf *s)
+{
+    return atomic_load_explicit(&s->generation, memory_order_acquire);
+}
+
+#endif

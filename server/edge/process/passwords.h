@@ -1,0 +1,41 @@
+/* passwords: checks passwords for all loops of a node, on a thread of its own. See passwords.c. */
+#ifndef QUOIT_EDGE_PASSWORDS_H
+#define QUOIT_EDGE_PASSWORDS_H
+
+#include "server/core/access/access.h"
+#include <sys/socket.h>
+
+enum password_verdict {
+    PASSWORD_RIGHT = 1,
+    PASSWORD_WRONG,   /* or there is no such user, or it has no password: all take the same time */
+    PASSWORD_BLOCKED, /* too many wrong ones came from this address; this one was not looked at */
+    PASSWORD_BUSY,    /* the queue is full, or memory is short */
+    PASSWORD_LATER    /* `done` follows */
+};
+
+struct password_check {
+    struct slice name, password;    /* copied */
+    const struct access_user *user; /* NULL: there is none of this name. Borrowed for the call */
+    const struct sockaddr_storage *from; /* the client's address */
+    /* After PASSWORD_LATER: called once, on the passwords' thread or inside passwords_stop, with
+     * another verdict than LATER. The verdict is about the user's password as it was at the call. */
+    void (*done)(void *ctx, enum password_verdict verdict);
+    void *ctx;
+};
+
+struct passwords;
+
+/* The thread is started by the first check that needs it. 0, -ERR_NO_MEMORY or -ERR_IO. */
+int passwords_new(struct passwords **ret);
+/* Ends waiting checks with PASSWORD_BUSY and joins the thread; later checks get PASSWORD_BUSY. */
+void passwords_stop(struct passwords *p);
+void passwords_free(struct passwords *p); /* accepts NULL */
+
+/* Any thread. A password that was right before is known at once, until it is changed. */
+enum password_verdict passwords_check(struct passwords *p, const struct password_check *check);
+
+/* The same limit for other secrets: whether an address is blocked, and one wrong guess of it. */
+bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *from);
+void passwords_count_wrong(struct passwords *p, const struct sockaddr_storage *from);
+
+#endif
