@@ -1,5 +1,5 @@
 # libquoit, and the command `quoit` on top of its public header.
-install_headers('quoit.h')
+install_headers('quoit.h', 'quoit_access.h')
 
 # Programs outside the tree get the version from quoit.h; it must be the project's.
 version_parts = meson.project_version().split('.')

@@ -74,7 +74,7 @@ ROOMS = {
 
     # quoit.h
     "client": (),
-    "client/library": ("client",),
+    "client/library": ("client", "proto/tls"),
     "client/command": ("client",),
     # The verb import: verbs_data.c knows it by name only.
     "client/import": ("client", "client/command"),
