@@ -15,6 +15,7 @@ import socket
 import struct
 import subprocess
 import sys
+from pathlib import Path
 
 import murmur3
 
@@ -37,7 +38,8 @@ class QuoitError(Exception):
 def load_schemas(schemas, scratch):
     """Generates and imports the Python code of quoit.proto; returns the module."""
     subprocess.run(["protoc", f"--proto_path={schemas}", f"--python_out={scratch}",
-                    "ring.proto", "quoit.proto"], check=True)
+                    *(p.name for p in Path(schemas).glob("*.proto") if p.name != "peer.proto")],
+                   check=True)
     sys.path.insert(0, str(scratch))
     return importlib.import_module("quoit_pb2")
 
@@ -47,10 +49,13 @@ def frame(body):
 
 
 class Client:
-    def __init__(self, pb, address, timeout_s=60.0):
+    def __init__(self, pb, address, timeout_s=60.0, tls=None, source=None):
+        """tls: an ssl.SSLContext. source: the address of this machine to connect from."""
         self.pb = pb
-        self.socket = socket.create_connection(address, timeout_s)
+        self.socket = socket.create_connection(address, timeout_s, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=address[0])
         self.next_id = 1
         self.hlc = 0
         self.ring_epoch = 0
@@ -121,6 +126,14 @@ class Client:
 
     def ping(self):
         return self.call(ping=self.pb.PingRequest())
+
+    def login(self, user=b"", password=b""):
+        """Without a name it only asks who is logged in."""
+        return self.call(login={"user": user, "password": password})
+
+    def access(self, order, **fields):
+        """order: "USER_ADD" and so on. fields: of an AccessRequest, as dictionaries."""
+        return self.call(access={"order": "ACCESS_" + order, **fields})
 
     def get(self, partition_key, sort_key=b"", level=0, bucket=0, **options):
         return self.call(get=self.pb.GetRequest(

@@ -18,6 +18,8 @@ WAIT_S = START_S
 
 
 class Nodes:
+    host = "127.0.0.1"
+
     def __init__(self, programs, scratch, n=3):
         self.quoitd, self.command = programs
         self.clients, self.peers = free_ports(n), free_ports(n)
@@ -57,13 +59,13 @@ class Nodes:
 
     def start(self, nodes=None, how=None):
         """how: options in place of --cluster."""
-        how = how or ["--cluster", ",".join(f"127.0.0.1:{p}" for p in self.peers)]
+        how = how or ["--cluster", ",".join(f"{self.host}:{p}" for p in self.peers)]
         for i in self.nodes(nodes):
             with open(self.root / f"n{i}.log", "ab") as log:
                 self.processes[i] = subprocess.Popen(
                     [str(self.quoitd), "--data", str(self.data(i)), "--name", f"n{i}",
-                     "--listen", f"127.0.0.1:{self.clients[i]}",
-                     "--peer-listen", f"127.0.0.1:{self.peers[i]}", "--http-listen", "off",
+                     "--listen", f"{self.host}:{self.clients[i]}",
+                     "--peer-listen", f"{self.host}:{self.peers[i]}", "--http-listen", "off",
                      "--workers", str(i % 2 + 1), "--map-size", "1GiB", *how, *self.options(i)],
                     stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=self.environment(i))
 
@@ -77,7 +79,7 @@ class Nodes:
 
     def quoit(self, i, *args, stdin=None):
         clean = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
-        return subprocess.run([str(self.command), "-e", f"127.0.0.1:{self.clients[i]}", *args],
+        return subprocess.run([str(self.command), "-e", f"{self.host}:{self.clients[i]}", *args],
                               capture_output=True, text=True, timeout=START_S, env=clean,
                               input=stdin)
 
@@ -96,7 +98,7 @@ class Nodes:
         return json.loads((self.data(i) / "quoit.json").read_text())
 
     def join(self, i, *by):
-        self.start([i], ["--join", ",".join(f"127.0.0.1:{self.peers[k]}" for k in by)])
+        self.start([i], ["--join", ",".join(f"{self.host}:{self.peers[k]}" for k in by)])
 
     def wait_candidates(self, names, nodes=None):
         def seen(i):
