@@ -141,21 +141,13 @@ static void on_move(struct conn *conn, struct slice unread)
 {
     struct caller *caller = (struct caller *)conn;
     struct control *c = caller->control;
-    struct letter *letter = letter_new(LETTER_SOCKET, c->loop.index);
-    struct blob *bytes = unread.len ? blob_copy(unread) : NULL;
-    int fd = conn_dup(conn);
+    struct letter *letter = conn_move_out(conn, unread);
 
-    conn_close(conn, 0);
-    if (!letter || (unread.len && !bytes) || fd < 0) { /* the other side dials again */
-        free(letter);
-        blob_unref(bytes);
-        if (fd >= 0)
-            close(fd);
+    if (!letter) { /* the other side dials again */
+        conn_close(conn, -ERR_NO_MEMORY);
         return;
     }
     letter->u.socket.kind = SOCKET_LINK;
-    letter->u.socket.fd = fd;
-    letter->u.socket.unread = bytes;
     letter->u.socket.node = caller->node;
     letter->u.socket.worker_from = caller->worker_from;
     loop_post_one(&c->node->workers[caller->worker_to]->loop, letter);

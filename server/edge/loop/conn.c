@@ -743,8 +743,44 @@ const char *conn_why(const struct conn *c)
     return c->error ? err_text(c->error) : "closed by the other side";
 }
 
-int conn_dup(const struct conn *c)
+struct letter *conn_move_out(struct conn *c, struct slice unread)
 {
+    struct letter *letter = letter_new(LETTER_SOCKET, c->loop->index);
     uv_os_fd_t fd;
-    return uv_fileno(&c->handle, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+
+    if (!letter)
+        return NULL;
+    letter->u.socket.fd = uv_fileno(&c->handle, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    letter->u.socket.unread = blob_copy(unread);
+    if (letter->u.socket.fd < 0 || !letter->u.socket.unread) {
+        letter_free(letter);
+        return NULL;
+    }
+    conn_close(c, 0);
+    return letter;
+}
+
+int conn_move_in(struct conn *c, struct loop *l, const struct conn_handler *handler,
+                 struct letter *letter)
+{
+    int fd = letter->u.socket.fd;
+
+    letter->u.socket.fd = -1;
+    return conn_open(c, l, handler, fd, blob_slice(letter->u.socket.unread));
+}
+
+int conn_accept(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
+                const struct conn_policy *policy)
+{
+    if (!policy->tls)
+        return conn_open(c, l, handler, fd, (struct slice){0});
+    close(fd);
+    return -ERR_TLS;
+}
+
+int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *handler,
+                   const struct sockaddr *to, uint64_t must_ms, const struct conn_policy *policy,
+                   const struct tls_expect *expect)
+{
+    return policy->tls ? -ERR_TLS : conn_dial(c, l, handler, to, must_ms);
 }

@@ -2,6 +2,7 @@
 #ifndef QUOIT_EDGE_CONN_H
 #define QUOIT_EDGE_CONN_H
 
+#include "proto/tls/tls_session.h"
 #include "server/edge/loop/loop.h"
 
 /* A frame larger than this is received straight into a buffer of its final size; smaller ones are
@@ -52,7 +53,7 @@
 #define CONN_KEEPALIVE_AGAIN_S 1
 
 enum conn_state {
-    CONN_CONNECTING = 1, /* dialled, not yet connected */
+    CONN_CONNECTING = 1, /* dialled; not yet connected, or in the TLS handshake */
     CONN_OPEN,
     CONN_FINISHING, /* the last bytes are being sent; input is discarded */
     CONN_CLOSING    /* uv_close called; freed in its callback */
@@ -64,7 +65,8 @@ enum conn_hold {
     HOLD_ANSWERS = 2, /* CONN_ANSWERS_MAX, CONN_OWED_BYTES_MAX */
     HOLD_LARGE = 4,   /* struct frame_room */
     HOLD_TURN = 8,    /* CONN_TURN_NS; until the next flush */
-    HOLD_LOGIN = 16   /* a password is being checked */
+    HOLD_LOGIN = 16,  /* a password is being checked */
+    HOLD_SHAKE = 32   /* the shaker computes a step of the TLS handshake */
 };
 
 enum conn_verdict {
@@ -74,21 +76,32 @@ enum conn_verdict {
     CONN_MOVE_WITH = 2 /* as CONN_MOVE, including this frame */
 };
 
+/* Whether a connection must be encrypted. */
+struct conn_policy {
+    struct tls_files *tls;   /* NULL: plain text only, and the other fields are not read */
+    bool needs_node;         /* accepting: TLS needs the certificate of a node of our cluster */
+    uint64_t plain_until_ms; /* since 1970: plain text is allowed too, and ended at this time */
+};
+
 struct conn_write;
+struct conn_tls;
 
 struct conn_handler {
-    /* A dialled connection is established. If dialling fails, only on_closed is called. */
+    /* A dialled connection is established, its handshake included. If dialling fails, only
+     * on_closed is called. */
     void (*on_open)(struct conn *c);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);
     void (*on_move)(struct conn *c, struct slice unread);
     /* The stream is malformed or has timed out. Report the error to the other side if the protocol
-     * allows; conn_finish follows. */
+     * allows; conn_finish follows. ERR_TLS: one side has TLS and the other has not; conn_why has
+     * the sentence, and what is appended now goes out as plain text. */
     void (*on_broken)(struct conn *c, int error, uint64_t limit, uint64_t actual);
     /* A large frame, which begins with `head`, has waited waited_ms for room. Return true after
      * telling the client that it is refused. False, or no callback: the frame keeps waiting. */
     bool (*on_crowded)(struct conn *c, struct slice head, uint64_t waited_ms);
-    /* The last call: frees what embeds c. c->error and conn_why tell why. */
+    /* The last call: frees what embeds c. c->error and conn_why tell why. A failed handshake
+     * comes only here, as -ERR_TLS. So may our certificate's refusal, even after on_open. */
     void (*on_closed)(struct conn *c);
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
@@ -111,6 +124,7 @@ struct conn {
     uint64_t id;
     /* With TLS, once the handshake is complete: who the other side is. NULL: plain text. */
     const struct identity *other;
+    struct conn_tls *tls; /* NULL: plain text. Also set until the first byte has told which it is */
     enum conn_state state;
     int error;    /* why it was closed: 0 by the other side, or a negative err */
     int os_error; /* libuv's error code, or 0 */
@@ -138,6 +152,10 @@ struct conn {
     uint64_t progress_ms; /* when the other side last took bytes */
     size_t progress_left; /* bytes left to write at progress_ms */
     uint64_t must_ms;     /* deadline for connect, hello or linger: closed then; 0 = none */
+
+    uint64_t plain_until_ms; /* of the policy, if this is plain text on a node with TLS; else 0 */
+    const char *why;         /* a sentence about TLS for conn_why, or NULL */
+    struct sockaddr_storage remote; /* the other side's address; family 0: not known */
 };
 
 /* Makes a connection of a connected socket. c must be zeroed. unread (may be empty): bytes already
@@ -149,6 +167,28 @@ int conn_open(struct conn *c, struct loop *l, const struct conn_handler *handler
  * handler clears c->must_ms before. */
 int conn_dial(struct conn *c, struct loop *l, const struct conn_handler *handler,
               const struct sockaddr *to, uint64_t must_ms);
+
+/* As conn_open, for a socket that was just accepted. The first byte tells TLS from plain text. No
+ * frame is handled, and nothing appended is sent, before the policy is satisfied. */
+int conn_accept(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
+                const struct conn_policy *policy);
+/* As conn_dial, under a policy; copies policy and expect. If the other side turns out to have no
+ * TLS while plain text is allowed, it is dialled again in plain text; c->other is NULL then. */
+int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *handler,
+                   const struct sockaddr *to, uint64_t must_ms, const struct conn_policy *policy,
+                   const struct tls_expect *expect);
+
+/* In on_move: closes c and returns a LETTER_SOCKET with its socket, its TLS state and all bytes
+ * that are not handled yet. NULL: memory or descriptors have run out, and c is as before. */
+struct letter *conn_move_out(struct conn *c, struct slice unread);
+/* As conn_open, with what the letter carries. The caller frees the letter. */
+int conn_move_in(struct conn *c, struct loop *l, const struct conn_handler *handler,
+                 struct letter *letter);
+
+/* Add or remove a reason not to read c; owners use HOLD_LOGIN. After a hold in on_frame no further
+ * frame is handled. When no reason is left, the next flush goes on. */
+void conn_hold(struct conn *c, enum conn_hold why);
+void conn_release(struct conn *c, enum conn_hold why);
 
 /* The buffer to append frames to, or NULL if nothing may be sent. Call conn_sent after
  * appending. */
@@ -169,9 +209,8 @@ bool conn_is_idle(const struct conn *c, uint64_t now_ms, uint64_t for_ms);
 /* Writes what is left, then closes politely within CONN_LINGER_MS. */
 void conn_finish(struct conn *c);
 void conn_close(struct conn *c, int error);
+/* Printable ASCII; valid until on_closed returns. */
 const char *conn_why(const struct conn *c);
-/* A duplicate of the socket's descriptor, for another loop; -1 if descriptors have run out. */
-int conn_dup(const struct conn *c);
 
 /* Called by the loop. */
 void conn_flush(struct conn *c);

@@ -6,9 +6,6 @@
 
 /* ---- conn.c */
 
-/* Add or remove a reason not to read c. Reading resumes when no reason is left. */
-void conn_hold(struct conn *c, enum conn_hold why);
-void conn_release(struct conn *c, enum conn_hold why);
 /* Call after each frame: puts c on hold if its turn is over. */
 void conn_turn_check(struct conn *c);
 /* Frees c->in. */

@@ -43,6 +43,8 @@ struct asker {
     char from[64];                   /* numeric host:port */
 };
 
+struct conn_tls;
+
 struct letter {
     struct list link;
     enum letter_type type;
@@ -56,9 +58,11 @@ struct letter {
         } peer;
         struct {
             enum socket_kind kind;
-            int fd;              /* owned by the letter */
-            struct blob *unread; /* bytes already taken from the socket, or NULL */
-            uint32_t node;       /* SOCKET_LINK: the node that dialled */
+            int fd;               /* owned by the letter */
+            struct blob *unread;  /* bytes already taken from the socket, or NULL */
+            struct conn_tls *tls; /* owned by the letter; NULL: plain text */
+            uint64_t plain_until_ms;
+            uint32_t node; /* SOCKET_LINK: the node that dialled */
             uint32_t worker_from;
         } socket;
         struct {

@@ -118,31 +118,23 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
 static void on_move(struct conn *c, struct slice unread)
 {
     struct client *cl = (struct client *)c;
-    struct letter *letter = letter_new(LETTER_SOCKET, cl->wl->index);
-    struct blob *bytes = blob_copy(unread);
-    int fd = conn_dup(c);
+    struct letter *letter = conn_move_out(c, unread);
 
-    if (!letter || !bytes || fd < 0) {
-        free(letter);
-        blob_unref(bytes);
-        if (fd >= 0)
-            close(fd);
+    if (!letter) {
         client_send_error(c, 0, ERR_NO_MEMORY, 0, 0);
         conn_finish(c);
         return;
     }
     letter->u.socket.kind = SOCKET_CLIENT;
-    letter->u.socket.fd = fd;
-    letter->u.socket.unread = bytes;
     cl->counted = false; /* the count moves along */
-    conn_close(c, 0);
     list_append(&cl->wl->outboxes[cl->move_to], &letter->link);
 }
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
 {
-    const char *text =
-        error == ERR_BAD_REQUEST ? WIRE_MALFORMED "a frame of length 0" : err_text(error);
+    const char *text = error == ERR_BAD_REQUEST ? WIRE_MALFORMED "a frame of length 0"
+                       : error == ERR_TLS       ? conn_why(c)
+                                                : err_text(error);
 
     send_refusal(c, 0, error, text, limit, actual);
     log_warn(c->loop->log, "closed a client", "error=%s", err_name(error));
@@ -184,8 +176,10 @@ static const struct conn_handler handler = {.on_frame = on_frame,
                                             .idle_closes = true,
                                             .pauses = true};
 
-static struct client *client_new(struct worker_loop *wl, int fd, struct slice unread, bool counted)
+static struct client *client_new(struct worker_loop *wl, int fd, bool counted)
 {
+    struct conn_policy policy = {.tls = wl->node->tls,
+                                 .plain_until_ms = wl->node->config.plain_until_ms};
     struct client *cl = calloc(1, sizeof(*cl));
     if (!cl) {
         close(fd);
@@ -193,7 +187,7 @@ static struct client *client_new(struct worker_loop *wl, int fd, struct slice un
     }
     cl->wl = wl;
     cl->counted = counted;
-    if (conn_open(&cl->conn, &wl->loop, &handler, fd, unread) < 0) {
+    if (conn_accept(&cl->conn, &wl->loop, &handler, fd, &policy) < 0) {
         free(cl);
         return NULL;
     }
@@ -208,7 +202,7 @@ static void refuse_connection(struct worker_loop *wl, int fd)
         close(fd);
         return;
     }
-    struct client *cl = client_new(wl, fd, (struct slice){0}, false);
+    struct client *cl = client_new(wl, fd, false);
     if (!cl)
         return;
     cl->refused = true;
@@ -254,14 +248,20 @@ void client_accept(void *worker_loop, int fd)
             return;
         }
     }
-    if (!client_new(wl, fd, (struct slice){0}, true))
+    if (!client_new(wl, fd, true))
         atomic_fetch_sub(&wl->node->n_clients, 1);
 }
 
 void client_take(struct worker_loop *wl, struct letter *letter)
 {
-    int fd = letter->u.socket.fd;
-    letter->u.socket.fd = -1;
-    if (!client_new(wl, fd, blob_slice(letter->u.socket.unread), true))
+    struct client *cl = calloc(1, sizeof(*cl));
+
+    if (cl) {
+        cl->wl = wl;
+        cl->counted = true;
+    }
+    if (!cl || conn_move_in(&cl->conn, &wl->loop, &handler, letter) < 0) {
+        free(cl);
         atomic_fetch_sub(&wl->node->n_clients, 1);
+    }
 }

@@ -170,14 +170,11 @@ struct link *link_dial(struct worker_loop *wl, struct peer_slot *slot, uint32_t 
 void link_accept(struct worker_loop *wl, struct letter *letter)
 {
     struct link *link = link_new(wl, letter->u.socket.node);
-    int fd = letter->u.socket.fd;
 
     if (!link)
         return; /* the letter closes the socket */
-    letter->u.socket.fd = -1;
     link->greeted = true;
-    if (conn_open(&link->conn, &wl->loop, &handed_over, fd, blob_slice(letter->u.socket.unread)) <
-        0) {
+    if (conn_move_in(&link->conn, &wl->loop, &handed_over, letter) < 0) {
         free(link);
         return;
     }
