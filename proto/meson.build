@@ -3,12 +3,12 @@ protoc = find_program('protoc')
 find_program('protoc-gen-c')
 
 pb_generated = []
-foreach name : ['ring', 'quoit', 'peer']
+foreach name : ['access', 'ring', 'quoit', 'peer']
   pb_generated += custom_target(name + '-pb',
     input: name + '.proto',
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     # imports name sibling files, so every schema is a source of each
-    depend_files: ['ring.proto', 'quoit.proto', 'peer.proto'],
+    depend_files: ['access.proto', 'ring.proto', 'quoit.proto', 'peer.proto'],
     command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
 endforeach
 
@@ -26,6 +26,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
    'frame.c', 'lookup.c', 'range.c', 'resolve.c',
+   'wire_access.c', 'wire_access_request.c',
    'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_register.c',
    'wire_request.c', 'wire_response.c', 'wire_ring.c', 'wire_status.c', 'wire_update.c'],

@@ -17,6 +17,9 @@
 #define ACCESS_TOKEN_MS 3600000u            /* life of a join token */
 #define ACCESS_PASSWORD_BYTES_MAX 1024u     /* room for any pass phrase */
 
+#define ACCESS_REVOKED_NAME_BYTES 128u /* a kind of holder and its name */
+#define ACCESS_BUILT_IN_MAX 16u /* built-in users, or roles, that a list may add to the limits */
+
 #define ACCESS_SALT_BYTES 16u
 #define ACCESS_SECRET_BYTES 32u
 /* scrypt with N = 2^14, r = 8, p = 1: a check takes about 50 ms and 16 MiB. */
@@ -138,6 +141,18 @@ struct wire_join_request {
 /* Of users and roles: 1 to LIMIT_NAME_BYTES letters, digits, '-', '_', '.' and '@', beginning with
  * a letter or digit. */
 bool access_name_is_valid(struct slice name);
+#define ACCESS_NAME_RULE                                                                           \
+    "has 1 to 64 letters, digits, '-', '_', '.' and '@', and begins with a letter or a digit"
+
+/* A secret of zeros means that there is none. */
+static inline bool access_secret_is_zero(const uint8_t secret[ACCESS_SECRET_BYTES])
+{
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < ACCESS_SECRET_BYTES; i++)
+        bits |= secret[i];
+    return bits == 0;
+}
 
 /* The access value alone, as a ring holds it. Empty bytes are the value without entries. Unpacking
  * checks the limits above, names and order: 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */

@@ -83,8 +83,10 @@ struct pb_ring {
     void *members, *steps, *jobs, *buckets;
 };
 
-/* 0 or -ERR_NO_MEMORY; pb_free_ring afterwards, whatever is returned. */
-int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret);
+/* 0 or -ERR_NO_MEMORY; pb_free_ring afterwards, whatever is returned. Only the ring for nodes has
+ * the access value, which holds secrets. */
+int pb_write_client_ring(const struct wire_ring *ring, struct pb_ring *ret);
+int pb_write_node_ring(const struct wire_ring *ring, struct pb_ring *ret);
 /* Accepts a zeroed struct. */
 void pb_free_ring(struct pb_ring *ring);
 /* extra NULL: unknown fields are left out. */

@@ -192,7 +192,7 @@ static int peer_write_form(const struct wire_form *from, struct peer_parts *part
     }
     if (!from->ring)
         return 0;
-    int r = pb_write_ring(from->ring, &parts->ring);
+    int r = pb_write_node_ring(from->ring, &parts->ring);
     if (r < 0)
         return r;
     ret->ring = &parts->ring.ring;
@@ -206,7 +206,7 @@ static int peer_write_ring_reply(const struct wire_peer *msg, struct peer_parts 
     quoit__peer__ring_reply__init(ret);
     if (!msg->u.ring_reply)
         return msg->error ? 0 : -ERR_BAD_REQUEST;
-    int r = pb_write_ring(msg->u.ring_reply, &parts->ring);
+    int r = pb_write_node_ring(msg->u.ring_reply, &parts->ring);
     if (r < 0)
         return r;
     ret->ring = &parts->ring.ring;

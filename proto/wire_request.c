@@ -16,7 +16,7 @@
  * Whether a bucket exists, whether a partition count is the ring's and how long a deadline may be
  * is judged where the ring and the clock are.
  */
-#include "proto/wire_pb.h"
+#include "proto/wire_access_pb.h"
 
 static void request_write_timed_put(const struct wire_request *req, Quoit__Key *key,
                                     Quoit__TimedPutRequest *ret)
@@ -245,6 +245,10 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
         pb.op_case = QUOIT__REQUEST__OP_UPDATE;
         pb.update = &op.update.request;
         break;
+    case OP_LOGIN:
+    case OP_ACCESS:
+    case OP_JOIN:
+        return pb_pack_access_request(req, pb, out);
     }
     if (r == 0)
         r = pb_pack_frame(&pb.base, out);
@@ -453,6 +457,12 @@ static int request_read_op(const Quoit__Request *pb, struct arena *arena, struct
         ret->op = OP_UPGRADE;
         ret->u.upgrade_level = pb->upgrade->level;
         return 0;
+    case QUOIT__REQUEST__OP_LOGIN:
+        return pb_read_login_request(pb->login, ret);
+    case QUOIT__REQUEST__OP_ACCESS:
+        return pb_read_access_request(pb->access, arena, ret);
+    case QUOIT__REQUEST__OP_JOIN:
+        return pb_read_join_request(pb->join, ret);
     default:
         return pb->base.n_unknown_fields
                    ? -ERR_UNSUPPORTED

@@ -8,7 +8,7 @@
  * A page omits deleted and expired records, and has the versions that clients see. So in a bucket
  * of either kind each record reads as a last-writer-wins state with a value.
  */
-#include "proto/wire_pb.h"
+#include "proto/wire_access_pb.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -27,7 +27,11 @@ struct response_parts {
         Quoit__ScanResult scan;
         Quoit__RingResult ring;
         Quoit__StatusResult status;
+        Quoit__LoginResult login;
+        Quoit__AccessResult access;
+        Quoit__JoinResult join;
     } result;
+    struct arena arena; /* users and roles */
     struct pb_ring ring;
     struct pb_admin admin;
     ProtobufCMessageUnknownField records; /* of a scan, packed already */
@@ -107,7 +111,7 @@ static int response_write_scan(const struct wire_scan_result *from, struct respo
 
 static int response_write_ring(const struct wire_ring *from, struct response_parts *parts)
 {
-    int r = pb_write_ring(from, &parts->ring);
+    int r = pb_write_client_ring(from, &parts->ring);
 
     if (r < 0)
         return r;
@@ -199,6 +203,22 @@ static int response_write_result(const struct wire_response *res, struct respons
         pb->result_case = QUOIT__RESPONSE__RESULT_UPDATE;
         pb->update = &parts->result.update;
         break;
+    case RESULT_LOGIN:
+        r = pb_write_login_result(&res->u.login, &parts->arena, &parts->result.login);
+        pb->result_case = QUOIT__RESPONSE__RESULT_LOGIN;
+        pb->login = &parts->result.login;
+        break;
+    case RESULT_ACCESS:
+        r = pb_write_access_result(&res->u.access, &parts->arena, &parts->result.access);
+        pb->result_case = QUOIT__RESPONSE__RESULT_ACCESS;
+        pb->access = &parts->result.access;
+        break;
+    case RESULT_JOIN:
+        quoit__join_result__init(&parts->result.join);
+        parts->result.join.parcel = pb_bytes(res->u.join_parcel);
+        pb->result_case = QUOIT__RESPONSE__RESULT_JOIN;
+        pb->join = &parts->result.join;
+        break;
     }
     return r;
 }
@@ -211,6 +231,7 @@ int wire_response_pack(const struct wire_response *res, struct buf *out)
 
     parts.block = parts.admin.block = parts.admin.jobs = NULL;
     parts.ring.members = parts.ring.steps = parts.ring.jobs = parts.ring.buckets = NULL;
+    arena_init(&parts.arena, PB_ACCESS_BUDGET);
     pb.id = res->id;
     pb.ring_epoch = res->ring_epoch;
     pb.hlc = res->hlc;
@@ -222,6 +243,7 @@ int wire_response_pack(const struct wire_response *res, struct buf *out)
     if (r == 0)
         r = pb_pack_frame(&pb.base, out);
     free(parts.block);
+    arena_deinit(&parts.arena);
     pb_free_ring(&parts.ring);
     pb_free_admin(&parts.admin);
     return r;
@@ -366,6 +388,16 @@ static int response_read_result(const Quoit__Response *pb, struct arena *arena,
         ret->u.bucket.n_buckets = pb->bucket->n_buckets;
         return pb_read_buckets(pb->bucket->buckets, pb->bucket->n_buckets, arena,
                                &ret->u.bucket.buckets);
+    case QUOIT__RESPONSE__RESULT_LOGIN:
+        ret->type = RESULT_LOGIN;
+        return pb_read_login_result(pb->login, arena, &ret->u.login);
+    case QUOIT__RESPONSE__RESULT_ACCESS:
+        ret->type = RESULT_ACCESS;
+        return pb_read_access_result(pb->access, arena, &ret->u.access);
+    case QUOIT__RESPONSE__RESULT_JOIN:
+        ret->type = RESULT_JOIN;
+        ret->u.join_parcel = pb_slice(pb->join->parcel);
+        return ret->u.join_parcel.len > ACCESS_PARCEL_BYTES_MAX ? -ERR_BAD_REQUEST : 0;
     default:
         return 0;
     }

@@ -137,7 +137,7 @@ static int pb_write_definitions(const struct wire_ring *ring, struct pb_ring *re
                             &ret->buckets);
 }
 
-int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret)
+int pb_write_client_ring(const struct wire_ring *ring, struct pb_ring *ret)
 {
     size_t n = ring->n_members;
     struct member_parts {
@@ -181,6 +181,14 @@ int pb_write_ring(const struct wire_ring *ring, struct pb_ring *ret)
     return r < 0 ? r : pb_write_jobs(ring->jobs, ring->n_jobs, &ret->ring.jobs, &ret->jobs);
 }
 
+int pb_write_node_ring(const struct wire_ring *ring, struct pb_ring *ret)
+{
+    int r = pb_write_client_ring(ring, ret);
+
+    ret->ring.access = pb_bytes(ring->access);
+    return r;
+}
+
 int pb_read_member(const Quoit__Member *pb, struct arena *arena, struct wire_member *ret)
 {
     if (pb_read_id(pb->id, &ret->id) < 0 ||
@@ -202,7 +210,7 @@ static bool pb_ring_counts_ok(const Quoit__Ring *pb)
            pb->n_replicas >= 1 && pb->n_replicas <= LIMIT_REPLICAS_MAX && pb->n_slots >= 1 &&
            pb->n_slots <= LIMIT_SLOTS_MAX && pb->n_members >= 1 &&
            pb->n_members <= LIMIT_MEMBERS_MAX && pb->n_voters <= LIMIT_VOTERS_MAX &&
-           pb->n_buckets <= LIMIT_BUCKETS_MAX;
+           pb->n_buckets <= LIMIT_BUCKETS_MAX && pb->access.len <= ACCESS_BYTES_MAX;
 }
 
 static bool pb_ring_has_no_table(const Quoit__Ring *pb)
@@ -341,6 +349,7 @@ static int read_ring(const Quoit__Ring *pb, struct arena *arena, bool table_opti
         return r;
     ret->level = pb->level ? pb->level : LEVEL_FIRST;
     ret->n_jobs = pb->n_jobs;
+    ret->access = pb_slice(pb->access);
 
     ret->epoch = pb->epoch;
     ret->space.seed = pb->token_seed;
@@ -372,7 +381,7 @@ int pb_read_ring(const Quoit__Ring *pb, struct arena *arena, bool table_optional
 int wire_ring_pack(const struct wire_ring *ring, struct buf *out)
 {
     struct pb_ring pb;
-    int r = pb_write_ring(ring, &pb);
+    int r = pb_write_node_ring(ring, &pb);
 
     if (r == 0)
         r = pb_pack_bare(&pb.ring.base, out);

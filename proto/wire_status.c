@@ -184,7 +184,7 @@ int pb_write_status(const struct wire_status_result *status, Quoit__StatusResult
         return 0;
     write_counts(status, ret);
     ret->ring = &ring->ring;
-    return pb_write_ring(status->ring, ring);
+    return pb_write_client_ring(status->ring, ring);
 }
 
 /* ---- unpacking ----------------------------------------------------------------------------- */

@@ -214,7 +214,7 @@ static size_t strings_bytes(const struct wire_ring *w)
             w->jobs[i].text.len + w->jobs[i].by.len + w->jobs[i].weights.len + w->jobs[i].extra.len;
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
         n += w->definitions[i].name.len + w->definitions[i].extra.len;
-    return n + w->extra.len;
+    return n + w->access.len + w->extra.len;
 }
 
 static struct slice copy_text(struct slice s, uint8_t **at)
@@ -328,6 +328,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);
     ring->wire.jobs = (const struct wire_job *)(base + jobs);
+    ring->wire.access = copy_text(w->access, &strings);
     ring->wire.extra = copy_text(w->extra, &strings);
     ring->wire.level = w->level ? w->level : LEVEL_FIRST;
     if (w->n_steps > 0)

@@ -15,7 +15,7 @@
 #include <uv.h>
 
 /* A tag: microseconds since some start, and the verb in the lowest bits. */
-#define TAG_VERB_BITS 4u
+#define TAG_VERB_BITS 5u
 _Static_assert(METER_VERBS <= 1u << TAG_VERB_BITS, "a verb fits its bits");
 
 static uint64_t now_us(void)

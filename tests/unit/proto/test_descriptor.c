@@ -147,11 +147,12 @@ static void field_numbers_never_change(void **state)
                    {"put", 11}, {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15},
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
-                   {"update", 24});
+                   {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
-                   {"upgrade", 17}, {"bucket", 18}, {"update", 19});
+                   {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
+                   {"join", 22});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -168,7 +169,8 @@ static void field_numbers_never_change(void **state)
                    {"slot_member", 13}, {"slot_incarnation", 14}, {"slot_state", 15},
                    {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
-                   {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26});
+                   {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
+                   {"access", 27});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},

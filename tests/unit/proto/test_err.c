@@ -56,6 +56,9 @@ static const struct {
     {"NOT_NUMBER", 39, false},
     {"OVERFLOW", 40, false},
     {"TERM", 41, true},
+    {"LOGIN", 42, false},
+    {"DENIED", 43, false},
+    {"TLS", 44, false},
 };
 
 static void golden_list_holds(void **state)

@@ -479,6 +479,10 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_int_equal(a->u.bucket.n_buckets, b->u.bucket.n_buckets);
         assert_buckets(a->u.bucket.buckets, b->u.bucket.buckets, a->u.bucket.n_buckets);
         break;
+    case RESULT_LOGIN: /* test_wire_access.c compares these */
+    case RESULT_ACCESS:
+    case RESULT_JOIN:
+        break;
     }
 }
 
