@@ -21,6 +21,8 @@ edge_lib = static_library('edge', [
   'process/config_check.c', 'process/config_file.c', 'process/config_value.c',
   'process/directory.c', 'process/disk.c', 'process/log.c', 'process/log_json.c',
   'process/machine.c',
+  'process/audit.c', 'process/audit_file.c', 'process/audit_quota.c', 'process/guesses.c',
+  'process/passwords.c',
   'process/access_shelf.c',
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/meter.c',
   'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/worker_effects.c',

@@ -424,6 +424,19 @@ static int check_file_size(void)
                 (unsigned long long)limit.rlim_cur >> 10, START_FILE_BYTES >> 20);
 }
 
+/* A node without TLS keeps an audit log only if it is given a file for it. 0 or -1. */
+static int start_passwords_and_audit(struct node *n)
+{
+    char why[AUDIT_WHY_BYTES];
+    int rc = passwords_new(&n->passwords);
+
+    if (rc < 0)
+        return fail("%s", rc == -ERR_IO ? "OpenSSL gives no random numbers" : "out of memory");
+    if (!n->tls && !n->config.audit_log[0])
+        return 0;
+    return audit_new(&n->log, n->config.audit_log, &n->audit, why) < 0 ? fail("%s", why) : 0;
+}
+
 static int start(struct daemon *d)
 {
     struct node *n = &d->node;
@@ -446,6 +459,8 @@ static int start(struct daemon *d)
                  "INSECURE: nothing is encrypted or checked; whoever reaches the ports can "
                  "read and change all data",
                  "reason=--insecure");
+    if (start_passwords_and_audit(n) < 0)
+        return -1;
     directory_init(n->directory, &n->disk.node_id, n->disk.boot, n->start);
     if (bind_clients(n, fds) < 0 || bind_peers(n, &peers) < 0 || bind_monitors(n, &monitors) < 0 ||
         open_store(n) < 0)
@@ -460,11 +475,14 @@ static void finish(struct daemon *d)
 {
     struct node *n = &d->node;
 
+    passwords_stop(n->passwords); /* its last verdicts go to the loops and to http */
     http_stop(&d->http);
     n->store->ops->close(n->store); /* its threads may wake loops until here */
     for (uint32_t i = 0; i < n->n_workers; i++)
         worker_loop_free(n->workers[i]);
     control_deinit(&d->control);
+    passwords_free(n->passwords);
+    audit_free(n->audit);
     directory_deinit(n->directory);
     disk_close(&n->disk);
     log_info(&n->log, "stopped", "node=%s", LOG_STR(n->disk.name));

@@ -55,7 +55,7 @@ ROOMS = {
     # The headers are those of limits and defaults that options have.
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
                             "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
-                            "proto/tls"),
+                            "storage/disk/thread.h", "proto/tls"),
     "server/edge/loop": ("server/edge/process", "server/core/seam", "server/core/value"),
     "server/edge/worker": ("server/edge/loop", "server/edge/process", "server/core/seam",
                            "server/core/value", "server/core/membership/verdict.h",

@@ -92,24 +92,15 @@ static bool log_admit(struct logger *log, const char *msg, uint32_t *ret_held)
 
 #define STAMP_BYTES 32
 
-static void log_stamp(char ret[STAMP_BYTES])
+static void log_stamp(const struct timespec *ts, char ret[STAMP_BYTES])
 {
-    struct timespec ts;
     struct tm tm;
     size_t n;
 
-    clock_gettime(CLOCK_REALTIME, &ts);
-    gmtime_r(&ts.tv_sec, &tm);
+    gmtime_r(&ts->tv_sec, &tm);
     n = strftime(ret, STAMP_BYTES, "%Y-%m-%dT%H:%M:%S", &tm);
-    snprintf(ret + n, STAMP_BYTES - n, ".%03ldZ", ts.tv_nsec / 1000000);
+    snprintf(ret + n, STAMP_BYTES - n, ".%03ldZ", ts->tv_nsec / 1000000);
 }
-
-/* The parts of a line, before formatting. */
-struct line {
-    enum log_level level;
-    const char *msg, *fmt, *fields;
-    uint32_t held, lost; /* lines skipped before it: as repeats, and as unwritable */
-};
 
 /* Bytes actually stored by an snprintf that returned n, into a buffer of cap bytes. */
 static size_t printed(int n, size_t cap)
@@ -117,12 +108,12 @@ static size_t printed(int n, size_t cap)
     return n < 0 ? 0 : (size_t)n < cap ? (size_t)n : cap - 1;
 }
 
-static size_t make_logfmt(char *out, size_t cap, const struct line *l)
+static size_t make_logfmt(char *out, size_t cap, const struct log_line *l)
 {
     char stamp[STAMP_BYTES];
     size_t n;
 
-    log_stamp(stamp);
+    log_stamp(&l->time, stamp);
     n = printed(snprintf(out, cap, "time=%s level=%s msg=\"quoitd: %s\"%s%s", stamp,
                          level_names[l->level], l->msg, l->fields[0] ? " " : "", l->fields),
                 cap);
@@ -133,13 +124,13 @@ static size_t make_logfmt(char *out, size_t cap, const struct line *l)
     return n;
 }
 
-static size_t make_json(char *out, size_t cap, const struct line *l)
+static size_t make_json(char *out, size_t cap, const struct log_line *l)
 {
     size_t end = cap - 64; /* kept for the last members and the brace */
     char stamp[STAMP_BYTES];
     size_t n;
 
-    log_stamp(stamp);
+    log_stamp(&l->time, stamp);
     n = printed(snprintf(out, end, "{\"time\":\"%s\",\"level\":\"%s\",\"msg\":\"quoitd: %s\"",
                          stamp, level_names[l->level], l->msg),
                 end);
@@ -159,24 +150,35 @@ static bool takes_line(int fd, int wait_ms)
     return poll(&p, 1, wait_ms) > 0;
 }
 
-/* False: lost. */
-static bool write_line(struct logger *log, const struct line *l)
+size_t log_line_text(const struct log_line *l, enum log_format format, char out[LOG_LINE_BYTES])
+{
+    size_t n = format == LOG_JSON ? make_json(out, LOG_LINE_BYTES - 1, l)
+                                  : make_logfmt(out, LOG_LINE_BYTES - 1, l);
+
+    out[n] = '\n';
+    return n + 1;
+}
+
+/* False: lost. Called with the lock held. */
+static bool write_line(struct logger *log, const struct log_line *l)
 {
     char out[LOG_LINE_BYTES];
-    size_t n;
 
-    if (!takes_line(log->fd, 0))
-        return false;
-    n = log->format == LOG_JSON ? make_json(out, sizeof(out) - 1, l)
-                                : make_logfmt(out, sizeof(out) - 1, l);
-    out[n++] = '\n';
-    return write(log->fd, out, n) >= 0;
+    return takes_line(log->fd, 0) && write(log->fd, out, log_line_text(l, log->format, out)) >= 0;
+}
+
+bool log_line_write(struct logger *log, const struct log_line *l)
+{
+    pthread_mutex_lock(&log->lock);
+    bool is_written = write_line(log, l);
+    pthread_mutex_unlock(&log->lock);
+    return is_written;
 }
 
 void log_write(struct logger *log, enum log_level level, const char *msg, const char *fmt, ...)
 {
     char fields[LOG_LINE_BYTES];
-    struct line line = {.level = level, .msg = msg, .fmt = fmt, .fields = fields};
+    struct log_line line = {.level = level, .msg = msg, .fmt = fmt, .fields = fields};
     va_list args;
 
     if (level > log->level)
@@ -187,6 +189,7 @@ void log_write(struct logger *log, enum log_level level, const char *msg, const 
     va_end(args);
     pthread_mutex_lock(&log->lock);
     if (log_admit(log, msg, &line.held)) {
+        clock_gettime(CLOCK_REALTIME, &line.time);
         line.lost = log->n_lost;
         log->n_lost = write_line(log, &line) ? 0 : log->n_lost + 1;
     }
@@ -211,34 +214,40 @@ void log_die(const char *fmt, ...)
     _exit(1);
 }
 
-struct log_text log_text(struct slice s)
+void log_text_into(struct slice s, char *out, size_t cap)
 {
     static const char hex[] = "0123456789abcdef";
-    struct log_text t;
     bool quote = s.len == 0;
     size_t n = 0;
 
     for (size_t i = 0; i < s.len; i++)
         quote |= s.data[i] <= ' ' || s.data[i] == '"' || s.data[i] == '=' || s.data[i] >= 127;
     if (quote)
-        t.s[n++] = '"';
-    for (size_t i = 0; i < s.len && n + 8 < sizeof(t.s); i++) {
+        out[n++] = '"';
+    for (size_t i = 0; i < s.len && n + 8 < cap; i++) {
         uint8_t c = s.data[i];
         if (c == '"' || c == '\\') {
-            t.s[n++] = '\\';
-            t.s[n++] = (char)c;
+            out[n++] = '\\';
+            out[n++] = (char)c;
         } else if (c < ' ' || c >= 127) {
-            t.s[n++] = '\\';
-            t.s[n++] = 'x';
-            t.s[n++] = hex[c >> 4];
-            t.s[n++] = hex[c & 15];
+            out[n++] = '\\';
+            out[n++] = 'x';
+            out[n++] = hex[c >> 4];
+            out[n++] = hex[c & 15];
         } else {
-            t.s[n++] = (char)c;
+            out[n++] = (char)c;
         }
     }
     if (quote)
-        t.s[n++] = '"';
-    t.s[n] = 0;
+        out[n++] = '"';
+    out[n] = 0;
+}
+
+struct log_text log_text(struct slice s)
+{
+    struct log_text t;
+
+    log_text_into(s, t.s, sizeof(t.s));
     return t;
 }
 

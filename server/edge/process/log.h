@@ -5,6 +5,7 @@
 #include "proto/slice.h"
 #include "proto/wire.h"
 #include <pthread.h>
+#include <time.h>
 
 enum log_level {
     LOG_ERROR = 0,
@@ -58,6 +59,20 @@ int log_format_parse(const char *text, enum log_format *ret);
 void log_write(struct logger *log, enum log_level level, const char *msg, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* The parts of a line, before formatting. */
+struct log_line {
+    struct timespec time;
+    enum log_level level;
+    const char *msg;
+    const char *fmt, *fields; /* the printed fields, and the format that tells their types */
+    uint32_t held, lost;      /* lines skipped before it: as repeats, and as unwritable */
+};
+
+/* The line with its newline, and without a NUL. Returns its bytes. */
+size_t log_line_text(const struct log_line *l, enum log_format format, char out[LOG_LINE_BYTES]);
+/* Writes the line whatever its level, and however often. False: the reader has no room now. */
+bool log_line_write(struct logger *log, const struct log_line *l);
+
 /* Writes "quoitd: sentence" on a line of its own. The line is lost unless fd becomes writable
  * within LOG_LAST_WORDS_MS. */
 void log_last_words(int fd, const char *sentence);
@@ -74,7 +89,8 @@ struct log_text {
     char s[160];
 };
 struct log_text log_text(struct slice s);
-struct log_text log_id(const struct wire_id *id); /* first six hex digits */
+void log_text_into(struct slice s, char *out, size_t cap); /* the same, in cap >= 16 bytes */
+struct log_text log_id(const struct wire_id *id);          /* first six hex digits */
 
 #define LOG_STR(text) (log_text(slice_str(text)).s)
 #define LOG_SLICE(slice) (log_text(slice).s)

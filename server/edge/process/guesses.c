@@ -1,0 +1,94 @@
+/* guesses: the wrong guesses of secrets that came from each address in the last minute.
+ *
+ * Each guess counts for GUESSES_WINDOW_MS from its own time, so no window holds more than
+ * GUESSES_MAX of them. An address belongs to one set of rows, and keeps its row while any of its
+ * guesses counts. Nothing that counts is ever evicted: guesses from many addresses would otherwise
+ * unblock one. When all rows of a set are taken, further guesses go to its shared row, which counts
+ * against every address of the set. A full table therefore blocks too early, never too late.
+ */
+#include "server/edge/process/guesses.h"
+#include <netinet/in.h>
+#include <stddef.h>
+#include <string.h>
+
+struct guesser guesser_of(const struct sockaddr_storage *from)
+{
+    const struct in6_addr *ip6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
+    struct guesser who = {0};
+
+    if (from->ss_family == AF_INET) {
+        memcpy(&who.bits, &((const struct sockaddr_in *)from)->sin_addr, 4);
+    } else if (from->ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(ip6)) {
+        memcpy(&who.bits, &ip6->s6_addr[12], 4);
+    } else if (from->ss_family == AF_INET6) {
+        memcpy(&who.bits, ip6->s6_addr, 8);
+        who.is_ipv6 = true;
+    }
+    return who;
+}
+
+/* The finaliser of splitmix64. */
+static size_t set_index(const struct guesses *g, struct guesser who)
+{
+    uint64_t z = who.bits ^ g->seed;
+
+    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
+    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
+    return (z ^ (z >> 31)) % GUESSES_SETS;
+}
+
+/* Guesses of the row that still count: those with this mark, or all if it is 0. */
+static uint32_t row_count(const struct guess_row *row, uint64_t mark, uint64_t now_ms)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < GUESSES_MAX; i++)
+        n += row->list[i].until_ms > now_ms && (mark == 0 || row->list[i].mark == mark);
+    return n;
+}
+
+static uint32_t count_against(const struct guesses *g, struct guesser who, uint64_t mark,
+                              uint64_t now_ms)
+{
+    const struct guess_set *set = &g->sets[set_index(g, who)];
+    uint32_t n = row_count(&set->shared, mark, now_ms);
+
+    for (size_t i = 0; i < GUESSES_WAYS; i++)
+        if (guesser_equal(set->own[i].who, who))
+            n += row_count(&set->own[i], mark, now_ms);
+    return n;
+}
+
+bool guesses_are_used_up(const struct guesses *g, struct guesser who, uint64_t now_ms)
+{
+    return count_against(g, who, 0, now_ms) >= GUESSES_MAX;
+}
+
+bool guesses_have(const struct guesses *g, struct guesser who, uint64_t mark, uint64_t now_ms)
+{
+    return count_against(g, who, mark, now_ms) > 0;
+}
+
+static struct guess_row *row_take(struct guess_set *set, struct guesser who, uint64_t now_ms)
+{
+    for (size_t i = 0; i < GUESSES_WAYS; i++)
+        if (guesser_equal(set->own[i].who, who))
+            return &set->own[i];
+    for (size_t i = 0; i < GUESSES_WAYS; i++)
+        if (row_count(&set->own[i], 0, now_ms) == 0) {
+            set->own[i].who = who;
+            return &set->own[i];
+        }
+    return &set->shared;
+}
+
+void guesses_add(struct guesses *g, struct guesser who, uint64_t mark, uint64_t now_ms)
+{
+    struct guess_row *row = row_take(&g->sets[set_index(g, who)], who, now_ms);
+    struct guess *oldest = &row->list[0];
+
+    for (size_t i = 1; i < GUESSES_MAX; i++)
+        if (row->list[i].until_ms < oldest->until_ms)
+            oldest = &row->list[i];
+    *oldest = (struct guess){.until_ms = now_ms + GUESSES_WINDOW_MS, .mark = mark};
+}
