@@ -72,6 +72,14 @@ shell_lib = static_library('quoitshell', [
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 
+# The verbs for certificates.
+cert_lib = static_library('quoitcert', [
+    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cmd_make.c',
+    'cert/cmd_show.c', 'cert/folder.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c',
+    'cert/verbs_cert.c'],
+  dependencies: [cli_dep, tls_dep], include_directories: root_inc)
+cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
+
 quoit_exe = executable('quoit', [
     'command/ask.c', 'command/bench_run.c', 'command/bucket_view.c', 'command/cmd_bench.c',
     'command/cmd_bucket.c', 'command/cmd_change.c',
@@ -84,7 +92,7 @@ quoit_exe = executable('quoit', [
     'import/cmd_import.c', 'many/cmd_many.c',
     'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',
     'range/meter.c', 'range/rows.c', 'range/selection.c'],
-  dependencies: [shell_dep, many_dep, import_dep, client_dep, threads_dep],
+  dependencies: [cert_dep, shell_dep, many_dep, import_dep, client_dep, threads_dep],
   include_directories: root_inc, install: true)
 
 # Man pages and completions, generated from the programs, the header and the sample configuration.

@@ -36,6 +36,6 @@ proto_dep = declare_dependency(link_with: [proto_lib, pb_lib],
   dependencies: [pbc_dep, murmur_dep, threads_dep], include_directories: root_inc)
 
 # TLS and secrets: the only part of proto that reads files and the clock.
-tls_lib = static_library('tls', ['tls/secret.c'],
+tls_lib = static_library('tls', ['tls/secret.c', 'tls/secret_file.c'],
   dependencies: [proto_dep, openssl_dep], pic: true, implicit_include_directories: false)
 tls_dep = declare_dependency(link_with: tls_lib, dependencies: [proto_dep, openssl_dep])

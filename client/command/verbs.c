@@ -5,10 +5,14 @@
 
 const struct verb *verb_at(size_t index)
 {
-    if (index < verbs_data.n_verbs)
-        return &verbs_data.verbs[index];
-    index -= verbs_data.n_verbs;
-    return index < verbs_admin.n_verbs ? &verbs_admin.verbs[index] : NULL;
+    static const struct verb_table *const tables[] = {&verbs_data, &verbs_admin, &verbs_cert};
+
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+        if (index < tables[i]->n_verbs)
+            return &tables[i]->verbs[index];
+        index -= tables[i]->n_verbs;
+    }
+    return NULL;
 }
 
 const struct verb *verb_find(const char *name)

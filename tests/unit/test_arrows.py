@@ -78,6 +78,7 @@ ROOMS = {
     "client/command": ("client",),
     # The verb import: verbs_data.c knows it by name only.
     "client/import": ("client", "client/command"),
+    "client/cert": ("client", "client/command", "proto/tls"),
     "client/lock": ("client", "client/command"),
     "client/many": ("client", "client/command", "client/import"),
     "client/range": ("client", "client/command"),

@@ -1,0 +1,26 @@
+/* hosts: the DNS names and IP addresses that a node's certificate is valid for. Pure. */
+#ifndef QUOIT_CLIENT_CERT_HOSTS_H
+#define QUOIT_CLIENT_CERT_HOSTS_H
+
+#include "proto/slice.h"
+
+#define HOST_BYTES 254u     /* the longest DNS name, and a NUL */
+#define HOSTS_GIVEN_MAX 32u /* a certificate with as many long names still fits a join token */
+#define HOSTS_MAX (HOSTS_GIVEN_MAX + 3u) /* with the loopback names */
+
+struct hosts {
+    size_t n;
+    char list[HOSTS_MAX][HOST_BYTES]; /* names in lower case, addresses as inet_ntop writes them */
+};
+
+/* Adds a host as a person has typed it, unless the list has it. Returns what is wrong with the
+ * text, as a static sentence, or NULL. */
+const char *hosts_add(struct hosts *hosts, const char *text);
+/* Adds localhost, 127.0.0.1 and ::1, which `quoit` dials on the node's own machine. */
+void hosts_add_loopback(struct hosts *hosts);
+/* Adds an address of 4 or 16 bytes; ignores any other. */
+void hosts_add_address(struct hosts *hosts, struct slice bytes);
+/* Returns the length of the address, 4 or 16; 0 for a name. */
+size_t host_address(const char *host, uint8_t ret[16]);
+
+#endif
