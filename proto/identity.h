@@ -41,6 +41,22 @@ struct identity {
     struct fingerprint key;
     struct fingerprint authority; /* the trusted key in which its chain ends */
     uint64_t expires_ms;          /* since 1970: the earliest end of a certificate in its chain */
+    struct fingerprint serial;    /* SHA-256 of its issuer's fingerprint and its serial number */
 };
+
+/* Room for the longest URI: a node's, with every byte of the name percent-encoded. */
+#define IDENTITY_URI_BYTES                                                                         \
+    (sizeof("quoit://node//") + 2 * (size_t)WIRE_ID_BYTES + 3 * (size_t)LIMIT_NAME_BYTES)
+#define IDENTITY_CLUSTER_TEXT_BYTES (2 * (size_t)WIRE_ID_BYTES + 1)
+
+/* 1 to LIMIT_NAME_BYTES of printable ASCII without blanks. */
+bool identity_name_is_valid(struct slice name);
+/* Writes the URI of a node or a user with a valid name. Reads kind, name and cluster. */
+void identity_uri(const struct identity *who, char ret[IDENTITY_URI_BYTES]);
+/* Whether the URI has quoit's scheme, well-formed or not. */
+bool identity_uri_is_ours(struct slice uri);
+/* Sets kind, name and cluster, and zeroes the rest. False: malformed; *ret is untouched. */
+bool identity_from_uri(struct slice uri, struct identity *ret);
+void identity_cluster_text(const struct wire_id *cluster, char ret[IDENTITY_CLUSTER_TEXT_BYTES]);
 
 #endif

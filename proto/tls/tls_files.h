@@ -31,7 +31,10 @@ struct tls_files;
 /* 0, -ERR_NO_MEMORY, or -ERR_CONFIG with a sentence that names the file and what to do. */
 int tls_files_open(const char *dir, enum tls_holder holder, struct tls_files **ret,
                    char why[TLS_WHY_BYTES]);
-/* All its sessions must have been freed. Accepts NULL. */
+/* For a machine that has no files yet: dials without a certificate, and trusts only the authority
+ * with this key, which it asks the node to show. 0 or -ERR_NO_MEMORY. */
+int tls_files_pin(const struct fingerprint *authority, struct tls_files **ret);
+/* Its sessions may live on. Accepts NULL. */
 void tls_files_close(struct tls_files *f);
 
 enum tls_look {
@@ -40,7 +43,8 @@ enum tls_look {
     TLS_LOOK_KEPT   /* the files have changed and cannot be used: see why. Told once per change */
 };
 
-/* A node's new certificate must have the name and cluster of the old one. */
+/* A node's new certificate must have the name and cluster of the old one. Reads the files, which
+ * takes some 50 us if they are the same and a few ms if not. */
 enum tls_look tls_files_look(struct tls_files *f, char why[TLS_WHY_BYTES]);
 /* Grows with each TLS_LOOK_TAKEN; from 1. Costs one atomic load. */
 uint64_t tls_files_generation(const struct tls_files *f);
@@ -52,7 +56,7 @@ struct tls_state {
 };
 
 void tls_files_state(struct tls_files *f, struct tls_state *ret);
-/* False: the authority of a certificate that was accepted earlier has since been taken away. */
+/* False: a certificate that was accepted earlier has since lost its authority, or is in ca.crl. */
 bool tls_files_trusts(struct tls_files *f, const struct identity *other);
 
 /* For another TLS library: appends the files in force, as PEM. 0 or -ERR_NO_MEMORY. */

@@ -11,6 +11,10 @@
 
 /* First byte of a TLS connection. A frame begins with 0. */
 #define TLS_FIRST_BYTE 0x16u
+/* A record has a header, which ends with the length of the rest in two bytes. */
+#define TLS_HEADER_BYTES 5u
+/* Size limit of a record on the wire: 16 KiB of content, and what TLS 1.2 may add. */
+#define TLS_RECORD_BYTES_MAX (TLS_HEADER_BYTES + (18u << 10))
 
 /* Whom a dialler wants to reach. The other side must show a node's certificate in any case. */
 struct tls_expect {
@@ -40,6 +44,8 @@ int tls_session_shake(struct tls_session *s, struct slice *in, struct buf *out);
  * still counts. */
 int tls_session_read(struct tls_session *s, struct slice *in, uint8_t *to, size_t room,
                      size_t *ret_len, struct buf *out);
+/* Whether it holds part of a record, or decrypted bytes for which there was no room. */
+bool tls_session_has_unread(const struct tls_session *s);
 /* Encrypts all of `plain`. */
 int tls_session_write(struct tls_session *s, struct slice plain, struct buf *out);
 /* Appends the goodbye. */
@@ -50,7 +56,8 @@ const struct identity *tls_session_other(const struct tls_session *s);
 /* After -ERR_TLS: the cause and what to do, in a sentence of printable ASCII. That covers the other
  * side's alerts, which in TLS 1.3 reach a dialler only with its first read. */
 const char *tls_session_why(const struct tls_session *s);
-/* After -ERR_TLS: the other side has answered the handshake with plain text. */
+/* After -ERR_TLS: the other side has answered the handshake with plain text, which is
+ * still in *in. */
 bool tls_session_met_plain(const struct tls_session *s);
 
 #endif

@@ -1,0 +1,260 @@
+/* tls_check: whether a chain of certificates is accepted, and the sentence if it is not.
+ *
+ * OpenSSL verifies signatures, times and purposes; then come revocation and what the caller demands
+ * of the holder. Any certificate in ca.crt ends a chain, self-signed or not.
+ *
+ * Revocation lists are applied here and not by OpenSSL, which would refuse everybody whose issuer
+ * has no list, or an overdue one. Here a list counts if the issuer has signed it, however old.
+ */
+#include "proto/tls/tls_impl.h"
+
+#include <openssl/x509v3.h>
+
+/* "the certificate of user NAME" */
+#define WHOSE_BYTES (LIMIT_NAME_BYTES + 40u)
+
+struct check {
+    const struct tls_set *set;
+    const struct tls_demand *demand;
+    struct identity who;
+    char whose[WHOSE_BYTES];
+    char *why;
+};
+
+static void name_holder(struct check *k)
+{
+    if (k->demand->is_own)
+        snprintf(k->whose, WHOSE_BYTES, "the certificate");
+    else if (k->who.kind == IDENTITY_OTHER)
+        snprintf(k->whose, WHOSE_BYTES, "the other side's certificate");
+    else
+        snprintf(k->whose, WHOSE_BYTES, "the certificate of %s %s",
+                 k->who.kind == IDENTITY_NODE ? "node" : "user", k->who.name);
+}
+
+/* ---- the chain ----------------------------------------------------------------------------- */
+
+static enum tls_fault say_no_node(const struct check *k)
+{
+    if (k->who.kind == IDENTITY_USER)
+        tls_say(k->why,
+                "%s is a user's, and a node's is needed: a node takes its files from "
+                "`quoit cert node`, and a client connects to the client address",
+                k->whose);
+    else
+        tls_say(k->why,
+                "%s names no node of quoit: make one with `quoit cert node`, or give it exactly "
+                "one URI quoit://node/CLUSTER/NAME among its alternative names",
+                k->whose);
+    return TLS_FAULT_NO_NODE;
+}
+
+static enum tls_fault say_wrong_authority(const struct check *k)
+{
+    if (k->set->is_pinned)
+        tls_say(k->why,
+                "%s is not signed by the authority that the token names: check the address, or "
+                "make a token with the authority of that node",
+                k->whose);
+    else
+        tls_say(k->why,
+                "%s is not signed by an authority in " TLS_FILE_AUTHORITY ": use the files of one "
+                "authority on both sides, or append the other authority to " TLS_FILE_AUTHORITY,
+                k->whose);
+    return TLS_FAULT_AUTHORITY;
+}
+
+static enum tls_fault say_wrong_time(const struct check *k, X509_STORE_CTX *ctx)
+{
+    const X509 *cert = X509_STORE_CTX_get_current_cert(ctx);
+    const char *part = X509_STORE_CTX_get_error_depth(ctx) > 0 ? "an authority of " : "";
+    char when[TLS_TIME_TEXT_BYTES];
+
+    if (X509_STORE_CTX_get_error(ctx) == X509_V_ERR_CERT_HAS_EXPIRED)
+        tls_say(k->why,
+                "%s%s expired at %s: replace it with a new one (`quoit cert`), or correct this "
+                "machine's clock",
+                part, k->whose, tls_x509_time_text(X509_get0_notAfter(cert), when));
+    else
+        tls_say(k->why,
+                "%s%s is not valid before %s: correct the clock of this machine or of the one "
+                "that made it, or wait",
+                part, k->whose, tls_x509_time_text(X509_get0_notBefore(cert), when));
+    return TLS_FAULT_TIME;
+}
+
+static enum tls_fault say_unverified(const struct check *k, X509_STORE_CTX *ctx)
+{
+    int error = X509_STORE_CTX_get_error(ctx);
+
+    switch (error) {
+    case X509_V_ERR_OUT_OF_MEM:
+        return TLS_FAULT_MEMORY;
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_CERT_UNTRUSTED:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE: /* another authority of the same name */
+        return say_wrong_authority(k);
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        return say_wrong_time(k, ctx);
+    case X509_V_ERR_INVALID_PURPOSE:
+        if (k->demand->needs_node && k->who.kind != IDENTITY_NODE)
+            return say_no_node(k);
+        tls_say(k->why,
+                "%s may not be used for %s: have it made again with that extended key usage",
+                k->whose, k->demand->of_server ? "serverAuth" : "clientAuth");
+        return TLS_FAULT_OTHER;
+    default:
+        tls_say(k->why, "%s cannot be accepted (%s): have it made again", k->whose,
+                X509_verify_cert_error_string(error));
+        return TLS_FAULT_OTHER;
+    }
+}
+
+static bool is_revoked(const struct tls_set *set, X509 *cert, const X509 *issuer)
+{
+    for (int i = 0; i < sk_X509_CRL_num(set->crls); i++) {
+        X509_CRL *crl = sk_X509_CRL_value(set->crls, i);
+
+        if (X509_CRL_get0_by_cert(crl, NULL, cert) == 1 &&
+            X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1)
+            return true;
+    }
+    return false;
+}
+
+/* path: verified, from the holder to the authority. Completes k->who. */
+static enum tls_fault walk_path(struct check *k, STACK_OF(X509) * path)
+{
+    int last = sk_X509_num(path) - 1;
+    struct fingerprint issuer;
+
+    for (int i = 0; i < last; i++) {
+        const X509 *above = sk_X509_value(path, i + 1);
+        uint64_t expires_ms = tls_x509_time_ms(X509_get0_notAfter(above));
+
+        if (is_revoked(k->set, sk_X509_value(path, i), above)) {
+            tls_say(k->why,
+                    "%s%s is revoked in " TLS_FILE_REVOKED ": its holder needs a new certificate",
+                    i > 0 ? "an authority of " : "", k->whose);
+            return TLS_FAULT_REVOKED;
+        }
+        if (expires_ms < k->who.expires_ms)
+            k->who.expires_ms = expires_ms;
+    }
+    if (tls_x509_fingerprint(sk_X509_value(path, last), &k->who.authority) < 0 ||
+        tls_x509_fingerprint(sk_X509_value(path, last > 0 ? 1 : 0), &issuer) < 0 ||
+        tls_x509_serial(&issuer, X509_get0_serialNumber(sk_X509_value(path, 0)), &k->who.serial) <
+            0)
+        return TLS_FAULT_MEMORY;
+    return TLS_FAULT_NONE;
+}
+
+/* Those certificates above the holder's that have the pinned key; borrowed. NULL: no memory. */
+static STACK_OF(X509) * find_pinned(const struct tls_set *set, STACK_OF(X509) * chain)
+{
+    STACK_OF(X509) *found = sk_X509_new_null();
+    struct fingerprint key;
+
+    for (int i = 1; found && i < sk_X509_num(chain); i++)
+        if (tls_x509_fingerprint(sk_X509_value(chain, i), &key) == 0 && tls_set_trusts(set, &key))
+            sk_X509_push(found, sk_X509_value(chain, i));
+    return found;
+}
+
+static enum tls_fault check_chain(struct check *k, STACK_OF(X509) * chain)
+{
+    STACK_OF(X509) *pinned = k->set->is_pinned ? find_pinned(k->set, chain) : NULL;
+    int purpose = k->demand->of_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
+    X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    enum tls_fault fault = TLS_FAULT_MEMORY;
+
+    if (ctx && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(chain, 0), chain) &&
+        X509_STORE_CTX_set_purpose(ctx, purpose)) {
+        X509_STORE_CTX_set0_trusted_stack(ctx, pinned ? pinned : k->set->authorities);
+        X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), TLS_SECURITY_LEVEL);
+        fault = X509_verify_cert(ctx) == 1 ? walk_path(k, X509_STORE_CTX_get0_chain(ctx))
+                                           : say_unverified(k, ctx);
+    }
+    X509_STORE_CTX_free(ctx);
+    sk_X509_free(pinned);
+    return fault;
+}
+
+/* ---- the holder ---------------------------------------------------------------------------- */
+
+static bool names_host(X509 *cert, const char *host)
+{
+    int rc = X509_check_ip_asc(cert, host, 0);
+
+    if (rc != -2) /* it is an IP address */
+        return rc == 1;
+    return host[0] != '.' && /* OpenSSL would take that for any name in the domain */
+           X509_check_host(cert, host, strlen(host),
+                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
+                               X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                           NULL) == 1;
+}
+
+static enum tls_fault check_node(const struct check *k, X509 *cert)
+{
+    const struct tls_demand *d = k->demand;
+    char has[IDENTITY_CLUSTER_TEXT_BYTES], wanted[IDENTITY_CLUSTER_TEXT_BYTES];
+
+    if (k->who.kind != IDENTITY_NODE)
+        return say_no_node(k);
+    if (!wire_id_is_zero(&d->cluster) && !wire_id_equal(&d->cluster, &k->who.cluster)) {
+        identity_cluster_text(&k->who.cluster, has);
+        identity_cluster_text(&d->cluster, wanted);
+        tls_say(k->why,
+                "%s is for cluster %s, not for cluster %s: check the address, or give that node a "
+                "certificate of this cluster",
+                k->whose, has, wanted);
+        return TLS_FAULT_CLUSTER;
+    }
+    if (d->has_name && strcmp(d->name, k->who.name) != 0) {
+        tls_say(k->why,
+                "%s was shown at the address of node %s: give each node its own certificate and "
+                "its own address",
+                k->whose, d->name);
+        return TLS_FAULT_NAME;
+    }
+    if (d->has_host && !names_host(cert, d->host)) {
+        tls_say(k->why,
+                "%s does not name the host %.100s: connect by a host that it names, or make it "
+                "again with `quoit cert node` and this host",
+                k->whose, d->host);
+        return TLS_FAULT_HOST;
+    }
+    return TLS_FAULT_NONE;
+}
+
+enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
+                         const struct tls_demand *demand, struct identity *ret,
+                         char why[TLS_WHY_BYTES])
+{
+    struct check k = {.set = set, .demand = demand, .why = why};
+    X509 *cert = sk_X509_value(chain, 0);
+    enum tls_fault fault = TLS_FAULT_MEMORY;
+
+    if (!cert) {
+        tls_say(why, "the other side showed no certificate");
+        return TLS_FAULT_OTHER;
+    }
+    if (tls_x509_identity(cert, &k.who) == 0) {
+        name_holder(&k);
+        fault = check_chain(&k, chain);
+    }
+    if (!fault && demand->needs_node)
+        fault = check_node(&k, cert);
+    if (fault == TLS_FAULT_MEMORY)
+        tls_say(why, "out of memory while a certificate was checked");
+    if (!fault)
+        *ret = k.who;
+    return fault;
+}

@@ -1,0 +1,359 @@
+/* tls_set: the files of a folder at one moment, parsed and checked.
+ *
+ * A set never changes. A session keeps the set with which it began, so new files disturb no
+ * connection. A node's own chain must pass the check that other nodes will make. A client's need
+ * not: nodes may trust an authority for users that the client's ca.crt lacks.
+ */
+#include "proto/tls/tls_impl.h"
+
+#include "proto/err.h"
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+#include <stdlib.h>
+
+struct load {
+    const struct tls_texts *texts;
+    struct tls_set *set;
+    char *why;
+};
+
+const char *tls_file_name(enum tls_file file)
+{
+    static const char *const names[TLS_FILES] = {TLS_FILE_AUTHORITY, TLS_FILE_CERTIFICATE,
+                                                 TLS_FILE_KEY, TLS_FILE_REVOKED};
+
+    return names[file];
+}
+
+static int refuse(const struct load *l, enum tls_file file, const char *sentence)
+{
+    tls_say(l->why, "%s/%s: %s", l->texts->dir, tls_file_name(file), sentence);
+    return -ERR_CONFIG;
+}
+
+/* ---- lists of fingerprints ----------------------------------------------------------------- */
+
+static bool list_has(const struct buf *list, const struct fingerprint *f)
+{
+    for (size_t at = 0; at < list->len; at += FINGERPRINT_BYTES)
+        if (memcmp(list->data + at, f->b, FINGERPRINT_BYTES) == 0)
+            return true;
+    return false;
+}
+
+bool tls_set_trusts(const struct tls_set *set, const struct fingerprint *authority)
+{
+    return list_has(&set->trusted, authority);
+}
+
+bool tls_set_revokes(const struct tls_set *set, const struct fingerprint *serial)
+{
+    return list_has(&set->revoked, serial);
+}
+
+/* ---- PEM ----------------------------------------------------------------------------------- */
+
+static BIO *open_text(const struct load *l, enum tls_file file)
+{
+    ERR_clear_error();
+    return BIO_new_mem_buf(l->texts->of[file].data, (int)l->texts->of[file].len);
+}
+
+/* After a read has failed: there was no further block, as opposed to a damaged one. */
+static bool is_at_end(void)
+{
+    return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+}
+
+/* Without this callback OpenSSL would prompt on the terminal. */
+static int no_passphrase(char *to, int size, int is_writing, void *was_asked)
+{
+    if (size > 0)
+        to[0] = '\0';
+    if (was_asked)
+        *(bool *)was_asked = true;
+    return -1;
+}
+
+static int read_certificates(const struct load *l, enum tls_file file, STACK_OF(X509) * to)
+{
+    BIO *text = open_text(l, file);
+    int rc = text ? 0 : -ERR_NO_MEMORY;
+    X509 *cert;
+
+    while (rc == 0 && (cert = PEM_read_bio_X509(text, NULL, no_passphrase, NULL))) {
+        if (!sk_X509_push(to, cert)) {
+            X509_free(cert);
+            rc = -ERR_NO_MEMORY;
+        }
+    }
+    if (rc == 0 && !is_at_end())
+        rc = refuse(l, file, "a certificate in it is damaged or cut short: copy the file again");
+    if (rc == 0 && sk_X509_num(to) == 0)
+        rc = refuse(l, file,
+                    "it holds no certificate: it must be PEM text, with a line "
+                    "-----BEGIN CERTIFICATE-----");
+    BIO_free(text);
+    return rc;
+}
+
+static int read_key(const struct load *l)
+{
+    BIO *text = open_text(l, TLS_KEY);
+    bool is_encrypted = false;
+
+    if (!text)
+        return -ERR_NO_MEMORY;
+    l->set->key = PEM_read_bio_PrivateKey(text, NULL, no_passphrase, &is_encrypted);
+    BIO_free(text);
+    if (l->set->key)
+        return 0;
+    if (is_encrypted)
+        return refuse(l, TLS_KEY,
+                      "the key is encrypted, and quoit asks for no passphrase: decrypt it with "
+                      "`openssl pkey`, and let only its owner read the file");
+    return refuse(l, TLS_KEY,
+                  "it holds no private key, or a damaged one: it must be PEM text; copy it again");
+}
+
+static bool is_blank(struct slice text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (text.data[i] != '\n' && text.data[i] != ' ')
+            return false;
+    return true;
+}
+
+static int read_crls(const struct load *l)
+{
+    BIO *text = open_text(l, TLS_REVOKED);
+    int rc = text ? 0 : -ERR_NO_MEMORY;
+    X509_CRL *crl;
+
+    while (rc == 0 && (crl = PEM_read_bio_X509_CRL(text, NULL, no_passphrase, NULL))) {
+        /* sorted now, or the first search would do it while other threads search too */
+        sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+        if (!sk_X509_CRL_push(l->set->crls, crl)) {
+            X509_CRL_free(crl);
+            rc = -ERR_NO_MEMORY;
+        }
+    }
+    if (rc == 0 && (!is_at_end() || sk_X509_CRL_num(l->set->crls) == 0))
+        rc = refuse(l, TLS_REVOKED,
+                    "it holds no revocation list, or a damaged one: it must be PEM text, with a "
+                    "line -----BEGIN X509 CRL-----");
+    BIO_free(text);
+    return rc;
+}
+
+/* ---- authorities --------------------------------------------------------------------------- */
+
+static int load_authorities(const struct load *l)
+{
+    struct tls_set *set = l->set;
+    struct fingerprint key;
+    int rc;
+
+    if (!l->texts->exists[TLS_AUTHORITY])
+        return refuse(l, TLS_AUTHORITY,
+                      "there is no such file: name a folder that `quoit cert node` or "
+                      "`quoit cert user` has made, or put the authority's certificate there");
+    rc = read_certificates(l, TLS_AUTHORITY, set->authorities);
+    for (int i = 0; rc == 0 && i < sk_X509_num(set->authorities); i++) {
+        X509 *cert = sk_X509_value(set->authorities, i);
+
+        if (!X509_check_ca(cert))
+            return refuse(l, TLS_AUTHORITY,
+                          "a certificate in it is not an authority's: put only the certificates "
+                          "of authorities there");
+        rc = tls_x509_fingerprint(cert, &key);
+        if (rc == 0)
+            rc = buf_append(&set->trusted, key.b, FINGERPRINT_BYTES);
+    }
+    return rc;
+}
+
+static int note_revoked(struct tls_set *set, X509_CRL *crl, const X509 *issuer)
+{
+    const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
+    struct fingerprint key, serial;
+    int rc;
+
+    if (X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_subject_name(issuer)) != 0 ||
+        X509_CRL_verify(crl, X509_get0_pubkey(issuer)) != 1)
+        return 0;
+    rc = tls_x509_fingerprint(issuer, &key);
+    for (int i = 0; rc == 0 && i < sk_X509_REVOKED_num(entries); i++) {
+        const X509_REVOKED *entry = sk_X509_REVOKED_value(entries, i);
+
+        rc = tls_x509_serial(&key, X509_REVOKED_get0_serialNumber(entry), &serial);
+        if (rc == 0)
+            rc = buf_append(&set->revoked, serial.b, FINGERPRINT_BYTES);
+    }
+    return rc;
+}
+
+static int load_revoked(const struct load *l)
+{
+    struct tls_set *set = l->set;
+    int rc = is_blank(buf_slice(&l->texts->of[TLS_REVOKED])) ? 0 : read_crls(l);
+
+    for (int i = 0; i < sk_X509_CRL_num(set->crls); i++) {
+        X509_CRL *crl = sk_X509_CRL_value(set->crls, i);
+
+        for (int k = 0; rc == 0 && k < sk_X509_num(set->authorities); k++)
+            rc = note_revoked(set, crl, sk_X509_value(set->authorities, k));
+        for (int k = 1; rc == 0 && k < sk_X509_num(set->chain); k++)
+            rc = note_revoked(set, crl, sk_X509_value(set->chain, k));
+    }
+    return rc;
+}
+
+/* ---- the holder ---------------------------------------------------------------------------- */
+
+static int use_pair(const struct load *l)
+{
+    const struct tls_set *set = l->set;
+    X509 *cert = sk_X509_value(set->chain, 0);
+    bool ok;
+
+    if (X509_check_private_key(cert, set->key) != 1)
+        return refuse(l, TLS_KEY,
+                      "the key does not match the first certificate in " TLS_FILE_CERTIFICATE
+                      ": copy both from the same folder");
+    ok = SSL_CTX_use_certificate(set->ctx, cert) == 1 &&
+         SSL_CTX_use_PrivateKey(set->ctx, set->key) == 1;
+    for (int i = 1; ok && i < sk_X509_num(set->chain); i++)
+        ok = SSL_CTX_add1_chain_cert(set->ctx, sk_X509_value(set->chain, i)) == 1;
+    return ok ? 0
+              : refuse(l, TLS_CERTIFICATE,
+                       "a key or signature in it is too weak, or of a kind that TLS cannot use: "
+                       "have it made again with P-256, or RSA of 2048 bits, and SHA-256");
+}
+
+static int load_holder(const struct load *l, enum tls_holder holder)
+{
+    const bool *exists = l->texts->exists;
+    int rc;
+
+    if (holder == TLS_OF_CLIENT && !exists[TLS_CERTIFICATE] && !exists[TLS_KEY])
+        return 0;
+    if (!exists[TLS_CERTIFICATE] || !exists[TLS_KEY])
+        return refuse(l, exists[TLS_CERTIFICATE] ? TLS_KEY : TLS_CERTIFICATE,
+                      holder == TLS_OF_NODE
+                          ? "there is no such file: copy the whole folder that `quoit cert node` "
+                            "has made"
+                          : "there is no such file: copy the whole folder that `quoit cert user` "
+                            "has made, or only " TLS_FILE_AUTHORITY " to log in by password");
+    rc = read_certificates(l, TLS_CERTIFICATE, l->set->chain);
+    if (rc == 0)
+        rc = read_key(l);
+    if (rc == 0)
+        rc = use_pair(l);
+    if (rc == 0)
+        rc = tls_x509_identity(sk_X509_value(l->set->chain, 0), &l->set->state.self);
+    return rc;
+}
+
+/* Of several certificates for the authority's key, takes the one that lasts longest. */
+static void find_root(struct tls_set *set)
+{
+    for (int i = 0; i < sk_X509_num(set->authorities); i++) {
+        X509 *cert = sk_X509_value(set->authorities, i);
+        uint64_t expires_ms = tls_x509_time_ms(X509_get0_notAfter(cert));
+
+        if (expires_ms > set->state.authority_expires_ms &&
+            memcmp(set->trusted.data + (size_t)i * FINGERPRINT_BYTES, set->state.self.authority.b,
+                   FINGERPRINT_BYTES) == 0) {
+            set->root = cert;
+            set->state.authority_expires_ms = expires_ms;
+        }
+    }
+}
+
+static int check_holder(const struct load *l, enum tls_holder holder)
+{
+    struct tls_demand demand = {.is_own = true, .needs_node = holder == TLS_OF_NODE};
+    struct tls_set *set = l->set;
+    char sentence[TLS_WHY_BYTES];
+    enum tls_fault fault = tls_check(set, set->chain, &demand, &set->state.self, sentence);
+
+    demand.of_server = true;
+    if (!fault && holder == TLS_OF_NODE)
+        fault = tls_check(set, set->chain, &demand, &set->state.self, sentence);
+    if (fault == TLS_FAULT_MEMORY)
+        return -ERR_NO_MEMORY;
+    if (fault && holder == TLS_OF_NODE)
+        return refuse(l, TLS_CERTIFICATE, sentence);
+    find_root(set);
+    return 0;
+}
+
+/* ---- life ---------------------------------------------------------------------------------- */
+
+static struct tls_set *set_new(void)
+{
+    struct tls_set *set = calloc(1, sizeof(*set));
+
+    if (!set)
+        return NULL;
+    atomic_init(&set->refs, 1);
+    set->authorities = sk_X509_new_null();
+    set->chain = sk_X509_new_null();
+    set->crls = sk_X509_CRL_new_null();
+    if (set->authorities && set->chain && set->crls && tls_session_prepare(set) == 0)
+        return set;
+    tls_set_unref(set);
+    return NULL;
+}
+
+int tls_set_load(const struct tls_texts *texts, enum tls_holder holder, struct tls_set **ret,
+                 char why[TLS_WHY_BYTES])
+{
+    struct load l = {.texts = texts, .set = set_new()};
+    int rc;
+
+    l.why = why;
+    rc = l.set ? load_authorities(&l) : -ERR_NO_MEMORY;
+    if (rc == 0)
+        rc = load_holder(&l, holder);
+    if (rc == 0)
+        rc = load_revoked(&l);
+    if (rc == 0 && l.set->key)
+        rc = check_holder(&l, holder);
+    ERR_clear_error();
+    if (rc == 0)
+        *ret = l.set;
+    else
+        tls_set_unref(l.set);
+    return rc;
+}
+
+int tls_set_pin(const struct fingerprint *authority, struct tls_set **ret)
+{
+    struct tls_set *set = set_new();
+
+    if (!set || buf_append(&set->trusted, authority->b, FINGERPRINT_BYTES) < 0) {
+        tls_set_unref(set);
+        return -ERR_NO_MEMORY;
+    }
+    set->is_pinned = true;
+    *ret = set;
+    return 0;
+}
+
+void tls_set_unref(struct tls_set *set)
+{
+    if (!set || atomic_fetch_sub(&set->refs, 1) > 1)
+        return;
+    SSL_CTX_free(set->ctx);
+    BIO_meth_free(set->bio);
+    sk_X509_pop_free(set->authorities, X509_free);
+    sk_X509_pop_free(set->chain, X509_free);
+    sk_X509_CRL_pop_free(set->crls, X509_CRL_free);
+    EVP_PKEY_free(set->key);
+    buf_deinit(&set->trusted);
+    buf_deinit(&set->revoked);
+    free(set);
+}

@@ -1,0 +1,28 @@
+/* tls_x509: what quoit reads from one certificate, for code that uses OpenSSL. Any thread. */
+#ifndef QUOIT_PROTO_TLS_X509_H
+#define QUOIT_PROTO_TLS_X509_H
+
+#include "proto/identity.h"
+#include <openssl/x509.h>
+
+#define TLS_TIME_TEXT_BYTES 32u
+
+/* Of its public key. 0 or -ERR_NO_MEMORY. */
+int tls_x509_fingerprint(const X509 *cert, struct fingerprint *ret);
+/* What the certificate claims; nothing is verified. Sets kind (never NONE), name, cluster, key and
+ * its own expires_ms, and zeroes the rest. 0 or -ERR_NO_MEMORY. */
+int tls_x509_identity(const X509 *cert, struct identity *ret);
+/* Computes identity.serial. 0 or -ERR_NO_MEMORY. */
+int tls_x509_serial(const struct fingerprint *issuer, const ASN1_INTEGER *serial,
+                    struct fingerprint *ret);
+/* Milliseconds since 1970; 0 if the time is earlier, or malformed. */
+uint64_t tls_x509_time_ms(const ASN1_TIME *when);
+/* As 2031-05-01T12:00:00Z. Returns ret. */
+const char *tls_x509_time_text(const ASN1_TIME *when, char ret[TLS_TIME_TEXT_BYTES]);
+
+/* Appends the text of a PEM file in the form that OpenSSL reads completely: without byte order
+ * marks and carriage returns, and with a newline between files that were joined without one. `to`
+ * grows at most once, so it leaves no copy of a key behind. 0 or -ERR_NO_MEMORY. */
+int tls_x509_tidy_pem(struct slice text, struct buf *to);
+
+#endif
