@@ -25,8 +25,11 @@
 #define LIMIT_SCAN_PAGE_BYTES (256u << 10)
 #define LIMIT_SCAN_PAGE_RECORDS 4096u
 
-/* A scan's cursor: a stored key (8 bytes of token, 4 of bucket, 2 of length, then the key). */
-#define LIMIT_CURSOR_BYTES (14u + LIMIT_KEY_BYTES)
+/* A stored key: 8 bytes of token, 4 of bucket, 2 of length, then the key. Between nodes it is also
+ * the cursor of a scan. */
+#define LIMIT_STORE_KEY_BYTES (14u + LIMIT_KEY_BYTES)
+/* The cursor that a client gets: a stored key, sealed if the client may not read it. */
+#define LIMIT_CURSOR_BYTES (LIMIT_STORE_KEY_BYTES + 32u)
 
 /* The text of an error; a longer one is replaced by the sentence from err.h. */
 #define LIMIT_ERROR_TEXT_BYTES 1024u

@@ -53,3 +53,24 @@ struct range range_copy(const struct range *range, uint8_t *out)
     }
     return copy;
 }
+
+int prefixes_append(struct buf *list, struct slice prefix)
+{
+    uint8_t len[2] = {(uint8_t)(prefix.len >> 8), (uint8_t)prefix.len};
+    int rc = buf_append_slice(list, slice_of(len, sizeof(len)));
+
+    return rc < 0 ? rc : buf_append_slice(list, prefix);
+}
+
+bool prefixes_have(struct slice list, struct slice key)
+{
+    size_t len;
+
+    for (size_t at = 0; at < list.len; at += 2 + len) {
+        len = (size_t)list.data[at] << 8 | list.data[at + 1];
+        if (len <= key.len &&
+            slice_equal(slice_of(list.data + at + 2, len), slice_of(key.data, len)))
+            return true;
+    }
+    return false;
+}

@@ -186,6 +186,11 @@ int pb_read_cursor(ProtobufCBinaryData b, struct slice *ret)
     return 0;
 }
 
+int pb_read_store_key(ProtobufCBinaryData b, struct slice *ret)
+{
+    return b.len > LIMIT_STORE_KEY_BYTES ? -ERR_BAD_REQUEST : pb_read_cursor(b, ret);
+}
+
 struct key pb_read_key(const Quoit__Key *pb)
 {
     if (!pb)

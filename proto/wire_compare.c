@@ -131,8 +131,8 @@ int pb_read_pull(const Quoit__Peer__Pull *pb, struct wire_peer *ret)
 {
     if (pb->slot >= LIMIT_SLOTS_MAX || pb->n_known % KNOWN_NUMBERS ||
         pb->n_known > (size_t)KNOWN_NUMBERS * LIMIT_PULL_KNOWN ||
-        pb_read_cursor(pb->after, &ret->u.pull.after) < 0 ||
-        pb_read_cursor(pb->until, &ret->u.pull.until) < 0)
+        pb_read_store_key(pb->after, &ret->u.pull.after) < 0 ||
+        pb_read_store_key(pb->until, &ret->u.pull.until) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.pull.slot = pb->slot;
     ret->u.pull.quiet_ms = pb->quiet_ms;
@@ -147,7 +147,7 @@ int pb_read_pull(const Quoit__Peer__Pull *pb, struct wire_peer *ret)
 
 int pb_read_pull_reply(const Quoit__Peer__PullReply *pb, struct arena *arena, struct wire_peer *ret)
 {
-    if (pb_read_cursor(pb->cursor, &ret->u.pull_reply.cursor) < 0)
+    if (pb_read_store_key(pb->cursor, &ret->u.pull_reply.cursor) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.pull_reply.n_records = pb->n_records;
     ret->u.pull_reply.young = pb->young;

@@ -51,6 +51,7 @@ int pb_read_id(ProtobufCBinaryData b, struct wire_id *ret);
 int pb_read_id_or_none(ProtobufCBinaryData b, struct wire_id *ret);
 int pb_read_text(ProtobufCBinaryData b, size_t bytes_max, struct slice *ret);
 int pb_read_cursor(ProtobufCBinaryData b, struct slice *ret);
+int pb_read_store_key(ProtobufCBinaryData b, struct slice *ret);
 
 /* Read and write `extra`, the packed fields that the message's type does not know. Reading: 0,
  * -ERR_BAD_REQUEST (more than bytes_max), -ERR_NO_MEMORY. Writing borrows the bytes and puts them

@@ -451,7 +451,7 @@ static int peer_read_scan(const Quoit__Peer__Scan *pb, struct wire_peer *ret)
     ret->type = PEER_SCAN;
     ret->u.scan.page_bytes = pb->page_bytes;
     ret->u.scan.bucket = pb->bucket;
-    return pb_read_cursor(pb->cursor, &ret->u.scan.cursor);
+    return pb_read_store_key(pb->cursor, &ret->u.scan.cursor);
 }
 
 static int peer_read_range(const Quoit__Peer__Scan *pb, struct wire_peer *ret)
@@ -472,7 +472,7 @@ static int peer_read_range(const Quoit__Peer__Scan *pb, struct wire_peer *ret)
 static int peer_read_scan_reply(const Quoit__Peer__ScanReply *pb, struct arena *arena,
                                 struct wire_peer *ret)
 {
-    if (pb_read_cursor(pb->cursor, &ret->u.scan_reply.cursor) < 0 ||
+    if (pb_read_store_key(pb->cursor, &ret->u.scan_reply.cursor) < 0 ||
         pb_read_floor(pb->floor, pb->floor_expiry_ms, &ret->u.scan_reply.floor) < 0)
         return -ERR_BAD_REQUEST;
     ret->u.scan_reply.is_range = pb->page.len > 0 || pb->n_page > 0;

@@ -54,7 +54,7 @@
 #define STORE_SUBMIT_MAX 4096u
 
 /* A cursor is a store key (storage/record.h), opaque to callers. */
-#define STORE_CURSOR_BYTES_MAX (14u + LIMIT_KEY_BYTES)
+#define STORE_CURSOR_BYTES_MAX LIMIT_STORE_KEY_BYTES
 
 /* Writes the cursor that continues after this record to out[STORE_CURSOR_BYTES_MAX] and returns its
  * length. For callers that cut a page short. (record.c) */

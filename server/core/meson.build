@@ -1,6 +1,6 @@
 # No libuv, no LMDB, no clock, no randomness, no thread, no socket, no log in here.
 core_lib = static_library('core', [
-  'access/access.c',
+  'access/access.c', 'access/rights.c',
   'worker.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -340,6 +340,8 @@ static int start_ring(struct control *c)
 
     if (rc < 0)
         return fail("the ring in %s cannot be read: %s", n->disk.dir, err_text(rc));
+    if (rc > 0 && access_shelf_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
+        return fail("out of memory");
     if (rc == 0)
         rc = form_driver_look(&c->form, c);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
@@ -484,6 +486,8 @@ static void finish(struct daemon *d)
     passwords_free(n->passwords);
     audit_free(n->audit);
     directory_deinit(n->directory);
+    seats_deinit(&n->seats);
+    access_shelf_deinit(&n->access);
     disk_close(&n->disk);
     log_info(&n->log, "stopped", "node=%s", LOG_STR(n->disk.name));
     log_deinit(&n->log);
@@ -499,6 +503,8 @@ static struct daemon *daemon_new(const struct config *config)
     d->node.directory = &d->directory;
     d->node.control_loop = &d->control.loop;
     d->control.node = &d->node;
+    access_shelf_init(&d->node.access);
+    seats_init(&d->node.seats);
     log_init(&d->node.log, config->log_level, STDERR_FILENO);
     d->node.log.format = config->log_format;
     return d;

@@ -81,15 +81,19 @@ static struct slice keep_cursor(const struct worker *w, const struct wire_reques
 int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
+    size_t only_at = STORE_CURSOR_BYTES_MAX + range_bytes(&scan->range);
 
-    op->bytes = blob_new(STORE_CURSOR_BYTES_MAX + range_bytes(&scan->range));
+    op->bytes = blob_new(only_at + scan->only.len);
     if (!op->bytes)
         return -ERR_NO_MEMORY;
+    if (scan->only.len > 0)
+        memcpy(op->bytes->data + only_at, scan->only.data, scan->only.len);
     op->charged = op->bytes->len + sizeof *op / 4;
     w->inflight_bytes += op->charged;
     op->scan = (struct op_scan){
         .cursor = keep_cursor(w, req, op->bytes->data),
         .range = range_copy(&scan->range, op->bytes->data + STORE_CURSOR_BYTES_MAX),
+        .only = slice_of(op->bytes->data + only_at, scan->only.len),
         .page_bytes = at_most(scan->page_bytes, LIMIT_SCAN_PAGE_BYTES),
         .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
         .gives = scan->gives,

@@ -186,6 +186,8 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
             copies.floor = purge_floor_max(copies.floor, m->op->scans[i].floor);
         }
     }
+    if (m->op->scan.only.len > 0 && !prefixes_have(m->op->scan.only, place.key->partition))
+        return NULL;
     if (m->op->all_until_ms)
         return choose_oldest(m, &copies);
     return op_is_linearizable(m->op) ? choose_chosen(m, &copies) : choose_newest(m, &copies);

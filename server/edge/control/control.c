@@ -184,6 +184,9 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         retire(c, wire);
         return;
     }
+    rc = access_shelf_put(&n->access, wire->access); /* before any worker has the ring's epoch */
+    if (rc < 0)
+        control_die(c, "the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
     if (!first)
         bucket_log_changes(&n->log, ring_wire(c->decided), wire);
     ring_unref(c->ring);

@@ -97,6 +97,9 @@ struct conn_handler {
      * allows; conn_finish follows. ERR_TLS: one side has TLS and the other has not; conn_why has
      * the sentence, and what is appended now goes out as plain text. */
     void (*on_broken)(struct conn *c, int error, uint64_t limit, uint64_t actual);
+    /* A large frame begins with `head`. Return false after telling the client that it is refused:
+     * its bytes are then discarded. No callback: every large frame is taken. */
+    bool (*on_large)(struct conn *c, struct slice head);
     /* A large frame, which begins with `head`, has waited waited_ms for room. Return true after
      * telling the client that it is refused. False, or no callback: the frame keeps waiting. */
     bool (*on_crowded)(struct conn *c, struct slice head, uint64_t waited_ms);

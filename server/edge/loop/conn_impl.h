@@ -14,7 +14,7 @@ void conn_in_drop(struct conn *c);
 /* ---- conn_large.c */
 
 /* The incomplete frame at the front of `rest` will have `want` bytes in all. Returns true if its
- * bytes have moved into a buffer of its own. */
+ * bytes have moved into a buffer of its own, or are refused. */
 bool conn_large_begin(struct conn *c, struct slice rest, size_t want);
 /* n more bytes of the large frame have arrived. */
 void conn_large_received(struct conn *c, size_t n);

@@ -20,6 +20,12 @@ bool conn_is_waited_for(const struct conn *c)
            !list_empty(&frame_room_of(c->loop->rooms, c->large->len)->waiting);
 }
 
+/* What has arrived of the body of an incomplete frame. */
+static struct slice head_of(struct slice rest)
+{
+    return slice_of(rest.data + LIMIT_FRAME_HEADER_BYTES, rest.len - LIMIT_FRAME_HEADER_BYTES);
+}
+
 /* Allocates `len` bytes for the incomplete frame at the front of `rest` and copies its start. */
 static void large_take(struct conn *c, struct slice rest, size_t len)
 {
@@ -81,13 +87,18 @@ void conn_large_drop(struct conn *c)
 }
 
 /* The incomplete frame at the front of `rest` will have `want` bytes in all. Returns true if its
- * bytes have moved into a buffer of its own. */
+ * bytes have moved into a buffer of its own, or are refused. */
 bool conn_large_begin(struct conn *c, struct slice rest, size_t want)
 {
     size_t len = want - LIMIT_FRAME_HEADER_BYTES;
 
     if (want <= CONN_LARGE_BYTES)
         return false;
+    if (c->handler->on_large && !c->handler->on_large(c, head_of(rest))) {
+        c->skip = want - rest.len;
+        c->frame_ms = 0;
+        return true;
+    }
     struct frame_room *room = frame_room_of(c->loop->rooms, len);
     if (!c->handler->trusted && (!list_empty(&room->waiting) || !frame_room_fits(room, len))) {
         conn_hold(c, HOLD_LARGE);
@@ -114,12 +125,11 @@ void conn_large_received(struct conn *c, size_t n)
 
 void conn_large_crowded(struct conn *c, uint64_t now_ms)
 {
-    struct slice body, rest = buf_slice(&c->in), head;
+    struct slice body, rest = buf_slice(&c->in);
     size_t used, want;
 
     frame_next(rest, &body, &used, &want);
-    head = slice_of(rest.data + LIMIT_FRAME_HEADER_BYTES, rest.len - LIMIT_FRAME_HEADER_BYTES);
-    if (!c->handler->on_crowded || !c->handler->on_crowded(c, head, now_ms - c->room_ms))
+    if (!c->handler->on_crowded || !c->handler->on_crowded(c, head_of(rest), now_ms - c->room_ms))
         return;
     c->skip = want - rest.len;
     c->frame_ms = 0;

@@ -5,6 +5,7 @@
 #include "proto/wire.h"
 #include "server/base/list.h"
 #include "server/core/seam/event.h"
+#include "server/edge/process/passwords.h"
 #include <pthread.h>
 
 /* Peer requests that may wait in one mailbox; the sender's edge answers further ones OVERLOADED. A
@@ -15,6 +16,8 @@
 /* Bytes of values in letters to one loop. Above it, values larger than CONN_ANSWER_SMALL_BYTES are
  * refused with OVERLOADED. Each writer can overshoot it by one value at most. */
 #define MAILBOX_PAYLOAD_MAX (32u << 20)
+
+struct loop;
 
 enum letter_type {
     LETTER_PEER = 1, /* a peer message of a sibling worker */
@@ -28,6 +31,7 @@ enum letter_type {
     LETTER_IDLE,     /* worker -> control: STOP or FINISH is complete */
     LETTER_CLOSE,    /* control -> workers: close everything and return */
     LETTER_LOOK,     /* control -> workers: bring your meters up to date */
+    LETTER_LOGIN,    /* the passwords' thread -> worker: a password was checked */
     LETTER_QUESTION, /* worker (-> workers) -> control: a client's request for control */
     LETTER_ANSWER    /* control -> worker: the response to a QUESTION */
 };
@@ -85,6 +89,11 @@ struct letter {
             struct asker asker;
             struct blob *frame; /* ANSWER: the packed response, or NULL: no memory */
         } question;
+        struct {
+            struct loop *loop;      /* of the connection */
+            uint64_t conn, id, tag; /* of the request */
+            enum password_verdict verdict;
+        } login;
         struct {
             struct wire_filling filling;
             uint64_t pause_us;

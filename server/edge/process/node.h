@@ -12,6 +12,7 @@
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
 #include "server/edge/process/passwords.h"
+#include "server/edge/process/seats.h"
 #include "storage/store.h"
 #include <stdatomic.h>
 
@@ -29,6 +30,7 @@ struct node {
     struct directory *directory;                 /* thread-safe */
     struct tls_files *tls;                       /* thread-safe; NULL: this node has no TLS */
     struct access_shelf access;                  /* thread-safe */
+    struct seats seats;                          /* thread-safe */
     struct passwords *passwords;                 /* thread-safe */
     struct audit *audit;                         /* thread-safe */
     struct address client_address, peer_address; /* as advertised */

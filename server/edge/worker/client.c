@@ -4,6 +4,9 @@
  * connection goes on. After bytes that are not a request it is closed, because the client is out of
  * step.
  *
+ * Every request passes the door (front/door.h) before the core or control sees it. A connection on
+ * which nobody is logged in gets no memory for large frames, and is the first to make room.
+ *
  * The kernel chooses which worker accepts a connection. If the first request is a hello that asks
  * for another worker, the socket moves there with all unhandled bytes, the hello included, and that
  * worker answers. A connection stays if the core has already seen a request from it, or if its
@@ -20,6 +23,8 @@
 struct client {
     struct conn conn; /* first */
     struct worker_loop *wl;
+    struct door door;
+    uint64_t begun_ms;
     uint32_t move_to; /* with CONN_MOVE_WITH: the worker asked for */
     bool counted;     /* in node.n_clients */
     bool refused;     /* in wl->n_refused */
@@ -88,6 +93,85 @@ static bool wants_move(struct client *cl, const struct wire_request *req)
     return !cl->known && conn_unsent(&cl->conn) == 0;
 }
 
+/* ---- logins -------------------------------------------------------------------------------- */
+
+/* Answers a login that is counted as owed. rc: the door's. */
+static void answer_login(struct client *cl, uint64_t id, uint64_t tag, int rc,
+                         const struct wire_login_result *who)
+{
+    struct wire_response res = {.id = id, .type = RESULT_LOGIN, .u.login = *who};
+    struct conn *c = &cl->conn;
+    struct buf *out = conn_out(c);
+
+    conn_answered(c, 0);
+    meter_answered(&cl->wl->meters, tag, meter_outcome_of(rc));
+    if (rc < 0)
+        send_refusal(c, id, rc, cl->wl->doorway.why, 0, 0);
+    else if (out && wire_response_pack(&res, out) == 0)
+        conn_sent(c);
+    else
+        client_send_error(c, id, ERR_NO_MEMORY, 0, 0);
+}
+
+static void take_login(struct client *cl, const struct wire_request *req, uint64_t tag)
+{
+    struct wire_login_result who = {0};
+    int rc = door_login(&cl->door, req, tag, cl->wl->ring, &who);
+
+    if (rc == DOOR_LATER)
+        conn_hold(&cl->conn, HOLD_LOGIN);
+    else
+        answer_login(cl, req->id, tag, rc, &who);
+}
+
+void client_password_checked(struct worker_loop *wl, const struct letter *letter)
+{
+    struct client *cl = (struct client *)loop_find_conn(&wl->loop, letter->u.login.conn);
+    struct wire_login_result who = {0};
+
+    if (!cl)
+        return;
+    int rc = door_login_checked(&cl->door, letter->u.login.verdict, &who);
+    answer_login(cl, letter->u.login.id, letter->u.login.tag, rc, &who);
+    conn_release(&cl->conn, HOLD_LOGIN);
+}
+
+const struct wire_response *client_screen(struct conn *c, const struct wire_response *res,
+                                          uint64_t tag, struct wire_response *room)
+{
+    return door_screen(&((struct client *)c)->door, res, tag & CLIENT_TAG_BLIND, room);
+}
+
+void client_asker(const struct conn *c, struct asker *ret)
+{
+    door_asker(&((const struct client *)c)->door, ret);
+}
+
+/* ---- frames -------------------------------------------------------------------------------- */
+
+/* A request that has passed the door goes to whoever answers it. */
+static void hand_on(struct client *cl, const struct wire_request *req, struct slice body,
+                    bool is_blind)
+{
+    struct conn *c = &cl->conn;
+    uint64_t tag = meter_tag(&cl->wl->meters, req->op);
+
+    conn_owe_answer(c);
+    if (req->op == OP_LOGIN) {
+        take_login(cl, req, tag);
+    } else if (question_is(cl->wl, req)) {
+        question_ask(cl->wl, c, req, body, tag);
+    } else {
+        struct event event = {.type = EVENT_REQUEST,
+                              .u.request = {.conn = c->id,
+                                            .request = req,
+                                            .waited_ms = c->waited_ms,
+                                            .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
+
+        worker_loop_feed(cl->wl, &event);
+    }
+}
+
 static enum conn_verdict on_frame(struct conn *c, struct slice body)
 {
     struct client *cl = (struct client *)c;
@@ -102,17 +186,30 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     if (!c->large && wants_move(cl, &req))
         return CONN_MOVE_WITH;
     cl->known = true;
-    conn_owe_answer(c);
-    uint64_t tag = meter_tag(&cl->wl->meters, req.op);
-    if (question_is(cl->wl, &req)) {
-        question_ask(cl->wl, c, &req, body, tag);
-        return CONN_NEXT;
+    rc = door_admit(&cl->door, &req, cl->wl->ring);
+    if (rc < 0) {
+        meter_refused(&cl->wl->meters, req.op, meter_outcome_of(rc));
+        send_refusal(c, req.id, rc, cl->wl->doorway.why, 0, 0);
+    } else {
+        hand_on(cl, &req, body, rc == DOOR_BLIND);
     }
-    struct event event = {
-        .type = EVENT_REQUEST,
-        .u.request = {.conn = c->id, .request = &req, .waited_ms = c->waited_ms, .tag = tag}};
-    worker_loop_feed(cl->wl, &event);
     return CONN_NEXT;
+}
+
+static bool on_large(struct conn *c, struct slice head)
+{
+    struct client *cl = (struct client *)c;
+    struct wire_request req;
+    int rc = door_admit_large(&cl->door);
+
+    if (rc == 0)
+        return true;
+    meter_refused(&cl->wl->meters, OP_PUT, meter_outcome_of(rc));
+    bool has_id = wire_request_peek(head, &req);
+    send_refusal(c, has_id ? req.id : 0, rc, cl->wl->doorway.why, 0, 0);
+    if (!has_id)
+        conn_finish(c);
+    return false;
 }
 
 static void on_move(struct conn *c, struct slice unread)
@@ -165,12 +262,14 @@ static void on_closed(struct conn *c)
         atomic_fetch_sub(&wl->node->n_clients, 1);
     if (cl->refused)
         wl->n_refused--;
+    door_deinit(&cl->door);
     free(cl);
 }
 
 static const struct conn_handler handler = {.on_frame = on_frame,
                                             .on_move = on_move,
                                             .on_broken = on_broken,
+                                            .on_large = on_large,
                                             .on_crowded = on_crowded,
                                             .on_closed = on_closed,
                                             .idle_closes = true,
@@ -187,6 +286,8 @@ static struct client *client_new(struct worker_loop *wl, int fd, bool counted)
     }
     cl->wl = wl;
     cl->counted = counted;
+    cl->begun_ms = loop_now_ms(&wl->loop);
+    door_init(&cl->door, &wl->doorway, &cl->conn);
     if (conn_accept(&cl->conn, &wl->loop, &handler, fd, &policy) < 0) {
         free(cl);
         return NULL;
@@ -212,27 +313,47 @@ static void refuse_connection(struct worker_loop *wl, int fd)
     conn_finish(&cl->conn);
 }
 
-/* Closes this worker's longest-idle client. Otherwise unused connections would lock out new ones
- * until idle-timeout. */
-static bool make_room(struct worker_loop *wl)
+/* True if the client has had its time to log in, and has not. */
+static bool is_stranger(const struct client *cl, uint64_t now_ms)
+{
+    bool may_be_free = cl->door.state == DOOR_NEW && !cl->wl->node->tls;
+
+    return !may_be_free && !door_is_in(&cl->door) && cl->conn.state != CONN_CLOSING &&
+           now_ms - cl->begun_ms >= CLIENT_LOGIN_MS;
+}
+
+/* This worker's oldest client that has not logged in; else its longest-idle one; else NULL. */
+static struct client *find_yielding(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
     struct client *idlest = NULL;
 
     for (struct list *at = wl->loop.conns.next; at != &wl->loop.conns; at = at->next) {
         struct conn *c = list_entry(at, struct conn, all);
+        struct client *cl = (struct client *)c;
 
-        if (c->handler == &handler && ((struct client *)c)->counted &&
-            (!idlest || c->active_ms < idlest->conn.active_ms) &&
+        if (c->handler != &handler || !cl->counted)
+            continue;
+        if (is_stranger(cl, now_ms))
+            return cl; /* the list is in order of arrival */
+        if ((!idlest || c->active_ms < idlest->conn.active_ms) &&
             conn_is_idle(c, now_ms, CLIENT_YIELDS_MS))
-            idlest = (struct client *)c;
+            idlest = cl;
     }
-    if (!idlest)
+    return idlest;
+}
+
+/* Otherwise unused connections would lock out new ones until idle-timeout. */
+static bool make_room(struct worker_loop *wl)
+{
+    struct client *cl = find_yielding(wl);
+
+    if (!cl)
         return false;
     log_warn(&wl->node->log, "too many connections: closed an idle one", "limit=%u",
              wl->node->clients_max);
-    idlest->counted = false;
-    conn_close(&idlest->conn, 0);
+    cl->counted = false;
+    conn_close(&cl->conn, 0);
     return true;
 }
 

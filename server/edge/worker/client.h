@@ -9,6 +9,12 @@ struct worker_loop;
 /* At the connection limit, a client idle for this long is closed to admit a new one. Longer than
  * the pauses of an active client, which would have to reconnect for its next request. */
 #define CLIENT_YIELDS_MS 10000u
+/* The same for a client that has not logged in, idle or not: time for a handshake and a password
+ * on a busy node. */
+#define CLIENT_LOGIN_MS 2000u
+
+/* Set in the tag of a request that has passed the door as DOOR_BLIND. Meters do not use the bit. */
+#define CLIENT_TAG_BLIND (1ull << 63)
 
 /* A new connection (counted against the limit here). */
 void client_accept(void *worker_loop, int fd);
@@ -21,5 +27,12 @@ void client_goodbye(struct conn *c);
 
 /* Appends an error response, or closes the connection if there is no memory for one. */
 void client_send_error(struct conn *c, uint64_t id, int error, uint64_t limit, uint64_t actual);
+
+/* Takes a LETTER_LOGIN. */
+void client_password_checked(struct worker_loop *wl, const struct letter *letter);
+/* As door_screen, for the reply to the request with this tag. */
+const struct wire_response *client_screen(struct conn *c, const struct wire_response *res,
+                                          uint64_t tag, struct wire_response *room);
+void client_asker(const struct conn *c, struct asker *ret);
 
 #endif

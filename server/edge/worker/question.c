@@ -67,6 +67,7 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
         reply(wl, conn, req->id, tag, NULL, ERR_OVERLOADED);
         return;
     }
+    client_asker(conn, &letter->u.question.asker);
     letter->u.question.conn = conn->id;
     letter->u.question.id = req->id;
     letter->u.question.tag = tag;

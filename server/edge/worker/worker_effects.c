@@ -81,16 +81,18 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     const struct wire_response *res = &e->u.reply.response;
     enum meter_outcome outcome = meter_outcome_of(res->error.code);
     size_t size = payload_size(res);
+    struct wire_response room;
 
     if (c) {
         conn_answered(c, size);
+        res = client_screen(c, res, e->u.reply.tag, &room);
         outcome = meter_outcome_of(pack_reply(c, res, size));
     }
     if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)
         outcome = METER_NOT_FOUND;
     if (outcome == METER_OK && res->type == RESULT_UPDATE && !res->u.update.done)
         outcome = METER_CONFLICT;
-    meter_answered(&wl->meters, e->u.reply.tag, outcome);
+    meter_answered(&wl->meters, e->u.reply.tag & ~CLIENT_TAG_BLIND, outcome);
 }
 
 /* The letter for a sibling. While too many bytes are on their way there, a large reply to a

@@ -330,6 +330,9 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
     case LETTER_LOOK:
         take_look(wl);
         break;
+    case LETTER_LOGIN:
+        client_password_checked(wl, letter);
+        break;
     case LETTER_ANSWER:
         question_answered(wl, letter);
         break;
@@ -497,6 +500,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     wl->index = index;
     wl->armed_ms = NEVER_MS;
     counts_init(&wl->counts);
+    doorway_init(&wl->doorway, node);
     wl->outboxes = calloc(node->n_workers, sizeof(*wl->outboxes));
     for (uint32_t i = 0; wl->outboxes && i < node->n_workers; i++)
         list_init(&wl->outboxes[i]);
@@ -542,6 +546,7 @@ void worker_loop_free(struct worker_loop *wl)
     worker_free(wl->core);
     worker_effects_deinit(wl);
     counts_deinit(&wl->counts);
+    doorway_deinit(&wl->doorway);
     ring_unref(wl->ring);
     for (uint32_t i = 0; wl->outboxes && i < wl->node->n_workers; i++)
         letters_free(&wl->outboxes[i]);

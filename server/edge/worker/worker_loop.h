@@ -4,6 +4,7 @@
 #define QUOIT_EDGE_WORKER_LOOP_H
 
 #include "server/core/seam/worker.h"
+#include "server/edge/front/door.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
 #include "server/edge/worker/counts.h"
@@ -69,6 +70,7 @@ struct worker_loop {
     struct list *outboxes;    /* [n_workers] letters of this wake-up */
     struct peers peers;
     struct listener listener;
+    struct doorway doorway;
     uv_timer_t timer;     /* of the core */
     uv_timer_t tick;      /* while stopping */
     uint64_t stopping_ms; /* when stopping began */

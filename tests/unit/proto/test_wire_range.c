@@ -219,8 +219,8 @@ static void the_range_of_another_node_is_checked_too(void **state)
                                   {.key = longest, .to = KEY},
                                   {.prefix = slice_of(zeros, LIMIT_KEY_BYTES + 1)}};
 
-    assert_int_equal(ask_slot(1, (struct range){.key = longest}, LIMIT_CURSOR_BYTES), 0);
-    assert_int_equal(ask_slot(1, (struct range){0}, LIMIT_CURSOR_BYTES + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(ask_slot(1, (struct range){.key = longest}, LIMIT_STORE_KEY_BYTES), 0);
+    assert_int_equal(ask_slot(1, (struct range){0}, LIMIT_STORE_KEY_BYTES + 1), -ERR_BAD_REQUEST);
     assert_int_equal(ask_slot(0, (struct range){0}, 0), -ERR_BAD_REQUEST);
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
         assert_int_equal(ask_slot(1, wrong[i], 0), -ERR_BAD_REQUEST);

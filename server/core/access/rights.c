@@ -1,0 +1,181 @@
+/* rights: see rights.h.
+ *
+ * A write needs read as well if its answer or its effect depends on what the key holds: otherwise a
+ * user that may only write could find values out by trying conditions.
+ */
+#include "server/core/access/rights.h"
+
+#define READ_AND_WRITE (RIGHT_READ | RIGHT_WRITE)
+
+/* ---- the table ----------------------------------------------------------------------------- */
+
+static struct need of_key(uint32_t rights, const struct wire_request *req, const char *what)
+{
+    return (struct need){NEED_KEY, rights, req->key.bucket, req->key.partition, what};
+}
+
+static struct need of_cluster(uint32_t rights, const char *what)
+{
+    return (struct need){.scope = NEED_CLUSTER, .rights = rights, .what = what};
+}
+
+static struct need of_no_right(enum need_scope scope, const char *what)
+{
+    return (struct need){.scope = scope, .what = what};
+}
+
+static struct need of_update(const struct wire_request *req)
+{
+    const struct wire_update *u = &req->u.update;
+
+    if (u->kind == UPDATE_PUT && u->condition == IF_ANY && !u->gives_old && !u->keeps_life)
+        return of_key(RIGHT_WRITE, req, "put");
+    return of_key(READ_AND_WRITE, req, "a write that looks at the value");
+}
+
+static struct need of_scan(const struct wire_request *req)
+{
+    const struct range *range = &req->u.scan.range;
+
+    if (range->key.len > 0)
+        return (struct need){NEED_KEY, RIGHT_READ, req->key.bucket, range->key, "scan"};
+    return (struct need){NEED_SOME_KEYS, RIGHT_READ, req->key.bucket, range->prefix, "scan"};
+}
+
+/* An order without an id concerns whichever bucket has the name by then: only an administrator of
+ * the cluster may give it. */
+static struct need of_bucket(const struct wire_bucket_request *req)
+{
+    struct need need = {.scope = req->bucket.id ? NEED_BUCKET : NEED_CLUSTER,
+                        .rights = RIGHT_ADMIN,
+                        .bucket = req->bucket.id};
+
+    switch (req->order) {
+    case BUCKET_LIST:
+    case BUCKET_FIND:
+        return of_no_right(NEED_USER, "listing buckets");
+    case BUCKET_CREATE:
+        return of_cluster(RIGHT_ADMIN, "creating a bucket");
+    case BUCKET_SET:
+        need.what = "changing a bucket";
+        return need;
+    case BUCKET_DROP:
+        need.what = "dropping a bucket";
+        return need;
+    }
+    return of_no_right(NEED_ALL_RIGHTS, "an unknown order");
+}
+
+struct need rights_needed(const struct wire_request *req)
+{
+    switch (req->op) {
+    case OP_HELLO:
+    case OP_PING:
+    case OP_LOGIN:
+    case OP_JOIN: /* its token is its login */
+        return of_no_right(NEED_NOTHING, op_table[req->op].label);
+    case OP_RING:
+        return of_no_right(NEED_USER, "fetching the ring");
+    case OP_GET:
+        return of_key(RIGHT_READ, req, "get");
+    case OP_PUT:
+        return of_key(RIGHT_WRITE, req, "put");
+    case OP_DELETE:
+        return req->u.stamp ? of_key(READ_AND_WRITE, req, "a range delete")
+                            : of_key(RIGHT_WRITE, req, "del");
+    case OP_UPDATE:
+        return of_update(req);
+    case OP_SCAN:
+        return of_scan(req);
+    case OP_STATUS:
+        return of_cluster(RIGHT_MONITOR, "status");
+    case OP_PLAN:
+        return req->u.plan.commit_epoch ? of_cluster(RIGHT_ADMIN, "committing a plan")
+                                        : of_cluster(RIGHT_MONITOR, "making a plan");
+    case OP_JOB:
+        return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "an order to a job")
+                                            : of_cluster(RIGHT_MONITOR, "looking at jobs");
+    case OP_UPGRADE:
+        return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")
+                                    : of_cluster(RIGHT_MONITOR, "looking at levels");
+    case OP_BUCKET:
+        return of_bucket(&req->u.bucket);
+    case OP_ACCESS:
+        return of_cluster(RIGHT_ADMIN, req->u.access->order == ACCESS_LIST
+                                           ? "listing users and roles"
+                                           : "changing users, roles or certificates");
+    case OP_NONE:
+        break;
+    }
+    return of_no_right(NEED_ALL_RIGHTS, "an unknown request");
+}
+
+/* ---- comparing a user with it -------------------------------------------------------------- */
+
+static bool begins_with(struct slice bytes, struct slice prefix)
+{
+    return prefix.len <= bytes.len && slice_equal(slice_of(bytes.data, prefix.len), prefix);
+}
+
+/* True if the grant lets read some key of the need, but not all. */
+static bool is_within(const struct wire_grant *g, const struct need *need)
+{
+    return g->rights & RIGHT_READ && (!g->bucket || g->bucket == need->bucket) &&
+           g->prefix.len > need->key.len && begins_with(g->prefix, need->key);
+}
+
+static bool reads_some(const struct access_user *u, const struct need *need)
+{
+    for (size_t i = 0; i < u->n_roles; i++)
+        for (size_t j = 0; j < u->roles[i].n_grants; j++)
+            if (is_within(&u->roles[i].grants[j], need))
+                return true;
+    return false;
+}
+
+uint32_t rights_lacking(const struct access_user *u, const struct need *need)
+{
+    uint32_t rights = need->scope == NEED_ALL_RIGHTS ? RIGHTS_ALL : need->rights;
+
+    if (need->scope == NEED_SOME_KEYS && reads_some(u, need))
+        return 0;
+    for (uint32_t right = RIGHT_READ; right <= rights; right <<= 1)
+        if (rights & right && !access_has(u, (enum access_right)right, need->bucket, need->key))
+            return right;
+    return 0;
+}
+
+const char *rights_name(enum access_right right)
+{
+    return right == RIGHT_READ    ? "read"
+           : right == RIGHT_WRITE ? "write"
+           : right == RIGHT_ADMIN ? "admin"
+                                  : "monitor";
+}
+
+int rights_readable(const struct access_user *u, const struct need *need, struct buf *out)
+{
+    if (access_has(u, RIGHT_READ, need->bucket, need->key))
+        return 0;
+    for (size_t i = 0; i < u->n_roles; i++)
+        for (size_t j = 0; j < u->roles[i].n_grants; j++) {
+            const struct wire_grant *g = &u->roles[i].grants[j];
+
+            if (is_within(g, need) && prefixes_append(out, g->prefix) < 0)
+                return -ERR_NO_MEMORY;
+        }
+    return 0;
+}
+
+bool rights_is_own_password(const struct wire_request *req, struct slice user)
+{
+    return req->op == OP_ACCESS && req->u.access->order == ACCESS_USER_PASSWORD &&
+           slice_equal(req->u.access->user.name, user);
+}
+
+bool rights_has_password(const struct wire_request *req)
+{
+    if (req->op == OP_LOGIN)
+        return req->u.login.password.len > 0;
+    return req->op == OP_ACCESS && req->u.access->user.password.cost != 0;
+}

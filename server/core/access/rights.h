@@ -1,0 +1,45 @@
+/* rights: which rights a request needs, by its operation and its fields. Pure.
+ *
+ * This is the whole table; proto/README.md and docs/security.md repeat it for their readers. An
+ * operation that is added to op_table.h does not compile here until it has its line.
+ */
+#ifndef QUOIT_CORE_RIGHTS_H
+#define QUOIT_CORE_RIGHTS_H
+
+#include "server/core/access/access.h"
+
+enum need_scope {
+    NEED_ALL_RIGHTS = 0, /* of a request that the table does not know */
+    NEED_NOTHING,        /* answered before any login */
+    NEED_USER,           /* any user that is logged in */
+    NEED_KEY,            /* `rights` for `key` in `bucket` */
+    NEED_SOME_KEYS,      /* read for some of the keys that begin with `key` */
+    NEED_BUCKET,         /* `rights` for `bucket` as a whole */
+    NEED_CLUSTER         /* `rights` for the cluster */
+};
+
+struct need {
+    enum need_scope scope;
+    uint32_t rights; /* enum access_right */
+    uint32_t bucket;
+    struct slice key; /* borrowed from the request */
+    const char *what; /* the request in a few words, for refusals and the audit log; static */
+};
+
+struct need rights_needed(const struct wire_request *req);
+/* The first right of the need that the user lacks; 0: none. */
+uint32_t rights_lacking(const struct access_user *u, const struct need *need);
+/* "read", "write", "admin" or "monitor". */
+const char *rights_name(enum access_right right);
+
+/* For NEED_SOME_KEYS that the user does not lack: appends the prefixes of the keys that it may
+ * read, as a list of range.h. Appends nothing if it may read all that the need names. 0 or
+ * -ERR_NO_MEMORY. */
+int rights_readable(const struct access_user *u, const struct need *need, struct buf *out);
+
+/* True if the request sets the password of the user of this name, and nothing else. */
+bool rights_is_own_password(const struct wire_request *req, struct slice user);
+/* True if the request holds a password, or a hash that one could be guessed from. */
+bool rights_has_password(const struct wire_request *req);
+
+#endif

@@ -1,0 +1,114 @@
+/* door: who is on a client's connection, and whether a request of it may pass.
+ *
+ * Every request goes through door_admit once, before a worker or control sees anything of it. The
+ * door compares with the users and roles that hold at that moment, so a change reaches open
+ * connections with their next request.
+ *
+ *                 plain text                 login with a password
+ *          NEW -+------------> FREE ------------------+
+ *               | no certificate                      v          right
+ *               +------------> NOBODY <--- wrong --- CHECKING ---------> PASSWORD
+ *               |                ^                    ^                     |
+ *               |                '--------------------|--- it was changed --'
+ *               '------------> CERTIFICATE -----------'
+ *
+ * FREE may do everything: a node takes plain text only where everybody is trusted. No state leads
+ * back to FREE or CERTIFICATE, so a failed login never leaves the rights of the one before.
+ */
+#ifndef QUOIT_EDGE_DOOR_H
+#define QUOIT_EDGE_DOOR_H
+
+#include "server/core/value/ring.h"
+#include "server/edge/loop/conn.h"
+#include "server/edge/process/node.h"
+
+/* Without a limit of its own, a user gets all connections of a node but this share. The rest is
+ * kept so that one program which leaks connections does not lock the others out. */
+#define DOOR_KEPT_SHARE 8u
+
+/* What the doors of one worker share. */
+struct doorway {
+    struct node *node;
+    struct access *access; /* NULL: the node has not read its ring yet */
+    uint64_t access_generation, tls_generation;
+    uint64_t look; /* grows when either generation does; from 1 */
+    /* These three hold until the next call of any door. */
+    char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
+    struct buf prefixes;              /* of a scan that has passed */
+    uint8_t cursor[LIMIT_CURSOR_BYTES];
+};
+
+enum door_state {
+    DOOR_NEW = 0,
+    DOOR_FREE,
+    DOOR_NOBODY,
+    DOOR_CERTIFICATE,
+    DOOR_CHECKING,
+    DOOR_PASSWORD
+};
+
+/* Why a connection that is not FREE has no user. */
+enum door_fault {
+    DOOR_NO_FAULT = 0,
+    DOOR_NO_LOGIN,
+    DOOR_WRONG_PASSWORD,
+    DOOR_OLD_PASSWORD,
+    DOOR_UNKNOWN_USER,
+    DOOR_NODE_CERTIFICATE,
+    DOOR_OTHER_CERTIFICATE,
+    /* After these, a password does not help either. */
+    DOOR_EXPIRED,
+    DOOR_REVOKED,
+    DOOR_DISTRUSTED
+};
+
+struct door {
+    struct doorway *way;
+    struct conn *conn;
+    enum door_state state;
+    enum door_fault fault;
+    uint64_t look;                  /* of the doorway, when `fault` and `user` were found out */
+    const struct access_user *user; /* NULL if there is a fault */
+    struct seat *seat;              /* NULL: not counted as a connection of its user */
+    char name[LIMIT_NAME_BYTES + 1];
+    uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
+};
+
+void doorway_init(struct doorway *way, struct node *node);
+void doorway_deinit(struct doorway *way); /* accepts one that is all zero */
+
+void door_init(struct door *d, struct doorway *way, struct conn *conn);
+void door_deinit(struct door *d);
+/* True if the connection is FREE, or has a user and counts as one of its connections. */
+bool door_is_in(const struct door *d);
+void door_asker(const struct door *d, struct asker *ret);
+
+/* ---- door_admit.c ---------------------------------------------------------------------------- */
+
+#define DOOR_BLIND 1 /* the user may write the key but not read it */
+
+/* 0 or DOOR_BLIND: the request passes. It may have been narrowed to what the user may see. A
+ * negative error: it is refused, with the sentence in way->why. ring: the worker's, or NULL. */
+int door_admit(struct door *d, struct wire_request *req, const struct ring *ring);
+/* For a large frame that is still arriving: 0 if somebody is logged in, else as door_admit. */
+int door_admit_large(struct door *d);
+/* Returns the response as the client may see it: `res` itself, or a changed copy in *room.
+ * is_blind: its request has passed as DOOR_BLIND. */
+const struct wire_response *door_screen(struct door *d, const struct wire_response *res,
+                                        bool is_blind, struct wire_response *room);
+
+/* ---- door_login.c ---------------------------------------------------------------------------- */
+
+#define DOOR_LATER 1
+
+/* Takes a login that has passed door_admit, and wipes its password. 0: *ret is the answer, valid
+ * until the next call of any door. A negative error, with the sentence in way->why. DOOR_LATER: a
+ * LETTER_LOGIN with this id and tag will come to the connection's loop; handle no request of the
+ * connection until then. */
+int door_login(struct door *d, const struct wire_request *req, uint64_t tag,
+               const struct ring *ring, struct wire_login_result *ret);
+/* Takes the verdict of a LETTER_LOGIN. 0 or negative, as above. */
+int door_login_checked(struct door *d, enum password_verdict verdict,
+                       struct wire_login_result *ret);
+
+#endif

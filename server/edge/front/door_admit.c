@@ -1,0 +1,241 @@
+/* door_admit: lets a request pass or refuses it, and screens its answer. See door.h.
+ *
+ * A user with rights for some prefixes of a bucket may scan it. The core then leaves the other keys
+ * out before it counts or cuts a page, and a cursor that names one of them is sealed. For the same
+ * reason a scan may not begin at such a key: where it goes on would tell whether the key exists.
+ */
+#include "server/edge/front/door_impl.h"
+
+#include "server/core/value/buckets.h"
+#include "server/edge/front/cursor_seal.h"
+#include <stdio.h>
+
+/* ---- refusals ------------------------------------------------------------------------------ */
+
+#define PLACE_BYTES (LIMIT_NAME_BYTES + 48)
+
+/* Words what the need is about, to follow the name of a right. */
+static void tell_place(const struct need *need, const struct ring *ring, char out[PLACE_BYTES])
+{
+    const char *keys = need->scope == NEED_KEY         ? "this key in "
+                       : need->scope == NEED_SOME_KEYS ? "any such key in "
+                                                       : "";
+    int at = ring && need->bucket ? buckets_find(ring_wire(ring), need->bucket) : -1;
+
+    if (at >= 0) {
+        struct slice name = wire_ring_bucket(ring_wire(ring), (size_t)at).name;
+
+        snprintf(out, PLACE_BYTES, "%sbucket %.*s", keys, (int)name.len, (const char *)name.data);
+    } else if (need->bucket) {
+        snprintf(out, PLACE_BYTES, "%sthe bucket with id %u", keys, need->bucket);
+    } else {
+        snprintf(out, PLACE_BYTES, "the cluster");
+    }
+}
+
+static int refuse_right(struct door *d, const struct need *need, uint32_t right,
+                        const struct ring *ring)
+{
+    char place[PLACE_BYTES];
+
+    tell_place(need, ring, place);
+    return door_refuse(d, ERR_DENIED,
+                       "%s needs the right `%s` for %s, and user %s lacks it. `quoit whoami` shows "
+                       "its rights; an administrator gives more",
+                       need->what, rights_name((enum access_right)right), place, d->name);
+}
+
+static int refuse_cut_off(struct door *d)
+{
+    return door_refuse(d, ERR_DENIED,
+                       "this node has lost touch with the majority of the voters, so its users and "
+                       "rights may be out of date, and it refuses `admin`. Ask another node");
+}
+
+/* A client should not have sent it. Refusing at least keeps it from becoming a habit. */
+static int check_password_is_private(struct door *d, const struct wire_request *req)
+{
+    if (d->conn->other || !rights_has_password(req) || address_is_loopback(&d->conn->remote))
+        return 0;
+    if (req->op == OP_LOGIN)
+        door_leave(d, DOOR_NOBODY, DOOR_NO_LOGIN);
+    return door_refuse(d, ERR_TLS,
+                       "a password is taken over plain text only on loopback: use TLS (--tls DIR), "
+                       "and change this password, because others may have read it");
+}
+
+/* ---- scans --------------------------------------------------------------------------------- */
+
+static bool may_read(const struct door *d, const struct key *key)
+{
+    return d->user && access_has(d->user, RIGHT_READ, key->bucket, key->partition);
+}
+
+/* A cursor that cannot be decoded names no key; the core refuses it. */
+static bool names_hidden_key(const struct door *d, struct slice cursor)
+{
+    uint64_t token;
+    struct key key;
+
+    return cursor.len > 0 && store_cursor_decode(cursor, &token, &key) == 0 && !may_read(d, &key);
+}
+
+static int open_cursor(struct door *d, struct slice *cursor)
+{
+    const struct access *access = d->way->access;
+    int rc = access
+                 ? cursor_unseal(access_wire(access)->cursor_key, *cursor, d->way->cursor, cursor)
+                 : -ERR_NOT_READY;
+
+    if (rc == -ERR_BAD_REQUEST)
+        return door_refuse(d, -rc,
+                           WIRE_MALFORMED "cursor does not come from a page of this cluster");
+    return rc < 0 ? door_refuse(d, -rc, "%s", err_text(rc)) : 0;
+}
+
+static int narrow_scan(struct door *d, struct wire_request *req, const struct need *need)
+{
+    struct wire_scan_request *scan = &req->u.scan;
+    struct key after = {.bucket = req->key.bucket, .partition = scan->after_key};
+    struct buf *prefixes = &d->way->prefixes;
+
+    if (names_hidden_key(d, scan->cursor) || (after.partition.len > 0 && !may_read(d, &after)))
+        return door_refuse(d, ERR_DENIED,
+                           "the scan is to go on after a key that user %s may not read: begin it "
+                           "again",
+                           d->name);
+    prefixes->len = 0;
+    if (need->scope == NEED_SOME_KEYS && rights_readable(d->user, need, prefixes) < 0)
+        return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    scan->only = buf_slice(prefixes);
+    return 0;
+}
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
+/* With TLS, plain text is taken only while a cluster is switched over. A user that was added then
+ * would outlast that time. */
+static int check_free(struct door *d, const struct wire_request *req)
+{
+    if (req->op == OP_ACCESS && d->way->node->tls)
+        return door_refuse(d, ERR_LOGIN,
+                           "this node has TLS, and manages users only over TLS: add --tls with an "
+                           "administrator's folder");
+    return 0;
+}
+
+static int check_user(struct door *d, struct wire_request *req, const struct need *need,
+                      const struct ring *ring)
+{
+    int rc = door_enter(d);
+    uint32_t lacking;
+
+    if (rc < 0)
+        return rc;
+    lacking = rights_lacking(d->user, need);
+    if (lacking && !(d->state == DOOR_PASSWORD && rights_is_own_password(req, slice_str(d->name))))
+        return refuse_right(d, need, lacking, ring);
+    if (need->rights & RIGHT_ADMIN && atomic_load(&d->way->node->access.is_cut_off))
+        return refuse_cut_off(d);
+    if (req->op == OP_SCAN)
+        return narrow_scan(d, req, need);
+    return op_writes(req->op) && !may_read(d, &req->key) ? DOOR_BLIND : 0;
+}
+
+static int check(struct door *d, struct wire_request *req, const struct need *need,
+                 const struct ring *ring)
+{
+    int rc = check_password_is_private(d, req);
+
+    if (rc < 0)
+        return rc;
+    if (req->op == OP_JOIN)
+        return door_check_join(d, &req->u.join);
+    if (d->state == DOOR_FREE)
+        return check_free(d, req);
+    if (need->scope != NEED_NOTHING)
+        return check_user(d, req, need, ring);
+    /* A user with a certificate counts from its hello on, so that it is not taken for a stranger
+     * while it is idle. If it gets no seat, its next request is told. */
+    if (d->user && req->op != OP_LOGIN)
+        door_enter(d);
+    if (!door_is_in(d))
+        req->hlc = 0; /* only a user may move the node's clock */
+    return 0;
+}
+
+/* The client may know of a user or a right that this node is about to hear of. */
+static bool may_pass_soon(const struct door *d, int rc)
+{
+    return rc == -ERR_DENIED || (rc == -ERR_LOGIN && d->fault == DOOR_UNKNOWN_USER);
+}
+
+int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
+{
+    struct need need;
+    int rc;
+
+    if (d->state == DOOR_FREE && op_has_key(req->op))
+        return 0;
+    door_look(d);
+    need = rights_needed(req);
+    rc = check(d, req, &need, ring);
+    if (rc == 0 && req->op == OP_SCAN && cursor_is_sealed(req->u.scan.cursor))
+        rc = open_cursor(d, &req->u.scan.cursor);
+    if (rc >= 0 || rc == -ERR_NOT_READY || rc == -ERR_BAD_REQUEST)
+        return rc;
+    door_audit_refusal(d, &need, rc);
+    return may_pass_soon(d, rc) && door_is_behind(req, ring) ? -ERR_NOT_YET : rc;
+}
+
+int door_admit_large(struct door *d)
+{
+    static const struct need need = {.scope = NEED_USER, .what = "a large request"};
+    int rc;
+
+    door_look(d);
+    rc = d->state == DOOR_FREE ? 0 : door_enter(d);
+    return rc < 0 ? door_audit_refusal(d, &need, rc) : 0;
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+/* In a strong bucket a delete of nothing writes no version, which tells as much as `existed`. */
+static void hide_existence(struct wire_response *res)
+{
+    if (res->type == RESULT_UPDATE)
+        res->u.update.existed = false;
+    if (res->type == RESULT_WRITE && res->u.write.existed != EXISTED_NOT_KNOWN)
+        res->u.write = (struct wire_write_result){.replicas = res->u.write.replicas};
+}
+
+static void seal_cursor(struct door *d, struct wire_response *res)
+{
+    struct slice *cursor = &res->u.scan.cursor;
+    const struct access *access = d->way->access;
+
+    if (!access ||
+        cursor_seal(access_wire(access)->cursor_key, *cursor, d->way->cursor, cursor) < 0)
+        res->error = (struct wire_error){
+            .code = ERR_NO_MEMORY, .text = slice_str(err_text(ERR_NO_MEMORY)), .retryable = true};
+}
+
+const struct wire_response *door_screen(struct door *d, const struct wire_response *res,
+                                        bool is_blind, struct wire_response *room)
+{
+    if (d->state == DOOR_FREE || res->error.code)
+        return res;
+    if (is_blind) {
+        *room = *res;
+        hide_existence(room);
+        return room;
+    }
+    if (res->type != RESULT_SCAN)
+        return res;
+    door_look(d);
+    if (!names_hidden_key(d, res->u.scan.cursor))
+        return res;
+    *room = *res;
+    seal_cursor(d, room);
+    return room;
+}

@@ -1,0 +1,35 @@
+/* door_impl: what the files of the door share. Private to them. */
+#ifndef QUOIT_EDGE_DOOR_IMPL_H
+#define QUOIT_EDGE_DOOR_IMPL_H
+
+#include "server/core/access/rights.h"
+#include "server/edge/front/door.h"
+
+/* ---- door.c */
+
+/* Brings the door up to date with the node's users, its authorities and the clock. */
+void door_look(struct door *d);
+/* After door_look. 0: the door has a user, and a seat of that user. Otherwise a negative error,
+ * with its sentence in way->why. */
+int door_enter(struct door *d);
+/* Ends the login that the connection has had. */
+void door_leave(struct door *d, enum door_state state, enum door_fault fault);
+
+/* Writes the sentence to way->why, and returns -error. */
+__attribute__((format(printf, 3, 4))) int door_refuse(struct door *d, int error, const char *fmt,
+                                                      ...);
+/* Writes a refusal, with the sentence in way->why, to the audit log. Returns rc. */
+int door_audit_refusal(const struct door *d, const struct need *need, int rc);
+
+/* True if the client knows a newer ring than this worker, and so perhaps newer users. */
+static inline bool door_is_behind(const struct wire_request *req, const struct ring *ring)
+{
+    return ring && req->ring_epoch > ring_epoch(ring);
+}
+
+/* ---- door_login.c */
+
+/* 0 if the proof opens a join token; else as door_enter. */
+int door_check_join(struct door *d, const struct wire_join_request *join);
+
+#endif

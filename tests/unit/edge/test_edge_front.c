@@ -1,0 +1,87 @@
+/* The parts of the door that need no connection: sealed cursors, and the seats of users. */
+#include "server/edge/front/cursor_seal.h"
+#include "server/edge/process/seats.h"
+#include "storage/store.h"
+#include "tests/unit/test.h"
+
+static const uint8_t key[ACCESS_SECRET_BYTES] = {1}, other_key[ACCESS_SECRET_BYTES] = {2};
+
+/* The cursor of a key of `len` bytes 0xff, which look like the mark of a sealed one. */
+static struct slice cursor_of(size_t len, uint8_t to[STORE_CURSOR_BYTES_MAX])
+{
+    uint8_t bytes[LIMIT_KEY_BYTES] = {0};
+    struct key k = {.bucket = UINT32_MAX, .partition = slice_of(bytes, len)};
+
+    memset(bytes, 0xff, sizeof(bytes));
+    return slice_of(to, store_cursor_encode(UINT64_MAX, &k, to));
+}
+
+static void every_cursor_comes_back_from_its_seal(void **state)
+{
+    uint8_t plain[STORE_CURSOR_BYTES_MAX], sealed_bytes[LIMIT_CURSOR_BYTES],
+        back_bytes[LIMIT_CURSOR_BYTES];
+    size_t n_lengths = 0, last_len = 0;
+
+    for (size_t len = 1; len <= LIMIT_KEY_BYTES; len++) {
+        struct slice cursor = cursor_of(len, plain), sealed, back;
+
+        assert_false(cursor_is_sealed(cursor));
+        assert_int_equal(cursor_seal(key, cursor, sealed_bytes, &sealed), 0);
+        assert_true(cursor_is_sealed(sealed));
+        assert_null(memmem(sealed.data, sealed.len, cursor.data, 8));
+        assert_int_equal(cursor_unseal(key, sealed, back_bytes, &back), 0);
+        assert_true(slice_equal(back, cursor));
+        n_lengths += sealed.len != last_len;
+        last_len = sealed.len;
+    }
+    assert_int_equal(n_lengths, 7);
+    assert_int_equal(last_len, LIMIT_CURSOR_BYTES);
+}
+
+static void a_seal_that_was_touched_does_not_open(void **state)
+{
+    uint8_t plain[STORE_CURSOR_BYTES_MAX], bytes[LIMIT_CURSOR_BYTES], to[LIMIT_CURSOR_BYTES];
+    struct slice cursor = cursor_of(20, plain), sealed, again, back;
+
+    assert_int_equal(cursor_seal(key, cursor, bytes, &sealed), 0);
+    assert_int_equal(cursor_seal(key, cursor, to, &again), 0);
+    assert_false(slice_equal(sealed, again)); /* or a client could compare positions */
+    assert_int_equal(cursor_unseal(other_key, sealed, to, &back), -ERR_BAD_REQUEST);
+    for (size_t i = 0; i < sealed.len; i++) {
+        assert_int_equal(cursor_unseal(key, slice_of(bytes, i), to, &back), -ERR_BAD_REQUEST);
+        bytes[i] ^= 1;
+        assert_true(!cursor_is_sealed(sealed) || cursor_unseal(key, sealed, to, &back) < 0);
+        bytes[i] ^= 1;
+    }
+}
+
+static void each_user_has_its_own_seats(void **state)
+{
+    struct seat *ann[2], *anne, *none = NULL;
+    struct seats seats;
+
+    seats_init(&seats);
+    assert_int_equal(seats_take(&seats, "ann", 2, &ann[0]), 0);
+    assert_int_equal(seats_take(&seats, "ann", 2, &ann[1]), 0);
+    assert_int_equal(seats_take(&seats, "ann", 2, &none), -ERR_TOO_MANY_CONNECTIONS);
+    assert_null(none);
+    assert_int_equal(seats_take(&seats, "anne", 1, &anne), 0);
+    seats_leave(&seats, ann[0]);
+    assert_int_equal(seats_take(&seats, "ann", 2, &ann[0]), 0);
+    seats_leave(&seats, ann[0]);
+    seats_leave(&seats, ann[1]);
+    seats_leave(&seats, anne);
+    assert_true(list_empty(&seats.taken));
+    seats_deinit(&seats);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_cursor_comes_back_from_its_seal),
+        cmocka_unit_test(a_seal_that_was_touched_does_not_open),
+        cmocka_unit_test(each_user_has_its_own_seats),
+    };
+
+    return cmocka_run_group_tests_name("edge_front", tests, NULL, NULL);
+}
