@@ -11,7 +11,7 @@
 data: /var/lib/quoit
 
 # Name of the node, unique in the cluster; taken at the first start. By default "n-" and the
-# beginning of the node's id. Example:
+# beginning of the node's id; with tls, the name in the certificate. Example:
 #name: n1
 
 # ---- addresses -----------------------------------------------------------------------------------
@@ -19,7 +19,8 @@ data: /var/lib/quoit
 # Address for clients.
 #listen: 127.0.0.1:7400
 
-# Address for the other nodes.
+# Address for the other nodes. With tls, and without plain-until, the default is port 7401 on the
+# hosts of listen and advertise, unless listen is loopback.
 #peer-listen: 127.0.0.1:7401
 
 # Address for monitors (/metrics, /healthz, /readyz), or off.
@@ -33,9 +34,28 @@ data: /var/lib/quoit
 # peer-listen is 0.0.0.0 or [::]. Example:
 #peer-advertise: 10.0.0.1:7401
 
-# Allows listening on addresses other than loopback. There is no encryption and no authentication:
+# ---- security: addresses other than loopback need tls or insecure --------------------------------
+
+# Folder with this node's certificates: ca.crt, tls.crt, tls.key, and optionally ca.crl. "quoit cert"
+# makes it; the node's user must be able to read it. Connections are then encrypted, and only known
+# users and nodes get in. Changed files are read within a second. Example:
+#tls: /etc/quoit/tls
+
+# With tls: the date until which anybody also gets in by plain text, so that a running cluster can
+# be switched over node by node. At most 30 days ahead; a past date does no harm. Example:
+#plain-until: 2025-01-31T18:00:00Z
+
+# Allows addresses other than loopback without tls. There is no encryption and no authentication:
 # anyone who reaches the ports can read and change all data. For private networks only.
 #insecure: false
+
+# File to which logins, refusals and changes are appended. By default they go to the node's log.
+# Example:
+#audit-log: /var/lib/quoit/audit.log
+
+# Largest number of connections to this node of one user, unless the user has a limit of its own.
+# By default seven eighths of max-connections. Example:
+#max-user-connections: 1000
 
 # ---- cluster: set these before the first start ---------------------------------------------------
 

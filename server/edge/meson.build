@@ -15,6 +15,7 @@ edge_lib = static_library('edge', [
   'control/ring_keeper.c', 'control/ring_shelf.c', 'control/ring_transfer.c', 'control/scrub.c',
   'control/status.c',
   'front/cursor_seal.c', 'front/door.c', 'front/door_admit.c', 'front/door_login.c',
+  'control/tls_watch.c', 'process/certificate.c',
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c',
   'loop/loop_resolve.c', 'loop/mailbox.c',
   'monitor/http.c', 'monitor/metrics.c',

@@ -2,21 +2,23 @@
  *
  * The steps of a start, in this order:
  *
- *   1. the directory's lock and the node's identity (boot + 1 is synced)
+ *   1. the certificates; the directory's lock and the node's identity (boot + 1 is synced)
  *   2. the listening sockets
  *   3. the store, and the guard against damaged files
  *   4. the workers, which answer NOT_READY until there is a ring
  *   5. the stored ring; without one, control/form_driver.c forms or joins a cluster
  *   6. the directory's mark, if an earlier version wrote the directory
  *
- * A failure is a sentence on stderr and status 1. Once threads may be running, a failure ends the
- * process at once: nothing has been acknowledged yet, and the kernel frees everything.
+ * A failure is a sentence on stderr and status 1, or 2 if the certificates cannot be used.
+ * Once threads may be running, a failure ends the process at once: nothing has been acknowledged
+ * yet, and the kernel frees everything.
  */
 #include "server/edge/start.h"
 #include "proto/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
+#include "server/edge/process/certificate.h"
 #include "server/edge/worker/worker_loop.h"
 #include "storage/disk/suspect.h"
 #include "storage/engine/store_log.h"
@@ -386,7 +388,43 @@ static int take_disk(struct node *n)
     const struct config *k = &n->config;
     char why[DISK_WHY_BYTES];
 
-    return disk_open(&n->disk, k->data, k->name, why) < 0 ? fail("%s", why) : 0;
+    /* With TLS the name is the certificate's, which must not rename another node's directory. */
+    if (disk_open(&n->disk, k->data, n->tls ? "" : k->name, why) < 0)
+        return fail("%s", why);
+    if (n->tls && certificate_check_disk(n, why) < 0) {
+        disk_close(&n->disk);
+        return fail("%s", why);
+    }
+    return 0;
+}
+
+/* 0 or -1. */
+static int take_certificates(struct node *n)
+{
+    char why[CONFIG_WHY_BYTES];
+
+    return config_open_tls(&n->config, &n->tls, why) < 0 ? fail("%s", why) : 0;
+}
+
+/* Checks the certificate against the name that other nodes know. A ring that cannot be read is
+ * reported by start_ring. */
+static int settle_name(struct control *c)
+{
+    char why[DISK_WHY_BYTES];
+    struct wire_ring wire;
+    struct arena arena;
+    struct buf bytes;
+    int rc = 0;
+
+    if (!c->node->tls)
+        return 0;
+    buf_init(&bytes);
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    if (read_ring(c, &bytes, &arena, &wire) == 0)
+        rc = certificate_check_ring(c->node, &wire, why);
+    arena_deinit(&arena);
+    buf_deinit(&bytes);
+    return rc < 0 ? fail("%s", why) : 0;
 }
 
 static void tell_listening(struct node *n, const char *whom, const struct address *a)
@@ -456,7 +494,9 @@ static int start(struct daemon *d)
              QUOIT_VERSION, LOG_STR(n->disk.name), LOG_ID(&n->disk.node_id), n->disk.boot,
              LOG_STR(n->disk.dir));
     tell_machine(n);
-    if (!config_is_local(&n->config))
+    if (n->tls)
+        certificate_tell(n, "TLS is on: users and nodes must prove who they are");
+    else if (!config_is_local(&n->config))
         log_warn(&n->log,
                  "INSECURE: nothing is encrypted or checked; whoever reaches the ports can "
                  "read and change all data",
@@ -465,7 +505,7 @@ static int start(struct daemon *d)
         return -1;
     directory_init(n->directory, &n->disk.node_id, n->disk.boot, n->start);
     if (bind_clients(n, fds) < 0 || bind_peers(n, &peers) < 0 || bind_monitors(n, &monitors) < 0 ||
-        open_store(n) < 0)
+        open_store(n) < 0 || settle_name(&d->control) < 0)
         return -1;
     settle_past(&d->control);
     if (start_workers(n, fds) < 0 || start_control(d, &peers, &monitors) < 0)
@@ -517,6 +557,10 @@ int node_run(const struct config *config)
 
     if (!d) {
         fail("out of memory");
+        return 1;
+    }
+    if (take_certificates(&d->node) < 0) {
+        status = 2;
     } else if (check_file_size() < 0 || take_disk(&d->node) < 0) {
         status = 1;
     } else if (start(d) < 0) {
@@ -526,6 +570,7 @@ int node_run(const struct config *config)
         finish(d);
         status = 0;
     }
+    tls_files_close(d->node.tls);
     free(d);
     return status;
 }

@@ -413,6 +413,7 @@ int control_start(struct control *c, const struct listener_fds *peers)
     uv_signal_start(&c->interrupt, on_signal, SIGINT);
     load_start(&c->load, c);
     scrub_start(&c->scrub, c);
+    tls_watch_start(&c->tls_watch, l, c->node);
     return 0;
 }
 

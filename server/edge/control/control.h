@@ -16,6 +16,7 @@
 #include "server/edge/control/ring_keeper.h"
 #include "server/edge/control/ring_shelf.h"
 #include "server/edge/control/scrub.h"
+#include "server/edge/control/tls_watch.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
 
@@ -36,6 +37,7 @@ struct control {
     struct rebalancer_driver rebalancer;
     struct admin admin;
     struct scrub scrub;
+    struct tls_watch tls_watch;
     struct load load;
     struct full_nodes full_nodes;
     struct list questions; /* letters from workers, oldest first */

@@ -448,6 +448,8 @@ int form_driver_start(struct form_driver *f, struct control *c)
     if (getrandom(&fc.cluster_id, sizeof(fc.cluster_id), 0) != sizeof(fc.cluster_id) ||
         getrandom(&fc.space, sizeof(fc.space), 0) != sizeof(fc.space))
         return -ERR_IO;
+    if (c->node->tls)
+        fc.cluster_id = c->node->certified_cluster;
     rc = load_proposal(f, &proposal);
     if (rc < 0)
         return rc;

@@ -34,6 +34,8 @@
 #define DEFAULT_STOP_MS 5000u
 /* Connections of clients: memory for 16384 idle ones is some 10 MiB. */
 #define DEFAULT_CONNECTIONS_MAX 16384u
+/* Largest limit of connections: about the descriptors that Linux gives one process. */
+#define CONNECTIONS_LIMIT 1000000u
 
 /* LMDB maps 64 TiB at most on x86-64. */
 #define MAP_BYTES_MAX (64ull << 40)
@@ -62,45 +64,65 @@ static const struct argp_option options[] = {
      "Address given to clients, if it differs from --listen", 2},
     {"peer-advertise", KEY_PEER_ADVERTISE, "HOST:PORT", 0,
      "Address given to other nodes, if it differs from --peer-listen", 2},
+    {NULL, 0, NULL, 0, "Security (addresses that are not loopback need --tls or --insecure)", 3},
+    {"tls", KEY_TLS, "DIR", 0,
+     "Encrypt, and let only known users and nodes in. DIR holds ca.crt, tls.crt and tls.key, as "
+     "quoit cert makes them; changes are read within a second",
+     3},
+    {"plain-until", KEY_PLAIN_UNTIL, "DATE", 0,
+     "With --tls: also let anybody in by plain text until then, to switch a running cluster over. "
+     "As in 2027-01-31T18:00:00Z; at most 30 days ahead",
+     3},
     {"insecure", KEY_INSECURE, NULL, 0,
-     "Allow non-loopback addresses, although connections are not encrypted or authenticated", 2},
-    {NULL, 0, NULL, 0, "Cluster (used only while the data directory is empty)", 3},
+     "Allow non-loopback addresses, although connections are not encrypted or authenticated", 3},
+    {"audit-log", KEY_AUDIT_LOG, "FILE", 0,
+     "File to which logins, refusals and changes are appended [in the node's log]", 3},
+    {"max-user-connections", KEY_MAX_USER_CONNECTIONS, "N", 0,
+     "Connections to this node of a user that has no limit of its own [seven eighths of all]", 3},
+    {NULL, 0, NULL, 0, "Cluster (used only while the data directory is empty)", 4},
     {"cluster", KEY_CLUSTER, "PEER,PEER,...", 0,
-     "Form a new cluster of these peer addresses; give every one of these nodes the same list", 3},
-    {"join", KEY_JOIN, "PEER,...", 0, "Join the cluster of these peers and wait to be added", 3},
-    {"replicas", KEY_REPLICAS, "N", 0, "Nodes that hold each key [3]", 3},
-    {"zone", KEY_ZONE, "ZONE", 0, "Rack or site: replicas of a key go to different zones", 3},
-    {"weight", KEY_WEIGHT, "N", 0, "Share of the data relative to other nodes [1]", 3},
-    {NULL, 0, NULL, 0, "Running", 4},
+     "Form a new cluster of these peer addresses; give every one of these nodes the same list", 4},
+    {"join", KEY_JOIN, "PEER,...", 0, "Join the cluster of these peers and wait to be added", 4},
+    {"replicas", KEY_REPLICAS, "N", 0, "Nodes that hold each key [3]", 4},
+    {"zone", KEY_ZONE, "ZONE", 0, "Rack or site: replicas of a key go to different zones", 4},
+    {"weight", KEY_WEIGHT, "N", 0, "Share of the data relative to other nodes [1]", 4},
+    {NULL, 0, NULL, 0, "Running", 5},
     {"workers", KEY_WORKERS, "N", 0,
-     "Threads that serve requests [one less than the processors that this process may use]", 4},
+     "Threads that serve requests [one less than the processors that this process may use]", 5},
     {"memory", KEY_MEMORY, "SIZE", 0,
      "Memory budget, from which the buffers for recent writes, requests and replies are sized "
      "[what the machine or container allows]",
-     4},
+     5},
     {"log-dir", KEY_LOG_DIR, "DIR", 0,
      "Directory of the write-ahead log, to put it on its own device; made if it does not exist "
      "[in the data directory]",
-     4},
-    {"map-size", KEY_MAP_SIZE, "SIZE", 0, "Size limit of the data file [64GiB]", 4},
+     5},
+    {"map-size", KEY_MAP_SIZE, "SIZE", 0, "Size limit of the data file [64GiB]", 5},
     {"purge-age", KEY_PURGE_AGE, "TIME", 0,
      "Minimum time to keep a deleted or expired record on disk (seconds on a full node); it is "
      "removed once all replicas agree. Use the same value on all nodes [10m]",
-     4},
+     5},
     {"clock-trust", KEY_CLOCK_TRUST, "TIME", 0,
      "Time for which this node's clock must run without a jump, and agree with the other nodes, "
      "before it lets expired records be removed from disk [1h]",
-     4},
+     5},
     {"scrub-rate", KEY_SCRUB_RATE, "SIZE", 0,
      "Bytes per second at which stored records are reread and checked: 4KiB or more, or 0 for off "
      "[all records once a day, at most 1MiB]",
-     4},
-    {"log-level", KEY_LOG_LEVEL, "LEVEL", 0, "error, warn, info or debug [info]", 4},
-    {"log-format", KEY_LOG_FORMAT, "FORMAT", 0, "logfmt, or json: one object per line [logfmt]", 4},
+     5},
+    {"log-level", KEY_LOG_LEVEL, "LEVEL", 0, "error, warn, info or debug [info]", 5},
+    {"log-format", KEY_LOG_FORMAT, "FORMAT", 0, "logfmt, or json: one object per line [logfmt]", 5},
     {"accept-suspect", KEY_ACCEPT_SUSPECT, NULL, 0,
-     "Start once on data that saw a failed sync, and log what may be lost; command line only", 4},
-    {"check-config", KEY_CHECK_CONFIG, NULL, 0, "Check options and file, then exit", 4},
-    {"version", KEY_VERSION, NULL, 0, "Print the version and exit", 4},
+     "Start once on data that saw a failed sync, and log what may be lost; command line only", 5},
+    {"check-config", KEY_CHECK_CONFIG, NULL, 0, "Check options and file, then exit", 5},
+    {"version", KEY_VERSION, NULL, 0, "Print the version and exit", 5},
+    /* Abbreviations that the first release took, and that later options have made ambiguous. */
+    {"cl", KEY_CLUSTER, "PEER,PEER,...", OPTION_HIDDEN, NULL, 0},
+    {"j", KEY_JOIN, "PEER,...", OPTION_HIDDEN, NULL, 0},
+    {"jo", KEY_JOIN, "PEER,...", OPTION_HIDDEN, NULL, 0},
+    {"joi", KEY_JOIN, "PEER,...", OPTION_HIDDEN, NULL, 0},
+    {"m", KEY_MAP_SIZE, "SIZE", OPTION_HIDDEN, NULL, 0},
+    {"ma", KEY_MAP_SIZE, "SIZE", OPTION_HIDDEN, NULL, 0},
     {0}};
 
 /* Keys of the file that are no options. */
@@ -123,6 +145,9 @@ static const char doc[] =
     "         --http-listen 127.0.0.1:7412 \\\n"
     "         --cluster 127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431\n"
     "      one of three nodes that form a cluster\n"
+    "  quoit cert init n1 10.0.0.1\n"
+    "  quoitd --data n1 --tls quoit-certs/nodes/n1 --listen 10.0.0.1:7400\n"
+    "      a node that other machines can reach, with encryption and users\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
     "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
@@ -173,7 +198,7 @@ const char *config_suggest(const char *name, bool in_file)
     unsigned distance, nearest = (unsigned)strlen(name) / 3 + 2;
 
     for (size_t i = 0; i < N_OPTIONS; i++) {
-        if (!options[i].name || (in_file && options[i].key > KEY_FILE_END))
+        if (!options[i].doc || !options[i].name || (in_file && options[i].key > KEY_FILE_END))
             continue;
         distance = edit_distance(name, options[i].name);
         if (distance < nearest) {
@@ -326,6 +351,17 @@ static int set_duration(uint32_t *to, const char *text, char *why)
     return -ERR_CONFIG;
 }
 
+static int set_date(uint64_t *to_ms, const char *text, char *why)
+{
+    if (config_date_parse(text, to_ms) == 0)
+        return 0;
+    snprintf(why, CONFIG_WHY_BYTES,
+             "\"%.40s\": a date with time and zone is needed, as in 2027-01-31T18:00:00Z. This "
+             "prints one: date -u -d tomorrow +%%FT%%TZ",
+             text);
+    return -ERR_CONFIG;
+}
+
 static int set_map_size(struct config *c, const char *text, char *why)
 {
     uint64_t n;
@@ -395,6 +431,7 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
     case KEY_LISTEN:
         return set_address(&c->listen, text, why);
     case KEY_PEER_LISTEN:
+        c->has_peer_listen = true;
         return set_address(&c->peer_listen, text, why);
     case KEY_HTTP_LISTEN:
         return set_http_listen(c, text, why);
@@ -428,6 +465,14 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
         return set_log_format(c, text, why);
     case KEY_INSECURE:
         return set_bool(&c->insecure, text, why);
+    case KEY_TLS:
+        return set_path(c->tls, text, why);
+    case KEY_PLAIN_UNTIL:
+        return set_date(&c->plain_until_ms, text, why);
+    case KEY_AUDIT_LOG:
+        return set_path(c->audit_log, text, why);
+    case KEY_MAX_USER_CONNECTIONS:
+        return set_number(&c->user_connections_max, 1, CONNECTIONS_LIMIT, text, why);
     case KEY_ACCEPT_SUSPECT:
         return set_bool(&c->accept_suspect, text, why);
     case KEY_CHECK_CONFIG:
@@ -441,7 +486,7 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
     case KEY_STOP_TIMEOUT:
         return set_duration(&c->stop_ms, text, why);
     case KEY_MAX_CONNECTIONS:
-        return set_number(&c->connections_max, 1, 1000000, text, why);
+        return set_number(&c->connections_max, 1, CONNECTIONS_LIMIT, text, why);
     case KEY_FILE_END:
     case KEY_VERSION:
     case KEY_END:
@@ -518,6 +563,18 @@ static int apply_given(struct config *c, const struct given *given, char why[CON
     return 0;
 }
 
+/* For --check-config: also reads the certificates, which a start reads later. */
+static int tell_valid(const struct config *c, char why[CONFIG_WHY_BYTES])
+{
+    struct tls_files *tls;
+
+    if (config_open_tls(c, &tls, why) < 0)
+        return -ERR_CONFIG;
+    tls_files_close(tls);
+    printf("quoitd: the configuration is valid\n");
+    return CONFIG_DONE;
+}
+
 int config_load(struct config *c, int argc, char **argv, char why[CONFIG_WHY_BYTES])
 {
     static const struct argp argp = {options, on_option, NULL, doc, NULL, NULL, NULL};
@@ -551,9 +608,5 @@ int config_load(struct config *c, int argc, char **argv, char why[CONFIG_WHY_BYT
         rc = config_check(c, why);
     if (rc < 0)
         return rc;
-    if (c->check_config) {
-        printf("quoitd: the configuration is valid\n");
-        return CONFIG_DONE;
-    }
-    return CONFIG_GO;
+    return c->check_config ? tell_valid(c, why) : CONFIG_GO;
 }

@@ -2,6 +2,7 @@
 #ifndef QUOIT_EDGE_CONFIG_H
 #define QUOIT_EDGE_CONFIG_H
 
+#include "proto/tls/tls_files.h"
 #include "server/core/membership/form.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/sockaddr.h"
@@ -11,6 +12,10 @@
 #define CONFIG_PATH_BYTES 4096
 
 #define CONFIG_WEIGHT_MAX 65535u
+
+/* Days by which --plain-until may lie ahead: enough to switch every client, and too few to forget
+ * that the ports are open. */
+#define CONFIG_PLAIN_DAYS_MAX 30u
 
 /* The scrub rate follows from the size of the store: see scrub.h. */
 #define CONFIG_SCRUB_RATE_AUTO UINT64_MAX
@@ -43,6 +48,7 @@ struct config {
     uint64_t plain_until_ms;           /* since 1970: with TLS, plain text is taken until then */
     uint32_t user_connections_max;     /* of a user that has no limit of its own; 0: by default */
     bool insecure, accept_suspect, check_config;
+    bool has_peer_listen;              /* it was given, and is not the default */
 
     /* Only in the file: bounds that tests and unusual sites change. */
     uint32_t idle_ms, frame_ms, stall_ms, stop_ms;
@@ -68,6 +74,8 @@ bool config_is_local(const struct config *c);
 int config_size_parse(const char *text, uint64_t *ret);
 /* "250ms", "10s", "5m", "1h". 0 or -ERR_CONFIG. */
 int config_duration_parse(const char *text, uint32_t *ret_ms);
+/* RFC 3339, "2027-01-31T18:00:00Z", to milliseconds since 1970. 0 or -ERR_CONFIG. */
+int config_date_parse(const char *text, uint64_t *ret_ms);
 /* Decimal, min .. max. 0 or -ERR_CONFIG. */
 int config_number_parse(const char *text, uint32_t min, uint32_t max, uint32_t *ret);
 int config_bool_parse(const char *text, bool *ret);
@@ -95,6 +103,10 @@ enum config_key {
     KEY_LOG_LEVEL,
     KEY_LOG_FORMAT,
     KEY_INSECURE,
+    KEY_TLS,
+    KEY_PLAIN_UNTIL,
+    KEY_AUDIT_LOG,
+    KEY_MAX_USER_CONNECTIONS,
     KEY_IDLE_TIMEOUT,
     KEY_FRAME_TIMEOUT,
     KEY_STALL_TIMEOUT,
@@ -118,5 +130,8 @@ const char *config_suggest(const char *name, bool in_file);
 int config_file_apply(struct config *c, const char *path, char why[CONFIG_WHY_BYTES]);
 /* Checks the constraints between options, and resolves the listen addresses. */
 int config_check(struct config *c, char why[CONFIG_WHY_BYTES]);
+/* Reads the folder of --tls, and checks it against the other options. The caller closes *ret, which
+ * is NULL without --tls. 0, or negative with a sentence. */
+int config_open_tls(const struct config *c, struct tls_files **ret, char why[CONFIG_WHY_BYTES]);
 
 #endif

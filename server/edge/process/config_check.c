@@ -1,10 +1,11 @@
 /* config_check: constraints between options. Resolves the listen addresses, because any that is not
- * loopback needs --insecure. */
+ * loopback needs --tls or --insecure. */
 #include "proto/err.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>
+#include <time.h>
 
-/* Drops the non-loopback addresses of a name that has both kinds: they need --insecure. */
+/* Drops the non-loopback addresses of a name that has both kinds. */
 static void keep_loopback(struct address_answers *at)
 {
     uint32_t n = 0;
@@ -16,7 +17,7 @@ static void keep_loopback(struct address_answers *at)
 }
 
 static int check_listen(const struct address *a, struct address_answers *ret, const char *option,
-                        bool insecure, char why[CONFIG_WHY_BYTES])
+                        bool may_be_open, char why[CONFIG_WHY_BYTES])
 {
     char text[ADDRESS_TEXT_BYTES];
 
@@ -25,15 +26,16 @@ static int check_listen(const struct address *a, struct address_answers *ret, co
         snprintf(why, CONFIG_WHY_BYTES, "--%s %.200s: there is no such host", option, text);
         return -ERR_CONFIG;
     }
-    if (!address_is_loopback(&ret->list[0]) && !insecure) {
+    if (!address_is_loopback(&ret->list[0]) && !may_be_open) {
         snprintf(why, CONFIG_WHY_BYTES,
-                 "--%s %.200s can be reached from other machines, and nothing is encrypted or "
-                 "authenticated: anybody there could read and change all data. Use a loopback "
-                 "address, or add --insecure on a network that you trust",
-                 option, text);
+                 "--%s %.80s can be reached from other machines, and nothing is encrypted or "
+                 "authenticated: anybody there could read and change all data. Run `quoit cert "
+                 "init n1 %.80s`, and start quoitd with `--tls quoit-certs/nodes/n1`. Or use a "
+                 "loopback address, or add --insecure on a network that you trust",
+                 option, text, address_any_wildcard(ret) ? "HOST" : a->host);
         return -ERR_CONFIG;
     }
-    if (!insecure)
+    if (!may_be_open)
         keep_loopback(ret);
     return 0;
 }
@@ -65,6 +67,56 @@ static int check_cluster(const struct config *c, char why[CONFIG_WHY_BYTES])
     return -ERR_CONFIG;
 }
 
+static int check_security(const struct config *c, char why[CONFIG_WHY_BYTES])
+{
+    uint64_t latest_ms = ((uint64_t)time(NULL) + CONFIG_PLAIN_DAYS_MAX * 86400ull) * 1000;
+
+    if (c->tls[0] && c->insecure)
+        snprintf(why, CONFIG_WHY_BYTES,
+                 "--tls and --insecure exclude each other: leave --insecure out. To take plain "
+                 "text while a running cluster is switched over, give --plain-until DATE");
+    else if (c->plain_until_ms && !c->tls[0])
+        snprintf(why, CONFIG_WHY_BYTES,
+                 "--plain-until is for a node that is switched to TLS: add --tls DIR");
+    else if (c->plain_until_ms > latest_ms)
+        snprintf(why, CONFIG_WHY_BYTES,
+                 "--plain-until lies more than %u days ahead, and until then anybody can read and "
+                 "change all data: give an earlier date",
+                 CONFIG_PLAIN_DAYS_MAX);
+    else
+        return 0;
+    return -ERR_CONFIG;
+}
+
+/* With TLS the peer port lets only nodes in, so by default it is on the host of --listen: then one
+ * address is enough for a node that others can join. Not with --plain-until, which would open that
+ * port to anybody. */
+static void follow_listen(struct config *c)
+{
+    if (!c->tls[0] || c->plain_until_ms || c->has_peer_listen ||
+        address_all_loopback(&c->listen_at))
+        return;
+    memcpy(c->peer_listen.host, c->listen.host, sizeof(c->listen.host));
+    if (c->advertise.host[0] && !c->peer_advertise.host[0]) {
+        c->peer_advertise = c->advertise;
+        c->peer_advertise.port = c->peer_listen.port;
+    }
+}
+
+static int check_listens(struct config *c, char why[CONFIG_WHY_BYTES])
+{
+    bool may_be_open = c->insecure || c->tls[0];
+    int rc = check_listen(&c->listen, &c->listen_at, "listen", may_be_open, why);
+
+    if (rc < 0)
+        return rc;
+    follow_listen(c);
+    rc = check_listen(&c->peer_listen, &c->peer_listen_at, "peer-listen", may_be_open, why);
+    if (rc == 0 && c->http_listen.host[0])
+        rc = check_listen(&c->http_listen, &c->http_listen_at, "http-listen", may_be_open, why);
+    return rc;
+}
+
 int config_check(struct config *c, char why[CONFIG_WHY_BYTES])
 {
     int rc = 0;
@@ -73,11 +125,9 @@ int config_check(struct config *c, char why[CONFIG_WHY_BYTES])
         snprintf(why, CONFIG_WHY_BYTES, "--data DIR is needed: where this node keeps its data");
         return -ERR_CONFIG;
     }
-    rc = check_listen(&c->listen, &c->listen_at, "listen", c->insecure, why);
+    rc = check_security(c, why);
     if (rc == 0)
-        rc = check_listen(&c->peer_listen, &c->peer_listen_at, "peer-listen", c->insecure, why);
-    if (rc == 0 && c->http_listen.host[0])
-        rc = check_listen(&c->http_listen, &c->http_listen_at, "http-listen", c->insecure, why);
+        rc = check_listens(c, why);
     if (rc == 0)
         rc = check_advertise(&c->listen_at, &c->advertise, "listen", "advertise", why);
     if (rc == 0)
@@ -86,6 +136,33 @@ int config_check(struct config *c, char why[CONFIG_WHY_BYTES])
     if (rc == 0)
         rc = check_cluster(c, why);
     return rc;
+}
+
+int config_open_tls(const struct config *c, struct tls_files **ret, char why[CONFIG_WHY_BYTES])
+{
+    char what[TLS_WHY_BYTES] = "out of memory";
+    struct tls_files *tls;
+    struct tls_state state;
+
+    *ret = NULL;
+    if (!c->tls[0])
+        return 0;
+    int rc = tls_files_open(c->tls, TLS_OF_NODE, &tls, what);
+    if (rc < 0) {
+        snprintf(why, CONFIG_WHY_BYTES, "--tls: %s", what);
+        return rc;
+    }
+    tls_files_state(tls, &state);
+    if (c->name[0] && strcmp(c->name, state.self.name) != 0) {
+        snprintf(why, CONFIG_WHY_BYTES,
+                 "--name is %s, but the certificate in %.200s is that of node %s: leave --name "
+                 "out, or give --tls this node's own folder",
+                 c->name, c->tls, state.self.name);
+        tls_files_close(tls);
+        return -ERR_CONFIG;
+    }
+    *ret = tls;
+    return 0;
 }
 
 bool config_is_local(const struct config *c)

@@ -1,4 +1,4 @@
-/* config_value: sizes, durations, numbers and booleans as people write them.
+/* config_value: sizes, durations, dates, numbers and booleans as people write them.
  *
  * A unit is part of the text and never guessed: "64GiB" is 2^36 bytes, "64GB" is 64 * 10^9, "64" is
  * 64 bytes; "5" is no duration. Anything left over after the value is an error, so that "10 s" and
@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <time.h>
 
 static int digits_parse(const char *text, uint64_t *ret, const char **ret_rest)
 {
@@ -75,6 +76,57 @@ int config_duration_parse(const char *text, uint32_t *ret_ms)
             return 0;
         }
     return -ERR_CONFIG;
+}
+
+/* Takes exactly n digits, and then one of the characters of `then` unless that is empty. */
+static bool take_digits(const char **at, int n, const char *then, int *ret)
+{
+    *ret = 0;
+    for (; n > 0; n--, ++*at) {
+        if (**at < '0' || **at > '9')
+            return false;
+        *ret = *ret * 10 + (**at - '0');
+    }
+    return !then[0] || (**at && strchr(then, *(*at)++));
+}
+
+/* "Z", "+02:00" or "-02:00", as seconds ahead of UTC. */
+static bool zone_parse(const char *text, int *ret_s)
+{
+    const char *at = text + 1;
+    int hours = 0, minutes = 0;
+
+    if (strcasecmp(text, "Z") != 0 &&
+        ((text[0] != '+' && text[0] != '-') || !take_digits(&at, 2, ":", &hours) ||
+         !take_digits(&at, 2, "", &minutes) || *at || hours > 23 || minutes > 59))
+        return false;
+    *ret_s = (text[0] == '-' ? -60 : 60) * (hours * 60 + minutes);
+    return true;
+}
+
+int config_date_parse(const char *text, uint64_t *ret_ms)
+{
+    struct tm given = {0}, normal;
+    const char *at = text;
+    int zone_s;
+
+    if (!take_digits(&at, 4, "-", &given.tm_year) || !take_digits(&at, 2, "-", &given.tm_mon) ||
+        !take_digits(&at, 2, "Tt ", &given.tm_mday) || !take_digits(&at, 2, ":", &given.tm_hour) ||
+        !take_digits(&at, 2, ":", &given.tm_min) || !take_digits(&at, 2, "", &given.tm_sec))
+        return -ERR_CONFIG;
+    if (at[0] == '.' && at[1] >= '0' && at[1] <= '9') /* parts of a second are dropped */
+        at += 1 + strspn(at + 1, "0123456789");
+    if (!zone_parse(at, &zone_s))
+        return -ERR_CONFIG;
+    given.tm_year -= 1900;
+    given.tm_mon--;
+    normal = given;
+    time_t seconds = timegm(&normal) - zone_s; /* which turns 30 February into a day of March */
+    if (seconds <= 0 || normal.tm_mon != given.tm_mon || normal.tm_mday != given.tm_mday ||
+        normal.tm_hour != given.tm_hour || normal.tm_min != given.tm_min)
+        return -ERR_CONFIG;
+    *ret_ms = (uint64_t)seconds * 1000;
+    return 0;
 }
 
 int config_number_parse(const char *text, uint32_t min, uint32_t max, uint32_t *ret)

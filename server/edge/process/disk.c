@@ -346,6 +346,14 @@ void disk_close(struct disk *d)
     d->lock_fd = d->dir_fd = -1;
 }
 
+int disk_set_name(struct disk *d, const char *name, char why[DISK_WHY_BYTES])
+{
+    if (strcmp(d->name, name) == 0)
+        return 0;
+    choose_name(d, name);
+    return save(d, why);
+}
+
 int disk_set_cluster(struct disk *d, const struct wire_id *cluster_id, bool candidate,
                      char why[DISK_WHY_BYTES])
 {

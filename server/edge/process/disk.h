@@ -29,6 +29,8 @@ struct disk {
  * failure nothing is held. */
 int disk_open(struct disk *d, const char *dir, const char *name, char why[DISK_WHY_BYTES]);
 void disk_close(struct disk *d);
+/* Durably records the node's name. */
+int disk_set_name(struct disk *d, const char *name, char why[DISK_WHY_BYTES]);
 /* Durably records the cluster, and whether this node is still a candidate in it. */
 int disk_set_cluster(struct disk *d, const struct wire_id *cluster_id, bool candidate,
                      char why[DISK_WHY_BYTES]);

@@ -251,6 +251,25 @@ struct log_text log_text(struct slice s)
     return t;
 }
 
+struct log_sentence log_sentence(const char *text)
+{
+    struct log_sentence t;
+
+    log_text_into(slice_str(text), t.s, sizeof(t.s));
+    return t;
+}
+
+struct log_text log_date(uint64_t ms)
+{
+    struct log_text t = {"unknown"};
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm;
+
+    if (gmtime_r(&seconds, &tm))
+        strftime(t.s, sizeof(t.s), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return t;
+}
+
 struct log_text log_id(const struct wire_id *id)
 {
     struct log_text t;

@@ -24,7 +24,7 @@ enum log_format {
 #define LOG_REPEATS_MAX 10u
 #define LOG_WINDOW_MS 10000u
 /* Distinct messages whose repeats are counted: more than the program has. */
-#define LOG_TEXTS_MAX 128u
+#define LOG_TEXTS_MAX 192u
 /* Size limit of a line, so that one write carries it whole. */
 #define LOG_LINE_BYTES 2048u
 /* Time to wait for a slow reader before the process's final message is dropped. */
@@ -91,9 +91,17 @@ struct log_text {
 struct log_text log_text(struct slice s);
 void log_text_into(struct slice s, char *out, size_t cap); /* the same, in cap >= 16 bytes */
 struct log_text log_id(const struct wire_id *id);          /* first six hex digits */
+struct log_text log_date(uint64_t ms); /* since 1970, as 2027-01-31T18:00:00Z */
+/* As log_text, with room for a sentence that says what to do. */
+struct log_sentence {
+    char s[640];
+};
+struct log_sentence log_sentence(const char *text);
 
 #define LOG_STR(text) (log_text(slice_str(text)).s)
 #define LOG_SLICE(slice) (log_text(slice).s)
 #define LOG_ID(id) (log_id(id).s)
+#define LOG_DATE(ms) (log_date(ms).s)
+#define LOG_SENTENCE(text) (log_sentence(text).s)
 
 #endif
