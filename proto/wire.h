@@ -477,6 +477,7 @@ struct wire_hello {
     uint64_t ring_epoch;
     uint32_t level_least, level_most; /* cluster levels that the sender supports */
     uint32_t ring_level;              /* of its ring; 0: it has none */
+    uint32_t ring_seed;               /* with TLS: space.seed of its ring; 0: not told */
 };
 
 enum wire_found {

@@ -101,6 +101,7 @@ static void peer_write_hello(const struct wire_hello *from, Quoit__Peer__Hello *
     ret->level_least = from->level_least;
     ret->level_most = from->level_most;
     ret->ring_level = from->ring_level;
+    ret->ring_seed = from->ring_seed;
 }
 
 /* One block for all: the entries, then the pointers to them that protobuf-c wants. */
@@ -426,6 +427,7 @@ static int peer_read_hello(const Quoit__Peer__Hello *pb, struct wire_hello *ret)
     ret->level_least = pb->level_least;
     ret->level_most = pb->level_most;
     ret->ring_level = pb->ring_level;
+    ret->ring_seed = pb->ring_seed;
     return 0;
 }
 

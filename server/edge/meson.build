@@ -16,6 +16,7 @@ edge_lib = static_library('edge', [
   'control/status.c',
   'front/cursor_seal.c', 'front/door.c', 'front/door_admit.c', 'front/door_login.c',
   'control/tls_watch.c', 'process/certificate.c',
+  'control/tls_watch.c', 'process/certificate.c', 'worker/link_guard.c', 'control/form_driver_proof.c',
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c',
   'loop/loop_resolve.c', 'loop/mailbox.c',
   'monitor/http.c', 'monitor/metrics.c',

@@ -9,6 +9,9 @@
  * Two processes have the same node id if a data directory was copied. The hello therefore carries
  * `boot`, a count of the daemon's starts that is kept on disk: the copy with the higher count wins.
  * It also carries `start`, a random number that tells two copies with equal counts apart.
+ *
+ * With TLS a hello is only a claim, and the certificate is the proof. A certificate has a name but
+ * no node id, which is drawn later. So an id is proven by the name that this node knows for it.
  */
 #include "server/core/membership/belonging.h"
 
@@ -19,9 +22,69 @@ bool belonging_is_other_cluster(const struct wire_id *ours, const struct wire_id
     return !wire_id_is_zero(theirs) && !wire_id_equal(theirs, ours);
 }
 
+bool belonging_is_foreign(const struct belonging_self *self, const struct wire_hello *hello)
+{
+    return belonging_is_other_cluster(&self->cluster_id, &hello->cluster_id) ||
+           (self->ring && hello->ring_seed &&
+            hello->ring_seed != ring_wire(self->ring)->space.seed);
+}
+
 static bool is_member(const struct belonging_self *self, const struct wire_id *id)
 {
     return self->ring && ring_member_of(self->ring, id) >= 0;
+}
+
+/* ---- what a certificate lets its holder say -------------------------------------------------- */
+
+bool belonging_may_enter(const struct belonging_self *self, const struct wire_id *cluster_id)
+{
+    return wire_id_is_zero(&self->certified_cluster) ||
+           wire_id_equal(&self->certified_cluster, cluster_id);
+}
+
+/* Empty: the id is new to this node. */
+static struct slice name_of(const struct belonging_self *self, const struct wire_id *id,
+                            struct slice candidate)
+{
+    int member = self->ring ? ring_member_of(self->ring, id) : -1;
+
+    if (wire_id_equal(id, &self->node_id))
+        return self->name;
+    return member >= 0 ? ring_wire(self->ring)->members[member].name : candidate;
+}
+
+enum belonging_proof belonging_check_certificate(const struct belonging_self *self,
+                                                 const struct identity *other,
+                                                 const struct wire_hello *hello,
+                                                 struct slice candidate)
+{
+    if (other->kind != IDENTITY_NODE)
+        return BELONGING_NO_NODE;
+    if (!wire_id_equal(&other->cluster, &self->certified_cluster))
+        return BELONGING_OTHER_CLUSTER;
+    if (!hello)
+        return BELONGING_PROVEN;
+    if (belonging_is_other_cluster(&other->cluster, &hello->cluster_id))
+        return BELONGING_CLAIMS_CLUSTER;
+    if (!slice_equal(hello->name, slice_str(other->name)))
+        return BELONGING_CLAIMS_NAME;
+    struct slice known = name_of(self, &hello->node_id, candidate);
+    return known.len == 0 || slice_equal(known, hello->name) ? BELONGING_PROVEN
+                                                             : BELONGING_CLAIMS_ID;
+}
+
+enum belonging_proof belonging_check_form(const struct belonging_self *self,
+                                          const struct identity *other,
+                                          const struct wire_id *sender,
+                                          const struct wire_form *form)
+{
+    if (form->ring && !belonging_may_enter(self, &form->ring->cluster_id))
+        return BELONGING_CLAIMS_CLUSTER;
+    if (!other)
+        return BELONGING_PROVEN;
+    if (!slice_equal(form->self.name, slice_str(other->name)))
+        return BELONGING_CLAIMS_NAME;
+    return wire_id_equal(&form->self.id, sender) ? BELONGING_PROVEN : BELONGING_CLAIMS_ID;
 }
 
 /* ---- another node dials this one ------------------------------------------------------------- */
@@ -91,8 +154,7 @@ struct belonging_verdict belonging_check_hello(const struct belonging_self *self
         return refuse(ERR_UNSUPPORTED);
     if (belonging_is_self(self, hello))
         return refuse(ERR_BAD_REQUEST);
-    if (!wire_id_is_zero(&self->cluster_id) &&
-        belonging_is_other_cluster(&self->cluster_id, &hello->cluster_id))
+    if (!wire_id_is_zero(&self->cluster_id) && belonging_is_foreign(self, hello))
         return refuse(ERR_WRONG_CLUSTER);
     if (wire_id_equal(&hello->node_id, &self->node_id))
         return check_copy(self, hello);
@@ -164,6 +226,7 @@ bool belonging_is_outdated(const struct belonging_self *self, const struct wire_
 bool belonging_is_outrun(const struct belonging_self *self, const struct wire_hello *hello)
 {
     return self->ring && wire_id_equal(&hello->cluster_id, &self->cluster_id) &&
+           !belonging_is_foreign(self, hello) &&
            hello->ring_epoch > ring_epoch(self->ring) && !is_member(self, &hello->node_id);
 }
 
@@ -198,6 +261,8 @@ int belonging_check_join_ring(const struct belonging_self *self, const struct wi
         return reply->error;
     if (!wire || !wire_id_equal(&wire->cluster_id, cluster_id))
         return ERR_BAD_REQUEST;
+    if (!belonging_may_enter(self, cluster_id))
+        return ERR_WRONG_CLUSTER;
     rc = ring_new(wire, NULL, NULL, &ring);
     if (rc < 0)
         return -rc;
@@ -250,6 +315,6 @@ size_t belonging_find_mismatch(const struct belonging_listed *listed, size_t n)
 bool belonging_may_be_stray(const struct belonging_self *self, bool has_list,
                             const struct wire_hello *hello)
 {
-    return belonging_is_other_cluster(&self->cluster_id, &hello->cluster_id) && self->serving &&
+    return belonging_is_foreign(self, hello) && self->serving &&
            !has_list && ring_wire(self->ring)->n_members == 1;
 }

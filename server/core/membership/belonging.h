@@ -7,16 +7,18 @@
  * with the members and serves nothing. It becomes a *member* when an operator adds it to the ring
  * (server/core/placement/plan.h). How the first nodes agree on the first ring: form.h.
  *
- * The edge checks a hello in this order: belonging_check_hello; belonging_room, for a new
- * candidate; that no later start of the sender has been seen (directory_check_boot, which remembers
- * starts); belonging_check_level. The level is last so that an old copy of a node still learns that
- * it is one.
+ * The edge checks a hello in this order: with TLS, belonging_check_certificate, before which
+ * nothing of it is believed; belonging_check_hello; belonging_room, for a new candidate; that no
+ * later start of the sender has been seen (directory_check_boot, which remembers starts);
+ * belonging_check_level. The level is last so that an old copy of a node still learns that it is
+ * one.
  *
  * Errors here are positive err numbers, as a HELLO_REPLY carries them.
  */
 #ifndef QUOIT_CORE_BELONGING_H
 #define QUOIT_CORE_BELONGING_H
 
+#include "proto/identity.h"
 #include "server/core/value/ring.h"
 
 /* Node handles that no candidate gets. They are kept for members of future rings: more than one
@@ -32,10 +34,42 @@ struct belonging_self {
     const struct ring *ring;   /* NULL: none yet */
     bool serving;              /* the ring names this node */
     bool candidate;            /* no ring of the cluster has ever named this node */
+    struct slice name;
+    struct wire_id certified_cluster; /* named by its certificate; zero: it has no TLS */
 };
 
 /* True if `theirs` names a cluster (is not zero) and that cluster is not `ours`. */
 bool belonging_is_other_cluster(const struct wire_id *ours, const struct wire_id *theirs);
+/* True if the sender has a cluster that is not ours. Two clusters that were formed with the same
+ * certificates have one id, and differ by the random seeds of their rings. */
+bool belonging_is_foreign(const struct belonging_self *self, const struct wire_hello *hello);
+
+/* ---- what a certificate lets its holder say -------------------------------------------------- */
+
+enum belonging_proof {
+    BELONGING_PROVEN = 0,
+    BELONGING_NO_NODE,        /* the certificate is not that of a node */
+    BELONGING_OTHER_CLUSTER,  /* the certificate is of another cluster than ours */
+    BELONGING_CLAIMS_CLUSTER, /* the message names another cluster than the certificate */
+    BELONGING_CLAIMS_NAME,    /* the message has another name than the certificate */
+    BELONGING_CLAIMS_ID       /* the message has the id of a node with another name */
+};
+
+/* Whether the holder of `other` may have sent this hello or reply; with hello NULL, whether it is a
+ * node of our cluster. candidate: the name under which this node knows the hello's id from outside
+ * the ring, or empty. A new id may have a member's name: it is there to replace that member. */
+enum belonging_proof belonging_check_certificate(const struct belonging_self *self,
+                                                 const struct identity *other,
+                                                 const struct wire_hello *hello,
+                                                 struct slice candidate);
+/* Whether a FORM message may be believed. sender: the id in the link's hello. other NULL: the link
+ * is plain text, and only the ring must be of the cluster of our own certificate, if we have one. */
+enum belonging_proof belonging_check_form(const struct belonging_self *self,
+                                          const struct identity *other,
+                                          const struct wire_id *sender,
+                                          const struct wire_form *form);
+/* False: this node's certificate names another cluster, so it must not form or join this one. */
+bool belonging_may_enter(const struct belonging_self *self, const struct wire_id *cluster_id);
 
 /* ---- another node dials this one ------------------------------------------------------------- */
 
@@ -108,9 +142,10 @@ bool belonging_was_removed(const struct belonging_self *self, const struct wire_
  * cluster or no ring yet; or the reply's own error. */
 int belonging_check_join_reply(const struct wire_peer *reply);
 /* Checks the RING_REPLY of a peer whose hello named `cluster_id`, as a ring from a file is checked.
- * 0; ERR_BAD_REQUEST: no ring, or one of another cluster; an error of ring_new; or the reply's own
- * error. With 0, *ret_is_copy tells that the ring names this node already: its directory is a copy
- * of a member's, made before that member joined, and must not be used. */
+ * 0; ERR_BAD_REQUEST: no ring, or one of another cluster; ERR_WRONG_CLUSTER: see
+ * belonging_may_enter; an error of ring_new; or the reply's own error. With 0, *ret_is_copy tells
+ * that the ring names this node already: its directory is a copy of a member's, made before that
+ * member joined, and must not be used. */
 int belonging_check_join_ring(const struct belonging_self *self, const struct wire_id *cluster_id,
                               const struct wire_peer *reply, bool *ret_is_copy);
 

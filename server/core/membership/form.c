@@ -298,7 +298,7 @@ static void recv_message(struct form *f, size_t from, const struct wire_form *m,
 bool form_answer(const struct wire_ring *ring, const struct wire_member *self,
                  const struct wire_form *in, struct wire_form *ret)
 {
-    bool knows = in->ring && wire_id_equal(&in->ring->cluster_id, &ring->cluster_id);
+    bool knows = in->ring && form_same_attempt(in->ring, ring);
 
     if (in->phase != FORM_EMPTY && in->phase != FORM_PROPOSE && in->phase != FORM_SYNCED)
         return false;

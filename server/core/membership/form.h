@@ -26,7 +26,7 @@ struct form_config {
     size_t n_list;           /* 1 .. FORM_NODES_MAX: the caller has refused longer lists */
     size_t self_index;
     uint32_t replicas;
-    /* Random bytes for the cluster's id and token space; used only by the leader. */
+    /* Used only by the leader. Both are random, unless a certificate gives the cluster's id. */
     struct wire_id cluster_id;
     struct token_space space;
     /* A proposal found in the store at start, or NULL. */

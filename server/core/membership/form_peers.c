@@ -141,9 +141,14 @@ bool form_adopt(struct form *f, const struct wire_ring *wire, const char *whence
     return true;
 }
 
+bool form_same_attempt(const struct wire_ring *a, const struct wire_ring *b)
+{
+    return wire_id_equal(&a->cluster_id, &b->cluster_id) && a->space.seed == b->space.seed;
+}
+
 bool form_same_cluster(const struct form *f, const struct wire_ring *ring)
 {
-    return ring && f->ring && wire_id_equal(&ring->cluster_id, &ring_wire(f->ring)->cluster_id);
+    return ring && f->ring && form_same_attempt(ring, ring_wire(f->ring));
 }
 
 /* ---- the first ring -------------------------------------------------------------------------- */

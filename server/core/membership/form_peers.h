@@ -74,6 +74,9 @@ int form_member_at(const struct wire_ring *w, struct slice peer_address);
 bool form_adopt(struct form *f, const struct wire_ring *wire, const char *whence);
 /* True if `ring` is our proposal. Each proposal has its own random cluster id. */
 bool form_same_cluster(const struct form *f, const struct wire_ring *ring);
+/* True if two rings stem from one proposal. Their cluster ids do not tell: with TLS, every attempt
+ * takes the id from the same certificates. */
+bool form_same_attempt(const struct wire_ring *a, const struct wire_ring *b);
 /* The leader makes the ring of epoch 1 from all listed nodes, and adopts it. */
 bool form_propose(struct form *f);
 

@@ -2,7 +2,7 @@
  *
  * Its first frame must be a hello. server/core/membership/belonging.c accepts or refuses the hello
  * and gives the sender a role; this file adds the checks that need the directory of nodes, and
- * keeps the sender to its role.
+ * keeps the sender to its role. With TLS the sender's certificate must prove the hello first.
  *
  * With CALLERS_MAX connections open, the oldest one that has sent no hello makes room for a new
  * one. If all have sent a hello, the new one is closed unread. Both cases are logged.
@@ -40,6 +40,20 @@ static void move(struct caller *caller, enum belonging_role role)
 static void send_reply(struct caller *caller, int error)
 {
     control_say_hello(caller->control, &caller->conn, PEER_HELLO_REPLY, error);
+}
+
+/* Once for each connection. */
+static void tell_refused(struct caller *caller, const char *why)
+{
+    struct node *n = caller->control->node;
+    char from[ADDRESS_TEXT_BYTES];
+
+    if (caller->told_refused)
+        return;
+    caller->told_refused = true;
+    link_guard_audit(n, &caller->conn, why, from);
+    log_warn(&n->log, "refused a link at the peer address", "from=%s why=%s", from,
+             LOG_SENTENCE(why));
 }
 
 /* ---- the hello ----------------------------------------------------------------------------- */
@@ -105,6 +119,20 @@ static bool needs_no_warning(const struct control *c, const struct wire_hello *h
             ring_member_of(c->decided, &hello->node_id) >= 0);
 }
 
+/* False: the caller has been refused. */
+static bool is_proven(struct caller *caller, const struct wire_peer *msg)
+{
+    char why[TLS_WHY_BYTES];
+    int error = control_check_proof(caller->control, &caller->conn, msg, why);
+
+    if (!error)
+        return true;
+    tell_refused(caller, why);
+    send_reply(caller, error);
+    conn_finish(&caller->conn);
+    return false;
+}
+
 static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hello *hello)
 {
     struct control *c = caller->control;
@@ -167,7 +195,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
         rc = wire_peer_unpack(body, &conn->loop->arena, &msg);
     }
     if (rc == 0 && caller->state == CALLER_NEW && msg.type == PEER_HELLO)
-        return recv_hello(caller, &msg.u.hello);
+        return is_proven(caller, &msg) ? recv_hello(caller, &msg.u.hello) : CONN_NEXT;
     if (rc == -ERR_LEVEL && caller->state == CALLER_GOSSIP)
         levels_die(caller->control, 0);
     if (rc < 0 || caller->state == CALLER_NEW) {
@@ -193,13 +221,23 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
 {
-    log_warn(c->loop->log, "closed a link", "error=%s", err_name(error));
+    struct caller *caller = (struct caller *)c;
+
+    if (error != ERR_TLS && error != -ERR_TLS) {
+        log_warn(c->loop->log, "closed a link", "error=%s", err_name(error));
+        return;
+    }
+    tell_refused(caller, conn_why(c));
+    if (caller->state == CALLER_NEW)
+        send_reply(caller, ERR_TLS);
 }
 
 static void on_closed(struct conn *c)
 {
     struct caller *caller = (struct caller *)c;
 
+    if (c->error == -ERR_TLS)
+        tell_refused(caller, conn_why(c));
     if (caller->state == CALLER_GOSSIP)
         control_links_closed(&caller->control->links, c, caller->node);
     free(caller);
@@ -244,6 +282,7 @@ void caller_accept(void *control, int fd)
 {
     struct control *c = control;
     bool full = c->loop.n_conns >= CALLERS_MAX;
+    struct conn_policy policy = link_guard_policy(c->node);
     struct caller *caller = NULL;
 
     if (full)
@@ -255,7 +294,7 @@ void caller_accept(void *control, int fd)
         return;
     }
     caller->control = c;
-    if (conn_open(&caller->conn, &c->loop, &handler, fd, (struct slice){0}) < 0) {
+    if (conn_accept(&caller->conn, &c->loop, &handler, fd, &policy) < 0) {
         free(caller);
         return;
     }

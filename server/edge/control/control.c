@@ -414,6 +414,7 @@ int control_start(struct control *c, const struct listener_fds *peers)
     load_start(&c->load, c);
     scrub_start(&c->scrub, c);
     tls_watch_start(&c->tls_watch, l, c->node);
+    link_guard_start(&c->guard, l, c->node);
     return 0;
 }
 

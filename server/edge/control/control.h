@@ -19,6 +19,7 @@
 #include "server/edge/control/tls_watch.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
+#include "server/edge/worker/link_guard.h"
 
 /* A node that is up counts as unreachable once a worker has had no link to it for this long. After
  * a restart or a broken link, one or two attempts make new links (peers.h). */
@@ -38,6 +39,7 @@ struct control {
     struct admin admin;
     struct scrub scrub;
     struct tls_watch tls_watch;
+    struct link_guard guard;
     struct load load;
     struct full_nodes full_nodes;
     struct list questions; /* letters from workers, oldest first */
@@ -69,6 +71,9 @@ void control_deinit(struct control *c);
 void control_self(const struct control *c, struct wire_member *ret);
 /* This node as the rules of belonging.h see it. Valid until the next ring is set. */
 struct belonging_self control_identity(const struct control *c);
+/* link_guard_check, with what control knows. Call before anything of a hello is believed. */
+int control_check_proof(const struct control *c, const struct conn *conn,
+                        const struct wire_peer *msg, char why[TLS_WHY_BYTES]);
 /* Packs and sends a message. It is dropped if the link is closing or memory is short. */
 void control_send(struct conn *conn, const struct wire_peer *msg);
 /* Sends HELLO, or HELLO_REPLY with an error or 0, on a control link. */

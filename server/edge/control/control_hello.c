@@ -30,7 +30,20 @@ struct belonging_self control_identity(const struct control *c)
                                    .start = c->node->start,
                                    .ring = c->decided,
                                    .serving = c->serving,
-                                   .candidate = d->candidate};
+                                   .candidate = d->candidate,
+                                   .name = slice_str(d->name),
+                                   .certified_cluster = c->node->certified_cluster};
+}
+
+int control_check_proof(const struct control *c, const struct conn *conn,
+                        const struct wire_peer *msg, char why[TLS_WHY_BYTES])
+{
+    struct belonging_self self = control_identity(c);
+    uint32_t node =
+        msg ? directory_find(c->node->directory, &msg->u.hello.node_id) : DIRECTORY_NONE;
+    const struct control_peer *known = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
+
+    return link_guard_check(c->node, &self, conn, msg, slice_str(known ? known->name : ""), why);
 }
 
 void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
@@ -38,12 +51,10 @@ void control_say_hello(const struct control *c, struct conn *conn, enum wire_pee
 {
     struct wire_peer msg = {.type = type, .error = error};
 
-    node_hello(c->node, &msg.u.hello);
+    node_hello(c->node, c->ring ? ring_wire(c->ring) : NULL, &msg.u.hello);
     msg.u.hello.link = LINK_CONTROL;
     msg.u.hello.cluster_id = c->node->disk.cluster_id;
     msg.u.hello.candidate = c->node->disk.candidate;
-    msg.u.hello.ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
-    msg.u.hello.ring_level = c->ring ? ring_wire(c->ring)->level : 0;
     control_send(conn, &msg);
 }
 

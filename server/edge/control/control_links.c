@@ -9,7 +9,8 @@
  *      ^                  |             |                        |
  *      +-- back-off ------+-------------+------ closed ----------+
  *
- * A node is dialled at the address that it gossips; until it has, at the ring's address.
+ * A node is dialled at the address that it gossips; until it has, at the ring's address. With TLS
+ * the node that answers must prove the name that we know for its id: see link_guard.c.
  */
 #include "server/edge/control/control_links.h"
 
@@ -28,6 +29,7 @@ struct control_link {
     struct control_links *links;
     struct control_peer *peer;
     bool up;
+    bool asked; /* another node answers, and has been asked for its ring */
     bool usurped; /* another cluster answers */
 };
 
@@ -83,9 +85,39 @@ static void close_earlier_start(struct control_peer *p, uint64_t boot)
 
 /* ---- links that we dial -------------------------------------------------------------------- */
 
+static void tell_tls(const struct control_link *link, const char *why)
+{
+    struct node *n = link->links->control->node;
+    char to[ADDRESS_TEXT_BYTES];
+
+    if (!link_guard_is_news(&link->peer->tls_told, why))
+        return;
+    link_guard_audit(n, &link->conn, why, to);
+    log_warn(&n->log, "no secure link to a node", "node=%s address=%s why=%s",
+             LOG_STR(link->peer->name), to, LOG_SENTENCE(why));
+}
+
+/* msg NULL: checks the certificate alone. False: the link is being closed. */
+static bool is_proven(struct control_link *link, const struct wire_peer *msg)
+{
+    char why[TLS_WHY_BYTES];
+
+    if (control_check_proof(link->links->control, &link->conn, msg, why) == 0)
+        return true;
+    tell_tls(link, why);
+    conn_close(&link->conn, 0);
+    return false;
+}
+
 static void on_open(struct conn *conn)
 {
-    control_say_hello(((struct control_link *)conn)->links->control, conn, PEER_HELLO, 0);
+    struct control_link *link = (struct control_link *)conn;
+    struct control *c = link->links->control;
+
+    link->usurped =
+        conn->other && belonging_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
+    if (is_proven(link, NULL))
+        control_say_hello(c, conn, PEER_HELLO, 0);
 }
 
 /* 0 or a positive error. The order of the checks is explained in belonging.h. */
@@ -130,13 +162,16 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
     struct belonging_self self = control_identity(c);
     struct control_peer *p = link->peer;
     struct buf *out = conn_out(&link->conn);
-    int error = check_reply(c, p, msg);
 
-    link->usurped = belonging_is_other_cluster(&self.cluster_id, &msg->u.hello.cluster_id);
+    if (!is_proven(link, msg))
+        return;
+    int error = check_reply(c, p, msg);
+    link->usurped = belonging_is_foreign(&self, &msg->u.hello);
     if (belonging_is_outdated(&self, msg))
         control_die_outdated(c);
     log_refused(c, p, error);
     if (error && is_successor(&self, p, msg)) {
+        link->asked = true;
         control_ask_ring(c, &link->conn);
         return;
     }
@@ -148,6 +183,7 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
     link->up = true;
     link->conn.must_ms = 0;
     p->backoff.ms = 0;
+    p->tls_told = 0;
     if (p->waiting.len && buf_append_slice(out, buf_slice(&p->waiting)) == 0)
         conn_sent(&link->conn);
     drop_waiting(p);
@@ -174,13 +210,13 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
 
     arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
     r = wire_peer_unpack(body, &conn->loop->arena, &msg);
-    if (r == -ERR_LEVEL)
+    if (r == -ERR_LEVEL && (link->up || link->asked || !conn->other))
         levels_die(l->control, 0);
     if (r < 0)
         conn_close(conn, r);
     else if (!link->up && msg.type == PEER_HELLO_REPLY)
         recv_hello_reply(link, &msg);
-    else if (!link->up && msg.type == PEER_RING_REPLY)
+    else if (!link->up && link->asked && msg.type == PEER_RING_REPLY)
         recv_successors_ring(link, msg.u.ring_reply);
     else if (link->up)
         l->hooks->on_message(l->control, conn, link->peer->node, &msg);
@@ -198,6 +234,8 @@ static void on_closed(struct conn *conn)
     struct control_peer *p = link->peer;
     struct control_links *l = link->links;
 
+    if (conn->error == -ERR_TLS && !l->stopped)
+        tell_tls(link, conn_why(conn));
     p->usurped = link->usurped;
     free(link);
     if (l->stopped)
@@ -231,8 +269,8 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct
     link->links = l;
     link->peer = p;
     p->dialled = link;
-    if (conn_dial(&link->conn, &l->control->loop, &handler, to,
-                  now_ms(l) + CONTROL_LINK_HELLO_MS) == 0)
+    if (link_guard_dial(l->control->node, &link->conn, &l->control->loop, &handler, to, NULL,
+                  CONTROL_LINK_HELLO_MS) == 0)
         return;
     p->dialled = NULL;
     free(link);

@@ -38,6 +38,7 @@ struct control_peer {
     struct conn *accepted;        /* its latest link to us; NULL: none */
     bool looking_up;
     int refused; /* error of our last hello; 0: none */
+    uint32_t tls_told; /* see link_guard_is_news */
     unsigned attempt;
     struct backoff backoff;
     uint64_t boot;          /* in the last hello, on a link of either side */

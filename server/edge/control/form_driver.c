@@ -145,7 +145,21 @@ static void back_off(struct form_driver *f, struct listed_peer *p)
 
 static void on_open(struct conn *conn)
 {
-    control_say_hello(((struct listed_link *)conn)->driver->control, conn, PEER_HELLO, 0);
+    struct listed_link *link = (struct listed_link *)conn;
+    struct form_driver *f = link->driver;
+
+    if (link->index == SIZE_MAX)
+        return;
+    struct listed_peer *p = &f->peers[link->index];
+    if (proof_check_link(f, p, NULL)) {
+        control_say_hello(f->control, conn, PEER_HELLO, 0);
+    } else if (!f->core && !f->joining &&
+               belonging_is_other_cluster(&f->control->node->disk.cluster_id, &conn->other->cluster)) {
+        /* It would refuse our hello, but its certificate has told what looking asks for. */
+        look_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
+    } else {
+        conn_close(conn, 0);
+    }
 }
 
 /* ---- answers to our hello ------------------------------------------------------------------ */
@@ -155,6 +169,11 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     struct listed_peer *p = &f->peers[index];
     const struct wire_hello *hello = &msg->u.hello;
 
+    if (!proof_check_link(f, p, msg)) {
+        conn_close(&p->link->conn, 0);
+        return;
+    }
+    p->tls_told = 0;
     if (!f->core && !f->joining) {
         look_recv_hello(f, p, hello);
         return;
@@ -186,10 +205,11 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     step(f, &event);
 }
 
-static void recv_form(struct form_driver *f, size_t index, const struct wire_form *msg)
+static void recv_form(struct form_driver *f, size_t index, const struct conn *conn,
+                      const struct wire_id *sender, const struct wire_form *msg)
 {
     struct form_event event = {.type = FORM_EVENT_MESSAGE, .from = index, .message = msg};
-    if (f->core)
+    if (f->core && proof_check_form(f, conn, sender, msg))
         step(f, &event);
 }
 
@@ -214,7 +234,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     else if (msg.type == PEER_HELLO_REPLY && f->peers[link->index].phase == LISTED_DIALLING)
         recv_reply(f, link->index, &msg);
     else if (msg.type == PEER_FORM && msg.u.form && f->peers[link->index].phase == LISTED_UP)
-        recv_form(f, link->index, msg.u.form);
+        recv_form(f, link->index, conn, &f->peers[link->index].node_id, msg.u.form);
     else if (msg.type == PEER_RING_REPLY && f->peers[link->index].phase == LISTED_UP)
         recv_ring(f, &f->peers[link->index], &msg);
     if (f->active)
@@ -245,6 +265,8 @@ static void on_closed(struct conn *conn)
         struct listed_peer *p = &f->peers[link->index];
         struct form_event event = {.type = FORM_EVENT_LINK_DOWN, .from = link->index};
         bool was_up = p->phase == LISTED_UP;
+        if (conn->error == -ERR_TLS)
+            proof_tell(f, p, conn_why(conn));
         p->link = NULL;
         join_log_silent(f, p,
                         conn->os_error
@@ -296,7 +318,7 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
         link->index = index;
         listed_move(p, LISTED_DIALLING);
         p->link = link;
-        if (conn_dial(&link->conn, l, &handler, to, loop_now_ms(l) + FORM_DRIVER_HELLO_MS) == 0)
+        if (link_guard_dial(f->control->node, &link->conn, l, &handler, to, p->address.host, FORM_DRIVER_HELLO_MS) == 0)
             return;
         p->link = NULL;
         free(link);
@@ -377,7 +399,7 @@ void form_driver_recv(struct form_driver *f, struct caller *caller, const struct
                  "peer=%s", LOG_SLICE(msg->self.peer_address));
         return;
     }
-    recv_form(f, from, msg);
+    recv_form(f, from, &caller->conn, &caller->node_id, msg);
     if (f->active)
         set_timer(f);
 }
@@ -453,6 +475,11 @@ int form_driver_start(struct form_driver *f, struct control *c)
     rc = load_proposal(f, &proposal);
     if (rc < 0)
         return rc;
+    if (rc == 0 && c->node->tls && !wire_id_equal(&proposal.cluster_id, &fc.cluster_id))
+        control_die(c,
+                    "%s has begun to form another cluster than the one of its certificate: start "
+                    "all listed nodes on empty directories.",
+                    c->node->disk.dir);
     fc.proposal = rc == 0 ? &proposal : NULL;
     f->core = form_new(&fc);
     if (!f->core)

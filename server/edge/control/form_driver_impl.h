@@ -29,8 +29,10 @@ struct listed_peer {
     unsigned attempt;
     int refused;               /* error that was logged last */
     int broken;                /* error logged last for a link that carried bad bytes */
+    uint32_t tls_told; /* see link_guard_is_news */
     struct wire_id node_id;    /* forming: from its hello */
     struct wire_id cluster_id; /* joining: from its hello */
+    uint32_t ring_seed; /* joining: from its hello */
     bool tried;                /* joining: it has answered, or the attempt has failed */
     bool stranger;             /* looking: the node that answered is not of our cluster */
 };
@@ -43,6 +45,17 @@ int listed_init(struct form_driver *f, const struct config_addresses *list);
 void listed_move(struct listed_peer *p, enum listed_phase to);
 /* Moves to DONE, and closes the link after its last bytes are sent. */
 void listed_finish(struct listed_peer *p);
+
+/* ---- form_driver_proof.c */
+
+/* Logs why TLS has failed with a listed peer, unless that was logged last. */
+void proof_tell(struct form_driver *f, struct listed_peer *p, const char *why);
+/* Checks the certificate on our link, and with it a HELLO_REPLY unless msg is NULL. False: it was
+ * refused and logged. */
+bool proof_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg);
+/* Checks a FORM message on a link whose hello had the id `sender`. False: as above. */
+bool proof_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
+                      const struct wire_form *msg);
 
 /* ---- form_driver_join.c */
 

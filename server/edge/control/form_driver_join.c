@@ -46,6 +46,11 @@ static void check_clusters(struct form_driver *f, const struct listed_peer *p)
                         "list peers of one cluster.",
                         f->peers[i].text, LOG_ID(&f->peers[i].cluster_id), p->text,
                         LOG_ID(&p->cluster_id));
+        else if (p->ring_seed && f->peers[i].ring_seed && p->ring_seed != f->peers[i].ring_seed)
+            control_die(f->control,
+                        "%s and %s belong to two clusters that were formed with the same "
+                        "certificates: --join and --cluster must list peers of one cluster.",
+                        f->peers[i].text, p->text);
 }
 
 void join_ask_for_ring(struct form_driver *f)
@@ -72,6 +77,7 @@ void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
         return;
     }
     p->cluster_id = msg->u.hello.cluster_id;
+    p->ring_seed = msg->u.hello.ring_seed;
     check_clusters(f, p);
     if (msg->u.hello.ring_level > level_max())
         levels_die(f->control, msg->u.hello.ring_level);

@@ -63,6 +63,12 @@ void look_end_round(struct form_driver *f)
     const struct wire_id *ours = &f->control->node->disk.cluster_id;
     size_t i = find_mismatch(f);
 
+    if (i < f->n && wire_id_equal(&f->answers[i].other_cluster, ours))
+        control_die(f->control,
+                    "%s and this data belong to two clusters that were formed with the same "
+                    "certificates. They cannot be mixed. If this node was once started without "
+                    "--join, and nobody needs its data, remove %s.",
+                    f->peers[i].text, f->control->node->disk.dir);
     if (i < f->n)
         control_die(f->control,
                     "%s belongs to cluster %s, this data to %s. They cannot be mixed. Wrong "
@@ -95,13 +101,13 @@ void look_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
     struct node *n = f->control->node;
     struct belonging_self self = control_identity(f->control);
     struct belonging_listed *answer = &f->answers[p - f->peers];
-    bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id);
+    bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) && !belonging_is_foreign(&self, hello);
 
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {
         form_driver_confirm(f);
         control_links_found(&f->control->links, &hello->node_id, &p->address);
-    } else if (belonging_is_other_cluster(&self.cluster_id, &hello->cluster_id) &&
+    } else if (belonging_is_foreign(&self, hello) &&
                !wire_id_equal(&hello->cluster_id, &answer->other_cluster)) {
         answer->other_cluster = hello->cluster_id;
         log_error(&n->log, "a listed peer's address is answered by a node of another cluster",

@@ -53,8 +53,10 @@ static inline uint64_t node_loop_bytes(const struct node *n)
     return n->machine.memory_bytes / 2 / (n->n_workers + 1);
 }
 
-/* Fills in this node's hello, except the fields for link, worker numbers, cluster and ring. */
-static inline void node_hello(const struct node *n, struct wire_hello *ret)
+/* Fills in this node's hello, except the fields for link, worker numbers and cluster. ring: NULL
+ * if it has none. */
+static inline void node_hello(const struct node *n, const struct wire_ring *ring,
+                              struct wire_hello *ret)
 {
     *ret = (struct wire_hello){.protocol = WIRE_PEER_PROTOCOL,
                                .level_least = LEVEL_FIRST,
@@ -65,6 +67,11 @@ static inline void node_hello(const struct node *n, struct wire_hello *ret)
                                .name = slice_str(n->disk.name),
                                .software = slice_str("quoitd " QUOIT_VERSION),
                                .n_workers = n->n_workers};
+    if (!ring)
+        return;
+    ret->ring_epoch = ring->epoch;
+    ret->ring_level = ring->level;
+    ret->ring_seed = n->tls ? ring->space.seed : 0;
 }
 
 #endif

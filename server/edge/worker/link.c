@@ -49,15 +49,12 @@ static void send_hello(struct link *link, enum wire_peer_type type, uint32_t wor
     struct worker_loop *wl = link->wl;
     struct wire_peer msg = {.type = type};
 
-    node_hello(wl->node, &msg.u.hello);
+    node_hello(wl->node, wl->ring ? ring_wire(wl->ring) : NULL, &msg.u.hello);
     msg.u.hello.link = LINK_WORKER;
     msg.u.hello.worker_from = wl->index;
     msg.u.hello.worker_to = worker_to;
-    if (wl->ring) {
+    if (wl->ring)
         msg.u.hello.cluster_id = ring_wire(wl->ring)->cluster_id;
-        msg.u.hello.ring_epoch = ring_epoch(wl->ring);
-        msg.u.hello.ring_level = ring_wire(wl->ring)->level;
-    }
     link_send(link, &msg);
 }
 
@@ -117,14 +114,15 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
 {
-    log_warn(c->loop->log, "closed a link", "error=%s", err_name(error));
+    if (error != ERR_TLS && error != -ERR_TLS) /* control logs those, with their sentence */
+        log_warn(c->loop->log, "closed a link", "error=%s", err_name(error));
 }
 
 static void on_closed(struct conn *c)
 {
     struct link *link = (struct link *)c;
     if (link->slot)
-        peers_lost(link->slot, conn_why(c));
+        peers_lost(link->slot, c->error, conn_why(c));
     free(link);
 }
 
@@ -159,8 +157,7 @@ struct link *link_dial(struct worker_loop *wl, struct peer_slot *slot, uint32_t 
     if (!link)
         return NULL;
     link->slot = slot;
-    if (conn_dial(&link->conn, &wl->loop, &dialled, to, loop_now_ms(&wl->loop) + PEER_HELLO_MS) <
-        0) {
+    if (link_guard_dial(wl->node, &link->conn, &wl->loop, &dialled, to, NULL, PEER_HELLO_MS) < 0) {
         free(link);
         return NULL;
     }
@@ -178,5 +175,6 @@ void link_accept(struct worker_loop *wl, struct letter *letter)
         free(link);
         return;
     }
+    link_guard_look(wl->node, &link->conn); /* the guards of both loops may have missed it */
     send_hello(link, PEER_HELLO_REPLY, letter->u.socket.worker_from);
 }

@@ -231,20 +231,9 @@ static void slot_down(struct peer_slot *slot, const char *why)
     wait_again(slot);
     if (was_up && --peer->n_up == 0) {
         log_warn(&peer->peers->wl->node->log, "node down", "node=%s worker=%u reason=%s",
-                 LOG_STR(peer->name), peer->peers->wl->index, LOG_STR(why));
+                 LOG_STR(peer->name), peer->peers->wl->index, LOG_SENTENCE(why));
         tell_down(peer);
     }
-}
-
-void peers_lost(struct peer_slot *slot, const char *why)
-{
-    struct peers *p = slot->peer->peers;
-
-    if (p->wl->closing)
-        return;
-    slot->link = NULL; /* it is being freed */
-    slot_down(slot, why);
-    arm(p);
 }
 
 /* What the answering node says about itself must be what the ring says. */
@@ -259,20 +248,52 @@ static int check_reply(const struct peer *peer, const struct wire_peer *msg)
                                  hello->start);
 }
 
-static void slot_refused(struct peer_slot *slot, int error)
+/* A refusal for TLS meets control's link to that node too, which logs the sentence. */
+static void slot_refused(struct peer_slot *slot, int error, const char *why)
 {
     struct peer *peer = slot->peer;
 
     if (slot->refused != error)
-        log_write(&peer->peers->wl->node->log, err_retryable(error) ? LOG_DEBUG : LOG_WARN,
+        log_write(&peer->peers->wl->node->log,
+                  err_retryable(error) || error == ERR_TLS ? LOG_DEBUG : LOG_WARN,
                   "a node refuses our link, or is not the node expected",
                   "node=%s worker=%u error=%s", LOG_STR(peer->name), peer->peers->wl->index,
                   err_name(error));
     slot->refused = error;
     if (!err_retryable(error))
         slot->backoff.ms = PEER_BACKOFF_MAX_MS;
-    slot_down(slot, err_text(error));
+    slot_down(slot, why);
     arm(peer->peers);
+}
+
+void peers_lost(struct peer_slot *slot, int error, const char *why)
+{
+    struct peers *p = slot->peer->peers;
+
+    if (p->wl->closing)
+        return;
+    slot->link = NULL; /* it is being freed */
+    if (error == -ERR_TLS) {
+        slot_refused(slot, ERR_TLS, why);
+        return;
+    }
+    slot_down(slot, why);
+    arm(p);
+}
+
+/* With TLS the node that answers must prove the name that the ring has for its id. */
+static bool is_proven(const struct peer_slot *slot, const struct wire_peer *msg,
+                      char why[TLS_WHY_BYTES])
+{
+    struct worker_loop *wl = slot->peer->peers->wl;
+    const struct node *n = wl->node;
+    struct belonging_self self = {.node_id = n->disk.node_id,
+                                  .ring = wl->ring,
+                                  .name = slice_str(n->disk.name),
+                                  .certified_cluster = n->certified_cluster};
+
+    return link_guard_check(wl->node, &self, &slot->link->conn, msg, slice_str(slot->peer->name),
+                            why) == 0;
 }
 
 /* A restarted node may have fewer workers than before: drop the links to those that are gone. */
@@ -286,10 +307,15 @@ static void set_workers(struct peer *peer, uint32_t n_workers)
 void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
 {
     struct peer *peer = slot->peer;
-    int error = check_reply(peer, msg);
+    char why[TLS_WHY_BYTES];
 
+    if (!is_proven(slot, msg, why)) {
+        slot_refused(slot, ERR_TLS, why);
+        return;
+    }
+    int error = check_reply(peer, msg);
     if (error) {
-        slot_refused(slot, error);
+        slot_refused(slot, error, err_text(error));
         return;
     }
     bool news = peer->n_up == 0 || peer->n_workers != msg->u.hello.n_workers;
@@ -398,6 +424,7 @@ void peers_init(struct peers *p, struct worker_loop *wl)
     p->wl = wl;
     uv_timer_init(&wl->loop.uv, &p->timer);
     p->timer.data = p;
+    link_guard_start(&p->guard, &wl->loop, wl->node);
 }
 
 void peers_stop(struct peers *p)

@@ -7,6 +7,7 @@
 #include "server/edge/process/directory.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/worker/link.h"
+#include "server/edge/worker/link_guard.h"
 #include "server/edge/worker/meter.h"
 
 struct worker_loop;
@@ -54,6 +55,7 @@ struct peers {
     struct worker_loop *wl;
     struct wire_id cluster_id;
     uv_timer_t timer;
+    struct link_guard guard;
     struct peer *by_node[DIRECTORY_NODES_MAX];
     bool there[DIRECTORY_NODES_MAX]; /* the cluster considers the node up */
     /* Since when this worker has had no link to a node that the cluster considers up; 0: it has a
@@ -75,6 +77,6 @@ struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker);
 
 /* Called by link.c for dialled links. */
 void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg);
-void peers_lost(struct peer_slot *slot, const char *why);
+void peers_lost(struct peer_slot *slot, int error, const char *why);
 
 #endif

@@ -1,0 +1,187 @@
+/* link_guard: which certificates a link between nodes takes, and keeps.
+ *
+ * The handshake proves that the other side has a node's certificate of a trusted authority. This
+ * file adds what a handshake cannot know: whether the key is revoked, and whether the hello fits
+ * the certificate (the rules are in server/core/membership/belonging.c).
+ *
+ * A member is dialled without telling the handshake its name or cluster. Both are checked here
+ * instead, before the link carries anything but hellos. The reason is that another node may answer
+ * at a member's address, and that answer matters: it may have a newer ring, or be the member's
+ * machine that has formed a cluster alone by mistake.
+ *
+ * An open link ends when its key is revoked or its authority is dropped. It outlives the expiry of
+ * its certificate, so that a forgotten renewal does not stop a running cluster at once.
+ */
+#include "server/edge/worker/link_guard.h"
+
+#include "proto/err.h"
+
+#include <stdio.h>
+
+static const char revoked[] = "the key of its certificate is revoked. If that node is to come "
+                              "back, give it a new one: quoit cert node NAME HOST...";
+static const char untrusted[] = "the authority of its certificate is no longer in this node's "
+                                "ca.crt: give that node a certificate of one that is";
+
+/* Why a certificate that passed its handshake no longer holds; NULL: it does. A node without a ring
+ * knows of no revoked keys. */
+static const char *lapse_of(struct node *n, const struct identity *other)
+{
+    uint64_t generation;
+    struct access *access = access_shelf_take(&n->access, &generation);
+    bool is_revoked = access && access_is_revoked(access, &other->key);
+
+    access_unref(access);
+    if (is_revoked)
+        return revoked;
+    return tls_files_trusts(n->tls, other) ? NULL : untrusted;
+}
+
+/* ---- open links ---------------------------------------------------------------------------- */
+
+void link_guard_look(struct node *n, struct conn *conn)
+{
+    const char *why = conn->other && conn->state == CONN_OPEN ? lapse_of(n, conn->other) : NULL;
+
+    if (!why)
+        return;
+    conn->why = why;
+    conn_close(conn, -ERR_TLS);
+}
+
+static void on_guard_timer(uv_timer_t *timer)
+{
+    struct link_guard *g = timer->data;
+    uint64_t access_generation = access_shelf_generation(&g->node->access);
+    uint64_t tls_generation = tls_files_generation(g->node->tls);
+
+    if (access_generation == g->access_generation && tls_generation == g->tls_generation)
+        return;
+    g->access_generation = access_generation;
+    g->tls_generation = tls_generation;
+    /* A closed connection leaves the list only in its close callback. */
+    for (struct list *at = g->loop->conns.next; at != &g->loop->conns; at = at->next) {
+        struct conn *conn = list_entry(at, struct conn, all);
+
+        if (conn->handler->peer)
+            link_guard_look(g->node, conn);
+    }
+}
+
+void link_guard_start(struct link_guard *g, struct loop *l, struct node *n)
+{
+    if (!n->tls)
+        return;
+    g->loop = l;
+    g->node = n;
+    uv_timer_init(&l->uv, &g->timer);
+    g->timer.data = g;
+    uv_timer_start(&g->timer, on_guard_timer, LINK_GUARD_MS, LINK_GUARD_MS);
+}
+
+/* ---- new links ----------------------------------------------------------------------------- */
+
+struct conn_policy link_guard_policy(const struct node *n)
+{
+    return (struct conn_policy){
+        .tls = n->tls, .needs_node = true, .plain_until_ms = n->config.plain_until_ms};
+}
+
+int link_guard_dial(const struct node *n, struct conn *conn, struct loop *l,
+                    const struct conn_handler *handler, const struct sockaddr *to, const char *host,
+                    uint32_t timeout_ms)
+{
+    struct conn_policy policy = link_guard_policy(n);
+    struct tls_expect expect = {.host = host};
+
+    return conn_dial_node(conn, l, handler, to, loop_now_ms(l) + timeout_ms, &policy, &expect);
+}
+
+static void explain(enum belonging_proof proof, const struct belonging_self *self,
+                    const struct identity *other, char why[TLS_WHY_BYTES])
+{
+    static const char *const claims[] = {[BELONGING_CLAIMS_CLUSTER] = "another cluster",
+                                         [BELONGING_CLAIMS_NAME] = "another name",
+                                         [BELONGING_CLAIMS_ID] = "the id of another node"};
+
+    if (proof == BELONGING_NO_NODE)
+        snprintf(why, TLS_WHY_BYTES,
+                 "its certificate is not that of a node: make one with quoit cert node");
+    else if (proof == BELONGING_OTHER_CLUSTER)
+        snprintf(why, TLS_WHY_BYTES,
+                 "its certificate is of cluster %s, and this node's of cluster %s: check the "
+                 "address, and make the certificates of one cluster from one folder",
+                 LOG_ID(&other->cluster), LOG_ID(&self->certified_cluster));
+    else
+        snprintf(why, TLS_WHY_BYTES,
+                 "it has the certificate of node %s, but its hello has %s. If the key may be "
+                 "stolen: quoit cert revoke node %s",
+                 other->name, claims[proof], other->name);
+}
+
+/* Why the other side has refused this node; NULL: not for TLS. */
+static const char *refusal_of(const struct conn *conn, const struct wire_peer *msg)
+{
+    if (!msg || msg->type != PEER_HELLO_REPLY)
+        return NULL;
+    if (msg->error == ERR_DENIED)
+        return "it refuses this node, whose key is revoked: make a new certificate for this node "
+               "with quoit cert node NAME HOST...";
+    if (msg->error != ERR_TLS)
+        return NULL;
+    return conn->other ? "it refuses this node's certificate or hello: its log says why"
+                       : "it takes only TLS: start this node with --tls DIR, or that node with "
+                         "--plain-until DATE";
+}
+
+int link_guard_check(struct node *n, const struct belonging_self *self, const struct conn *conn,
+                     const struct wire_peer *msg, struct slice candidate, char why[TLS_WHY_BYTES])
+{
+    const char *text = NULL;
+
+    if (conn->other) {
+        enum belonging_proof proof =
+            belonging_check_certificate(self, conn->other, msg ? &msg->u.hello : NULL, candidate);
+
+        text = lapse_of(n, conn->other);
+        if (!text && proof != BELONGING_PROVEN) {
+            explain(proof, self, conn->other, why);
+            return ERR_TLS;
+        }
+    }
+    if (!text)
+        text = refusal_of(conn, msg);
+    if (!text)
+        return 0;
+    snprintf(why, TLS_WHY_BYTES, "%s", text);
+    return text == revoked ? ERR_DENIED : ERR_TLS;
+}
+
+/* ---- telling ------------------------------------------------------------------------------- */
+
+void link_guard_audit(struct node *n, const struct conn *conn, const char *why,
+                      char ret_address[ADDRESS_TEXT_BYTES])
+{
+    struct audit_entry entry = {.kind = AUDIT_REFUSAL,
+                                .who = slice_str(conn->other ? conn->other->name : ""),
+                                .from = ret_address,
+                                .what = "link between nodes",
+                                .outcome = err_name(ERR_TLS),
+                                .why = why};
+
+    if (conn->remote.ss_family)
+        address_sockaddr_text(&conn->remote, ret_address);
+    else
+        snprintf(ret_address, ADDRESS_TEXT_BYTES, "unknown");
+    audit_write(n->audit, &entry);
+}
+
+bool link_guard_is_news(uint32_t *told, const char *why)
+{
+    uint32_t before = *told, hash = 2166136261u; /* FNV-1a */
+
+    for (const char *at = why; *at; at++)
+        hash = (hash ^ (uint8_t)*at) * 16777619u;
+    *told = hash | 1;
+    return *told != before;
+}
