@@ -6,6 +6,7 @@
 
 #include "tests/unit/test.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define ID(n) ((struct wire_id){{n}})
@@ -403,6 +404,120 @@ static void only_a_cluster_of_one_without_a_list_may_be_stray(void **state)
     assert_false(belonging_may_be_stray(&f->self, false, &foreign));
 }
 
+/* ---- certificates ---------------------------------------------------------------------------- */
+
+static struct identity certify(struct fixture *f, const char *name, uint8_t cluster)
+{
+    struct identity made = {.kind = IDENTITY_NODE, .cluster = ID(cluster)};
+
+    f->self.name = slice_str("n1");
+    f->self.certified_cluster = ID(OURS);
+    snprintf(made.name, sizeof(made.name), "%s", name);
+    return made;
+}
+
+/* The holder of the certificate of `holder` says that it is `name`, with this id and cluster. */
+static enum belonging_proof proof_of(struct fixture *f, const char *holder, const char *name,
+                                     uint8_t node, uint8_t cluster, const char *candidate)
+{
+    struct identity other = certify(f, holder, OURS);
+    struct wire_hello hello = hello_of(node, cluster, LINK_CONTROL);
+
+    hello.name = slice_str(name);
+    return belonging_check_certificate(&f->self, &other, &hello, slice_str(candidate));
+}
+
+static void only_a_node_of_our_cluster_has_a_proof(void **state)
+{
+    struct fixture *f = *state;
+    struct identity other = certify(f, "n2", OURS), foreign = certify(f, "n2", OTHER);
+    struct slice none = {0};
+
+    assert_int_equal(belonging_check_certificate(&f->self, &other, NULL, none), BELONGING_PROVEN);
+    assert_int_equal(belonging_check_certificate(&f->self, &foreign, NULL, none),
+                     BELONGING_OTHER_CLUSTER);
+    other.kind = IDENTITY_USER;
+    assert_int_equal(belonging_check_certificate(&f->self, &other, NULL, none), BELONGING_NO_NODE);
+    other.kind = IDENTITY_NONE;
+    assert_int_equal(belonging_check_certificate(&f->self, &other, NULL, none), BELONGING_NO_NODE);
+}
+
+static void a_hello_has_the_name_and_cluster_of_its_certificate(void **state)
+{
+    assert_int_equal(proof_of(*state, "n2", "n2", 2, OURS, ""), BELONGING_PROVEN);
+    assert_int_equal(proof_of(*state, "n2", "n2", 2, 0, ""), BELONGING_PROVEN);
+    assert_int_equal(proof_of(*state, "n2", "n2", 2, OTHER, ""), BELONGING_CLAIMS_CLUSTER);
+    assert_int_equal(proof_of(*state, "n2", "n3", 3, OURS, ""), BELONGING_CLAIMS_NAME);
+    assert_int_equal(proof_of(*state, "n2", "n22", 9, OURS, ""), BELONGING_CLAIMS_NAME);
+    assert_int_equal(proof_of(*state, "n2", "", 9, OURS, ""), BELONGING_CLAIMS_NAME);
+}
+
+static void a_known_id_needs_the_certificate_of_its_name(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(proof_of(f, "n2", "n2", 1, OURS, ""), BELONGING_CLAIMS_ID);
+    assert_int_equal(proof_of(f, "n2", "n2", 3, OURS, ""), BELONGING_CLAIMS_ID);
+    assert_int_equal(proof_of(f, "n2", "n2", 3, OURS, "n2"), BELONGING_CLAIMS_ID); /* ring wins */
+    assert_int_equal(proof_of(f, "n2", "n2", 9, OURS, "n9"), BELONGING_CLAIMS_ID);
+    assert_int_equal(proof_of(f, "n9", "n9", 9, OURS, "n9"), BELONGING_PROVEN);
+    assert_int_equal(proof_of(f, "n1", "n1", 1, OURS, ""), BELONGING_PROVEN); /* a copy of us */
+    assert_int_equal(proof_of(f, "n2", "n2", 9, 0, ""), BELONGING_PROVEN);    /* replaces n2 */
+    f->self.ring = NULL;
+    assert_int_equal(proof_of(f, "n2", "n2", 1, 0, ""), BELONGING_CLAIMS_ID);
+}
+
+static void a_form_message_speaks_for_its_sender_and_our_cluster(void **state)
+{
+    struct fixture *f = *state;
+    struct identity n2 = certify(f, "n2", OURS), n3 = certify(f, "n3", OURS);
+    struct wire_form form = {.self = f->wire.members[1], .ring = &f->wire};
+
+    assert_int_equal(belonging_check_form(&f->self, &n2, &ID(2), &form), BELONGING_PROVEN);
+    assert_int_equal(belonging_check_form(&f->self, &n3, &ID(2), &form), BELONGING_CLAIMS_NAME);
+    assert_int_equal(belonging_check_form(&f->self, &n2, &ID(3), &form), BELONGING_CLAIMS_ID);
+    assert_int_equal(belonging_check_form(&f->self, NULL, &ID(3), &form), BELONGING_PROVEN);
+    f->wire.cluster_id = ID(OTHER);
+    assert_int_equal(belonging_check_form(&f->self, &n2, &ID(2), &form), BELONGING_CLAIMS_CLUSTER);
+    assert_int_equal(belonging_check_form(&f->self, NULL, &ID(2), &form), BELONGING_CLAIMS_CLUSTER);
+    f->self.certified_cluster = ID(0);
+    assert_int_equal(belonging_check_form(&f->self, NULL, &ID(2), &form), BELONGING_PROVEN);
+}
+
+static void the_ring_to_join_is_of_the_cluster_of_our_certificate(void **state)
+{
+    struct fixture *f = *state;
+    struct belonging_self self = {.node_id = ID(9), .certified_cluster = ID(OURS)};
+    struct wire_peer reply = {.type = PEER_RING_REPLY, .u.ring_reply = &f->wire};
+    bool is_copy;
+
+    assert_int_equal(belonging_check_join_ring(&self, &ID(OURS), &reply, &is_copy), 0);
+    self.certified_cluster = ID(OTHER);
+    assert_int_equal(belonging_check_join_ring(&self, &ID(OURS), &reply, &is_copy),
+                     ERR_WRONG_CLUSTER);
+}
+
+static void our_cluster_id_with_another_seed_is_another_cluster(void **state)
+{
+    struct fixture *f = *state;
+    struct wire_hello hello = hello_of(9, OURS, LINK_CONTROL);
+
+    set_ring(f, 1);
+    ring_unref(f->ring);
+    f->wire.space.seed = 5;
+    assert_int_equal(ring_new(&f->wire, NULL, NULL, &f->ring), 0);
+    f->self.ring = f->ring;
+    hello.ring_epoch = 2;
+    for (hello.ring_seed = 0; hello.ring_seed <= 10; hello.ring_seed += 5) {
+        bool foreign = hello.ring_seed == 10;
+
+        assert_int_equal(belonging_check_hello(&f->self, &hello).error,
+                         foreign ? ERR_WRONG_CLUSTER : 0);
+        assert_int_equal(belonging_may_be_stray(&f->self, false, &hello), foreign);
+        assert_int_equal(belonging_is_outrun(&f->self, &hello), !foreign);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -433,6 +548,12 @@ int main(void)
         TEST(another_cluster_at_an_address_outside_the_ring_is_a_mismatch),
         TEST(at_addresses_of_members_it_takes_two_of_one_other_cluster),
         TEST(only_a_cluster_of_one_without_a_list_may_be_stray),
+        TEST(only_a_node_of_our_cluster_has_a_proof),
+        TEST(a_hello_has_the_name_and_cluster_of_its_certificate),
+        TEST(a_known_id_needs_the_certificate_of_its_name),
+        TEST(a_form_message_speaks_for_its_sender_and_our_cluster),
+        TEST(the_ring_to_join_is_of_the_cluster_of_our_certificate),
+        TEST(our_cluster_id_with_another_seed_is_another_cluster),
     };
     return cmocka_run_group_tests_name("belonging", tests, NULL, NULL);
 }

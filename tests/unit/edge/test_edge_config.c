@@ -5,6 +5,7 @@
 #include "server/edge/process/config.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #define ARGS_MAX 24
@@ -379,6 +380,118 @@ static void an_open_address_needs_insecure(void **state)
     assert_false(config_is_local(&c));
 }
 
+static void an_open_address_is_told_the_two_commands_and_takes_tls(void **state)
+{
+    assert_int_equal(load("--data", "d", "--listen", "10.1.2.3:7400", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "`quoit cert init n1 10.1.2.3`"));
+    assert_non_null(strstr(why, "`--tls quoit-certs/nodes/n1`"));
+    assert_int_equal(load("--data", "d", "--listen", "0.0.0.0:7400", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "`quoit cert init n1 HOST`"));
+    assert_int_equal(load("--data=d", "--listen=10.1.2.3:7400", "--tls=t", "--audit-log=a",
+                          "--max-user-connections=7", NULL),
+                     CONFIG_GO);
+    assert_string_equal(c.tls, "t");
+    assert_string_equal(c.audit_log, "a");
+    assert_int_equal(c.user_connections_max, 7);
+    assert_int_equal(load("--data=d", "--tls=t", "--insecure", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "--plain-until"));
+    assert_int_equal(load("--data=d", "--tls=/nonexistent", "--check-config", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "/nonexistent"));
+}
+
+static void only_with_tls_alone_the_peer_address_follows_listen(void **state)
+{
+    static const char *const keeps[] = {"--peer-listen=127.0.0.1:7401", "--listen=127.0.0.2:1",
+                                        "--plain-until=2020-01-01T00:00:00Z"};
+
+    assert_int_equal(load("--data=d", "--tls=t", "--listen=10.1.2.3:1", NULL), CONFIG_GO);
+    assert_string_equal(c.peer_listen.host, "10.1.2.3");
+    assert_int_equal(c.peer_listen.port, 7401);
+    assert_string_equal(c.http_listen.host, "127.0.0.1");
+    assert_int_equal(load("--data=d", "--tls=t", "--listen=0.0.0.0:1", "--advertise=db:2", NULL),
+                     CONFIG_GO);
+    assert_string_equal(c.peer_listen.host, "0.0.0.0");
+    assert_string_equal(c.peer_advertise.host, "db");
+    assert_int_equal(c.peer_advertise.port, 7401);
+    for (size_t i = 0; i < sizeof(keeps) / sizeof(keeps[0]); i++) {
+        assert_int_equal(load("--data=d", "--tls=t", "--listen=10.1.2.3:1", keeps[i], NULL),
+                         CONFIG_GO);
+        assert_string_equal(c.peer_listen.host, "127.0.0.1");
+    }
+    assert_int_equal(load("--data=d", "--insecure", "--listen=10.1.2.3:1", NULL), CONFIG_GO);
+    assert_string_equal(c.peer_listen.host, "127.0.0.1");
+}
+
+static void dates_are_those_of_rfc_3339(void **state)
+{
+    static const char *const same[] = {"2024-02-29T18:00:00Z", "2024-02-29t18:00:00.75z",
+                                       "2024-02-29 20:30:00+02:30", "2024-02-29T13:00:00-05:00"};
+    static const char *const wrong[] = {
+        "", "1h", "2024-02-29", "2024-02-29T18:00Z", "2024-02-29T18:00:00", "2023-02-29T18:00:00Z",
+        "2024-13-01T18:00:00Z", "2024-02-29T24:00:00Z", "2024-02-29T18:00:61Z",
+        "2024-02-29T18:00:00.Z", "2024-02-29T18:00:00Zx", "2024-02-29T18:00:00+0200",
+        "2024-02-29T18:00:00+24:00", "1970-01-01T00:00:00Z"};
+    uint64_t ms;
+
+    for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++) {
+        assert_int_equal(config_date_parse(same[i], &ms), 0);
+        assert_int_equal(ms, 1709229600000ull);
+    }
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+        assert_int_equal(config_date_parse(wrong[i], &ms), -ERR_CONFIG);
+}
+
+static int load_plain_for(time_t seconds)
+{
+    struct log_text date = log_date((uint64_t)(time(NULL) + seconds) * 1000);
+
+    return load("--data=d", "--tls=t", "--plain-until", date.s, NULL);
+}
+
+static void plain_text_is_taken_with_tls_and_for_thirty_days_at_most(void **state)
+{
+    assert_int_equal(load_plain_for(-86400), CONFIG_GO);
+    assert_int_equal(load_plain_for((time_t)30 * 86400), CONFIG_GO);
+    assert_int_equal(load_plain_for((time_t)30 * 86400 + 600), -ERR_CONFIG);
+    assert_non_null(strstr(why, "more than 30 days"));
+    assert_int_equal(load("--data=d", "--plain-until=2020-01-01T00:00:00Z", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "add --tls"));
+    assert_int_equal(load("--data=d", "--tls=t", "--plain-until=1h", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "date -u -d tomorrow +%FT%TZ"));
+}
+
+/* Each option of the first release with a value, and the length of its shortest abbreviation. */
+static void abbreviations_of_the_first_release_keep_their_meaning(void **state)
+{
+    static const struct {
+        const char *name, *value;
+        int shortest;
+    } released[] = {{"data", "=e", 1}, {"name", "=n", 1}, {"config", "=/dev/null", 2},
+                    {"listen", "=127.0.0.1:1", 2}, {"peer-listen", "=127.0.0.1:1", 6},
+                    {"http-listen", "=off", 2}, {"advertise", "=a:1", 2},
+                    {"peer-advertise", "=a:1", 6}, {"insecure", "", 1}, {"cluster", "=a:1", 2},
+                    {"join", "=a:1", 1}, {"replicas", "=2", 1}, {"zone", "=z", 1},
+                    {"weight", "=2", 2}, {"workers", "=2", 2}, {"log-dir", "=l", 5},
+                    {"map-size", "=1GiB", 1}, {"purge-age", "=1s", 2}, {"scrub-rate", "=0", 1},
+                    {"log-level", "=warn", 5}, {"log-format", "=json", 5},
+                    {"accept-suspect", "", 2}};
+    static struct config whole;
+    char arg[64];
+
+    for (size_t i = 0; i < sizeof(released) / sizeof(released[0]); i++) {
+        int full = (int)strlen(released[i].name);
+
+        for (int len = full; len >= released[i].shortest; len--) {
+            snprintf(arg, sizeof(arg), "--%.*s%s", len, released[i].name, released[i].value);
+            assert_int_equal(load("--data=d", arg, NULL), CONFIG_GO);
+            if (len == full)
+                memcpy(&whole, &c, sizeof(c));
+            assert_memory_equal(&c, &whole, sizeof(c));
+        }
+    }
+    assert_null(config_suggest("mx", false));
+}
+
 static void a_wildcard_address_needs_one_to_tell(void **state)
 {
     assert_int_equal(load("--data", "d", "--insecure", "--listen", "0.0.0.0:7400", NULL),
@@ -510,6 +623,11 @@ int main(void)
         cmocka_unit_test(a_stray_argument_is_refused),
         cmocka_unit_test(a_scrub_has_a_rate_or_is_none),
         cmocka_unit_test(an_open_address_needs_insecure),
+        cmocka_unit_test(an_open_address_is_told_the_two_commands_and_takes_tls),
+        cmocka_unit_test(only_with_tls_alone_the_peer_address_follows_listen),
+        cmocka_unit_test(dates_are_those_of_rfc_3339),
+        cmocka_unit_test(plain_text_is_taken_with_tls_and_for_thirty_days_at_most),
+        cmocka_unit_test(abbreviations_of_the_first_release_keep_their_meaning),
         cmocka_unit_test(a_wildcard_address_needs_one_to_tell),
         cmocka_unit_test(lists_of_peers_are_checked),
         cmocka_unit_test(sizes_carry_their_unit),
