@@ -188,7 +188,7 @@ static enum tls_fault check_chain(struct check *k, STACK_OF(X509) * chain)
 
 /* ---- the holder ---------------------------------------------------------------------------- */
 
-static bool names_host(X509 *cert, const char *host)
+bool tls_check_host(X509 *cert, const char *host)
 {
     int rc = X509_check_ip_asc(cert, host, 0);
 
@@ -224,7 +224,7 @@ static enum tls_fault check_node(const struct check *k, X509 *cert)
                 k->whose, d->name);
         return TLS_FAULT_NAME;
     }
-    if (d->has_host && !names_host(cert, d->host)) {
+    if (d->has_host && !tls_check_host(cert, d->host)) {
         tls_say(k->why,
                 "%s does not name the host %.100s: connect by a host that it names, or make it "
                 "again with `quoit cert node` and this host",

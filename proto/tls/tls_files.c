@@ -319,6 +319,16 @@ void tls_files_state(struct tls_files *f, struct tls_state *ret)
     pthread_mutex_unlock(&f->lock);
 }
 
+bool tls_files_names_host(struct tls_files *f, const char *host)
+{
+    struct tls_set *set = tls_files_set(f);
+    X509 *own = sk_X509_value(set->chain, 0);
+    bool names = own && tls_check_host(own, host);
+
+    tls_set_unref(set);
+    return names;
+}
+
 bool tls_files_trusts(struct tls_files *f, const struct identity *other)
 {
     struct tls_set *set = tls_files_set(f);

@@ -56,6 +56,8 @@ struct tls_state {
 };
 
 void tls_files_state(struct tls_files *f, struct tls_state *ret);
+/* True if the holder's own certificate names this host, as a dialler would demand. */
+bool tls_files_names_host(struct tls_files *f, const char *host);
 /* False: a certificate that was accepted earlier has since lost its authority, or is in ca.crl. */
 bool tls_files_trusts(struct tls_files *f, const struct identity *other);
 

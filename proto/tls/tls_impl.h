@@ -85,6 +85,8 @@ enum tls_fault {
     TLS_FAULT_OTHER
 };
 
+/* True if the certificate names this host, a name of DNS or an IP address. */
+bool tls_check_host(X509 *cert, const char *host);
 /* chain: the holder's certificate first. Sets *ret, or else `why`. */
 enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,

@@ -21,7 +21,7 @@
 static const char revoked[] = "the key of its certificate is revoked. If that node is to come "
                               "back, give it a new one: quoit cert node NAME HOST...";
 static const char untrusted[] = "the authority of its certificate is no longer in this node's "
-                                "ca.crt: give that node a certificate of one that is";
+                                "ca.crt, or ca.crl lists it: give that node a new certificate";
 
 /* Why a certificate that passed its handshake no longer holds; NULL: it does. A node without a ring
  * knows of no revoked keys. */
