@@ -226,8 +226,8 @@ bool belonging_is_outdated(const struct belonging_self *self, const struct wire_
 bool belonging_is_outrun(const struct belonging_self *self, const struct wire_hello *hello)
 {
     return self->ring && wire_id_equal(&hello->cluster_id, &self->cluster_id) &&
-           !belonging_is_foreign(self, hello) &&
-           hello->ring_epoch > ring_epoch(self->ring) && !is_member(self, &hello->node_id);
+           !belonging_is_foreign(self, hello) && hello->ring_epoch > ring_epoch(self->ring) &&
+           !is_member(self, &hello->node_id);
 }
 
 bool belonging_was_removed(const struct belonging_self *self, const struct wire_ring *ring)
@@ -315,6 +315,6 @@ size_t belonging_find_mismatch(const struct belonging_listed *listed, size_t n)
 bool belonging_may_be_stray(const struct belonging_self *self, bool has_list,
                             const struct wire_hello *hello)
 {
-    return belonging_is_foreign(self, hello) && self->serving &&
-           !has_list && ring_wire(self->ring)->n_members == 1;
+    return belonging_is_foreign(self, hello) && self->serving && !has_list &&
+           ring_wire(self->ring)->n_members == 1;
 }

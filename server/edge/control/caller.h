@@ -32,7 +32,7 @@ struct caller {
     struct wire_id node_id;
     uint32_t node;                   /* WORKER, GOSSIP: its handle */
     uint32_t worker_from, worker_to; /* WORKER */
-    bool told_refused; /* a refusal for TLS has been logged */
+    bool told_refused;               /* a refusal for TLS has been logged */
 };
 
 /* The callback of the peer listener. Takes the socket. */

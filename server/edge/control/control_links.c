@@ -29,7 +29,7 @@ struct control_link {
     struct control_links *links;
     struct control_peer *peer;
     bool up;
-    bool asked; /* another node answers, and has been asked for its ring */
+    bool asked;   /* another node answers, and has been asked for its ring */
     bool usurped; /* another cluster answers */
 };
 
@@ -270,7 +270,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct
     link->peer = p;
     p->dialled = link;
     if (link_guard_dial(l->control->node, &link->conn, &l->control->loop, &handler, to, NULL,
-                  CONTROL_LINK_HELLO_MS) == 0)
+                        CONTROL_LINK_HELLO_MS) == 0)
         return;
     p->dialled = NULL;
     free(link);

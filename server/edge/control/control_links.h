@@ -37,7 +37,7 @@ struct control_peer {
     struct control_link *dialled; /* our link to it, dialling or up; NULL: none */
     struct conn *accepted;        /* its latest link to us; NULL: none */
     bool looking_up;
-    int refused; /* error of our last hello; 0: none */
+    int refused;       /* error of our last hello; 0: none */
     uint32_t tls_told; /* see link_guard_is_news */
     unsigned attempt;
     struct backoff backoff;

@@ -154,7 +154,8 @@ static void on_open(struct conn *conn)
     if (proof_check_link(f, p, NULL)) {
         control_say_hello(f->control, conn, PEER_HELLO, 0);
     } else if (!f->core && !f->joining &&
-               belonging_is_other_cluster(&f->control->node->disk.cluster_id, &conn->other->cluster)) {
+               belonging_is_other_cluster(&f->control->node->disk.cluster_id,
+                                          &conn->other->cluster)) {
         /* It would refuse our hello, but its certificate has told what looking asks for. */
         look_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
     } else {
@@ -318,7 +319,8 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
         link->index = index;
         listed_move(p, LISTED_DIALLING);
         p->link = link;
-        if (link_guard_dial(f->control->node, &link->conn, l, &handler, to, p->address.host, FORM_DRIVER_HELLO_MS) == 0)
+        if (link_guard_dial(f->control->node, &link->conn, l, &handler, to, p->address.host,
+                            FORM_DRIVER_HELLO_MS) == 0)
             return;
         p->link = NULL;
         free(link);

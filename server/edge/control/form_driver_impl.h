@@ -29,10 +29,10 @@ struct listed_peer {
     unsigned attempt;
     int refused;               /* error that was logged last */
     int broken;                /* error logged last for a link that carried bad bytes */
-    uint32_t tls_told; /* see link_guard_is_news */
+    uint32_t tls_told;         /* see link_guard_is_news */
     struct wire_id node_id;    /* forming: from its hello */
     struct wire_id cluster_id; /* joining: from its hello */
-    uint32_t ring_seed; /* joining: from its hello */
+    uint32_t ring_seed;        /* joining: from its hello */
     bool tried;                /* joining: it has answered, or the attempt has failed */
     bool stranger;             /* looking: the node that answered is not of our cluster */
 };

@@ -101,7 +101,8 @@ void look_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
     struct node *n = f->control->node;
     struct belonging_self self = control_identity(f->control);
     struct belonging_listed *answer = &f->answers[p - f->peers];
-    bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) && !belonging_is_foreign(&self, hello);
+    bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) &&
+                !belonging_is_foreign(&self, hello);
 
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {

@@ -48,7 +48,7 @@ struct config {
     uint64_t plain_until_ms;           /* since 1970: with TLS, plain text is taken until then */
     uint32_t user_connections_max;     /* of a user that has no limit of its own; 0: by default */
     bool insecure, accept_suspect, check_config;
-    bool has_peer_listen;              /* it was given, and is not the default */
+    bool has_peer_listen; /* it was given, and is not the default */
 
     /* Only in the file: bounds that tests and unusual sites change. */
     uint32_t idle_ms, frame_ms, stall_ms, stop_ms;

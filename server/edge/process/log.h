@@ -91,7 +91,7 @@ struct log_text {
 struct log_text log_text(struct slice s);
 void log_text_into(struct slice s, char *out, size_t cap); /* the same, in cap >= 16 bytes */
 struct log_text log_id(const struct wire_id *id);          /* first six hex digits */
-struct log_text log_date(uint64_t ms); /* since 1970, as 2027-01-31T18:00:00Z */
+struct log_text log_date(uint64_t ms);                     /* since 1970, as 2027-01-31T18:00:00Z */
 /* As log_text, with room for a sentence that says what to do. */
 struct log_sentence {
     char s[640];

@@ -29,7 +29,7 @@ struct node {
     struct store *store;                         /* thread-safe by queue */
     struct directory *directory;                 /* thread-safe */
     struct tls_files *tls;                       /* thread-safe; NULL: this node has no TLS */
-    struct wire_id certified_cluster; /* named by its certificate; zero without TLS */
+    struct wire_id certified_cluster;            /* named by its certificate; zero without TLS */
     struct access_shelf access;                  /* thread-safe */
     struct seats seats;                          /* thread-safe */
     struct passwords *passwords;                 /* thread-safe */

@@ -109,7 +109,7 @@ static void explain(enum belonging_proof proof, const struct belonging_self *sel
                  "its certificate is not that of a node: make one with quoit cert node");
     else if (proof == BELONGING_OTHER_CLUSTER)
         snprintf(why, TLS_WHY_BYTES,
-                 "its certificate is of cluster %s, and this node's of cluster %s: check the "
+                 "its certificate is of cluster %.6s, and this node's of cluster %.6s: check the "
                  "address, and make the certificates of one cluster from one folder",
                  LOG_ID(&other->cluster), LOG_ID(&self->certified_cluster));
     else

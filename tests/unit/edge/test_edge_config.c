@@ -426,11 +426,20 @@ static void dates_are_those_of_rfc_3339(void **state)
 {
     static const char *const same[] = {"2024-02-29T18:00:00Z", "2024-02-29t18:00:00.75z",
                                        "2024-02-29 20:30:00+02:30", "2024-02-29T13:00:00-05:00"};
-    static const char *const wrong[] = {
-        "", "1h", "2024-02-29", "2024-02-29T18:00Z", "2024-02-29T18:00:00", "2023-02-29T18:00:00Z",
-        "2024-13-01T18:00:00Z", "2024-02-29T24:00:00Z", "2024-02-29T18:00:61Z",
-        "2024-02-29T18:00:00.Z", "2024-02-29T18:00:00Zx", "2024-02-29T18:00:00+0200",
-        "2024-02-29T18:00:00+24:00", "1970-01-01T00:00:00Z"};
+    static const char *const wrong[] = {"",
+                                        "1h",
+                                        "2024-02-29",
+                                        "2024-02-29T18:00Z",
+                                        "2024-02-29T18:00:00",
+                                        "2023-02-29T18:00:00Z",
+                                        "2024-13-01T18:00:00Z",
+                                        "2024-02-29T24:00:00Z",
+                                        "2024-02-29T18:00:61Z",
+                                        "2024-02-29T18:00:00.Z",
+                                        "2024-02-29T18:00:00Zx",
+                                        "2024-02-29T18:00:00+0200",
+                                        "2024-02-29T18:00:00+24:00",
+                                        "1970-01-01T00:00:00Z"};
     uint64_t ms;
 
     for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++) {
@@ -466,14 +475,27 @@ static void abbreviations_of_the_first_release_keep_their_meaning(void **state)
     static const struct {
         const char *name, *value;
         int shortest;
-    } released[] = {{"data", "=e", 1}, {"name", "=n", 1}, {"config", "=/dev/null", 2},
-                    {"listen", "=127.0.0.1:1", 2}, {"peer-listen", "=127.0.0.1:1", 6},
-                    {"http-listen", "=off", 2}, {"advertise", "=a:1", 2},
-                    {"peer-advertise", "=a:1", 6}, {"insecure", "", 1}, {"cluster", "=a:1", 2},
-                    {"join", "=a:1", 1}, {"replicas", "=2", 1}, {"zone", "=z", 1},
-                    {"weight", "=2", 2}, {"workers", "=2", 2}, {"log-dir", "=l", 5},
-                    {"map-size", "=1GiB", 1}, {"purge-age", "=1s", 2}, {"scrub-rate", "=0", 1},
-                    {"log-level", "=warn", 5}, {"log-format", "=json", 5},
+    } released[] = {{"data", "=e", 1},
+                    {"name", "=n", 1},
+                    {"config", "=/dev/null", 2},
+                    {"listen", "=127.0.0.1:1", 2},
+                    {"peer-listen", "=127.0.0.1:1", 6},
+                    {"http-listen", "=off", 2},
+                    {"advertise", "=a:1", 2},
+                    {"peer-advertise", "=a:1", 6},
+                    {"insecure", "", 1},
+                    {"cluster", "=a:1", 2},
+                    {"join", "=a:1", 1},
+                    {"replicas", "=2", 1},
+                    {"zone", "=z", 1},
+                    {"weight", "=2", 2},
+                    {"workers", "=2", 2},
+                    {"log-dir", "=l", 5},
+                    {"map-size", "=1GiB", 1},
+                    {"purge-age", "=1s", 2},
+                    {"scrub-rate", "=0", 1},
+                    {"log-level", "=warn", 5},
+                    {"log-format", "=json", 5},
                     {"accept-suspect", "", 2}};
     static struct config whole;
     char arg[64];
