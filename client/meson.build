@@ -17,7 +17,9 @@ libquoit_sources = files(
   'library/page.c', 'library/page_token.c', 'library/patience.c', 'library/pool.c',
   'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
-  'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c')
+  'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
+  'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
+  'library/login.c', 'library/session_login.c', 'library/users.c')
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
 libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
@@ -25,10 +27,10 @@ libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
     '-Wl,--version-script=' + meson.current_source_dir() / 'libquoit.map'],
   link_depends: 'libquoit.map',
   version: meson.project_version(), soversion: '0', install: true,
-  dependencies: [proto_dep, uv_dep, threads_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
 # Everything, hidden symbols included, for unit tests.
 client_dep = declare_dependency(link_with: libquoit.get_static_lib(),
-  dependencies: [proto_dep, uv_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep], include_directories: root_inc)
 
 # A program that links with the shared library needs no other -dev package. Requires.private would
 # demand the .pc files of libuv and protobuf-c even then, so static linking lists them as flags.
@@ -36,7 +38,8 @@ import('pkgconfig').generate(
   name: 'libquoit', filebase: 'libquoit',
   description: 'client library of the quoit key-value store',
   version: meson.project_version(), libraries: ['-L${libdir}', '-lquoit'],
-  libraries_private: ['-luv', '-lprotobuf-c', '-lmurmurhash', '-lpthread', '-ldl', '-lrt'])
+  libraries_private: ['-luv', '-lprotobuf-c', '-lmurmurhash', '-lssl', '-lcrypto', '-lpthread',
+    '-ldl', '-lrt'])
 
 # The command uses the library through quoit.h only; cli_dep is for tests of its helpers.
 jansson_dep = dependency('jansson')

@@ -104,6 +104,20 @@ static void on_buckets(struct quoit *q, const struct quoit_result *r, void *ctx)
     on_waited(q, r, ctx);
 }
 
+static void on_whoami(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    if (r->code == 0)
+        keep_arena(&q->whoami, &q->kept_whoami);
+    on_waited(q, r, ctx);
+}
+
+static void on_access_list(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    if (r->code == 0)
+        keep_arena(&q->access, &q->kept_access);
+    on_waited(q, r, ctx);
+}
+
 /* Any other failure would say that nothing was written. */
 static void lose_value(struct quoit_result *result)
 {
@@ -282,6 +296,27 @@ int quoit_buckets(struct quoit *q, enum quoit_bucket_order order, const struct q
     struct waiting w = {0};
     int r = q->in_turn ? -ERR_BAD_REQUEST
                        : quoit_buckets_async(q, order, bucket, told, options, on_buckets, &w);
+
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_whoami(struct quoit *q, struct quoit_whoami *told, const struct quoit_options *options,
+                 struct quoit_result *ret)
+{
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_whoami_async(q, told, options, on_whoami, &w);
+
+    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+}
+
+int quoit_access(struct quoit *q, enum quoit_access_order order,
+                 const struct quoit_access_change *change, struct quoit_access *told,
+                 const struct quoit_options *options, struct quoit_result *ret)
+{
+    quoit_callback callback = order == QUOIT_ACCESS_LIST ? on_access_list : on_waited;
+    struct waiting w = {0};
+    int r = q->in_turn ? -ERR_BAD_REQUEST
+                       : quoit_access_async(q, order, change, told, options, callback, &w);
 
     return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
 }

@@ -1,26 +1,19 @@
-/* client: the handle and the asynchronous functions of quoit.h. Each submits a request to the
- * session, or runs turns of the edge (client_uv.c).
+/* client: the asynchronous functions of quoit.h and quoit_access.h. Each submits a request to the
+ * session.
  *
  * Results are converted from the wire's structs to the public ones without copying: a callback
  * borrows the bytes of the frame.
  */
 #include <assert.h>
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
-#include "client/library/reader.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "client/library/update.h"
-#include "proto/address.h"
-
-#define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
-#define CLIENT_REQUESTS_DEFAULT 4096u
-#define CLIENT_BYTES_DEFAULT ((size_t)32 << 20)
+#include "client/library/users.h"
+#include "proto/tls/secret.h"
 
 #define CHECK_CODE(name, number, retry, text)                                                      \
     static_assert((int)QUOIT_ERR_##name == (int)ERR_##name, "quoit.h and the table differ");
@@ -44,229 +37,6 @@ static_assert((int)QUOIT_UNAVAILABLE == VERDICT_UNAVAILABLE && (int)QUOIT_STOPPE
 const char *quoit_version_string(void)
 {
     return QUOIT_VERSION;
-}
-
-/* ---- the handle -------------------------------------------------------------------------- */
-
-void quoit_config_init(struct quoit_config *config)
-{
-    *config = (struct quoit_config){
-        .endpoints = CLIENT_ENDPOINTS_DEFAULT,
-        .timeout_ms = LIMIT_DEADLINE_DEFAULT_MS,
-        .level = QUOIT_QUORUM,
-        .connections = 1,
-        .max_requests = CLIENT_REQUESTS_DEFAULT,
-        .max_bytes = CLIENT_BYTES_DEFAULT,
-        .client = "libquoit " QUOIT_VERSION,
-    };
-}
-
-/* Nodes accept only printable ASCII as text. */
-static bool is_printable(const char *text)
-{
-    while (*text >= 0x20 && *text <= 0x7e)
-        text++;
-    return !*text;
-}
-
-static bool config_valid(const struct quoit_config *c)
-{
-    return c->endpoints && c->timeout_ms >= 1 && c->timeout_ms <= LIMIT_DEADLINE_MAX_MS &&
-           (int)c->level >= 0 && c->level <= QUOIT_ALL && c->connections >= 1 &&
-           c->connections <= QUOIT_CONNECTIONS_MAX && c->max_requests >= 1 &&
-           c->max_requests <= QUOIT_REQUESTS_MAX && c->client &&
-           strlen(c->client) <= LIMIT_NAME_BYTES && is_printable(c->client);
-}
-
-static int add_endpoints(struct quoit *q, const char *list)
-{
-    char text[ADDRESS_TEXT_BYTES];
-    const char *cursor = list;
-    struct slice entry;
-    struct address a;
-    int r, n = 0;
-
-    while ((r = address_next(&cursor, &entry)) == 1) {
-        if (address_parse(entry, QUOIT_DEFAULT_PORT, &a) < 0 || a.port == 0)
-            return -ERR_CONFIG;
-        address_text(&a, text); /* spelled as in the ring, so that both find the same target */
-        r = session_add_endpoint(&q->session, slice_str(text));
-        if (r < 0)
-            return r == -ERR_FULL ? -ERR_CONFIG : r;
-        n++;
-    }
-    return r < 0 ? r : n > 0 ? 0 : -ERR_CONFIG;
-}
-
-static void on_done(void *ctx, const struct session_done *done);
-
-static int handle_open(struct quoit *q, const struct quoit_config *config)
-{
-    struct session_config sc = {
-        .requests_max = config->max_requests,
-        .lanes = config->connections,
-        .bytes_max = config->max_bytes,
-        .direct = config->direct,
-        .seed = client_uv_seed(),
-    };
-    int r;
-
-    q->client = strdup(config->client);
-    if (!q->client)
-        return -ERR_NO_MEMORY;
-    sc.client = q->client;
-    r = session_init(&q->session, &sc);
-    q->session_ready = true;
-    if (r == 0)
-        r = add_endpoints(q, config->endpoints);
-    if (r == 0)
-        r = client_uv_new(&q->session, on_done, q, &q->edge);
-    return r;
-}
-
-/* Writing to a socket that the other side has closed must be an error, not the end of the process.
- */
-static void ignore_sigpipe(void)
-{
-    struct sigaction now;
-
-    if (sigaction(SIGPIPE, NULL, &now) == 0 && !(now.sa_flags & SA_SIGINFO) &&
-        now.sa_handler == SIG_DFL)
-        signal(SIGPIPE, SIG_IGN);
-}
-
-int quoit_new(const struct quoit_config *config, struct quoit **ret)
-{
-    struct quoit *q;
-    int r;
-
-    if (!config || !ret || !config_valid(config))
-        return -ERR_CONFIG;
-    q = calloc(1, sizeof(*q));
-    if (!q)
-        return -ERR_NO_MEMORY;
-    q->pid = getpid();
-    q->config = *config;
-    q->config.endpoints = q->config.client = NULL;
-    buf_init(&q->kept);
-    arena_init(&q->place, 64u << 10);
-    arena_init(&q->status, STATUS_ARENA_BYTES);
-    arena_init(&q->plan, ADMIN_ARENA_BYTES);
-    arena_init(&q->jobs, ADMIN_ARENA_BYTES);
-    arena_init(&q->upgrade, ADMIN_ARENA_BYTES);
-    arena_init(&q->buckets, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_status, STATUS_ARENA_BYTES);
-    arena_init(&q->kept_plan, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_jobs, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_upgrade, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_buckets, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_many, 0);
-    ignore_sigpipe();
-    r = handle_open(q, config);
-    if (r < 0) {
-        quoit_free(q);
-        return r;
-    }
-    *ret = q;
-    return 0;
-}
-
-static bool is_forked(const struct quoit *q)
-{
-    return q->pid != getpid();
-}
-
-void quoit_free(struct quoit *q)
-{
-    if (!q || (q->in_turn && is_forked(q))) /* forked inside a turn, which never ends here */
-        return;
-    assert(!q->in_turn);
-    if (q->edge && is_forked(q)) {
-        if (client_uv_fork(q->edge) < 0)
-            return; /* freed when the process ends */
-    } else if (q->edge) {
-        session_close(&q->session);
-        q->in_turn = true;
-        while (q->session.n_pending > 0)
-            client_uv_flush(q->edge);
-    }
-    client_uv_free(q->edge);
-    reader_free(q->kept_reader);
-    if (q->session_ready)
-        session_deinit(&q->session);
-    buf_deinit(&q->kept);
-    arena_deinit(&q->place);
-    arena_deinit(&q->status);
-    arena_deinit(&q->plan);
-    arena_deinit(&q->jobs);
-    arena_deinit(&q->upgrade);
-    arena_deinit(&q->buckets);
-    arena_deinit(&q->kept_status);
-    arena_deinit(&q->kept_plan);
-    arena_deinit(&q->kept_jobs);
-    arena_deinit(&q->kept_upgrade);
-    arena_deinit(&q->kept_buckets);
-    arena_deinit(&q->kept_many);
-    free(q->kept_records);
-    free(q->kept_moments);
-    free(q->records);
-    free(q->moments);
-    free(q->client);
-    free(q);
-}
-
-size_t quoit_pending(const struct quoit *q)
-{
-    return q->session.n_pending;
-}
-
-int quoit_fd(const struct quoit *q)
-{
-    return client_uv_fd(q->edge);
-}
-
-int quoit_wait_ms(struct quoit *q)
-{
-    uint64_t deadline = client_uv_deadline(q->edge), now = client_uv_clock();
-
-    if (client_uv_pending(q->edge))
-        return 0;
-    if (deadline == SESSION_WAIT_FOREVER)
-        return -1;
-    if (deadline <= now)
-        return 0;
-    return deadline - now > HANDLE_POLL_MS_MAX ? (int)HANDLE_POLL_MS_MAX : (int)(deadline - now);
-}
-
-int handle_turn(struct quoit *q, uint64_t timeout_ms)
-{
-    int n;
-
-    q->in_turn = true;
-    n = client_uv_turn(q->edge, timeout_ms);
-    q->in_turn = false;
-    return n;
-}
-
-int quoit_poll(struct quoit *q, int timeout_ms)
-{
-    uint64_t now, end;
-    int n;
-
-    if (q->in_turn || is_forked(q))
-        return -ERR_BAD_REQUEST;
-    if (timeout_ms == 0)
-        return handle_turn(q, 0);
-    client_uv_refresh(q->edge);
-    now = client_uv_now(q->edge);
-    end = timeout_ms < 0 ? UINT64_MAX : now + (uint64_t)timeout_ms;
-    do {
-        if (timeout_ms < 0 && q->session.n_pending == 0)
-            return 0;
-        n = handle_turn(q, end - now < HANDLE_POLL_MS_MAX ? end - now : HANDLE_POLL_MS_MAX);
-        now = client_uv_now(q->edge);
-    } while (n == 0 && now < end);
-    return n;
 }
 
 /* ---- results ----------------------------------------------------------------------------- */
@@ -331,6 +101,30 @@ static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
     return 0;
 }
 
+/* Writes the program's own struct of a result. */
+static int fill_told(struct quoit *q, const struct session_done *done)
+{
+    const struct wire_response *res = done->response;
+
+    switch (res->type) {
+    case RESULT_UPGRADE:
+        arena_reset(&q->upgrade, ADMIN_ARENA_BYTES);
+        return admin_fill_upgrade(res->u.upgrade, &q->upgrade, done->told);
+    case RESULT_BUCKET:
+        arena_reset(&q->buckets, ADMIN_ARENA_BYTES);
+        return admin_fill_buckets(&res->u.bucket, &q->buckets, done->told);
+    case RESULT_LOGIN:
+        arena_reset(&q->whoami, ADMIN_ARENA_BYTES);
+        return users_fill_whoami(&res->u.login, &q->whoami, done->told);
+    case RESULT_ACCESS:
+        if (!done->change)
+            arena_reset(&q->access, ADMIN_ARENA_BYTES);
+        return users_fill_access(&res->u.access, &q->access, done->told);
+    default: /* no function of the library asks for it */
+        return -ERR_INTERNAL;
+    }
+}
+
 static int fill_success(struct quoit *q, const struct session_done *done, struct quoit_result *out)
 {
     const struct wire_response *res = done->response;
@@ -378,22 +172,12 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
     case RESULT_JOB:
         arena_reset(&q->jobs, ADMIN_ARENA_BYTES);
         return admin_fill_jobs(res->u.job, &q->jobs, &out->jobs);
-    case RESULT_UPGRADE:
-        if (!done->told)
-            return 0;
-        arena_reset(&q->upgrade, ADMIN_ARENA_BYTES);
-        return admin_fill_upgrade(res->u.upgrade, &q->upgrade, done->told);
-    case RESULT_BUCKET:
-        if (!done->told)
-            return 0;
-        arena_reset(&q->buckets, ADMIN_ARENA_BYTES);
-        return admin_fill_buckets(&res->u.bucket, &q->buckets, done->told);
-    default: /* no function of the library asks for it */
-        return -ERR_INTERNAL;
+    default:
+        return done->told ? fill_told(q, done) : 0;
     }
 }
 
-static void on_done(void *ctx, const struct session_done *done)
+void handle_on_done(void *ctx, const struct session_done *done)
 {
     struct quoit *q = ctx;
     struct quoit_result out = {.code = done->code,
@@ -473,7 +257,7 @@ int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
 
 const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o)
 {
-    if (is_forked(q))
+    if (handle_is_forked(q))
         return "a forked process needs a handle of its own";
     if ((int)o->level < 0 || o->level > QUOIT_ALL)
         return WIRE_MALFORMED "options: no such level";
@@ -516,7 +300,7 @@ static int submit(struct quoit *q, struct session_request *req, const struct quo
         return wrong(q, why);
     req->level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
-    req->flags = o->flags;
+    req->flags |= o->flags;
     req->lane = o->lane;
     req->key.bucket = o->bucket;
     req->key.sort = slice_of(o->sort_key, o->sort_key_len);
@@ -616,15 +400,18 @@ static bool changes_cluster(const struct wire_request *asked)
     return (asked->op == OP_PLAN && asked->u.plan.commit_epoch) ||
            (asked->op == OP_JOB && asked->u.job.order != JOB_LOOK) ||
            (asked->op == OP_UPGRADE && asked->u.upgrade_level) ||
-           (asked->op == OP_BUCKET && asked->u.bucket.order > BUCKET_FIND);
+           (asked->op == OP_BUCKET && asked->u.bucket.order > BUCKET_FIND) ||
+           (asked->op == OP_ACCESS && asked->u.access->order != ACCESS_LIST);
 }
 
 /* The session keeps the packed request and packs it again with an id and a time-out. `told`: the
- * program's result struct, or NULL. */
+ * program's result struct, or NULL. `flags`: enum session_flag. */
 static int submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
-                        const struct quoit_options *options, quoit_callback callback, void *ctx)
+                        uint32_t flags, const struct quoit_options *options,
+                        quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = asked->op, .change = changes_cluster(asked), .told = told};
+    struct session_request req = {
+        .op = asked->op, .change = changes_cluster(asked), .flags = flags, .told = told};
     struct buf packed;
     int r;
 
@@ -634,6 +421,8 @@ static int submit_admin(struct quoit *q, const struct wire_request *asked, void 
         req.value = buf_slice(&packed);
         r = submit(q, &req, options, callback, ctx);
     }
+    if ((flags & SESSION_SECRET) && packed.data)
+        secret_wipe(packed.data, packed.cap);
     buf_deinit(&packed);
     return r;
 }
@@ -653,7 +442,7 @@ int quoit_plan_async(struct quoit *q, const struct quoit_change *changes, size_t
                                             .n_changes = n_changes,
                                             .commit_epoch = commit_epoch,
                                             .by = admin_who(who)};
-    return submit_admin(q, &req, NULL, options, callback, ctx);
+    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
 }
 
 int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
@@ -664,7 +453,7 @@ int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number
     req.u.job.order = (enum wire_job_order)order;
     req.u.job.number = number;
     req.u.job.value = value;
-    return submit_admin(q, &req, NULL, options, callback, ctx);
+    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
 }
 
 int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
@@ -674,7 +463,7 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_upgrade was not set");
-    return submit_admin(q, &req, told, options, callback, ctx);
+    return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
 int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
@@ -691,7 +480,57 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
                                               .kind = bucket->kind,
                                               .name = slice_str(bucket->name ? bucket->name : ""),
                                               .ttl_ms = bucket->ttl_ms};
-    return submit_admin(q, &req, told, options, callback, ctx);
+    return submit_admin(q, &req, told, 0, options, callback, ctx);
+}
+
+int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
+                       const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    struct session_request req = {.op = OP_LOGIN, .told = told};
+
+    if (told && !sized_valid(told))
+        return wrong(q, WIRE_MALFORMED "the size of struct quoit_whoami was not set");
+    return submit(q, &req, options, callback, ctx);
+}
+
+static int submit_access(struct quoit *q, const struct users_order *order,
+                         struct quoit_access *told, const struct quoit_options *options,
+                         quoit_callback callback, void *ctx)
+{
+    struct wire_request req = {.op = OP_ACCESS, .u.access = &order->wire};
+    struct login *login = &q->session.login;
+    bool is_own = order->wire.order == ACCESS_USER_PASSWORD && order->password.len > 0 &&
+                  slice_equal(order->wire.user.name, login_user(login));
+    uint32_t flags = order->is_secret ? SESSION_SECRET : 0;
+    int r;
+
+    if (!is_own)
+        return submit_admin(q, &req, told, flags, options, callback, ctx);
+    if (!login_begin_change(login, order->password))
+        return wrong(q, "another change of the handle's own password is under way: wait for it");
+    r = submit_admin(q, &req, told, flags | SESSION_OWN_PASSWORD, options, callback, ctx);
+    if (r < 0)
+        login_end_change(login, LOGIN_NOT_CHANGED);
+    return r;
+}
+
+int quoit_access_async(struct quoit *q, enum quoit_access_order order,
+                       const struct quoit_access_change *change, struct quoit_access *told,
+                       const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    struct users_order asked;
+    const char *why = users_read_order(order, change, &asked);
+    int r;
+
+    if (told && !sized_valid(told))
+        why = WIRE_MALFORMED "the size of struct quoit_access was not set";
+    if (why)
+        return wrong(q, why);
+    r = users_hash_password(&asked);
+    if (r == 0)
+        r = submit_access(q, &asked, told, options, callback, ctx);
+    secret_wipe(&asked, sizeof(asked));
+    return r;
 }
 
 /* ---- where ------------------------------------------------------------------------------- */

@@ -1,4 +1,4 @@
-/* client_uv: the "edge" of a session: its sockets, host names and clock. No other part of the
+/* client_uv: the "edge" of a session: its sockets, TLS, host names and clock. No other part of the
  * library uses libuv.
  *
  * One turn polls the sockets if they were not polled recently, carries out the session's actions,
@@ -10,6 +10,7 @@
 #define QUOIT_CLIENT_CLIENT_UV_H
 
 #include "client/library/session.h"
+#include "proto/tls/tls_files.h"
 
 struct client_uv;
 
@@ -18,6 +19,9 @@ typedef void (*client_uv_done)(void *ctx, const struct session_done *done);
 
 /* 0, -ERR_NO_MEMORY, -ERR_IO. The session must outlive the edge. */
 int client_uv_new(struct session *session, client_uv_done done, void *ctx, struct client_uv **ret);
+/* Makes all connections use TLS, with the files of this folder. Call it before the first turn. 0,
+ * -ERR_NO_MEMORY, or -ERR_CONFIG with a sentence. */
+int client_uv_use_tls(struct client_uv *e, const char *dir, char why[TLS_WHY_BYTES]);
 /* Call in a forked child before client_uv_free, so that the sockets that the child closes stay open
  * and watched in the parent. 0, or -ERR_IO: the edge must then not be freed. */
 int client_uv_fork(struct client_uv *e);

@@ -6,7 +6,7 @@
 
 #include "client/library/client_uv.h"
 #include "client/library/session.h"
-#include "client/quoit.h"
+#include "client/quoit_access.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
@@ -37,12 +37,16 @@ struct quoit {
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
     /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
-    struct arena status, plan, jobs, upgrade, buckets;
-    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade, kept_buckets;
+    struct arena status, plan, jobs, upgrade, buckets, whoami, access;
+    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade, kept_buckets, kept_whoami,
+        kept_access;
     struct arena kept_many;     /* results of the last call with many keys */
     struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
 };
 
+bool handle_is_forked(const struct quoit *q);
+/* The edge's client_uv_done: runs the request's callback. `ctx` is the handle. */
+void handle_on_done(void *ctx, const struct session_done *done);
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
 int handle_turn(struct quoit *q, uint64_t timeout_ms);
 /* Returns why no request can be made with this handle and these options, or NULL. Static. */

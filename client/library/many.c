@@ -7,9 +7,9 @@
  * runs from the moment at which it is queued. The size of values is not known before the first
  * reply, so gets begin with a small window.
  *
- * A call *stops* when going on is useless: no node can be reached, nothing has succeeded for a
- * whole time-out, or no more values fit into the results. Requests in flight then run to their end,
- * and the remaining keys fail without being sent.
+ * A call *stops* when going on is useless: no node can be reached or lets the handle in, nothing
+ * has succeeded for a whole time-out, or no more values fit into the results. Requests in flight
+ * then run to their end, and the remaining keys fail without being sent.
  */
 #include <stdlib.h>
 
@@ -147,7 +147,8 @@ static void note_failure(struct call *c, const struct part *part, const struct q
 {
     uint32_t timeout_ms = c->options.timeout_ms ? c->options.timeout_ms : c->q->config.timeout_ms;
 
-    if (result->code == -ERR_UNREACHABLE)
+    /* DENIED is about one key: the user may have the right for others. */
+    if (result->code == -ERR_UNREACHABLE || result->code == -ERR_LOGIN || result->code == -ERR_TLS)
         stop(c, result->code, result->text);
     else if (part->after_failure && client_uv_clock() - c->success_ms >= timeout_ms)
         stop(c, -ERR_DEADLINE, "not sent, because no key has succeeded for a whole time-out");

@@ -52,6 +52,9 @@ bool patience_is_final(int code)
     case ERR_UNREACHABLE:
     case ERR_CLOSED:
     case ERR_LEVEL_LOW:
+    case ERR_LOGIN:
+    case ERR_DENIED:
+    case ERR_TLS:
         return true;
     default:
         return false;

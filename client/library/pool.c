@@ -116,21 +116,37 @@ bool pool_backing_off(const struct pool *p, uint32_t conn, uint64_t now_ms)
 bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(p, conn);
+    uint32_t doublings;
 
-    if (c->state == POOL_CONNECTING || c->state == POOL_UP || pool_backing_off(p, conn, now_ms))
+    if (pool_is_open(c) || pool_backing_off(p, conn, now_ms))
         return false;
+    doublings = p->has_tls ? pool_target_of(p, conn)->failures : 0;
+    if (doublings > POOL_CONNECT_DOUBLINGS)
+        doublings = POOL_CONNECT_DOUBLINGS;
     c->state = POOL_CONNECTING;
+    c->step = POOL_STEP_HELLO;
+    c->is_private = false;
     c->blocked = false;
     c->suspect = c->is_probed = false;
     c->now = c->answer_ms = 0;
     c->flight_bytes_max = POOL_FLIGHT_BYTES_FIRST;
     c->eased_ms = 0;
-    c->timeout_ms = now_ms + POOL_CONNECT_MS;
+    c->timeout_ms = now_ms + (POOL_CONNECT_MS << doublings);
     p->n_connecting++;
     return true;
 }
 
-void pool_up(struct pool *p, uint32_t conn, const struct wire_hello_result *hello, uint64_t now_ms)
+void pool_note_hello(struct pool *p, uint32_t conn, const struct wire_hello_result *hello)
+{
+    struct pool_target *t = pool_target_of(p, conn);
+
+    t->known = true;
+    t->node_id = hello->node_id;
+    t->n_workers = hello->n_workers;
+    pool_conn(p, conn)->worker = hello->worker;
+}
+
+void pool_up(struct pool *p, uint32_t conn, uint64_t now_ms)
 {
     struct pool_target *t = pool_target_of(p, conn);
     struct pool_conn *c = pool_conn(p, conn);
@@ -138,14 +154,12 @@ void pool_up(struct pool *p, uint32_t conn, const struct wire_hello_result *hell
     p->n_connecting--;
     c->state = POOL_UP;
     c->served = false;
-    c->rx_ms = now_ms;
-    t->failures = 0;
+    c->rx_ms = c->up_ms = now_ms;
+    t->failures = t->n_wrong = 0;
     t->leaving_ms = t->unready_ms = 0;
     t->reason[0] = '\0';
-    t->known = true;
-    t->node_id = hello->node_id;
-    t->n_workers = hello->n_workers;
-    c->worker = hello->worker;
+    t->refusal = (struct pool_refusal){0};
+    t->was_up = true;
 }
 
 void pool_ease(struct pool *p, uint32_t conn, uint64_t sent_ms, uint64_t now_ms)
@@ -178,32 +192,45 @@ void pool_unready(struct pool *p, uint32_t conn, uint64_t now_ms)
     pool_target_of(p, conn)->unready_ms = now_ms + POOL_UNREADY_MS;
 }
 
-void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_ms)
+static void conn_end(struct pool *p, struct pool_conn *c, enum pool_state state)
+{
+    if (c->state == POOL_CONNECTING)
+        p->n_connecting--;
+    c->suspect = c->want_probe = c->want_login = false;
+    c->state = (uint8_t)state;
+}
+
+void pool_refused(struct pool *p, uint32_t conn, struct pool_refusal refusal, const char *reason,
+                  uint64_t now_ms)
 {
     struct pool_target *t = pool_target_of(p, conn);
-    struct pool_conn *c = pool_conn(p, conn);
     uint32_t shift = t->failures < 8 ? t->failures : 8;
     uint32_t delay = POOL_BACKOFF_FIRST_MS << shift;
 
-    bool idle = c->state == POOL_UP && c->flight.n == 0 && (c->queued.n == 0 || c->served);
-
-    if (c->state == POOL_CONNECTING)
-        p->n_connecting--;
-    c->suspect = c->want_probe = false;
-    /* Nodes close idle connections. That is no failure, even with a request queued, provided that
-     * the connection has served one: otherwise reconnecting at once could loop forever. */
-    if (idle) {
-        c->state = POOL_IDLE;
-        return;
-    }
-    c->state = POOL_BACKOFF;
+    conn_end(p, pool_conn(p, conn), POOL_BACKOFF);
     t->failed_ms = now_ms;
     if (delay > POOL_BACKOFF_MAX_MS)
         delay = POOL_BACKOFF_MAX_MS;
-    /* several lanes that fail together are one failure */
-    if (t->failures == 0 || now_ms >= t->retry_at_ms) {
+    /* Several lanes that fail together are one failure, of which a refusal tells most. */
+    if (!pool_backing_off(p, conn, now_ms)) {
         t->failures++;
         t->retry_at_ms = now_ms + delay / 2 + pool_random(p, delay / 2 + 1);
+    } else if (t->refusal.code && !refusal.code) {
+        return;
     }
+    t->refusal = refusal;
     snprintf(t->reason, sizeof(t->reason), "%s", reason);
+}
+
+void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_ms)
+{
+    struct pool_conn *c = pool_conn(p, conn);
+    bool was_up = c->state == POOL_UP || c->state == POOL_DRAINING;
+
+    /* Nodes close idle connections. That is no failure, even with a request queued, provided that
+     * the connection has served one: otherwise reconnecting at once could loop forever. */
+    if (was_up && c->flight.n == 0 && (c->queued.n == 0 || c->served))
+        conn_end(p, c, POOL_IDLE);
+    else
+        pool_refused(p, conn, (struct pool_refusal){0}, reason, now_ms);
 }

@@ -24,6 +24,14 @@
  * An UNREADY target has said that it is in no ring yet. It is asked last for POOL_UNREADY_MS, so
  * that nodes that wait to be added do not hide a node that serves.
  *
+ * A handle with a password logs in after the Hello, and the connection is UP only once that has
+ * succeeded. So no request is ever written behind a handshake or a login that may still fail.
+ *
+ * A DRAINING connection was up until its node said that nobody is logged in on it any more. It takes
+ * no new request, and becomes IDLE when those in flight have ended.
+ *
+ * A target keeps its last *refusal* of a handshake or login: see session_login.c.
+ *
  * A connection's number is target * lanes + lane, so the edge can index an array with it.
  */
 #ifndef QUOIT_CLIENT_POOL_H
@@ -39,6 +47,10 @@
 #define POOL_LEAVE_MS 2000u   /* how long a LEAVING target is not chosen */
 #define POOL_UNREADY_MS 1000u /* how long an UNREADY target is asked last */
 #define POOL_CONNECT_MS 2000u /* time-out for connecting and Hello together */
+/* With TLS that time doubles with each failure in a row, up to this number of times: a node that
+ * all its clients dial at once must not spend its time on handshakes that they have given up. */
+#define POOL_CONNECT_DOUBLINGS 2u
+#define POOL_REASON_BYTES 400u /* fits a sentence about a certificate */
 /* Limit on the bytes of requests in flight on one connection, so that a slow network is not given
  * more than it can carry before they time out. The limit starts at FIRST and doubles per round trip
  * while replies come early. A request that reaches its node too late lowers it, to MIN at the
@@ -51,7 +63,21 @@ enum pool_state {
     POOL_IDLE = 0,
     POOL_CONNECTING,
     POOL_UP,
-    POOL_BACKOFF
+    POOL_BACKOFF,
+    POOL_DRAINING
+};
+
+/* What a connection that is CONNECTING waits for. */
+enum pool_step {
+    POOL_STEP_HELLO = 0,
+    POOL_STEP_TURN, /* for the logins of the target's other connections */
+    POOL_STEP_LOGIN
+};
+
+/* Why a node does not take a connection. */
+struct pool_refusal {
+    int code;      /* positive error number; 0: it has not refused, but failed in another way */
+    bool is_final; /* asking again soon will not help */
 };
 
 /* An intrusive list of slots; session.c owns the links. */
@@ -65,12 +91,15 @@ struct pool_reading {
 };
 
 struct pool_conn {
-    uint8_t state; /* enum pool_state */
+    uint8_t state;   /* enum pool_state */
+    uint8_t step;    /* enum pool_step */
+    bool is_private; /* it has TLS, or leads to a loopback address */
     bool suspect;
     bool is_probed, want_probe; /* nothing has arrived since the ping of probed_ms; it is unsent */
     bool served;                /* has answered a request since it came up */
     bool blocked;               /* the edge's write buffer is full */
-    bool want_connect, want_close, in_dirty; /* actions that the session has to hand out */
+    bool want_connect, want_login, want_close,
+        in_dirty; /* actions that the session has to hand out */
     uint32_t dirty_next;
     uint32_t worker;     /* the node's worker that serves this connection */
     uint64_t timeout_ms; /* CONNECTING, or suspect: when to give up */
@@ -83,6 +112,8 @@ struct pool_conn {
     size_t flight_bytes;     /* of the requests in `flight` */
     size_t flight_bytes_max; /* no request is packed while flight_bytes is at or above it */
     uint64_t eased_ms;       /* when flight_bytes_max was last lowered; 0: never */
+    uint64_t up_ms;          /* when it came up */
+    uint64_t credentials;    /* the session's number of them when it was connected */
 };
 
 struct pool_target {
@@ -97,8 +128,12 @@ struct pool_target {
     uint64_t leaving_ms;       /* LEAVING until this time */
     uint64_t unready_ms;       /* UNREADY until this time */
     struct pool_reading clock; /* in its last reply on any connection */
-    char reason[96];           /* of the last failure, for people */
     struct pool_conn *conns;
+    bool was_up;                 /* at any time in the life of the handle */
+    struct pool_refusal refusal; /* of the last failure */
+    uint32_t n_wrong;            /* logins in a row whose password it has refused */
+    uint64_t shut_ms;            /* when it last refused a request with LOGIN on a new connection */
+    char reason[POOL_REASON_BYTES]; /* of the last failure, for people */
 };
 
 struct pool {
@@ -106,6 +141,7 @@ struct pool {
     uint32_t n_targets, n_configured, lanes;
     uint32_t n_connecting;
     uint64_t random;
+    bool has_tls;
 };
 
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed);
@@ -137,7 +173,8 @@ uint32_t pool_random(struct pool *p, uint32_t n);
 bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms);
 /* True if the back-off would make pool_start refuse now. */
 bool pool_backing_off(const struct pool *p, uint32_t conn, uint64_t now_ms);
-void pool_up(struct pool *p, uint32_t conn, const struct wire_hello_result *hello, uint64_t now_ms);
+void pool_note_hello(struct pool *p, uint32_t conn, const struct wire_hello_result *hello);
+void pool_up(struct pool *p, uint32_t conn, uint64_t now_ms);
 /* A request sent at sent_ms reached its node too late: lowers the limit to half the bytes in
  * flight. */
 void pool_ease(struct pool *p, uint32_t conn, uint64_t sent_ms, uint64_t now_ms);
@@ -149,5 +186,14 @@ void pool_leaving(struct pool *p, uint32_t conn, uint64_t now_ms);
 void pool_unready(struct pool *p, uint32_t conn, uint64_t now_ms);
 /* The connection failed or was lost; `reason` is copied. */
 void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_ms);
+/* Like pool_down, for a connection that the node or its certificate has made unusable. */
+void pool_refused(struct pool *p, uint32_t conn, struct pool_refusal refusal, const char *reason,
+                  uint64_t now_ms);
+
+/* True while the edge has a socket for the connection, or is to make one. */
+static inline bool pool_is_open(const struct pool_conn *c)
+{
+    return c->state == POOL_CONNECTING || c->state == POOL_UP || c->state == POOL_DRAINING;
+}
 
 #endif

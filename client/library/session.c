@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
+#include "proto/tls/secret.h"
 
 /* ---- lists of slots ---------------------------------------------------------------------- */
 
@@ -66,9 +67,11 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
 
     list_remove(s, list_of(s, r), i);
     if (r->state == SLOT_FLIGHT) {
-        pool_conn(&s->pool, r->conn)->flight_bytes -= r->held;
-        if (pool_conn(&s->pool, r->conn)->queued.n > 0)
-            session_mark(s, r->conn); /* there is room in flight again */
+        struct pool_conn *c = pool_conn(&s->pool, r->conn);
+
+        c->flight_bytes -= r->held;
+        if (c->queued.n > 0 || c->state == POOL_DRAINING)
+            session_mark(s, r->conn); /* there is room in flight again, or it can be closed */
     }
     r->state = (uint8_t)state;
     if (conn != POOL_NONE)
@@ -116,6 +119,7 @@ void session_deinit(struct session *s)
     free(s->member_target);
     route_free(s->route);
     pool_deinit(&s->pool);
+    login_wipe(&s->login);
     *s = (struct session){0};
 }
 
@@ -173,6 +177,8 @@ void slot_free(struct session *s, struct session_slot *r)
         s->n_pending--;
     if (r->flags & SESSION_PAGE)
         s->n_pages--;
+    if (r->flags & SESSION_SECRET)
+        secret_wipe(r->bytes.data, r->bytes.len);
     if (r->bytes.cap > SESSION_KEEP_BYTES)
         buf_deinit(&r->bytes);
     r->bytes.len = 0;
@@ -211,6 +217,8 @@ void slot_fail(struct session *s, struct session_slot *r, int code, const char *
     r->code = code;
     if (text != r->text)
         snprintf(r->text, sizeof(r->text), "%s", text ? text : "");
+    if (r->flags & SESSION_OWN_PASSWORD)
+        entry_change_ended(s, 0, code);
     if (r->flags & SESSION_INTERNAL) {
         s->ring_fetching = false;
         slot_free(s, r);
@@ -258,6 +266,7 @@ static void slot_route(struct session *s, struct session_slot *r, uint64_t now_m
         return;
     }
     if (wake == 0) {
+        session_blame(s, r, now_ms);
         slot_fail(s, r, r->code ? r->code : ERR_UNREACHABLE,
                   r->code ? r->text : s->pool.targets[0]->reason);
         return;
@@ -581,6 +590,8 @@ static bool next_of_conn(struct session *s, uint32_t conn, uint64_t now_ms,
     struct pool_conn *c = pool_conn(&s->pool, conn);
 
     ret->conn = conn;
+    if (c->state == POOL_DRAINING && c->flight.n == 0)
+        session_drop(s, now_ms, conn, "");
     if (c->want_close) {
         c->want_close = false;
         ret->type = SESSION_CLOSE;
@@ -590,6 +601,11 @@ static bool next_of_conn(struct session *s, uint32_t conn, uint64_t now_ms,
         c->want_connect = false;
         ret->type = SESSION_CONNECT;
         ret->address = pool_target_of(&s->pool, conn)->address;
+        return true;
+    }
+    if (c->want_login) {
+        c->want_login = false;
+        ret->type = SESSION_LOGIN;
         return true;
     }
     if (c->want_probe) {
@@ -706,6 +722,8 @@ static void tick_slot(struct session *s, uint64_t now_ms, struct session_slot *r
         break;
     case SLOT_WAIT:
         if (now_ms >= r->deadline_ms) {
+            if (r->attempts == 0)
+                session_blame(s, r, now_ms);
             slot_expire(s, r);
         } else if (now_ms >= r->attempt_ms) {
             r->wide = !r->delayed;

@@ -29,6 +29,8 @@
  *
  * A write to a strong bucket is always retried, by other rules: session_strong.c has them.
  *
+ * Logins, and nodes that refuse a certificate or password: session_login.c.
+ *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
  * late reply to an abandoned attempt never matches another request.
  *
@@ -39,6 +41,7 @@
 #define QUOIT_CLIENT_SESSION_H
 
 #include "client/library/kinds.h"
+#include "client/library/login.h"
 #include "client/library/mark.h"
 #include "client/library/pool.h"
 #include "client/library/route.h"
@@ -88,7 +91,7 @@
 #define SESSION_ROUTE_AFTER 8u        /* requests before a handle finds the ring worth fetching */
 #define SESSION_RING_PAUSE_MS 100u    /* between fetches of the ring */
 #define SESSION_RING_TIMEOUT_MS 2000u
-#define SESSION_TEXT_BYTES 256u /* text of a refusal; a longer one is cut */
+#define SESSION_TEXT_BYTES POOL_REASON_BYTES /* text of a refusal; a longer one is cut */
 #define SESSION_TOO_OLD                                                                            \
     "the node runs an older quoitd, which has no buckets and no expiry: upgrade every node, then " \
     "run `quoit admin upgrade 2`"
@@ -102,6 +105,7 @@
 #define SESSION_WAIT_FOREVER UINT64_MAX
 #define SESSION_HELLO_ID UINT64_MAX       /* no slot has it */
 #define SESSION_PROBE_ID (UINT64_MAX - 1) /* nor this */
+#define SESSION_LOGIN_ID (UINT64_MAX - 2) /* nor this */
 
 struct session_config {
     uint32_t requests_max, lanes;
@@ -114,10 +118,12 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
-    SESSION_INTERNAL = 1 << 16, /* the handle's own fetch of the ring */
-    SESSION_PAGE = 1 << 17,     /* a query's page: it is no reason to refuse a large request */
-    SESSION_HASTY = 1 << 18,    /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
-    SESSION_PATIENT = 1 << 19   /* NO_QUORUM: retried until the time-out */
+    SESSION_INTERNAL = 1 << 16,    /* the handle's own fetch of the ring */
+    SESSION_PAGE = 1 << 17,        /* a query's page: it is no reason to refuse a large request */
+    SESSION_HASTY = 1 << 18,       /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
+    SESSION_PATIENT = 1 << 19,     /* NO_QUORUM: retried until the time-out */
+    SESSION_SECRET = 1 << 20,      /* for private connections only; its bytes are wiped */
+    SESSION_OWN_PASSWORD = 1 << 21 /* it changes the password to that of login_begin_change */
 };
 
 struct session_done;
@@ -168,6 +174,7 @@ enum session_action_type {
     SESSION_CLOSE,   /* conn: close it and report nothing; the session has forgotten it */
     SESSION_SEND,    /* conn, slot: call session_pack at once */
     SESSION_PROBE,   /* conn: call session_probe at once */
+    SESSION_LOGIN,   /* conn: call session_login at once */
     SESSION_DONE     /* done */
 };
 
@@ -202,6 +209,14 @@ struct session {
     uint64_t ring_next_ms;  /* the ring is not fetched before this time */
     bool ring_fetching, ring_wanted, closed;
     uint32_t rotor;
+    uint64_t credentials; /* grows when the password or the files of TLS change */
+    struct login login;
+};
+
+/* Whom a connection with TLS must reach: either a host or a name is set. */
+struct session_expect {
+    char host[LIMIT_ADDRESS_BYTES + 1], name[LIMIT_NAME_BYTES + 1];
+    struct wire_id cluster; /* zero: any */
 };
 
 /* 0 or -ERR_NO_MEMORY; session_deinit accepts a half-built session. */
@@ -219,8 +234,17 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
 /* Forgets the requests of this owner, which have a `take`. It is not called, and their replies are
  * ignored. */
 void session_withdraw(struct session *s, const void *owner);
-/* Call when the socket is connected: appends the Hello to send. */
-int session_hello(struct session *s, uint32_t conn, struct buf *out);
+/* Call when the socket is connected: appends the Hello to send. is_private: the connection has TLS,
+ * or leads to a loopback address. */
+int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf *out);
+/* False: the address is no endpoint, and the ring does not name it any more. */
+bool session_expect(const struct session *s, uint32_t conn, struct session_expect *ret);
+/* TLS has failed, for this reason. Takes the place of session_lost. */
+void session_tls_failed(struct session *s, uint64_t now_ms, uint32_t conn, const char *why);
+/* The files of TLS have changed. */
+void session_note_files(struct session *s);
+/* Logs in with another password from now on. It must be valid (login.h). */
+void session_use_password(struct session *s, uint64_t now_ms, struct slice password);
 /* Connecting failed, or the other side closed or broke the connection. */
 void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
 /* Bytes arrived. */
@@ -241,6 +265,8 @@ bool session_next(struct session *s, uint64_t now_ms, struct session_action *ret
 int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out);
 /* Appends the ping of a PROBE. 0 or -ERR_NO_MEMORY. */
 int session_probe(struct buf *out);
+/* Appends the frame of a LOGIN, which the caller wipes after use. 0 or -ERR_NO_MEMORY. */
+int session_login(const struct session *s, struct buf *out);
 /* True if a connection may have an action pending. */
 bool session_has_to_send(const struct session *s);
 /* Time in ms at which session_tick is due, or SESSION_WAIT_FOREVER. */

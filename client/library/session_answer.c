@@ -8,15 +8,14 @@
 
 /* ---- connections ------------------------------------------------------------------------- */
 
-void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason)
+void session_reroute(struct session *s, uint64_t now_ms, uint32_t conn)
 {
     struct pool_conn *c = pool_conn(&s->pool, conn);
     uint32_t n, i;
 
-    if (c->state != POOL_CONNECTING && c->state != POOL_UP)
-        return;
-    pool_down(&s->pool, conn, reason, now_ms);
     c->want_connect = false;
+    if (login_is_set(&s->login))
+        entry_take_turns(s, now_ms, conn);
     for (n = c->queued.n; n > 0; n--) {
         i = c->queued.head;
         slot_again(s, &s->slots[i], now_ms, 0);
@@ -26,6 +25,14 @@ void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char 
         slot_lose(s, &s->slots[i], now_ms);
     }
     session_route_waiting(s, now_ms);
+}
+
+void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason)
+{
+    if (!pool_is_open(pool_conn(&s->pool, conn)))
+        return;
+    pool_down(&s->pool, conn, reason, now_ms);
+    session_reroute(s, now_ms, conn);
 }
 
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason)
@@ -57,8 +64,10 @@ static bool cluster_fits(struct session *s, const struct wire_id *id)
 static void conn_refused(struct session *s, uint64_t now_ms, uint32_t conn,
                          const struct wire_error *e)
 {
-    char reason[96];
+    char reason[POOL_REASON_BYTES];
 
+    if (entry_conn_refused(s, now_ms, conn, e))
+        return;
     snprintf(reason, sizeof(reason), "refused: %.*s", (int)e->text.len,
              e->text.len ? (const char *)e->text.data : "");
     session_drop(s, now_ms, conn, reason);
@@ -95,8 +104,9 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
                         const struct wire_response *res)
 {
     const struct pool_target *t = pool_target_of(&s->pool, conn);
+    const struct pool_conn *c = pool_conn(&s->pool, conn);
 
-    if (pool_conn(&s->pool, conn)->state != POOL_CONNECTING)
+    if (c->state != POOL_CONNECTING || c->step != POOL_STEP_HELLO)
         return -ERR_BAD_REQUEST;
     if (res->error.code) {
         conn_refused(s, now_ms, conn, &res->error);
@@ -109,10 +119,10 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
         return 0;
     }
     bool other = t->known && !wire_id_equal(&t->node_id, &res->u.hello.node_id);
-    pool_up(&s->pool, conn, &res->u.hello, now_ms);
+    pool_note_hello(&s->pool, conn, &res->u.hello);
     if (other && s->route) /* one name for several nodes: the previous node needs a new target */
         map_members(s, route_ring(s->route), s->member_target);
-    session_route_waiting(s, now_ms);
+    entry_greeted(s, now_ms, conn);
     return 0;
 }
 
@@ -225,6 +235,8 @@ static const char *why_unsupported(const struct session_slot *r)
 {
     if (r->op == OP_UPDATE)
         return SESSION_NO_UPDATES;
+    if (r->op == OP_LOGIN || r->op == OP_ACCESS)
+        return LOGIN_NO_USERS;
     if (r->scan.is_range || r->stamp)
         return SESSION_NO_RANGES;
     if (r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
@@ -253,6 +265,11 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
 
     if (strong_refused(s, now_ms, r, e))
         return;
+    if (e->code == ERR_LOGIN) {
+        slot_note_refusal(r, e);
+        entry_request_refused(s, now_ms, r);
+        return;
+    }
     if (more) {
         r->needs = e->actual | SESSION_NEEDS_MASK;
         r->until = e->limit; /* the version that this finished attempt got */
@@ -322,6 +339,15 @@ static void note_buckets(struct session *s, const struct wire_bucket_result *lis
     strong_note_kinds(s);
 }
 
+static void note_access(struct session *s, uint64_t now_ms, const struct session_slot *r,
+                        const struct wire_access_result *result)
+{
+    if (result->epoch > s->epoch_seen)
+        s->epoch_seen = result->epoch;
+    if (r->flags & SESSION_OWN_PASSWORD)
+        entry_change_ended(s, now_ms, 0);
+}
+
 static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
                      const struct wire_response *res, struct session_done *ret)
 {
@@ -336,6 +362,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
         pool_unready(&s->pool, r->conn, now_ms);
     if (r->op == OP_BUCKET)
         note_buckets(s, &res->u.bucket);
+    if (r->op == OP_ACCESS)
+        note_access(s, now_ms, r, &res->u.access);
     if (r->is_strong)
         strong_answered(s, now_ms, r, res);
     if (internal) {
@@ -382,7 +410,7 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
         return 0;
     }
     if (i >= s->n_used)
-        return 0;
+        return res->id == SESSION_LOGIN_ID ? entry_login_answered(s, now_ms, conn, res) : 0;
     r = &s->slots[i];
     if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
         return 0; /* reply to an abandoned attempt */

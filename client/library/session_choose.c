@@ -9,6 +9,9 @@
  * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
  * closes its connections; other nodes are connected to instead.
  *
+ * A request fails at once if every candidate has failed it, and one of them has refused the handle's
+ * certificate or password: see is_refused.
+ *
  * Endpoints may leave the cluster for good while the handle lives. A request with a key still has
  * the key's owners; a request without one falls back on the other members of the ring.
  */
@@ -157,6 +160,18 @@ static uint32_t choose_good(struct session *s, const struct session_slot *r,
     return POOL_NONE;
 }
 
+static uint64_t begun_ms(const struct session_slot *r)
+{
+    return r->deadline_ms - r->timeout_ms;
+}
+
+/* True if the target has just refused a request with LOGIN, and would refuse this one too. */
+static bool is_shut(const struct pool_target *t, const struct session_slot *r, uint64_t now_ms)
+{
+    return t->refusal.code == ERR_LOGIN && t->shut_ms >= begun_ms(r) && now_ms < t->unready_ms &&
+           r->op != OP_PING;
+}
+
 /* Anything that is up, the candidates first. */
 static uint32_t choose_any(struct session *s, const struct session_slot *r,
                            const struct candidates *c, uint64_t now_ms)
@@ -165,7 +180,8 @@ static uint32_t choose_any(struct session *s, const struct session_slot *r,
 
     for (i = 0; i < c->n; i++) {
         conn = conn_for(s, r, c->targets[i]);
-        if (conn_up(s, conn, now_ms) && !pool_conn(&s->pool, conn)->suspect)
+        if (conn_up(s, conn, now_ms) && !pool_conn(&s->pool, conn)->suspect &&
+            !is_shut(pool_target_of(&s->pool, conn), r, now_ms))
             return conn;
     }
     for (i = 0; !s->config.direct && i < s->pool.n_targets; i++) {
@@ -175,7 +191,7 @@ static uint32_t choose_any(struct session *s, const struct session_slot *r,
     }
     for (i = 0; i < c->n; i++) {
         conn = conn_for(s, r, c->targets[i]);
-        if (conn_up(s, conn, now_ms))
+        if (conn_up(s, conn, now_ms) && !is_shut(pool_target_of(&s->pool, conn), r, now_ms))
             return conn;
     }
     return POOL_NONE;
@@ -186,28 +202,86 @@ static bool failed_since(const struct pool_target *t, uint64_t since_ms)
     return t->failures > 0 && t->failed_ms >= since_ms;
 }
 
+/* True if the target answers, but could not take a login yet. That is no failure of the node. */
+static bool is_busy(const struct pool_target *t)
+{
+    return t->refusal.code && !t->refusal.is_final;
+}
+
+/* True if the target has failed during the request, or is not to be tried again yet. */
+static bool has_failed(const struct pool_target *t, const struct session_slot *r, uint64_t now_ms)
+{
+    return failed_since(t, begun_ms(r)) || (t->failures > 0 && now_ms < t->retry_at_ms) ||
+           is_shut(t, r, now_ms);
+}
+
+/* True if waiting is useless: all candidates have failed, and one has refused the handle. A refused
+ * login would be refused everywhere. A failure of TLS may be the fault of one node, so the request
+ * waits for a node that has worked before and is away now. */
+static bool is_refused(const struct session *s, const struct session_slot *r,
+                       const struct candidates *c, uint64_t now_ms)
+{
+    bool by_login = false, by_tls = false, may_return = false;
+
+    for (uint32_t i = 0; i < c->n; i++) {
+        const struct pool_target *t = s->pool.targets[c->targets[i]];
+
+        if (!has_failed(t, r, now_ms) || is_busy(t))
+            return false;
+        by_login |= t->refusal.code == ERR_LOGIN;
+        by_tls |= t->refusal.code == ERR_TLS;
+        may_return |= !t->refusal.code && t->was_up;
+    }
+    return by_login || (by_tls && !may_return);
+}
+
+void session_blame(struct session *s, struct session_slot *r, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < s->pool.n_targets; i++) {
+        const struct pool_target *t = s->pool.targets[i];
+
+        if (!t->refusal.code || !has_failed(t, r, now_ms))
+            continue;
+        slot_note_refusal(
+            r, &(struct wire_error){.code = t->refusal.code, .text = slice_str(t->reason)});
+        r->conn = i * s->pool.lanes;
+        if (t->refusal.code == ERR_LOGIN) /* it tells more than one node's bad certificate */
+            return;
+    }
+}
+
+/* True if the connection is being made, or is about to be made anew. */
+static bool is_coming(const struct session *s, uint32_t conn)
+{
+    const struct pool_conn *c = pool_conn(&s->pool, conn);
+
+    return c->state == POOL_CONNECTING || c->state == POOL_DRAINING;
+}
+
 /* Nothing is up: starts the first connection that may be started, or all when `wide`. */
 static uint64_t start_some(struct session *s, const struct session_slot *r,
                            const struct candidates *c, uint64_t now_ms)
 {
-    uint64_t retry = SESSION_WAIT_FOREVER, since = r->deadline_ms - r->timeout_ms;
+    uint64_t retry = SESSION_WAIT_FOREVER, since = begun_ms(r);
     uint32_t widen_ms = SESSION_WIDEN_MS < slot_share_ms(r) ? SESSION_WIDEN_MS : slot_share_ms(r);
     bool connecting = false, all_failed = true;
     const struct pool_target *t;
     uint32_t i, conn;
 
+    if (is_refused(s, r, c, now_ms))
+        return 0;
     for (i = 0; i < c->n; i++) {
         conn = conn_for(s, r, c->targets[i]);
         t = s->pool.targets[c->targets[i]];
-        connecting |= pool_conn(&s->pool, conn)->state == POOL_CONNECTING;
-        all_failed &= pool_backing_off(&s->pool, conn, now_ms) || failed_since(t, since);
+        connecting |= is_coming(s, conn);
+        all_failed &= has_failed(t, r, now_ms) && !is_busy(t);
     }
     if (!connecting && all_failed && (r->flags & SESSION_FAIL_FAST))
         return 0;
     for (i = 0; i < c->n; i++) {
         conn = conn_for(s, r, c->targets[i]);
         t = s->pool.targets[c->targets[i]];
-        if (failed_since(t, since) && (r->flags & SESSION_FAIL_FAST))
+        if (failed_since(t, since) && !is_busy(t) && (r->flags & SESSION_FAIL_FAST))
             continue; /* FAIL_FAST tries each node once */
         if (leaving(s, c->targets[i], now_ms)) {
             if (t->leaving_ms < retry)
@@ -217,7 +291,7 @@ static uint64_t start_some(struct session *s, const struct session_slot *r,
         }
         if (r->wide || !connecting)
             start(s, conn, now_ms);
-        connecting |= pool_conn(&s->pool, conn)->state == POOL_CONNECTING;
+        connecting |= is_coming(s, conn);
         if (t->failures > 0 && t->retry_at_ms < retry)
             retry = t->retry_at_ms;
     }

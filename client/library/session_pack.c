@@ -1,11 +1,13 @@
 /* session_pack: makes the frame of each attempt of a request, and of a connection's Hello. */
 #include "client/library/session_slot.h"
 
-int session_hello(struct session *s, uint32_t conn, struct buf *out)
+int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf *out)
 {
     struct wire_request req = {.id = SESSION_HELLO_ID, .op = OP_HELLO, .hlc = s->hlc};
     uint32_t n_workers = pool_target_of(&s->pool, conn)->n_workers, lane = conn % s->pool.lanes;
 
+    pool_conn(&s->pool, conn)->is_private = is_private;
+    pool_conn(&s->pool, conn)->credentials = s->credentials;
     req.u.hello.protocol = WIRE_PROTOCOL;
     req.u.hello.client = slice_str(s->config.client);
     /* each lane asks for its own worker; a number that the node lacks means any worker */
@@ -50,13 +52,18 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
 
 /* An admin request was packed on submit, to keep a list of any length in one buffer. This unpacks
  * it and packs it again with the header of `req`. */
-static int pack_admin(const struct session_slot *r, struct wire_request *req, struct buf *out)
+static int pack_admin(struct session *s, const struct session_slot *r, struct wire_request *req,
+                      struct buf *out)
 {
     struct slice kept = slot_rest(r);
     struct wire_request asked;
     struct arena arena;
     int e;
 
+    if ((r->flags & SESSION_SECRET) && !pool_conn(&s->pool, r->conn)->is_private)
+        return -ERR_TLS;
+    if (r->flags & SESSION_OWN_PASSWORD)
+        s->login.is_next_sent = true;
     arena_init(&arena, WIRE_ARENA_BUDGET(kept.len));
     e = wire_request_unpack(kept, &arena, &asked);
     if (e == 0) {
@@ -71,7 +78,7 @@ static int pack_admin(const struct session_slot *r, struct wire_request *req, st
  * The id may come from any reply, so such a request carries the newest epoch of all replies. */
 static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
 {
-    if (r->bucket > BUCKET_DEFAULT || r->op == OP_BUCKET)
+    if (r->bucket > BUCKET_DEFAULT || r->op == OP_BUCKET || r->op == OP_ACCESS)
         return s->epoch_seen;
     return s->route ? route_ring(s->route)->epoch : 0;
 }
@@ -121,11 +128,11 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     if (r->op == OP_STATUS)
         req.u.status.ring = r->with_ring;
     if (op_table[r->op].handler == OP_BY_ADMIN)
-        e = pack_admin(r, &req, out);
+        e = pack_admin(s, r, &req, out);
     else
         e = wire_request_pack(&req, out);
     if (e < 0) {
-        slot_fail(s, r, -e, "");
+        slot_fail(s, r, -e, e == -ERR_TLS ? LOGIN_NOT_PRIVATE : "");
         return e;
     }
     r->attempts++;

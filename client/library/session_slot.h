@@ -148,6 +148,8 @@ void session_ring_want(struct session *s, uint64_t now_ms);
 
 /* session_answer.c: closes a connection from our side, because it is silent or unusable. */
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
+/* Gives the requests of a connection that the pool has just ended to other connections. */
+void session_reroute(struct session *s, uint64_t now_ms, uint32_t conn);
 /* Keeps a refusal, as the outcome if no better one comes. */
 void slot_note_refusal(struct session_slot *r, const struct wire_error *e);
 /* The pause after the refusal that was kept. */
@@ -157,6 +159,8 @@ uint32_t slot_pause_ms(struct session *s, const struct session_slot *r);
  * POOL_NONE, *ret_wake is the time to choose again, or 0 if every node has failed already. */
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake);
+/* A request has found no connection: keeps a node's refusal of one as its own, if there is any. */
+void session_blame(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* True if another node than the request's has a usable connection. Starts no connection. */
 bool session_has_other(struct session *s, const struct session_slot *r, uint64_t now_ms);
 /* A usable connection with an empty queue and room in flight, or POOL_NONE. */
@@ -165,6 +169,23 @@ uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t
 bool session_start_others(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
+
+/* ---- session_login.c: logins, and nodes that refuse them ---- */
+
+/* The node has answered the Hello: brings the connection up, or begins its login. */
+void entry_greeted(struct session *s, uint64_t now_ms, uint32_t conn);
+/* Lets the next connections of this connection's target log in. */
+void entry_take_turns(struct session *s, uint64_t now_ms, uint32_t conn);
+/* Handles the reply to a login. 0, or -ERR_BAD_REQUEST: none was sent. */
+int entry_login_answered(struct session *s, uint64_t now_ms, uint32_t conn,
+                         const struct wire_response *res);
+/* Sees a refusal of a connection as a whole first. True if it has ended the connection. */
+bool entry_conn_refused(struct session *s, uint64_t now_ms, uint32_t conn,
+                        const struct wire_error *e);
+/* Retries or fails a request in flight whose refusal, LOGIN, has been kept. */
+void entry_request_refused(struct session *s, uint64_t now_ms, struct session_slot *r);
+/* The request with SESSION_OWN_PASSWORD ends with this positive error number, or 0. */
+void entry_change_ended(struct session *s, uint64_t now_ms, int code);
 
 /* ---- session_strong.c: strong buckets ---- */
 

@@ -105,7 +105,7 @@ ROOMS = {
 
 # Third-party header -> who may include it. The rest of what is not listed is libc's.
 THIRD_PARTY = {
-    "uv.h": r"(server/edge/.*|client/library/client_uv\.[ch]|tests/.*)",
+    "uv.h": r"(server/edge/.*|client/library/client_link\.h|tests/.*)",
     "lmdb.h": r"(storage/lmdb/.*|tests/.*)",
     "murmurhash.h": r"(proto/token\.c|tests/unit/proto/test_token\.c)",
     "protobuf-c/protobuf-c.h": r"(proto/wire.*|tests/unit/proto/test_descriptor\.c)",
@@ -301,7 +301,7 @@ PLANTED_GOOD = [
     ("server/edge/worker/x.c", "#include <uv.h>"),
     ("server/edge/control/x.c", '#include "server/edge/worker/worker_loop.h"'),
     ("server/edge/x.c", '#include "server/edge/monitor/http.h"'),
-    ("client/library/client_uv.c", "#include <uv.h>"),
+    ("client/library/client_link.h", "#include <uv.h>"),
     ("client/library/x.c", '#include "client/quoit.h"'),
     ("client/command/x.c", "#include <argp.h>"),
     ("tests/sim/x.c", '#include "server/core/seam/worker.h"'),

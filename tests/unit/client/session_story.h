@@ -1,7 +1,8 @@
 /* The session as stories: what the edge reports, and what the session then wants, as a trace.
  *
  * Vocabulary: "connect A", "close A", "probe A" (connection A is the node's letter), "send A KEY",
- * and "KEY=OUTCOME" when a request ends. Nodes are named by the order of their endpoints.
+ * "login A PASSWORD", and "KEY=OUTCOME" when a request ends. Nodes are named by the order of their
+ * endpoints.
  */
 #ifndef QUOIT_TESTS_SESSION_STORY_H
 #define QUOIT_TESTS_SESSION_STORY_H
@@ -129,6 +130,19 @@ static inline void note_send(struct story *t, const struct session_action *a)
     buf_deinit(&out);
 }
 
+static inline void note_login(struct story *t, uint32_t conn)
+{
+    struct wire_request req;
+    struct buf out = {0};
+
+    assert_int_equal(session_login(&t->s, &out), 0);
+    arena_reset(&t->arena, WIRE_ARENA_BUDGET_RING);
+    assert_int_equal(wire_request_unpack(slice_of(out.data + 4, out.len - 4), &t->arena, &req), 0);
+    note(t, "login %c %.*s", letter(t, conn), (int)req.u.login.password.len,
+         (const char *)req.u.login.password.data);
+    buf_deinit(&out);
+}
+
 static inline void note_done(struct story *t, const struct session_done *d)
 {
     int code = !d->code && d->op == OP_UPDATE ? update_outcome(d) : d->code;
@@ -157,6 +171,9 @@ static inline void run(struct story *t)
             break;
         case SESSION_PROBE:
             note(t, "probe %c", letter(t, a.conn));
+            break;
+        case SESSION_LOGIN:
+            note_login(t, a.conn);
             break;
         case SESSION_DONE:
             note_done(t, &a.done);
