@@ -63,7 +63,7 @@ enum belonging_proof belonging_check_certificate(const struct belonging_self *se
                                                  const struct wire_hello *hello,
                                                  struct slice candidate);
 /* Whether a FORM message may be believed. sender: the id in the link's hello. other NULL: the link
- * is plain text, and only the ring must be of the cluster of our own certificate, if we have one. */
+ * is plain text, and only the ring must be of the cluster of our certificate, if we have one. */
 enum belonging_proof belonging_check_form(const struct belonging_self *self,
                                           const struct identity *other,
                                           const struct wire_id *sender,

@@ -1,4 +1,4 @@
-/* tls_watch: reads changed certificates, and logs until when plain text is taken. Control thread. */
+/* tls_watch: reads changed certificates, and logs how long plain text is taken. Control thread. */
 #ifndef QUOIT_EDGE_TLS_WATCH_H
 #define QUOIT_EDGE_TLS_WATCH_H
 

@@ -640,6 +640,20 @@ static void another_proposal_is_never_taken(void **state)
     world_free(w);
 }
 
+/* With TLS every attempt has the cluster id of the certificates. */
+static void a_proposal_with_our_id_and_another_seed_is_not_confirmed(void **state)
+{
+    struct wire_ring decided = {.cluster_id.b = {1}, .space.seed = 5}, proposal = decided;
+    struct wire_form synced = {.phase = FORM_SYNCED, .ring = &proposal}, answer;
+    struct wire_member self = {0};
+
+    assert_true(form_answer(&decided, &self, &synced, &answer));
+    assert_int_equal(answer.phase, FORM_DECIDED);
+    proposal.space.seed = 6;
+    assert_true(form_answer(&decided, &self, &synced, &answer));
+    assert_int_equal(answer.phase, FORM_MEMBER);
+}
+
 static void a_follower_with_a_new_disk_stops_the_forming(void **state)
 {
     struct world *w = world_new(3, 1);
@@ -739,6 +753,7 @@ int main(void)
         cmocka_unit_test(a_failed_sync_ends_the_process),
         cmocka_unit_test(an_empty_node_that_meets_members_joins_them),
         cmocka_unit_test(another_proposal_is_never_taken),
+        cmocka_unit_test(a_proposal_with_our_id_and_another_seed_is_not_confirmed),
         cmocka_unit_test(a_follower_with_a_new_disk_stops_the_forming),
         cmocka_unit_test(random_schedules_with_loss_and_crashes_all_form),
         cmocka_unit_test(random_schedules_with_lost_disks_form_or_fail_and_never_disagree),
