@@ -48,6 +48,7 @@ cli_lib = static_library('quoitcli', [
     'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/condition.c',
     'command/histogram.c',
     'command/job_view.c', 'command/kv_view.c', 'command/life.c', 'command/lines.c',
+    'command/login.c', 'command/password.c',
     'command/opt.c', 'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],

@@ -11,6 +11,7 @@
 
 #include "client/command/condition.h"
 #include "client/command/life.h"
+#include "client/command/login.h"
 #include "client/command/text.h"
 #include "proto/bucket.h"
 
@@ -114,6 +115,8 @@ int cli_setup(struct cli *cli)
         r = set_life(cli, of[OPT_TTL]);
     if (r == CLI_OK && of[OPT_SORT])
         r = set_sort(cli, of[OPT_SORT]);
+    if (r == CLI_OK)
+        r = login_setup(cli);
     if (r != CLI_OK || !of[OPT_TIMEOUT])
         return r;
     if (text_duration_us(of[OPT_TIMEOUT], &us) < 0 || us < 1000 ||
@@ -124,9 +127,27 @@ int cli_setup(struct cli *cli)
     return CLI_OK;
 }
 
+/* Makes a handle with TLS or a password, whose other options are known to be valid. */
+static int connect_secure(struct cli *cli, struct quoit **ret)
+{
+    struct quoit_security security;
+    char why[QUOIT_WHY_BYTES] = "";
+    int code = login_security(cli, &security), r;
+
+    if (code != CLI_OK)
+        return code;
+    r = quoit_new_secure(&cli->config, &security, why, ret);
+    if (r == 0)
+        return CLI_OK;
+    report("%s%s.", cli->opt.from_env[OPT_TLS] ? "QUOIT_TLS: " : "",
+           *why ? why : quoit_error_text(r));
+    return r == -QUOIT_ERR_CONFIG ? CLI_USAGE : exit_of_code(r);
+}
+
 int cli_connect(struct cli *cli, struct quoit **ret)
 {
-    int r = quoit_new(&cli->config, ret);
+    struct quoit *plain = NULL;
+    int r = quoit_new(&cli->config, &plain); /* checks the endpoints before any prompt */
 
     if (r == -QUOIT_ERR_CONFIG)
         return report_usage(cli,
@@ -136,7 +157,12 @@ int cli_connect(struct cli *cli, struct quoit **ret)
         report("%s", quoit_error_text(r));
         return CLI_ERROR;
     }
-    return CLI_OK;
+    if (!cli_logs_in(cli)) {
+        *ret = plain;
+        return CLI_OK;
+    }
+    quoit_free(plain);
+    return connect_secure(cli, ret);
 }
 
 int cli_bucket_name(const struct cli *cli, const char *name)

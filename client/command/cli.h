@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "client/command/opt.h"
+#include "client/command/password.h"
 #include "client/quoit.h"
 #include "proto/slice.h"
 
@@ -22,6 +23,7 @@ enum cli_exit {
     CLI_CONFLICT = 4,    /* a condition does not hold, or a lock is held */
     CLI_UNREACHABLE = 5, /* no node, or none that serves */
     CLI_UNKNOWN = 6,     /* a read: no answer in time; a write: outcome unknown */
+    CLI_DENIED = 7,      /* TLS, the login or a right; nothing was done */
     CLI_NO_QUORUM = 8,   /* refused, nothing was written */
     CLI_SAFETY = 9,
     CLI_PARTIAL = 10,
@@ -51,7 +53,10 @@ struct cli {
     uint32_t bucket;        /* id of --bucket, set by cli_connect_bucket; 0: the default */
     uint8_t sort[QUOIT_KEY_BYTES_MAX]; /* of --sort */
     size_t sort_len;
+    struct password *password; /* of --user; shared by the copies of this struct */
+    int password_fd;           /* of --password-fd */
     enum cli_output output;
+    bool in_shell;
     bool verbose, quiet;
     bool out_tty, err_tty;
 };
@@ -67,11 +72,18 @@ static inline bool cli_is_dash_alone(const struct cli *cli)
     return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
 }
 
+/* True if the nodes will know a user: by a certificate, or by a password. */
+static inline bool cli_logs_in(const struct cli *cli)
+{
+    return cli->opt.of[OPT_TLS] || cli->opt.of[OPT_USER];
+}
+
 /* True for a failure that the next key would meet as well, so that a long list should end. */
 static inline bool cli_fails_every_key(int code)
 {
     return code == -QUOIT_ERR_UNREACHABLE || code == -QUOIT_ERR_UNKNOWN_BUCKET ||
-           code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED;
+           code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED ||
+           code == -QUOIT_ERR_LOGIN || code == -QUOIT_ERR_TLS;
 }
 
 struct verb {
@@ -153,6 +165,9 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
 void report_no_bucket(const struct cli *cli, const char *name);
 /* Says that `what` needs a strong bucket, and how to get one. */
 void report_not_strong(const struct cli *cli, const char *what);
+/* Says what to do about -QUOIT_ERR_TLS, -QUOIT_ERR_LOGIN or -QUOIT_ERR_DENIED, and nothing for other
+ * codes. report_result does it by itself. */
+void report_access_advice(const struct cli *cli, int code);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
 int exit_of_result(const char *what, int code);
@@ -161,7 +176,7 @@ int exit_of_result(const char *what, int code);
 
 /* Fills the fields of `cli` from its options. CLI_OK, or an exit code after a message. */
 int cli_setup(struct cli *cli);
-/* Makes the handle. CLI_OK, or an exit code after a message. */
+/* Makes the handle, and reads the password of --user. CLI_OK, or an exit code after a message. */
 int cli_connect(struct cli *cli, struct quoit **ret);
 /* Checks the spelling of a bucket's name. CLI_OK, or CLI_USAGE after a message. */
 int cli_bucket_name(const struct cli *cli, const char *name);

@@ -14,6 +14,7 @@ static const char exit_codes[] =
     "  4  a condition does not hold, or a lock is held; nothing was written\n"
     "  5  no node could be reached, or none serves; nothing was written\n"
     "  6  a read: no answer in time; a write: sent, and its OUTCOME is UNKNOWN\n"
+    "  7  refused by TLS, at the login, or for lack of a right; nothing was done\n"
     "  8  refused for lack of a quorum; nothing was written\n"
     "  9  refused by a safety check; nothing was done\n"
     " 10  done in part\n"
@@ -25,6 +26,19 @@ static const char shell_about[] =
     "`quoit [OPTIONS]` without a verb, on a terminal, is a shell. Options such as\n"
     "--endpoints and --bucket hold for each of its lines. It has no pipes and no\n"
     "variables. A line that begins with a space is not kept in the history.\n";
+
+static const char login_about[] =
+    "A node with TLS serves only users who have logged in. There are two ways:\n\n"
+    "  quoit --tls DIR get k               by certificate: DIR has ca.crt, tls.crt\n"
+    "                                      and tls.key, as `quoit cert user` makes it\n"
+    "  quoit --tls DIR --user ann get k    by password: DIR needs only ca.crt\n\n"
+    "The password is asked for on the terminal. Scripts give --password-file FILE,\n"
+    "a file of one line, or --password-fd N, of which the first line is read. It\n"
+    "never comes from the command line or a variable, where others could see it.\n"
+    "With QUOIT_TLS, QUOIT_USER and QUOIT_PASSWORD_FILE no command needs a flag.\n\n"
+    "With --tls the command never falls back to plain text. Without it, a password\n"
+    "is sent to loopback addresses only. Every refusal is exit code 7.\n"
+    "See also: quoit whoami, quoit admin user, quoit admin role\n";
 
 /* ---- help -------------------------------------------------------------------------------- */
 
@@ -63,6 +77,7 @@ void verb_help(const struct verb *verb)
     for (id = verb->common; *id != OPT_END; id++)
         print_option(*id, verb->outputs);
     printf("Common options can be set in the environment: see `quoit help environment`.\n"
+           "With TLS or users (exit 7 if refused): --tls, --user; see `quoit help login`.\n"
            "Exit: %s\nSee also: %s\n",
            verb->exits, verb->see_also);
 }
@@ -76,7 +91,7 @@ static void help_overview(void)
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
         printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes`, `environment` or `shell`.");
+    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes`, `environment`, `login`, `shell`.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             print_option((enum opt_id)id, NULL);
@@ -139,11 +154,13 @@ int help_main(const char *topic)
         printf("Exit codes, the same for all verbs:\n\n%s", exit_codes);
     } else if (!strcmp(topic, "environment")) {
         help_environment();
+    } else if (!strcmp(topic, "login")) {
+        fputs(login_about, stdout);
     } else if (!strcmp(topic, "shell")) {
         fputs(shell_about, stdout);
         help_shell_words();
     } else {
-        report("no help on %s; there are the verbs, exit-codes, environment and shell", topic);
+        report("no help on %s; there are the verbs, exit-codes, environment, login and shell", topic);
         return CLI_USAGE;
     }
     return CLI_OK;

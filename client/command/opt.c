@@ -14,6 +14,12 @@ static const struct opt options[] = {
      "replicas that must answer [quorum]"},
     {OPT_OUTPUT, 'o', "output", "FORMAT", "QUOIT_OUTPUT", "format of the results"},
     {OPT_DIRECT, 0, "direct", NULL, "QUOIT_DIRECT", "use exactly the endpoints given"},
+    {OPT_TLS, 0, "tls", "DIR", "QUOIT_TLS", "encrypt, with the certificates in DIR"},
+    {OPT_USER, 0, "user", "NAME", "QUOIT_USER", "log in with a password; asks for it"},
+    {OPT_PASSWORD_FILE, 0, "password-file", "FILE", "QUOIT_PASSWORD_FILE",
+     "read the password from FILE"},
+    {OPT_PASSWORD_FD, 0, "password-fd", "N", "QUOIT_PASSWORD_FD",
+     "read the password from descriptor N"},
     {OPT_VERBOSE, 'v', "verbose", NULL, "QUOIT_VERBOSE", "say on stderr what was done"},
     {OPT_QUIET, 'q', "quiet", NULL, "QUOIT_QUIET", "no progress, no notes; errors only"},
     {OPT_HELP, 'h', "help", NULL, NULL, "explain the verb"},
@@ -145,6 +151,18 @@ const char *opt_suggest(const char *word, const char *const *names, size_t n)
 
 /* ---- parsing ----------------------------------------------------------------------------- */
 
+/* True for the names under which other programs take a password. */
+static bool is_password_option(const char *word)
+{
+    static const char *const names[] = {"password", "new-password", "passwd", "pass"};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (!strcmp(word, names[i]))
+            return true;
+    }
+    return false;
+}
+
 static int unknown_option(const char *text, size_t len, char *message, size_t size)
 {
     const char *names[N_OPTIONS], *meant;
@@ -155,7 +173,13 @@ static int unknown_option(const char *text, size_t len, char *message, size_t si
         names[i] = options[i].name;
     snprintf(word, sizeof(word), "%.*s", (int)len, text);
     meant = opt_suggest(word, names, N_OPTIONS);
-    if (meant)
+    if (is_password_option(word))
+        snprintf(message, size,
+                 "there is no --%s: others see a command line, in ps and in the history. --user "
+                 "NAME asks for the password, or reads --password-file FILE. To set one: "
+                 "--ask-password, or --new-password-file FILE",
+                 word);
+    else if (meant)
         snprintf(message, size, "unknown option --%s (did you mean --%s?)", word, meant);
     else
         snprintf(message, size, "unknown option --%s; `quoit help` lists them", word);

@@ -108,20 +108,29 @@ static int missing_verb(void)
     return CLI_USAGE;
 }
 
-int main(int argc, char **argv)
+static int run_line(struct cli *cli, int argc, char **argv)
 {
-    struct cli cli = {0};
     char message[256];
 
     if (argc == 2 && !strcmp(argv[1], "__tables"))
         return cli_finish(help_dump());
-    if (opt_parse(argc, argv, &cli.opt, message, sizeof(message)) < 0) {
+    if (opt_parse(argc, argv, &cli->opt, message, sizeof(message)) < 0) {
         report("%s", message);
         return CLI_USAGE;
     }
-    if (cli.opt.n_args > 0 || cli.opt.of[OPT_HELP] || cli.opt.of[OPT_VERSION])
-        return dispatch(&cli);
+    if (cli->opt.n_args > 0 || cli->opt.of[OPT_HELP] || cli->opt.of[OPT_VERSION])
+        return dispatch(cli);
     if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))
-        return shell_main(&cli, dispatch);
+        return shell_main(cli, dispatch);
     return missing_verb();
+}
+
+int main(int argc, char **argv)
+{
+    struct password password = {0};
+    struct cli cli = {.password = &password};
+    int code = run_line(&cli, argc, argv);
+
+    password_wipe(&password);
+    return code;
 }

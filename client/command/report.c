@@ -112,6 +112,10 @@ int exit_of_code(int code)
     case QUOIT_ERR_DEADLINE:
     case QUOIT_ERR_UNKNOWN_OUTCOME:
         return CLI_UNKNOWN;
+    case QUOIT_ERR_TLS:
+    case QUOIT_ERR_LOGIN:
+    case QUOIT_ERR_DENIED:
+        return CLI_DENIED;
     case QUOIT_ERR_NO_QUORUM:
         return CLI_NO_QUORUM;
     case QUOIT_ERR_REFUSED:
@@ -211,10 +215,40 @@ static void report_unknown(const struct cli *cli, const char *head, const char *
            head, why, look);
 }
 
+static const char *access_advice(const struct cli *cli, int code)
+{
+    const char *const *of = cli->opt.of;
+
+    if (code == -QUOIT_ERR_DENIED)
+        return "`quoit whoami` shows your rights; an admin gives more with `quoit admin user "
+               "grant`.";
+    if (code == -QUOIT_ERR_TLS && !of[OPT_TLS])
+        return "Give --tls DIR, or set QUOIT_TLS: a folder with the cluster's ca.crt.";
+    if (code == -QUOIT_ERR_TLS)
+        return cli->opt.from_env[OPT_TLS] ? "QUOIT_TLS names the folder of certificates." : NULL;
+    if (code != -QUOIT_ERR_LOGIN)
+        return NULL;
+    if (!of[OPT_USER])
+        return "Log in with --user NAME, or with the tls.crt and tls.key of a user in the folder "
+               "of --tls.";
+    return cli->in_shell ? "To type the password again, start the shell again."
+                         : "An admin sets a new password with `quoit admin user password NAME`.";
+}
+
+void report_access_advice(const struct cli *cli, int code)
+{
+    const char *advice = access_advice(cli, code);
+
+    if (!advice)
+        return;
+    fprintf(stderr, "%*s", REPORT_INDENT, "");
+    cli_words_to(stderr, advice, REPORT_INDENT);
+}
+
 int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
-    char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[300];
+    char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[QUOIT_WHY_BYTES];
     bool says_unwritten = is_write(what) && !strstr(r->text, "nothing was written");
 
     cli_show_key(cli, key, shown);
@@ -247,6 +281,12 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:
         report("%s: refused%s: %s.", head, says_unwritten ? ", nothing was written" : "", text);
+        break;
+    case QUOIT_ERR_TLS:
+    case QUOIT_ERR_LOGIN:
+    case QUOIT_ERR_DENIED:
+        report("%s: %s.%s", head, text, says_unwritten ? " Nothing was written." : "");
+        report_access_advice(cli, r->code);
         break;
     case QUOIT_ERR_KEY_TOO_LARGE:
     case QUOIT_ERR_VALUE_TOO_LARGE:

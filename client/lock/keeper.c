@@ -49,6 +49,7 @@ static int set_environment(const char *name, const struct quoit_version *version
 
     snprintf(token, sizeof(token), "%" PRIu64, version->hlc);
     condition_show_version(version, text);
+    unsetenv("QUOIT_PASSWORD_FD"); /* the command does not get that descriptor */
     return setenv("QUOIT_LOCK", name, 1) | setenv("QUOIT_FENCING_TOKEN", token, 1) |
            setenv("QUOIT_LOCK_VERSION", text, 1);
 }

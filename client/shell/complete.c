@@ -103,7 +103,7 @@ static void offer_arguments(struct offers *o, const struct context *c)
 
     if (n_args == 0) {
         offer_verbs(o, NULL);
-        offer_items(o, is_help ? "exit-codes|environment|shell" : "help|use|clear|exit|quit");
+        offer_items(o, is_help ? "exit-codes|environment|login|shell" : "help|use|clear|exit|quit");
     } else if (!verb && n_args == 1) {
         offer_verbs(o, c->args[is_help]);
     } else if (verb && (c->n_args == first ||

@@ -34,6 +34,8 @@ bool secret_may_be_in(const struct line *l)
     if (!verb || n > verb->max_args ||
         opt_check(&l->opt, verb->name, verb->options, why, sizeof(why)) < 0)
         return true;
+    if (l->opt.of[OPT_USER] && strchr(l->opt.of[OPT_USER], ':')) /* NAME:PASSWORD */
+        return true;
     /* `get KEY VALUE` is what a recalled put becomes when only its verb is changed. */
     if (n > 1 && strstr(verb->usage, "KEY"))
         return true;

@@ -96,9 +96,14 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
     if (line_parse(w, &s->start->opt, &l) < 0) {
         report("%s", l.why);
     } else {
+        struct password own = {0}; /* only the child fills it */
+        struct cli cli = {.opt = l.opt,
+                          .password = l.has_own_login ? &own : s->start->password,
+                          .in_shell = true};
+
         if (!secret_may_be_in(&l))
             keep(s, text, w);
-        child_run(&s->input, s->dispatch, &(struct cli){.opt = l.opt}, &s->signal);
+        child_run(&s->input, s->dispatch, &cli, &s->signal);
     }
     line_deinit(&l);
 }
@@ -204,7 +209,18 @@ static void run_command(struct shell *s)
     buf_deinit(&text);
 }
 
-/* A mistake in the options is told now, and not at each line. */
+/* A node that does not answer is no reason to end: the shell may wait for it. */
+static int check_password(const struct cli *cli, struct quoit *q)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_result r;
+
+    if (exit_of_code(quoit_whoami(q, NULL, &options, &r)) != CLI_DENIED)
+        return CLI_OK;
+    return report_result(cli, "login", slice_of(NULL, 0), &r);
+}
+
+/* A mistake in the options is told now, and not at each line. The password is read now, once. */
 static int check_options(struct cli *cli)
 {
     const char *bucket = cli->opt.of[OPT_BUCKET];
@@ -224,6 +240,8 @@ static int check_options(struct cli *cli)
         code = cli_bucket_name(cli, bucket);
     if (code == CLI_OK)
         code = cli_connect(cli, &q);
+    if (code == CLI_OK && cli->opt.of[OPT_USER])
+        code = check_password(cli, q);
     quoit_free(q);
     return code;
 }
@@ -246,6 +264,7 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
         input_deinit(&s.input);
         return CLI_ERROR;
     }
+    start->in_shell = true;
     recall_file(&s);
     if (!start->quiet)
         report("version %s; `help` lists the verbs, Ctrl-D leaves", quoit_version_string());

@@ -1,0 +1,34 @@
+/* login: --tls, --user and the source of its password, for every handle that the command makes; and
+ * what the user may do.
+ *
+ * The password is read when the first handle is made: after the command line has been checked, and
+ * not at all by a verb that asks no node. It stays in cli->password for further handles.
+ */
+#ifndef QUOIT_CLIENT_LOGIN_H
+#define QUOIT_CLIENT_LOGIN_H
+
+#include "client/command/cli.h"
+
+/* Checks the options, and keeps the descriptor of the password from the programs that a verb
+ * starts. Call before any file is opened. CLI_OK, or CLI_USAGE after a message. */
+int login_setup(struct cli *cli);
+/* Fills *ret, which points into `cli`. CLI_OK, or an exit code after a message. */
+int login_security(struct cli *cli, struct quoit_security *ret);
+/* Checks the name of a user or role (`kind`). CLI_OK, or CLI_USAGE after a message. */
+int login_check_name(const struct cli *cli, const char *kind, const char *name);
+
+enum login_reach {
+    LOGIN_REACH_NONE,
+    LOGIN_REACH_SOME, /* the keys with certain prefixes */
+    LOGIN_REACH_ALL
+};
+
+/* How much of a bucket (0: of the cluster) the roles give one right for. Pure. */
+enum login_reach login_reach_of(const struct quoit_whoami *who, enum quoit_right right,
+                                uint32_t bucket);
+/* The same for the handle's user and the bucket of --bucket; with the right monitor, for the
+ * cluster. It serves to leave out requests that would be refused, and the nodes decide all the
+ * same: so it is LOGIN_REACH_ALL where nobody logs in, or no node tells. Ends earlier results. */
+enum login_reach login_reach(const struct cli *cli, struct quoit *q, enum quoit_right right);
+
+#endif
