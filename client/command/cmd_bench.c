@@ -389,6 +389,21 @@ static void print_table(const struct team *team, const json_t *o)
     }
 }
 
+/* A missing right does not pass by itself, and refusals are quicker than work. */
+static bool report_refusals(const struct team *team)
+{
+    static const int codes[] = {QUOIT_ERR_DENIED, QUOIT_ERR_LOGIN, QUOIT_ERR_TLS};
+
+    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
+        if (team->stats->error_codes[codes[i]] == 0)
+            continue;
+        report("bench: operations were refused: %s.", quoit_error_text(-codes[i]));
+        report_access_advice(team->bench.cli, -codes[i]);
+        return true;
+    }
+    return false;
+}
+
 static int print_result(struct team *team)
 {
     struct cli *cli = team->bench.cli;
@@ -400,7 +415,9 @@ static int print_result(struct team *team)
         cli_json_print(cli, json_incref(o));
     else
         print_table(team, o);
-    if (team->stats->reads.count + team->stats->writes.count == 0) {
+    if (report_refusals(team)) {
+        code = CLI_DENIED;
+    } else if (team->stats->reads.count + team->stats->writes.count == 0) {
         report("bench: not one operation succeeded");
         code = CLI_ERROR;
     }

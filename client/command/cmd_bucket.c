@@ -1,11 +1,13 @@
 /* cmd_bucket: `quoit admin bucket` creates, lists, shows, sets and drops buckets.
  *
  * A drop names the id of the bucket that it has asked about. So a bucket that somebody makes under
- * the same name while the question is open stays.
+ * the same name while the question is open stays. A set names the id too, since the right admin
+ * for one bucket is given by id.
  */
 #include "client/command/ask.h"
 #include "client/command/bucket_view.h"
 #include "client/command/life.h"
+#include "client/command/login.h"
 #include "client/command/text.h"
 #include "proto/bucket.h"
 
@@ -56,9 +58,10 @@ static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 }
 
 /* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
-static int give_and_find(struct task *t, enum quoit_bucket_order order, struct quoit_bucket *ret)
+static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t id,
+                         struct quoit_bucket *ret)
 {
-    int code = give(t, order, 0);
+    int code = give(t, order, id);
 
     if (code != CLI_OK)
         return code;
@@ -78,6 +81,8 @@ static const struct quoit_status *count(const struct task *t)
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_result r;
 
+    if (login_reach(t->cli, t->q, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
+        return NULL;
     return quoit_status(t->q, true, &options, &r) == 0 ? r.status : NULL;
 }
 
@@ -127,7 +132,7 @@ static int show(struct task *t)
 {
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
-    int code = give_and_find(t, QUOIT_BUCKET_FIND, &bucket);
+    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
     int width = widen(widen(0, "BUCKET"), t->name);
 
     if (code != CLI_OK)
@@ -142,12 +147,12 @@ static int show(struct task *t)
 
 /* ---- create, set ------------------------------------------------------------------------- */
 
-static int define(struct task *t, enum quoit_bucket_order order)
+static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
 {
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
     char ttl[64];
-    int code = give_and_find(t, order, &bucket);
+    int code = give_and_find(t, order, id, &bucket);
 
     if (code != CLI_OK)
         return code;
@@ -168,12 +173,15 @@ static int define(struct task *t, enum quoit_bucket_order order)
 
 static int create(struct task *t)
 {
-    return define(t, QUOIT_BUCKET_CREATE);
+    return define(t, QUOIT_BUCKET_CREATE, 0);
 }
 
 static int set(struct task *t)
 {
-    return define(t, QUOIT_BUCKET_SET);
+    struct quoit_bucket bucket = {0};
+    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+
+    return code == CLI_OK ? define(t, QUOIT_BUCKET_SET, bucket.id) : code;
 }
 
 /* ---- drop -------------------------------------------------------------------------------- */
@@ -214,7 +222,7 @@ static int drop(struct task *t)
         report("%s: refused, nothing was changed: the default bucket cannot be dropped.", t->what);
         return CLI_SAFETY;
     }
-    code = give_and_find(t, QUOIT_BUCKET_FIND, &bucket);
+    code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
     if (code != CLI_OK)
         return code;
     v = bucket_view(&bucket, count(t));

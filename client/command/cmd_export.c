@@ -12,6 +12,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/lines.h"
+#include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text.h"
 
@@ -42,6 +43,7 @@ struct export
     uint64_t n_moments_lost; /* records that were printed without their moment */
     bool has_begun;          /* something was printed */
     bool broken;             /* stdout does not take more */
+    bool is_refused;         /* by TLS, login or rights: so would every partition be */
     int code;                /* of the first failure */
     uint64_t start_ns;
     struct progress progress;
@@ -108,15 +110,18 @@ static int add_record(struct export *ex, struct buf *out, const struct quoit_rec
 static void page_failed(struct reader *rd, const struct quoit_result *r)
 {
     struct export *ex = rd->export;
+    bool is_refusal = exit_of_code(r->code) == CLI_DENIED;
     char what[64];
 
     snprintf(what, sizeof(what), "export: partition %u", rd->partition);
     rd->done = true;
     ex->failed_in_row++;
-    if (ex->failed++ < EXPORT_ERRORS_SHOWN) {
+    if (!ex->is_refused && (is_refusal || ex->failed < EXPORT_ERRORS_SHOWN)) {
         progress_clear(&ex->progress);
-        report_result(ex->cli, what, slice_of(NULL, 0), r);
+        report_result(ex->cli, is_refusal ? "export" : what, slice_of(NULL, 0), r);
     }
+    ex->failed++;
+    ex->is_refused |= is_refusal;
     if (ex->code == CLI_OK)
         ex->code = exit_of_code(r->code);
 }
@@ -198,7 +203,9 @@ static int finish(struct export *ex)
                " record%s; "
                "an import would not restore it. --jsonl keeps it.",
                ex->n_moments_lost, ex->n_moments_lost == 1 ? " has" : "s have");
-    if (ex->failed_in_row >= EXPORT_FAILURES_MAX)
+    if (ex->is_refused && !ex->has_begun)
+        return CLI_DENIED;
+    if (ex->is_refused || ex->failed_in_row >= EXPORT_FAILURES_MAX)
         report("export: INCOMPLETE: given up after %u of %u partitions", ex->first,
                ex->n_partitions);
     else if (ex->failed > 0)
@@ -214,7 +221,7 @@ static int export_all(struct export *ex)
     double seconds;
 
     ex->start_ns = clock_ns();
-    while (ex->first < ex->n_partitions && !ex->broken && !interrupted() &&
+    while (ex->first < ex->n_partitions && !ex->broken && !ex->is_refused && !interrupted() &&
            ex->failed_in_row < EXPORT_FAILURES_MAX) {
         step(ex);
         if (quoit_pending(ex->q) > 0)
@@ -240,6 +247,9 @@ int cmd_export(struct cli *cli)
         code = report_result(cli, "export", slice_of(NULL, 0), &r);
     } else {
         ex.n_partitions = r.n_partitions;
+        /* Also with -q: such an export would pass for a backup. */
+        if (login_reach(cli, ex.q, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
+            report("export: this has only the keys that you may read; `quoit whoami` shows them.");
         for (i = 0; i < EXPORT_WINDOW; i++)
             ex.readers[i].export = &ex;
         interrupt_catch();

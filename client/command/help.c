@@ -91,7 +91,8 @@ static void help_overview(void)
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
         printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-14s %s\n\n", "help", "Explain a verb, `exit-codes`, `environment`, `login`, `shell`.");
+    printf("  %-14s %s\n\n", "help",
+           "Explain a verb, `exit-codes`, `environment`, `login`, `shell`.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             print_option((enum opt_id)id, NULL);
@@ -160,7 +161,8 @@ int help_main(const char *topic)
         fputs(shell_about, stdout);
         help_shell_words();
     } else {
-        report("no help on %s; there are the verbs, exit-codes, environment, login and shell", topic);
+        report("no help on %s; there are the verbs, exit-codes, environment, login and shell",
+               topic);
         return CLI_USAGE;
     }
     return CLI_OK;

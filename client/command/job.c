@@ -101,8 +101,9 @@ static int follow_look(struct follow *f)
     struct job_view v;
     int code = quoit_job(f->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r);
     uint64_t now_ms = clock_ns() / 1000000;
+    bool may_pass = exit_of_code(code) != CLI_ERROR && exit_of_code(code) != CLI_DENIED;
 
-    if (code < 0 && exit_of_code(code) != CLI_ERROR && now_ms - f->heard_ms < JOB_SILENCE_MS_MAX)
+    if (code < 0 && may_pass && now_ms - f->heard_ms < JOB_SILENCE_MS_MAX)
         return -1;
     if (code < 0) {
         progress_clear(&f->bar);

@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text.h"
 #include "client/import/look.h"
@@ -391,7 +392,8 @@ static int close_rejects(struct import *im, int code)
     return code == CLI_OK ? CLI_ERROR : code;
 }
 
-/* Checks that a node answers and fetches the ring, once before the first record. */
+/* Checks that a node answers and fetches the ring, once before the first record. A user who may
+ * write some keys gets a refusal for each line with another key; one who may write none, only one. */
 static int greet(struct import *im)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
@@ -401,6 +403,11 @@ static int greet(struct import *im)
         quoit_ping(im->sender.q, &options, &r);
     else
         quoit_ring(im->sender.q, &options, &r);
+    if (r.code == 0 && login_reach(im->cli, im->sender.q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
+        r = (struct quoit_result){
+            .code = -QUOIT_ERR_DENIED,
+            .text = "you lack the right write for this bucket; nothing was stored",
+            .node = ""};
     return r.code < 0 ? report_result(im->cli, "import", slice_of(NULL, 0), &r) : CLI_OK;
 }
 

@@ -279,6 +279,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
         count_life(s, f, r);
         window_widen(s);
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
+        s->n_denied += r->code == -QUOIT_ERR_DENIED;
         count_mistake(s, f, r->text);
     } else if (put_again(s, f, r->code)) {
         return;

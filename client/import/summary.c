@@ -127,6 +127,8 @@ static int exit_code(const struct summary *s)
         return CLI_PARTIAL;
     if (s->mistakes->n_unknown + sender->n_left_unknown > 0)
         return CLI_UNKNOWN;
+    if (sender->n_denied > 0)
+        return CLI_DENIED;
     /* past its deadline: it was not sent */
     return sender->stopped && sender->stop_code != -QUOIT_ERR_DEADLINE
                ? exit_of_code(sender->stop_code)
@@ -145,8 +147,12 @@ int summary_print(const struct summary *s)
         report_end(s);
         report_advice(s);
     }
-    if (s->sender->stopped)
+    if (s->sender->n_denied > 0)
+        report_access_advice(s->cli, -QUOIT_ERR_DENIED);
+    if (s->sender->stopped) {
         report_stop(s);
+        report_access_advice(s->cli, s->sender->stop_code);
+    }
     if (interrupted()) {
         report("interrupted at line %" PRIu64 ". Run it again: " AGAIN ".", s->line);
         return CLI_INTERRUPTED;

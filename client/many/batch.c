@@ -1,6 +1,7 @@
 /* batch: see batch.h. */
 #include "client/many/batch.h"
 
+#include "client/command/login.h"
 #include "client/command/progress.h"
 
 void batch_deinit(struct batch *b)
@@ -36,15 +37,19 @@ static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
 
 static void judge(struct batch *b, const struct quoit_many *many, uint64_t took_ns)
 {
-    bool succeeded = false, was_sent = false;
+    bool succeeded = false, was_sent = false, was_denied = false;
 
     for (size_t i = 0; i < many->n_results; i++) {
         const struct quoit_result *r = &many->results[i];
 
         succeeded |= r->code >= 0;
-        was_sent |= r->attempts > 0 || r->code == -QUOIT_ERR_DEADLINE;
+        /* A denial says nothing of the next keys, which may have another prefix. */
+        was_denied |= r->code == -QUOIT_ERR_DENIED;
+        was_sent |=
+            (r->attempts > 0 && r->code != -QUOIT_ERR_DENIED) || r->code == -QUOIT_ERR_DEADLINE;
         b->gave_up |= cli_fails_every_key(r->code);
     }
+    b->is_denied = was_denied && !succeeded;
     if (succeeded) {
         b->n_failing = b->failing_ns = 0;
     } else if (was_sent) {
@@ -80,6 +85,13 @@ static size_t send_some(struct batch *b, size_t from, size_t n)
     return n;
 }
 
+static bool has_no_right(const struct batch *b)
+{
+    enum quoit_right right = b->outcomes->op == MANY_GET ? QUOIT_RIGHT_READ : QUOIT_RIGHT_WRITE;
+
+    return login_reach(b->outcomes->cli, b->q, right) == LOGIN_REACH_NONE;
+}
+
 void batch_send(struct batch *b)
 {
     struct quoit_options options = cli_key_options(b->outcomes->cli);
@@ -100,6 +112,7 @@ void batch_send(struct batch *b)
         /* Values that find no room are fetched in vain, so ask for about as many as fit. */
         n_at_once = n_told < n ? n_told : n_at_once + n_at_once / 4 + 1;
         from += n_told;
+        b->gave_up |= b->is_denied && has_no_right(b);
     }
     b->has_left_out |= from < b->n_records;
     b->n_records = b->bytes.len = 0;

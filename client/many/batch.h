@@ -24,6 +24,7 @@ struct batch {
     struct buf bytes; /* the records' keys and values, in order */
     /* Calls since the last one in which a key succeeded, and the time that they took. */
     uint64_t n_failing, failing_ns;
+    bool is_denied; /* the last call had a key without the right, and no success */
     bool gave_up;
     bool has_left_out; /* records were added and got no outcome */
 };

@@ -30,6 +30,7 @@ struct outcomes {
     uint64_t first_bad_place;     /* of the first outcome that is a failure or unknown; 0: none */
     int failed_exit;              /* exit code of the first failure */
     bool said_common_reason;      /* one such message stands for all keys */
+    bool was_denied;              /* the user lacked the right for a key */
     bool output_lost;             /* a result could not be printed */
     struct buf line;
 };

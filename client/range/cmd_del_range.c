@@ -6,6 +6,7 @@
  * is counted, which would read all keys of the cluster once more.
  */
 #include "client/command/ask.h"
+#include "client/command/login.h"
 #include "client/command/text.h"
 #include "client/range/ending.h"
 #include "client/range/meter.h"
@@ -140,6 +141,13 @@ static int report_rest(const struct ending *e)
     return p->n_failed > 0 && code != CLI_INTERRUPTED && code != CLI_PARTIAL ? CLI_UNKNOWN : code;
 }
 
+static int report_denied(const struct cli *cli, const struct selection *selection, const char *why)
+{
+    report("%s: %s. Nothing was deleted.", selection->what, why);
+    report_access_advice(cli, -QUOIT_ERR_DENIED);
+    return CLI_DENIED;
+}
+
 static int delete_records(const struct cli *cli, const struct selection *selection,
                           bool has_counted)
 {
@@ -151,6 +159,8 @@ static int delete_records(const struct cli *cli, const struct selection *selecti
     e.code = quoit_del_range(selection->q, &selection->asked, &selection->options, meter_tell,
                              &meter, &e.progress);
     progress_clear(&meter.progress);
+    if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
+        return report_denied(cli, selection, e.progress.text);
     if (ending_is_refusal(&e))
         return ending_report(&e);
     printed = print_deleted(&e);
@@ -172,6 +182,8 @@ static int run(const struct cli *cli, const struct selection *selection)
     interrupt_catch();
     if (cli->opt.of[OPT_DRY_RUN])
         return count(cli, selection);
+    if (login_reach(cli, selection->q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
+        return report_denied(cli, selection, "you lack the right write for this bucket");
     if (asks)
         code = count(cli, selection);
     if (asks && (code == CLI_OK || code == CLI_PARTIAL))

@@ -23,6 +23,8 @@ bool ending_is_refusal(const struct ending *e)
 {
     if (e->code == -QUOIT_ERR_BAD_REQUEST && e->progress.n_records == 0)
         return true;
+    if (exit_of_code(e->code) == CLI_DENIED && !ending_is_partial(e))
+        return true;
     return e->code < 0 && !ending_is_partial(e) && e->progress.n_gaps == 0 &&
            e->progress.n_failed == 0 && !interrupted();
 }
@@ -64,6 +66,7 @@ static int report_refusal(const struct ending *e)
         report_too_long(e->selection);
     else
         report("%s: %s.", what, *text ? text : quoit_error_text(e->code));
+    report_access_advice(e->cli, e->code);
     return exit_of_code(e->code);
 }
 
@@ -137,6 +140,7 @@ int ending_report(const struct ending *e)
     else
         report("%s: INCOMPLETE: %s.", e->selection->what,
                *e->progress.text ? e->progress.text : quoit_error_text(e->code));
+    report_access_advice(e->cli, e->code);
     return ending_is_partial(e) ? CLI_PARTIAL : exit_of_code(e->code);
 }
 

@@ -15,7 +15,7 @@ struct line {
     struct opt_values opt;   /* as opt_parse leaves them: a verb of two words is two arguments */
     const struct verb *verb; /* NULL: none, `help`, or an unknown one */
     int first;               /* index in opt.args of the first argument behind the verb */
-    bool has_own_login;           /* another user or password than the shell's */
+    bool has_own_login;      /* another user or password than the shell's */
     char why[256];
     char **argv;
     struct buf hex;
