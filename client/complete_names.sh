@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the names of nodes or buckets, or the job numbers, that may follow the words of a command
-# line, one a line.
+# Prints the names of nodes, buckets, users or roles, or the job numbers, that may follow the words
+# of a command line, one a line.
 #
 #     complete_names.sh QUOIT WORD...        the words before the cursor
 #
@@ -9,13 +9,26 @@
 # names. A name may contain $( ) and other syntax of the shell: it is only ever printed.
 quoit=$1 endpoints='' group='' verb='' n_args=0
 shift
+
+# take OPTION VALUE: the options that say how to reach the cluster. The words are not expanded yet.
+take() {
+    value=$2
+    case $value in [~]/*) value=$HOME/${value#??} ;; esac
+    case $1 in
+        -e | --endpoints) endpoints=$value ;;
+        --tls) export QUOIT_TLS="$value" ;;
+        --user) export QUOIT_USER="$value" ;;
+        --password-file) export QUOIT_PASSWORD_FILE="$value" ;;
+    esac
+}
+
 while [ $# -gt 0 ]; do
     case $1 in
-        --endpoints=*) endpoints=${1#*=} ;;
+        --*=*) take "${1%%=*}" "${1#*=}" ;;
         -e?*) endpoints=${1#-e} ;;
         @VALUED@)
             [ $# -gt 1 ] || exit 0
-            case $1 in -e | --endpoints) endpoints=$2 ;; esac
+            take "$1" "$2"
             shift
             ;;
         -*) ;;
@@ -25,6 +38,14 @@ while [ $# -gt 0 ]; do
                 admin::*) verb=$1 ;;
                 admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
                 admin:bucket:* | admin:bucket-named:*) exit 0 ;;
+                admin:user:grant | admin:user:revoke) verb=user-roles ;;
+                admin:user:drop | admin:user:password | admin:user:limit) verb=user-named ;;
+                admin:role:grant | admin:role:revoke) verb=role-rights ;;
+                admin:role:drop) verb=role-named ;;
+                admin:user-roles:*) verb=roles ;;
+                admin:role-rights:*) verb=rights ;;
+                admin:roles:*) ;;
+                admin:user*:* | admin:role*:* | admin:rights:*) exit 0 ;;
                 admin:job:[0-9]*) n_args=$((n_args + 1)) ;;
                 admin:job:* | admin:status:*) exit 0 ;;
                 # One line may hold several changes: add n4 drain n1.
@@ -35,6 +56,10 @@ while [ $# -gt 0 ]; do
     esac
     shift
 done
+
+# Tab must not ask for a password: without a file the command reads an empty one, and ends.
+unset QUOIT_PASSWORD_FD
+[ -n "${QUOIT_PASSWORD_FILE-}" ] || export QUOIT_PASSWORD_FD=0
 
 # ask VERB LIST FIELD: that field of each object in a list of the indented JSON. Values with an
 # escape are left out, and so are those that would be taken for an option.
@@ -49,6 +74,11 @@ case $group:$verb:$((n_args % 2)) in
     admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
     admin:bucket:*) printf '%s\n' create list show set drop ;;
     admin:bucket-named:*) ask bucket buckets bucket ;;
+    admin:user:*) printf '%s\n' list add drop password grant revoke limit ;;
+    admin:role:*) printf '%s\n' list add drop grant revoke ;;
+    admin:user-named:* | admin:user-roles:*) ask user users user ;;
+    admin:role-named:* | admin:role-rights:* | admin:roles:*) ask role roles role ;;
+    admin:rights:*) printf '%s\n' read write read,write admin monitor ;;
     admin:job:*)
         [ "$n_args" -gt 0 ] || ask jobs jobs job
         printf '%s\n' watch pause resume cancel limit least slots

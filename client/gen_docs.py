@@ -43,6 +43,10 @@ def choices(option: Json, verb: Json | None = None) -> list[str]:
     return arg.split("|") if CHOICES.match(arg) else []
 
 
+def names_file(option: Json) -> bool:
+    return option.get("arg") in ("FILE", "DIR")
+
+
 def words(tables: Json) -> list[str]:
     """What may follow `quoit`: verbs of one word, and the first words of those of two."""
     return list(dict.fromkeys(v["name"].split()[0] for v in tables["verbs"]))
@@ -234,6 +238,7 @@ _quoit() {
             case $verb in @GROUPS@) ;; *) break ;; esac ;;
         esac
     done
+    case $prev in @FILES@) return 0 ;; esac
     if [[ $verb == 'admin '* && $cur != -* ]]; then
         compopt +o default 2>/dev/null
         _quoit_names
@@ -245,6 +250,7 @@ _quoit() {
 def bash(tables: Json) -> str:
     verbs = " ".join(words(tables) + ["help"])
     parts = {"NAMES": quote(names_script(tables)), "VALUED": valued_flags(tables),
+             "FILES": "|".join(flags([o for o in tables["options"] if names_file(o)])),
              "GROUPS": "|".join(groups(tables))}
     out = [re.sub(r"@([A-Z]+)@", lambda m: parts[m[1]], BASH_BEGIN)]
     for verb in tables["verbs"]:
@@ -267,7 +273,7 @@ def bash(tables: Json) -> str:
         offer = " ".join(v["name"].split()[1] for v in members)
         out.append(f"    {word}) COMPREPLY=($(compgen -W '{offer}' -- \"$cur\")) ;;")
     out.append(f"    help)"
-               f" COMPREPLY=($(compgen -W '{verbs} exit-codes environment' -- \"$cur\")) ;;")
+               f" COMPREPLY=($(compgen -W '{verbs} exit-codes environment login' -- \"$cur\")) ;;")
     return "\n".join(out + ["    esac", "}", "complete -o default -F _quoit quoit", ""])
 
 
@@ -279,6 +285,7 @@ def zsh_spec(option: Json, verb: Json | None) -> list[str]:
     help_text = option["help"].replace("[", "(").replace("]", ")").replace(":", " ")
     taken = choices(option, verb)
     value = f":{option['name']}:({' '.join(taken)})" if taken else f":{option['name']}: "
+    value = f":{option['name']}:_files" if names_file(option) else value
     value = value if "arg" in option else ""
     names = flags([option])
     return [quote(f"{n}[{help_text}]{value}") for n in names]
@@ -313,7 +320,7 @@ def zsh(tables: Json) -> str:
         specs = [s for o in verb_options(tables, verb) for s in zsh_spec(o, verb)]
         out.append(f"    {verb['name']}) _arguments {' '.join(specs)} '*:argument:_files' ;;")
     out += [f"    help) _values topic {' '.join(words(tables))}"
-            " exit-codes environment ;;"]
+            " exit-codes environment login ;;"]
     return "\n".join(out + ["    esac", "  esac", "}", '_quoit "$@"', ""])
 
 
@@ -333,7 +340,7 @@ def fish(tables: Json) -> str:
                    f" and not __fish_seen_subcommand_from {seconds}' -a '{seconds}'")
     out.append(f"complete -c quoit -n {quote(none)} -a help -d 'Explain a verb'")
     out.append(f"complete -c quoit -n '__fish_seen_subcommand_from help' -a '{verbs} exit-codes"
-               " environment'")
+               " environment login'")
 
     out.append("complete -c quoit -n '__fish_seen_subcommand_from import' -F")
 
@@ -341,6 +348,8 @@ def fish(tables: Json) -> str:
         line = f"complete -c quoit{condition} -l {option['name']} -d {quote(option['help'])}"
         line += f" -s {option['letter']}" if "letter" in option else ""
         taken = choices(option, verb)
+        if names_file(option):
+            return line + " -r -F"
         line += f" -x -a {quote(' '.join(taken))}" if taken else " -x" if "arg" in option else ""
         return line
 

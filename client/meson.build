@@ -84,6 +84,11 @@ cert_lib = static_library('quoitcert', [
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 
+# How users and rights are read and shown, for their tests.
+users_lib = static_library('quoitusers', ['users/rights.c', 'users/view.c'],
+  dependencies: cli_dep, include_directories: root_inc)
+users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)
+
 quoit_exe = executable('quoit', [
     'command/ask.c', 'command/bench_run.c', 'command/bucket_view.c', 'command/cmd_bench.c',
     'command/cmd_bucket.c', 'command/cmd_change.c',
@@ -93,10 +98,12 @@ quoit_exe = executable('quoit', [
     'command/update.c',
     'lock/cmd_lock.c', 'lock/family.c', 'lock/keeper.c', 'lock/lease.c',
     'command/help.c', 'command/verbs.c', 'command/verbs_admin.c', 'command/verbs_data.c',
+    'command/verbs_users.c', 'users/cmd_role.c', 'users/cmd_user.c', 'users/cmd_whoami.c',
+    'users/order.c',
     'import/cmd_import.c', 'many/cmd_many.c',
     'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',
     'range/meter.c', 'range/rows.c', 'range/selection.c'],
-  dependencies: [cert_dep, shell_dep, many_dep, import_dep, client_dep, threads_dep],
+  dependencies: [cert_dep, users_dep, shell_dep, many_dep, import_dep, client_dep, threads_dep],
   include_directories: root_inc, install: true)
 
 # Man pages and completions, generated from the programs, the header and the sample configuration.

@@ -57,6 +57,7 @@ struct cli {
     int password_fd;           /* of --password-fd */
     enum cli_output output;
     bool in_shell;
+    const char *shell_bucket; /* that the shell is in, also if the verb takes none; or NULL */
     bool verbose, quiet;
     bool out_tty, err_tty;
 };
@@ -146,6 +147,9 @@ int cmd_admin_jobs(struct cli *cli);
 int cmd_admin_recover(struct cli *cli);
 int cmd_admin_job(struct cli *cli);
 int cmd_admin_upgrade(struct cli *cli);
+int cmd_admin_user(struct cli *cli);
+int cmd_admin_role(struct cli *cli);
+int cmd_whoami(struct cli *cli);
 /* The shell, with the options of `start`. `dispatch` runs one line. Returns the exit code. */
 int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 
@@ -168,6 +172,11 @@ void report_not_strong(const struct cli *cli, const char *what);
 /* Says what to do about -QUOIT_ERR_TLS, -QUOIT_ERR_LOGIN or -QUOIT_ERR_DENIED, and nothing for other
  * codes. report_result does it by itself. */
 void report_access_advice(const struct cli *cli, int code);
+/* Commands that a message proposes lack a --tls or --user that was given as a flag. Text that is
+ * printed goes through report_see_hints, which returns it; at the end
+ * report_flags_of_hints says so, once. */
+const char *report_see_hints(const char *text);
+void report_flags_of_hints(const struct cli *cli, int exit_code);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
 int exit_of_result(const char *what, int code);

@@ -86,6 +86,12 @@ static const struct opt options[] = {
     {OPT_YES, 'y', "yes", NULL, NULL, "do it without asking"},
     {OPT_DRY_RUN, 0, "dry-run", NULL, NULL, "show what would be done, change nothing"},
     {OPT_DETACH, 0, "detach", NULL, NULL, "do not wait for the end of the job"},
+    {OPT_ROLE, 0, "role", "ROLE,...", NULL, "add: the roles of the new user"},
+    {OPT_ASK_PASSWORD, 0, "ask-password", NULL, NULL, "ask for a new password, twice"},
+    {OPT_NEW_PASSWORD_FILE, 0, "new-password-file", "FILE", NULL,
+     "read the new password from FILE"},
+    {OPT_NONE, 0, "none", NULL, NULL, "password: remove it"},
+    {OPT_ALL_BUCKETS, 0, "all-buckets", NULL, NULL, "the grant is for every bucket"},
     {OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: who holds each partition"},
 };
 
@@ -210,6 +216,7 @@ static int take_value(struct cursor *c, const struct opt *o, const char *glued,
         }
         glued = c->argv[++c->at];
     }
+    ret->is_repeated[o->id] = ret->of[o->id] != NULL;
     ret->of[o->id] = glued;
     return 0;
 }

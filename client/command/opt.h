@@ -91,6 +91,11 @@ enum opt_id {
     OPT_YES,
     OPT_DRY_RUN,
     OPT_DETACH,
+    OPT_ROLE,
+    OPT_ASK_PASSWORD,
+    OPT_NEW_PASSWORD_FILE,
+    OPT_NONE,
+    OPT_ALL_BUCKETS,
     OPT_COUNT
 };
 
@@ -104,10 +109,11 @@ struct opt {
 };
 
 struct opt_values {
-    const char *of[OPT_COUNT]; /* value, "1" for a switch, NULL when not given */
-    bool from_env[OPT_COUNT];  /* the value came from the environment */
-    const char **args;         /* the words that are no options, in the array of argv */
-    int n_args, n_plain;       /* all of them; those before `--` */
+    const char *of[OPT_COUNT];   /* value, "1" for a switch, NULL when not given */
+    bool from_env[OPT_COUNT];    /* the value came from the environment */
+    bool is_repeated[OPT_COUNT]; /* a value was given twice or more; the last one counts */
+    const char **args;           /* the words that are no options, in the array of argv */
+    int n_args, n_plain;         /* all of them; those before `--` */
 };
 
 const struct opt *opt_find(enum opt_id id); /* NULL if out of range */

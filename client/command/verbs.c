@@ -5,7 +5,8 @@
 
 const struct verb *verb_at(size_t index)
 {
-    static const struct verb_table *const tables[] = {&verbs_data, &verbs_admin, &verbs_cert};
+    static const struct verb_table *const tables[] = {&verbs_data, &verbs_admin, &verbs_users,
+                                                      &verbs_cert};
 
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
         if (index < tables[i]->n_verbs)
@@ -37,6 +38,10 @@ const char *verb_hint(const char *word)
                                   "--bucket NAME chooses one.";
     static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
                                    "be negative.";
+    static const char users[] = "`quoit admin user` and `quoit admin role` list and change users "
+                                "and their rights.";
+    static const char login[] = "each command logs in by itself, with --tls DIR or --user NAME; "
+                                "see `quoit help login`.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -52,6 +57,15 @@ const char *verb_hint(const char *word)
         {"bucket", buckets},
         {"buckets", buckets},
         {"admin buckets", buckets},
+        {"user", users},
+        {"users", users},
+        {"role", users},
+        {"acl", users},
+        {"admin users", users},
+        {"admin roles", users},
+        {"passwd", "`quoit admin user password NAME` sets a password."},
+        {"auth", login},
+        {"login", login},
         {"incr", counters},
         {"incrby", counters},
         {"decr", counters},

@@ -19,6 +19,6 @@ struct verb_table {
     size_t n_verbs;
 };
 
-extern const struct verb_table verbs_data, verbs_admin, verbs_cert;
+extern const struct verb_table verbs_data, verbs_admin, verbs_users, verbs_cert;
 
 #endif

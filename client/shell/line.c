@@ -98,6 +98,8 @@ static enum role role_of(const struct line *l, int index)
     if (index >= OPT_COUNT) {
         int argument = index - OPT_COUNT - l->first;
 
+        if (!strncmp(l->verb->name, "admin ", 6)) /* its arguments are names */
+            return ROLE_OTHER;
         if (argument == 0 || (argument > 0 && strstr(l->verb->usage, "KEY...")))
             return ROLE_KEY;
         return argument > 0 && strstr(l->verb->usage, "VALUE") ? ROLE_VALUE : ROLE_OTHER;

@@ -99,7 +99,8 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
         struct password own = {0}; /* only the child fills it */
         struct cli cli = {.opt = l.opt,
                           .password = l.has_own_login ? &own : s->start->password,
-                          .in_shell = true};
+                          .in_shell = true,
+                          .shell_bucket = s->start->opt.of[OPT_BUCKET]};
 
         if (!secret_may_be_in(&l))
             keep(s, text, w);

@@ -157,6 +157,7 @@ unit_tests = {
     'shell_history': shell_dep,
     'shell_line': shell_dep,
     'shell_words': shell_dep,
+    'users_text': [users_dep, client_dep],
   },
 }
 # Those with more than one thread: TSan has nothing to say of the others.

@@ -86,6 +86,7 @@ ROOMS = {
     "client/many": ("client", "client/command", "client/import"),
     "client/range": ("client", "client/command"),
     "client/shell": ("client", "client/command"),
+    "client/users": ("client", "client/command"),
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit",),

@@ -101,6 +101,31 @@ static void the_line_wins_over_the_start_and_that_over_the_environment(void **st
     unsetenv("QUOIT_BUCKET");
 }
 
+static bool has_own_login(const struct opt_values *start, const char *text)
+{
+    struct words w;
+    struct line l;
+    bool own;
+
+    assert_int_equal(words_split(slice_str(text), &w), WORDS_OK);
+    assert_int_equal(line_parse(&w, start, &l), 0);
+    own = l.has_own_login;
+    line_deinit(&l);
+    words_deinit(&w);
+    return own;
+}
+
+static void the_password_of_the_start_is_for_its_user_alone(void **state)
+{
+    const struct opt_values start = {.of = {[OPT_USER] = "ann", [OPT_PASSWORD_FILE] = "f"}};
+
+    expect(&start, "get k --user bob", "get k user=bob");
+    assert_false(has_own_login(&start, "get k"));
+    assert_false(has_own_login(&start, "get k --user ann"));
+    assert_true(has_own_login(&start, "get k --user bob"));
+    assert_true(has_own_login(&start, "get k --password-file g"));
+}
+
 static void the_first_words_of_a_pasted_example_are_skipped(void **state)
 {
     expect(&no_options, "quoit get quoit", "get quoit");
@@ -173,6 +198,7 @@ static void only_lines_without_a_place_for_a_secret_are_kept(void **state)
         "--value s",
         "del k --if-value s",
         "lock k -- mysql -ps",
+        "get k --user ann:s",
     };
     static const char *const plain[] = {"get put", "-b put get k", "scan k --prefix value",
                                         "quoit admin job 12 pause", "import f --format csv"};
@@ -239,6 +265,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_line_wins_over_the_start_and_that_over_the_environment),
+        cmocka_unit_test(the_password_of_the_start_is_for_its_user_alone),
         cmocka_unit_test(the_first_words_of_a_pasted_example_are_skipped),
         cmocka_unit_test(the_byte_0_is_passed_as_hexadecimal),
         cmocka_unit_test(the_byte_0_never_cuts_a_word_short),
