@@ -19,6 +19,7 @@ edge_lib = static_library('edge', [
   'control/form_driver_proof.c',
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c',
   'loop/loop_resolve.c', 'loop/mailbox.c',
+  'loop/conn_life.c', 'loop/conn_shake.c', 'loop/conn_tls.c', 'loop/shaker.c', 'loop/turnstile.c',
   'monitor/http.c', 'monitor/metrics.c',
   'process/sockaddr.c', 'process/anchor.c', 'process/cgroup.c', 'process/config.c',
   'process/config_check.c', 'process/config_file.c', 'process/config_value.c',

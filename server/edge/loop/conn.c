@@ -23,7 +23,8 @@
  * Turns: libuv reads a connection repeatedly while the kernel has data, and small requests can be
  * expensive. After CONN_TURN_NS the remaining frames wait until other connections had their turn.
  *
- * Large frames: conn_large.c.
+ * Large frames: conn_large.c. Opening, moving and closing: conn_life.c. With TLS, conn_tls.c stands
+ * between the socket and all of the above.
  *
  * Time-outs: conn_sweep closes a connection that sends a frame too slowly, reads its replies too
  * slowly, or is idle.
@@ -36,24 +37,10 @@
 #include "proto/frame.h"
 #include "server/edge/loop/conn_impl.h"
 #include <assert.h>
-#include <fcntl.h>
 #include <linux/sockios.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
-struct conn_write {
-    uv_write_t req;
-    struct conn *conn;
-    uint8_t *data;
-    size_t len;
-    uint64_t begun_ms;
-    size_t begun_left; /* conn_left at begun_ms */
-};
-
-static void conn_read_start(struct conn *c);
 static size_t conn_left(const struct conn *c);
 
 /* ---- states -------------------------------------------------------------------------------- */
@@ -76,7 +63,7 @@ static const bool conn_moves[CONN_CLOSING + 1][CONN_CLOSING + 1] = {
 };
 
 /* Every change of state after conn_begin goes through here. */
-static void conn_set_state(struct conn *c, enum conn_state to)
+void conn_set_state(struct conn *c, enum conn_state to)
 {
     assert(conn_moves[c->state][to]);
     c->state = to;
@@ -98,8 +85,8 @@ void conn_release(struct conn *c, enum conn_hold why)
     if (!(c->holds & why))
         return;
     c->holds &= (uint8_t)~why;
-    if (c->holds == 0 && c->state == CONN_OPEN && list_empty(&c->resume))
-        list_append(&c->loop->resume, &c->resume);
+    if (c->holds == 0 && c->state == CONN_OPEN)
+        conn_resume_soon(c);
 }
 
 void conn_owe_answer(struct conn *c)
@@ -155,8 +142,7 @@ void conn_turn_check(struct conn *c)
     if (uv_hrtime() - c->turn_ns < CONN_TURN_NS)
         return;
     conn_hold(c, HOLD_TURN);
-    if (list_empty(&c->resume))
-        list_append(&c->loop->resume, &c->resume);
+    conn_resume_soon(c);
 }
 
 /* ---- bytes that wait ----------------------------------------------------------------------- */
@@ -168,7 +154,7 @@ void conn_in_drop(struct conn *c)
     buf_init(&c->in);
 }
 
-static int in_append(struct conn *c, struct slice bytes)
+int conn_in_append(struct conn *c, struct slice bytes)
 {
     size_t before = c->in.cap;
     int rc = buf_append_slice(&c->in, bytes);
@@ -184,6 +170,10 @@ static void conn_break(struct conn *c, int rc, struct slice at)
     uint64_t actual = 0;
     for (size_t i = 0; i < LIMIT_FRAME_HEADER_BYTES && i < at.len; i++)
         actual = actual << 8 | at.data[i];
+    if (!c->tls && at.data[0] == TLS_FIRST_BYTE && at.data[1] == TLS_SECOND_BYTE) {
+        conn_shake_refuse(c, "this node has no TLS: connect without --tls, or start it with --tls");
+        return;
+    }
     bool too_large = rc == -ERR_FRAME_TOO_LARGE;
     c->handler->on_broken(c, -rc, too_large ? LIMIT_FRAME_BYTES : 0, too_large ? actual : 0);
     conn_finish(c);
@@ -234,7 +224,7 @@ static void conn_keep(struct conn *c, struct slice rest, size_t want, bool used)
     if (rest.data == c->in.data)
         return;
     c->in.len = 0;
-    if (in_append(c, rest) < 0)
+    if (conn_in_append(c, rest) < 0)
         conn_close(c, -ERR_NO_MEMORY);
 }
 
@@ -255,6 +245,8 @@ void conn_resume(struct conn *c)
         buf_consume(&c->in, used);
         conn_keep(c, buf_slice(&c->in), want, used > 0);
     }
+    if (c->tls && c->state == CONN_OPEN)
+        conn_tls_resume(c);
     if (c->frame_ms)
         c->frame_ms = loop_now_ms(c->loop); /* time under a hold is not the sender's fault */
     if (c->state == CONN_OPEN && !c->holds && !c->eof)
@@ -263,26 +255,32 @@ void conn_resume(struct conn *c)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
+uv_buf_t conn_in_room(struct conn *c)
+{
+    size_t front = c->state == CONN_OPEN ? c->in.len : 0;
+
+    if (c->state == CONN_OPEN && c->large)
+        return (uv_buf_t){.base = (char *)c->large->data + c->large_len,
+                          .len = c->large->len - c->large_len};
+    if (front > 0)
+        memcpy(c->loop->receive, c->in.data, front);
+    return (uv_buf_t){.base = (char *)c->loop->receive + front, .len = LOOP_RECEIVE_BYTES - front};
+}
+
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
 {
     struct conn *c = handle->data;
-    struct loop *l = c->loop;
+    const struct loop *l = c->loop;
 
-    if (c->state == CONN_OPEN && c->large) {
-        *ret = uv_buf_init((char *)c->large->data + c->large_len,
-                           (unsigned)(c->large->len - c->large_len));
+    *ret = c->tls ? conn_tls_room(c) : conn_in_room(c);
+    if (l->kept_bytes <= l->bounds.kept_bytes)
         return;
-    }
-    size_t front = c->state == CONN_OPEN ? c->in.len : 0;
-    size_t room = LOOP_RECEIVE_BYTES - front;
-    if (front > 0)
-        memcpy(l->receive, c->in.data, front);
-    if (l->kept_bytes > l->bounds.kept_bytes && room > CONN_READ_SCARCE_BYTES)
-        room = CONN_READ_SCARCE_BYTES;
-    *ret = uv_buf_init((char *)l->receive + front, (unsigned)room);
+    size_t most = CONN_READ_SCARCE_BYTES + (c->large ? c->large->len - c->large_len : 0);
+    if (ret->len > most)
+        ret->len = most;
 }
 
-static void conn_eof(struct conn *c, ssize_t nread)
+void conn_eof(struct conn *c, ssize_t nread)
 {
     c->eof = true;
     if (nread != UV_EOF) {
@@ -296,37 +294,53 @@ static void conn_eof(struct conn *c, ssize_t nread)
     }
 }
 
-static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
+void conn_received(struct conn *c, size_t n)
 {
-    struct conn *c = stream->data;
     size_t want;
 
-    if (c->state == CONN_CLOSING || nread == 0)
-        return;
-    if (nread < 0) {
-        conn_eof(c, nread);
-        return;
-    }
-    loop_catch_up(c->loop);
-    c->active_ms = loop_now_ms(c->loop);
-    if (c->state != CONN_OPEN)
-        return; /* finishing: thrown away */
-    turn_begin(c);
     if (c->large) {
-        conn_large_received(c, (size_t)nread);
+        conn_large_received(c, n);
         return;
     }
-    size_t skipped = (size_t)nread < c->skip ? (size_t)nread : c->skip;
+    size_t skipped = n < c->skip ? n : c->skip;
     c->skip -= skipped;
-    struct slice in = slice_of(c->loop->receive + skipped, c->in.len + (size_t)nread - skipped);
+    struct slice in = slice_of(c->loop->receive + skipped, c->in.len + n - skipped);
     size_t used = conn_drain(c, in, &want);
     if (c->state == CONN_OPEN)
         conn_keep(c, slice_of(in.data + used, in.len - used), want, used > 0);
 }
 
-static void conn_read_start(struct conn *c)
+static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
-    if (c->reading)
+    struct conn *c = stream->data;
+
+    if (c->state == CONN_CLOSING || nread == 0)
+        return;
+    if (nread < 0) {
+        if (conn_is_shaking(c))
+            conn_shake_eof(c);
+        else
+            conn_eof(c, nread);
+        return;
+    }
+    loop_catch_up(c->loop);
+    c->active_ms = loop_now_ms(c->loop);
+    if (conn_is_shaking(c)) {
+        conn_shake_received(c, slice_of(buf->base, (size_t)nread));
+        return;
+    }
+    if (c->state != CONN_OPEN)
+        return; /* finishing: thrown away */
+    turn_begin(c);
+    if (c->tls)
+        conn_tls_received(c, slice_of(buf->base, (size_t)nread));
+    else
+        conn_received(c, (size_t)nread);
+}
+
+void conn_read_start(struct conn *c)
+{
+    if (c->reading || (c->holds & HOLD_SHAKE))
         return;
     c->reading = true;
     uv_read_start(&c->stream, on_alloc, on_read);
@@ -340,7 +354,7 @@ size_t conn_unsent(const struct conn *c)
 }
 
 /* Updates loop.unsent_bytes. It counts memory, so a partly written buffer counts in full. */
-static void conn_count_unsent(struct conn *c)
+void conn_count_unsent(struct conn *c)
 {
     size_t unsent = c->out.len + (c->writing ? c->writing->len : 0);
 
@@ -365,8 +379,7 @@ struct buf *conn_out(struct conn *c)
 void conn_sent(struct conn *c)
 {
     conn_count_unsent(c);
-    if (list_empty(&c->dirty))
-        list_append(&c->loop->dirty, &c->dirty);
+    conn_flush_soon(c);
     if (conn_unsent_too_much(c) && c->handler->pauses)
         conn_hold(c, HOLD_OUT);
 }
@@ -402,7 +415,7 @@ static void on_written(uv_write_t *req, int status)
     free(w->data);
     free(w);
     c->writing = NULL;
-    if (c->state == CONN_CLOSING)
+    if (uv_is_closing(&c->handle))
         return;
     if (status < 0) {
         c->os_error = status;
@@ -410,12 +423,11 @@ static void on_written(uv_write_t *req, int status)
         return;
     }
     c->progress_ms = loop_now_ms(c->loop);
-    if (list_empty(&c->dirty)) /* also when out is empty: conn_drained is due */
-        list_append(&c->loop->dirty, &c->dirty);
+    conn_flush_soon(c); /* also when out is empty: conn_drained is due */
 }
 
 /* The kernel took `done` bytes and no more: queue the rest from a buffer that the request owns. */
-static void conn_queue(struct conn *c, size_t done)
+static void conn_queue(struct conn *c, struct buf *wire, size_t done)
 {
     struct conn_write *w = malloc(sizeof(*w));
     if (!w) {
@@ -423,11 +435,14 @@ static void conn_queue(struct conn *c, size_t done)
         return;
     }
     w->conn = c;
-    w->data = c->out.data;
-    w->len = c->out.len;
+    w->len = wire->len;
+    /* the loop's buffer for records may be far larger than what this connection is charged */
+    w->data = c->tls ? realloc(wire->data, wire->len) : NULL;
+    if (!w->data)
+        w->data = wire->data;
     c->writing = w;
-    uv_buf_t rest = uv_buf_init((char *)w->data + done, (unsigned)(c->out.len - done));
-    buf_init(&c->out);
+    uv_buf_t rest = uv_buf_init((char *)w->data + done, (unsigned)(w->len - done));
+    buf_init(wire);
     int rc = uv_write(&w->req, &c->stream, &rest, 1, on_written);
     if (rc < 0) {
         c->writing = NULL;
@@ -441,30 +456,41 @@ static void conn_queue(struct conn *c, size_t done)
     w->begun_left = c->progress_left = conn_left(c);
 }
 
+/* Empties `wire`, unless it closes c. */
+static void conn_write(struct conn *c, struct buf *wire)
+{
+    uv_buf_t all = {.base = (char *)wire->data, .len = wire->len};
+    int n = uv_try_write(&c->stream, &all, 1);
+
+    if (n < 0 && n != UV_EAGAIN) {
+        c->os_error = n;
+        conn_close(c, -ERR_CLOSED);
+        return;
+    }
+    c->progress_ms = loop_now_ms(c->loop);
+    if (n >= 0 && (size_t)n == wire->len)
+        wire->len = 0;
+    else
+        conn_queue(c, wire, n < 0 ? 0 : (size_t)n);
+}
+
 void conn_flush(struct conn *c)
 {
-    if (c->state == CONN_CLOSING || c->state == CONN_CONNECTING || c->writing)
+    if (c->state == CONN_CLOSING || c->writing)
         return;
-    if (c->out.len > 0) {
-        uv_buf_t all = uv_buf_init((char *)c->out.data, (unsigned)c->out.len);
-        int n = uv_try_write(&c->stream, &all, 1);
-        if (n < 0 && n != UV_EAGAIN) {
-            c->os_error = n;
-            conn_close(c, -ERR_CLOSED);
-            return;
-        }
-        c->progress_ms = loop_now_ms(c->loop);
-        if (n >= 0 && (size_t)n == c->out.len)
-            c->out.len = 0;
-        else
-            conn_queue(c, n < 0 ? 0 : (size_t)n);
+    if (c->tls) {
+        if (conn_tls_seal(c))
+            conn_write(c, &c->loop->sealed);
+        conn_tls_sealed(c->loop);
+    } else if (c->out.len > 0) {
+        conn_write(c, &c->out);
     }
     if (c->state == CONN_CLOSING)
         return;
     conn_count_unsent(c);
     if (conn_unsent(c) <= CONN_OUT_RESUME_BYTES)
         conn_release(c, HOLD_OUT);
-    if (!c->writing)
+    if (!c->writing && !conn_is_shaking(c))
         conn_drained(c);
 }
 
@@ -588,7 +614,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
                  "peer=%d unsent_bytes=%zu answers=%u", c->handler->peer, conn_unsent(c),
                  c->n_answers);
         conn_close(c, -ERR_SLOW);
-    } else if (c->state != CONN_OPEN) {
+    } else if (c->state != CONN_OPEN || conn_shake_sweep(c, now_ms)) {
         return;
     } else if (c->holds & HOLD_LARGE) {
         conn_large_crowded(c, now_ms);
@@ -597,190 +623,4 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     } else if (c->handler->idle_closes && conn_is_idle(c, now_ms, c->loop->limits.idle_ms)) {
         conn_close(c, 0);
     }
-}
-
-/* ---- life ---------------------------------------------------------------------------------- */
-
-static int conn_begin(struct conn *c, struct loop *l, const struct conn_handler *handler,
-                      enum conn_state state)
-{
-    c->loop = l;
-    c->handler = handler;
-    list_init(&c->all);
-    list_init(&c->dirty);
-    list_init(&c->resume);
-    list_init(&c->room);
-    buf_init(&c->in);
-    buf_init(&c->out);
-    int rc = loop_add_conn(l, c, &c->id);
-    if (rc < 0)
-        return rc;
-    c->state = state;
-    uv_tcp_init(&l->uv, &c->tcp);
-    c->handle.data = c;
-    c->active_ms = c->progress_ms = loop_now_ms(l);
-    return 0;
-}
-
-static void conn_tune(struct conn *c)
-{
-    uv_os_fd_t fd;
-    unsigned timeout_ms = CONN_USER_TIMEOUT_MS;
-    int again_s = CONN_KEEPALIVE_AGAIN_S;
-
-    uv_tcp_nodelay(&c->tcp, 1); /* frames are coalesced per wake-up: nothing to wait for */
-    if (!c->handler->peer)
-        return;
-    uv_tcp_keepalive(&c->tcp, 1, CONN_KEEPALIVE_S);
-    if (uv_fileno(&c->handle, &fd) < 0)
-        return;
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &again_s, sizeof(again_s));
-    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
-}
-
-int conn_open(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
-              struct slice unread)
-{
-    int rc = conn_begin(c, l, handler, CONN_OPEN);
-    if (rc < 0) {
-        close(fd);
-        return rc;
-    }
-    rc = uv_tcp_open(&c->tcp, fd);
-    if (rc < 0) {
-        close(fd);
-        c->os_error = rc;
-        conn_close(c, -ERR_CLOSED);
-        return 0;
-    }
-    conn_tune(c);
-    if (unread.len == 0) {
-        conn_read_start(c);
-    } else if (in_append(c, unread) < 0) {
-        conn_close(c, -ERR_NO_MEMORY);
-    } else { /* handled in the flush, then reading starts */
-        list_append(&l->resume, &c->resume);
-    }
-    return 0;
-}
-
-static void on_connected(uv_connect_t *req, int status)
-{
-    struct conn *c = req->handle->data;
-
-    if (c->state != CONN_CONNECTING)
-        return;
-    if (status < 0) {
-        c->os_error = status;
-        conn_close(c, -ERR_UNREACHABLE);
-        return;
-    }
-    conn_set_state(c, CONN_OPEN);
-    c->active_ms = loop_now_ms(c->loop);
-    conn_tune(c);
-    conn_read_start(c);
-    c->handler->on_open(c);
-}
-
-int conn_dial(struct conn *c, struct loop *l, const struct conn_handler *handler,
-              const struct sockaddr *to, uint64_t must_ms)
-{
-    int rc = conn_begin(c, l, handler, CONN_CONNECTING);
-    if (rc < 0)
-        return rc;
-    c->must_ms = must_ms;
-    rc = uv_tcp_connect(&c->connect, &c->tcp, to, on_connected);
-    if (rc < 0) {
-        c->os_error = rc;
-        conn_close(c, -ERR_UNREACHABLE);
-    }
-    return 0;
-}
-
-void conn_finish(struct conn *c)
-{
-    if (c->state == CONN_CONNECTING)
-        conn_close(c, 0);
-    if (c->state != CONN_OPEN)
-        return;
-    conn_set_state(c, CONN_FINISHING);
-    c->must_ms = loop_now_ms(c->loop) + CONN_LINGER_MS;
-    c->frame_ms = 0;
-    if (list_empty(&c->dirty))
-        list_append(&c->loop->dirty, &c->dirty);
-    if (!c->eof)
-        conn_read_start(c);
-}
-
-static void on_close(uv_handle_t *handle)
-{
-    struct conn *c = handle->data;
-
-    loop_remove_conn(c->loop, c, c->id);
-    list_remove(&c->dirty);
-    list_remove(&c->resume);
-    list_remove(&c->room);
-    conn_large_drop(c);
-    conn_in_drop(c);
-    buf_deinit(&c->out);
-    c->handler->on_closed(c);
-}
-
-void conn_close(struct conn *c, int error)
-{
-    if (c->state == CONN_CLOSING)
-        return;
-    conn_set_state(c, CONN_CLOSING);
-    c->error = error;
-    conn_count_unsent(c);
-    uv_close(&c->handle, on_close);
-}
-
-const char *conn_why(const struct conn *c)
-{
-    if (c->os_error)
-        return uv_strerror(c->os_error);
-    return c->error ? err_text(c->error) : "closed by the other side";
-}
-
-struct letter *conn_move_out(struct conn *c, struct slice unread)
-{
-    struct letter *letter = letter_new(LETTER_SOCKET, c->loop->index);
-    uv_os_fd_t fd;
-
-    if (!letter)
-        return NULL;
-    letter->u.socket.fd = uv_fileno(&c->handle, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
-    letter->u.socket.unread = blob_copy(unread);
-    if (letter->u.socket.fd < 0 || !letter->u.socket.unread) {
-        letter_free(letter);
-        return NULL;
-    }
-    conn_close(c, 0);
-    return letter;
-}
-
-int conn_move_in(struct conn *c, struct loop *l, const struct conn_handler *handler,
-                 struct letter *letter)
-{
-    int fd = letter->u.socket.fd;
-
-    letter->u.socket.fd = -1;
-    return conn_open(c, l, handler, fd, blob_slice(letter->u.socket.unread));
-}
-
-int conn_accept(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
-                const struct conn_policy *policy)
-{
-    if (!policy->tls)
-        return conn_open(c, l, handler, fd, (struct slice){0});
-    close(fd);
-    return -ERR_TLS;
-}
-
-int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *handler,
-                   const struct sockaddr *to, uint64_t must_ms, const struct conn_policy *policy,
-                   const struct tls_expect *expect)
-{
-    return policy->tls ? -ERR_TLS : conn_dial(c, l, handler, to, must_ms);
 }

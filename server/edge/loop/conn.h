@@ -215,7 +215,14 @@ void conn_close(struct conn *c, int error);
 /* Printable ASCII; valid until on_closed returns. */
 const char *conn_why(const struct conn *c);
 
+/* It is open, has had TURNSTILE_YIELDS_MS to complete a handshake, and has not. */
+bool conn_is_stranger(const struct conn *c, uint64_t now_ms);
+
+/* Of a LETTER_SOCKET. Accepts NULL. */
+void conn_tls_free(struct conn_tls *t);
+
 /* Called by the loop. */
+void conn_shake_collect(struct loop *l);
 void conn_flush(struct conn *c);
 void conn_resume(struct conn *c);
 void conn_sweep(struct conn *c, uint64_t now_ms);

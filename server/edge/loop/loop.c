@@ -79,6 +79,8 @@ static void on_wake(uv_poll_t *handle, int status, int events)
     ssize_t n = read(l->wake_fd, &count, sizeof(count));
     (void)n;
     atomic_store(&l->wake_pending, false); /* clear first, so that a later letter wakes again */
+    if (l->shaker.n_jobs > 0)
+        conn_shake_collect(l);
     l->hooks->on_woken(l);
 }
 
@@ -162,10 +164,16 @@ static void start_handles(struct loop *l)
     uv_prepare_init(&l->uv, &l->prepare);
     uv_check_init(&l->uv, &l->check);
     uv_timer_init(&l->uv, &l->sweep);
-    l->wake.data = l->prepare.data = l->check.data = l->sweep.data = l;
+    uv_timer_init(&l->uv, &l->turn);
+    l->turn.data = l->wake.data = l->prepare.data = l->check.data = l->sweep.data = l;
     uv_poll_start(&l->wake, UV_READABLE, on_wake);
     uv_prepare_start(&l->prepare, on_prepare);
     uv_check_start(&l->check, on_check);
+}
+
+static void wake_for_shaker(void *loop)
+{
+    loop_wake(loop);
 }
 
 static size_t part_of(size_t bytes, unsigned percent)
@@ -206,12 +214,14 @@ int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
     list_init(&l->resume);
     set_bounds(l);
     mailbox_init(&l->mailbox);
+    shaker_init(&l->shaker, wake_for_shaker, l);
     arena_init(&l->arena, 0);
     atomic_init(&l->wake_pending, false);
     if (getrandom(&seed, sizeof(seed), 0) != sizeof(seed))
         return -ERR_IO;
     prng_init(&l->prng, seed);
-    l->receive = malloc(LOOP_RECEIVE_BYTES);
+    turnstile_init(&l->turnstile, prng_next(&l->prng));
+    l->receive = malloc(2 * (size_t)LOOP_RECEIVE_BYTES);
     l->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (!l->receive)
         return -ERR_NO_MEMORY;
@@ -247,6 +257,8 @@ void loop_close_all(struct loop *l)
 
 void loop_deinit(struct loop *l)
 {
+    shaker_deinit(&l->shaker);
+    buf_deinit(&l->sealed);
     if (l->wake_fd >= 0)
         close(l->wake_fd);
     mailbox_deinit(&l->mailbox);

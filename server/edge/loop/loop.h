@@ -7,6 +7,8 @@
 #include "server/base/prng.h"
 #include "server/edge/loop/frame_room.h"
 #include "server/edge/loop/mailbox.h"
+#include "server/edge/loop/shaker.h"
+#include "server/edge/loop/turnstile.h"
 #include "server/edge/process/log.h"
 #include <stdatomic.h>
 #include <uv.h>
@@ -65,6 +67,13 @@ struct loop_bounds {
     size_t kept_bytes, unsent_bytes, unsent_bytes_refuse;
 };
 
+/* TLS handshakes of one loop, accepted and dialled. Any thread may read the counts. */
+struct loop_shakes {
+    atomic_uint_fast64_t n_done;
+    atomic_uint_fast64_t n_failed;  /* either side refused the other, or hung up half-way */
+    atomic_uint_fast64_t n_refused; /* ended by a limit, or one side has no TLS */
+};
+
 struct loop_slot {
     struct conn *conn;
     uint32_t generation;
@@ -92,11 +101,17 @@ struct loop {
     struct prng prng;
     uint64_t wall_ms, wall_at_ms; /* wall clock, read once per uv_now */
     uint64_t woke_ms;   /* time of this wake-up, if loop_catch_up has moved on from it; else 0 */
-    uint8_t *receive;   /* LOOP_RECEIVE_BYTES */
+    uint8_t *receive;   /* LOOP_RECEIVE_BYTES of plain text, then as many for TLS records */
+    struct buf sealed;  /* the TLS records of the connection that is being written */
     struct arena arena; /* of the frame being handled */
     struct frame_room rooms[FRAME_ROOMS]; /* for incomplete large frames of clients */
     size_t kept_bytes;                    /* memory of buffered input, without large frames */
     size_t unsent_bytes;                  /* of all connections */
+
+    struct shaker shaker;
+    struct turnstile turnstile;
+    uv_timer_t turn; /* runs while handshakes wait for the turnstile */
+    struct loop_shakes shakes;
 
     struct list conns;  /* all */
     struct list dirty;  /* have bytes to write */

@@ -14,6 +14,7 @@
  */
 #include "server/edge/loop/mailbox.h"
 #include "server/core/value/ring.h"
+#include "server/edge/loop/conn.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -102,6 +103,7 @@ void letter_free(struct letter *l)
         if (l->u.socket.fd >= 0)
             close(l->u.socket.fd);
         blob_unref(l->u.socket.unread);
+        conn_tls_free(l->u.socket.tls);
     } else if (l->type == LETTER_EVENT) {
         blob_unref(l->u.event.owner);
     } else if (l->type == LETTER_RING) {

@@ -1,0 +1,144 @@
+/* shaker: see shaker.h. */
+#include "server/edge/loop/shaker.h"
+
+#include "proto/err.h"
+#include <sched.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+static struct shaker_job *pop(struct list *jobs)
+{
+    struct list *first = jobs->next;
+
+    if (list_empty(jobs))
+        return NULL;
+    list_remove(first);
+    return list_entry(first, struct shaker_job, link);
+}
+
+/* SCHED_BATCH: being woken does not push the loop off its core. Either call may be forbidden; the
+ * thread then runs like any other. */
+static void step_back(void)
+{
+    struct sched_param param = {0};
+    id_t self = (id_t)gettid();
+
+    (void)pthread_setname_np(pthread_self(), "quoit-shaker");
+    (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &param);
+    (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + SHAKER_NICE);
+}
+
+/* NULL: the thread is to end. */
+static struct shaker_job *wait_for_job(struct shaker *s)
+{
+    struct shaker_job *job = NULL;
+
+    pthread_mutex_lock(&s->lock);
+    while (!s->stops && !(job = pop(&s->todo)))
+        pthread_cond_wait(&s->has_work, &s->lock);
+    pthread_mutex_unlock(&s->lock);
+    return job;
+}
+
+static void *run(void *arg)
+{
+    struct shaker *s = arg;
+    struct shaker_job *job;
+
+    step_back();
+    while ((job = wait_for_job(s))) {
+        struct slice in = slice_of(job->in.data, job->n_given);
+
+        job->rc = tls_session_shake(job->session, &in, &job->out);
+        buf_consume(&job->in, job->n_given - in.len);
+        pthread_mutex_lock(&s->lock);
+        list_append(&s->done, &job->link);
+        pthread_mutex_unlock(&s->lock);
+        s->on_done(s->ctx);
+    }
+    return NULL;
+}
+
+/* Signals are for the loops; faults must still be reported. */
+static bool start(struct shaker *s)
+{
+    sigset_t blocked, before;
+
+    sigfillset(&blocked);
+    sigdelset(&blocked, SIGSEGV);
+    sigdelset(&blocked, SIGBUS);
+    sigdelset(&blocked, SIGFPE);
+    sigdelset(&blocked, SIGABRT);
+    pthread_sigmask(SIG_SETMASK, &blocked, &before);
+    s->runs = pthread_create(&s->thread, NULL, run, s) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return s->runs;
+}
+
+void shaker_init(struct shaker *s, void (*on_done)(void *ctx), void *ctx)
+{
+    *s = (struct shaker){.on_done = on_done, .ctx = ctx};
+    pthread_mutex_init(&s->lock, NULL);
+    pthread_cond_init(&s->has_work, NULL);
+    list_init(&s->todo);
+    list_init(&s->done);
+}
+
+void shaker_deinit(struct shaker *s)
+{
+    struct list *at;
+
+    if (!s->on_done)
+        return;
+    if (s->runs) {
+        pthread_mutex_lock(&s->lock);
+        s->stops = true;
+        pthread_mutex_unlock(&s->lock);
+        pthread_cond_signal(&s->has_work);
+        pthread_join(s->thread, NULL);
+    }
+    list_splice(&s->done, &s->todo);
+    for (at = s->done.next; at != &s->done;) {
+        struct shaker_job *job = list_entry(at, struct shaker_job, link);
+
+        at = at->next;
+        shaker_job_free(job);
+    }
+    pthread_cond_destroy(&s->has_work);
+    pthread_mutex_destroy(&s->lock);
+    s->on_done = NULL;
+}
+
+int shaker_give(struct shaker *s, struct shaker_job *job, bool is_urgent)
+{
+    if (!s->runs && !start(s))
+        return -ERR_NO_MEMORY;
+    s->n_jobs++;
+    pthread_mutex_lock(&s->lock);
+    list_append(is_urgent ? s->todo.next : &s->todo, &job->link);
+    pthread_mutex_unlock(&s->lock);
+    pthread_cond_signal(&s->has_work);
+    return 0;
+}
+
+struct shaker_job *shaker_take(struct shaker *s)
+{
+    struct shaker_job *job;
+
+    pthread_mutex_lock(&s->lock);
+    job = pop(&s->done);
+    pthread_mutex_unlock(&s->lock);
+    if (job)
+        s->n_jobs--;
+    return job;
+}
+
+void shaker_job_free(struct shaker_job *job)
+{
+    tls_session_free(job->session);
+    buf_deinit(&job->in);
+    buf_deinit(&job->out);
+    free(job);
+}
