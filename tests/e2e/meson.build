@@ -29,7 +29,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'install': [1, [quoitd, quoit_exe]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
-    'tls': [1, [quoitd, quoit_exe, proto_dir]],
+    'tls': [2, [quoitd, quoit_exe, proto_dir]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],
     'many': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],

@@ -159,7 +159,7 @@ def three_form_under_an_intermediate_authority_and_a_fourth_joins():
 
 def a_member_that_lost_its_disk_is_found_out_and_replaced():
     """Started alone, it forms a cluster with the id of the real one."""
-    with Cluster(2) as c:
+    with Cluster(3) as c:
         c.stop([1], signal.SIGKILL)
         shutil.rmtree(c.data(1))
         c.start([1], ["--replicas", "1"])
@@ -168,6 +168,11 @@ def a_member_that_lost_its_disk_is_found_out_and_replaced():
         shutil.rmtree(c.data(1))
         c.join(1, 0)
         c.wait_candidates(["n1"], [0])
+        wait_until("the old n1 is down", lambda: "member is down" in c.log(0))
+        done = c.quoit(0, "admin", "replace", "n1", "n1", "--yes")
+        equal(done.returncode, 0, done.stdout + done.stderr)
+        wait_until("the new n1 serves", lambda: c.epoch(1) > 1)
+        c.all_links_carry()
 
 
 def another_cluster_at_a_members_address_is_named():
@@ -203,7 +208,7 @@ def a_node_that_cannot_join_says_why():
         c.says(i, "cannot join yet", "this node's of cluster ababab")
         i = c.newcomer("--replicas", 3)
         c.says(i, "cannot join yet", "start this node with --tls DIR")
-        c.says(0, "refused a link at the peer address", "from=127.0.0.1:", "plain text")
+        c.says(0, "refused a link at the peer address", "from=127.0.0.1:", "only nodes with TLS")
         plain = i
         i = c.newcomer(by=plain)
         c.says(i, "cannot join yet", "TLS", "--tls")
@@ -236,6 +241,11 @@ def the_peer_address_takes_only_nodes_of_its_cluster():
                               (AUTHORITY.node("n5", cluster=OTHER_CLUSTER), "ababab")]:
             has(handshake_fails(c.peers[0], context(folder)), "ALERT")
             c.says(0, "refused a link at the peer address", words)
+        for _ in range(12):  # more than the log takes of one message
+            handshake_fails(c.peers[0], context(c.folder_of("root")))
+        handshake_fails(c.peers[0], context(c.folder_of("ann")))
+        c.says(0, "refused a link at the peer address", "user ann")
+        check("held_back" not in c.log(0), "one caller has hidden another from the log")
 
 
 def a_certificate_speaks_only_for_its_own_node():
@@ -270,7 +280,7 @@ def old_versions_are_refused_and_no_session_is_resumed():
             with warnings.catch_warnings(action="ignore"):
                 old.minimum_version = old.maximum_version = ssl.TLSVersion.TLSv1_1
             has(handshake_fails(port, old), "PROTOCOL_VERSION")
-        c.says(0, "refused a link at the peer address", "TLS 1.2")
+        c.says(0, "refused a link at the peer address", "older than 1.2")
         for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
             made = context(c.folder_of("root"))
             made.maximum_version = version

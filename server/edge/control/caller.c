@@ -52,8 +52,9 @@ static void tell_refused(struct caller *caller, const char *why)
         return;
     caller->told_refused = true;
     link_guard_audit(n, &caller->conn, why, from);
-    log_warn(&n->log, "refused a link at the peer address", "from=%s why=%s", from,
-             LOG_SENTENCE(why));
+    if (link_guard_is_due(&caller->control->guard, loop_now_ms(caller->conn.loop), why))
+        log_warn(&n->log, "refused a link at the peer address", "from=%s why=%s", from,
+                 LOG_SENTENCE(why));
 }
 
 /* ---- the hello ----------------------------------------------------------------------------- */

@@ -176,12 +176,35 @@ void link_guard_audit(struct node *n, const struct conn *conn, const char *why,
     audit_write(n->audit, &entry);
 }
 
-bool link_guard_is_news(uint32_t *told, const char *why)
+/* FNV-1a; never 0. */
+static uint32_t hash_of(const char *why)
 {
-    uint32_t before = *told, hash = 2166136261u; /* FNV-1a */
+    uint32_t hash = 2166136261u;
 
     for (const char *at = why; *at; at++)
         hash = (hash ^ (uint8_t)*at) * 16777619u;
-    *told = hash | 1;
+    return hash | 1;
+}
+
+bool link_guard_is_news(uint32_t *told, const char *why)
+{
+    uint32_t before = *told;
+
+    *told = hash_of(why);
     return *told != before;
+}
+
+bool link_guard_is_due(struct link_guard *g, uint64_t now_ms, const char *why)
+{
+    struct link_guard_told *oldest = &g->told[0];
+    uint32_t hash = hash_of(why);
+
+    for (struct link_guard_told *t = g->told; t < g->told + LOG_REPEATS_MAX; t++) {
+        if (t->hash == hash && now_ms < t->until_ms)
+            return false;
+        if (t->until_ms < oldest->until_ms)
+            oldest = t;
+    }
+    *oldest = (struct link_guard_told){.hash = hash, .until_ms = now_ms + LOG_WINDOW_MS};
+    return true;
 }

@@ -17,6 +17,10 @@ struct link_guard {
     struct node *node;
     uv_timer_t timer;
     uint64_t access_generation, tls_generation; /* at the last look */
+    struct link_guard_told {
+        uint32_t hash;
+        uint64_t until_ms;
+    } told[LOG_REPEATS_MAX]; /* see link_guard_is_due */
 };
 
 /* Does nothing on a node without TLS. The timer is closed with the loop. */
@@ -44,5 +48,8 @@ void link_guard_audit(struct node *n, const struct conn *conn, const char *why,
 /* A node is dialled again and again, so its sentence is told only when it changes. *told: a hash of
  * the last one; 0: none. */
 bool link_guard_is_news(uint32_t *told, const char *why);
+/* For callers, which are not known: true once per LOG_WINDOW_MS for each sentence. Else one node
+ * that dials again and again would use up the log's lines, and hide the others. */
+bool link_guard_is_due(struct link_guard *g, uint64_t now_ms, const char *why);
 
 #endif
