@@ -372,9 +372,14 @@ def plain_peers_are_taken_until_the_date():
         c.all_links_carry()
         i = c.newcomer("--tls", AUTHORITY.node("n2"), "--plain-until", date(3600), by=1)
         c.says(i, "cannot join yet", f"quoit cert authority --cluster {c.authority.cluster}")
-        c.stop([0])
-        c.own[0][-1] = date(2)
-        c.start([0])
+        for seconds in 2, 8, 32:  # a slow start may miss a date
+            c.stop([0])
+            c.own[0][-1] = date(seconds)
+            starts = c.log(0).count("quoitd: serving")
+            c.start([0])
+            wait_until("n0 serves", lambda: c.log(0).count("quoitd: serving") > starts)
+            if f"until={c.own[0][-1]}" in c.log(0):
+                break
         c.says(0, "plain text is no longer taken")
         c.says(0, "no secure link to a node", "node=n1")
         c.says(1, "no secure link to a node", "node=n0", "it takes only TLS")
