@@ -13,6 +13,8 @@
 #define LEVEL_BUCKETS 2u
 /* Adds strong buckets: their records, the promises of slots, and the messages of leaders. */
 #define LEVEL_STRONG 3u
+/* Adds the access value of a ring: users, roles, revoked keys and join tokens. */
+#define LEVEL_ACCESS 4u
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -182,6 +182,9 @@ int wire_access_pack(const struct wire_access *access, struct buf *out)
     pb = write_list(access, &arena);
     if (pb) {
         pb->cursor_key = secret_or_none(access->cursor_key);
+        pb->n_changes = access->n_changes;
+        pb->n_change_ids = access->n_change_ids;
+        pb->change_ids = (uint64_t *)access->change_ids;
         for (size_t i = 0; i < access->n_users; i++)
             pb_add_user_secrets(&access->users[i], pb->users[i]);
         for (size_t i = 0; i < access->n_tokens; i++)
@@ -350,7 +353,7 @@ static bool counts_ok(const Quoit__Access *pb, enum pb_reader reader)
            pb->n_tokens <= ACCESS_TOKENS_MAX;
 }
 
-/* Reads all but the cursor key into a zeroed *ret. */
+/* Reads the four lists into a zeroed *ret. */
 static int read_lists(const Quoit__Access *pb, enum pb_reader reader, struct arena *arena,
                       struct wire_access *ret)
 {
@@ -410,10 +413,13 @@ int wire_access_unpack(struct slice bytes, struct arena *arena, struct wire_acce
         r = read_lists(pb, PB_BY_NODE, arena, &access);
     if (r < 0)
         return r;
-    if (!is_in_order(&access) ||
+    if (!is_in_order(&access) || pb->n_change_ids > ACCESS_CHANGE_IDS_MAX ||
         (pb->cursor_key.len > 0 &&
          !pb_read_exactly(pb->cursor_key, ACCESS_SECRET_BYTES, access.cursor_key)))
         return -ERR_BAD_REQUEST;
+    access.n_changes = pb->n_changes;
+    access.change_ids = pb->change_ids;
+    access.n_change_ids = pb->n_change_ids;
     *ret = access;
     return 0;
 }

@@ -18,7 +18,8 @@
 #define ACCESS_PASSWORD_BYTES_MAX 1024u     /* room for any pass phrase */
 
 #define ACCESS_REVOKED_NAME_BYTES 128u /* a kind of holder and its name */
-#define ACCESS_BUILT_IN_MAX 16u /* built-in users, or roles, that a list may add to the limits */
+#define ACCESS_BUILT_IN_MAX 16u   /* built-in users, or roles, that a list may add to the limits */
+#define ACCESS_CHANGE_IDS_MAX 64u /* more changes than are decided while one order is in doubt */
 
 #define ACCESS_SALT_BYTES 16u
 #define ACCESS_SECRET_BYTES 32u
@@ -83,6 +84,10 @@ struct wire_access {
     const struct wire_revoked *revoked;
     const struct wire_join_token *tokens;
     size_t n_users, n_roles, n_revoked, n_tokens;
+    /* Not in a list for a client; server/core/access/access_change.h says what they are for. */
+    uint64_t n_changes;         /* since the cluster was formed */
+    const uint64_t *change_ids; /* of the last changes, oldest first */
+    size_t n_change_ids;
 };
 
 enum wire_access_order {

@@ -130,5 +130,9 @@ data: /var/lib/quoit
 # of the systemd unit.
 #stop-timeout: 5s
 
+# Time without a majority of the voters after which this node refuses administrators, because it
+# may not know of a dismissal.
+#cut-off-time: 1m
+
 # Largest number of client connections. Clients never get more than half of the file descriptors.
 #max-connections: 16384

@@ -1,5 +1,7 @@
 # No libuv, no LMDB, no clock, no randomness, no thread, no socket, no log in here.
 core_lib = static_library('core', [
+  'access/access_change.c', 'access/access_change_keys.c', 'access/access_change_roles.c',
+  'access/access_change_users.c', 'access/access_edit.c', 'access/cut_off.c',
   'access/access.c', 'access/rights.c',
   'worker.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
@@ -12,6 +14,7 @@ core_lib = static_library('core', [
   'placement/job_weights.c',
   'placement/plan.c', 'placement/plan_settle.c', 'placement/plan_steps.c',
   'placement/plan_target.c', 'placement/refusal.c', 'placement/ring_form.c',
+  'rebalancer/rebalancer_access.c',
   'rebalancer/rebalancer.c', 'rebalancer/rebalancer_address.c', 'rebalancer/rebalancer_drive.c',
   'rebalancer/rebalancer_level.c', 'rebalancer/rebalancer_orders.c', 'rebalancer/rebalancer_put.c',
   'rebalancer/rebalancer_report.c', 'rebalancer/rebalancer_why.c',

@@ -5,6 +5,7 @@ microhttpd_dep = dependency('libmicrohttpd')
 
 edge_lib = static_library('edge', [
   'recover.c', 'start.c',
+  'control/access_orders.c', 'control/change_audit.c', 'control/cut_off_driver.c',
   'control/admin.c', 'control/answers.c', 'control/answers_send.c', 'control/bucket_log.c',
   'control/caller.c', 'control/control.c', 'control/control_die.c', 'control/control_hello.c',
   'control/control_links.c', 'control/control_workers.c', 'control/dispatch.c',

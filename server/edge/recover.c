@@ -123,7 +123,8 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         "  moves of data refuses an older ring, and logs the refusal: then run this command on\n"
         "  that node, and repeat if necessary.\n"
         "  What may be lost: cluster changes that the other voters decided without this node.\n"
-        "  If one of those moved data to a node that still runs, strong buckets may lose writes\n"
+        "  Users that they dropped and keys that they revoked are then valid again.\n"
+        "  If such a change moved data to a node that still runs, strong buckets may lose writes\n"
         "  and give a lock to two holders: stop their clients until all nodes have followed.\n"
         "  Other data is lost only with the disks that held it.\n\n",
         d->name, r->epoch, r->before.epoch);

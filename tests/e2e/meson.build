@@ -40,9 +40,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
-  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=4
+  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=5
   quoitd_next = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
-    c_args: '-DLEVEL_MAX=4', dependencies: edge_dep, include_directories: root_inc)
+    c_args: '-DLEVEL_MAX=5', dependencies: edge_dep, include_directories: root_inc)
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
     e2e_tests += {

@@ -50,7 +50,7 @@ ROOMS = {
     "server/core/register": ("server/core/value",),
     "server/core/membership": ("server/core/placement", "server/core/seam", "server/core/value"),
     "server/core/rebalancer": ("server/core/register", "server/core/placement", "server/core/seam",
-                               "server/core/value"),
+                               "server/core/value", "server/core/access"),
 
     # The headers are those of limits and defaults that options have.
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
@@ -66,7 +66,8 @@ ROOMS = {
     "server/edge/control": ("server/edge/worker", "server/edge/loop", "server/edge/process",
                             "server/core/rebalancer", "server/core/membership",
                             "server/core/register", "server/core/placement", "server/core/seam",
-                            "server/core/value", "storage/store.h", "storage/bytes.h"),
+                            "server/core/value", "storage/store.h", "storage/bytes.h",
+                            "server/core/access", "proto/tls"),
     "server/edge/monitor": ("server/edge/control", "server/edge/worker", "server/edge/loop",
                             "server/core/value", "server/core/membership/verdict.h"),
     # start.c and recover.c

@@ -265,7 +265,7 @@ void ring_lost(struct membership *m)
 static uint64_t bytes_of(const struct wire_ring *wire)
 {
     return 256 + wire->n_members * 128 + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots) +
-           wire->n_steps * 10;
+           wire->n_steps * 10 + wire->access.len;
 }
 
 void ring_asked(struct membership *m, uint32_t handle, uint64_t epoch,

@@ -8,7 +8,7 @@
  * node and depends on no particular node. The rebalancer has five duties:
  *
  *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job, or changes
- *              a bucket. The node that gets the order proposes the ring for it.
+ *              a bucket or a user. The node that gets the order proposes the ring for it.
  *   reports    This node reports the progress of the slots that it fills (fill.h) to the driver.
  *   driving    The driver is the voter with the lowest id among those that are up. It begins
  *              steps, marks filled slots READY, changes voters and ends the job, and combines all
@@ -24,6 +24,7 @@
 #ifndef QUOIT_CORE_REBALANCER_H
 #define QUOIT_CORE_REBALANCER_H
 
+#include "server/core/access/access_change.h"
 #include "server/core/placement/plan.h"
 #include "server/core/register/register.h"
 #include "server/core/seam/event.h"
@@ -51,8 +52,9 @@ enum rebalancer_order {
     ORDER_LIMIT, /* LIMIT, LEAST, SLOTS: set that field of struct wire_job_bounds */
     ORDER_LEAST,
     ORDER_SLOTS,
-    ORDER_LEVEL, /* raise the level of the cluster */
-    ORDER_BUCKET /* find, create, set or drop a bucket */
+    ORDER_LEVEL,  /* raise the level of the cluster */
+    ORDER_BUCKET, /* find, create, set or drop a bucket */
+    ORDER_ACCESS  /* change users, roles, revoked keys or join tokens */
 };
 
 struct rebalancer_event {
@@ -90,6 +92,7 @@ struct rebalancer_event {
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
             struct wire_bucket_request bucket; /* BUCKET; its name is valid, and borrowed */
+            const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */
         } order;
     } u;
 };
@@ -123,9 +126,11 @@ struct rebalancer_effect {
                                             -ERR_NO_QUORUM (nothing was changed),
                                             -ERR_UNKNOWN_OUTCOME, -ERR_OVERLOADED (another order
                                             is under way), -ERR_LEVEL (lower than the ring's, or
-                                            higher than this program knows), or as buckets_judge */
+                                            higher than this program knows), or as buckets_judge and
+                                            access_change */
     const char *why;           /* DONE: a sentence, or NULL; lives until the next step */
     uint32_t job;              /* DONE: number of the job */
+    uint64_t epoch;            /* DONE, ACCESS: of the last ring proposed for it; 0: none */
 };
 
 #define REBALANCER_EFFECTS_MAX 16u

@@ -3,6 +3,7 @@
  *   rebalancer.c          the step function, which nodes are up, deadlines
  *   rebalancer_put.c      proposals and reads, one register operation at a time
  *   rebalancer_orders.c   orders from operators
+ *   rebalancer_access.c   the next ring for an order about users
  *   rebalancer_report.c   progress reports on fillings, and permits to seal
  *   rebalancer_drive.c    the next ring of a job
  *   rebalancer_address.c  the next ring when this node's addresses have changed
@@ -108,14 +109,16 @@ struct rebalancer_order_held {
     uint64_t id, until_ms;
     uint32_t number, value;
     uint64_t begun_ms; /* COMMIT: start time of the job */
-    uint64_t epoch;    /* COMMIT, LEVEL: of the proposed ring; 0: none yet */
-    struct buf ring;   /* COMMIT: the ring to propose, packed */
+    uint64_t epoch;    /* COMMIT, LEVEL, ACCESS: of the proposed ring; 0: none yet */
+    struct buf ring;   /* COMMIT, ACCESS: the ring to propose, packed */
     struct buf text;
     struct wire_bucket_request bucket; /* BUCKET; its name lies in bucket_name */
     uint8_t bucket_name[LIMIT_NAME_BYTES];
-    uint32_t bucket_id; /* BUCKET: the one that the last proposal concerns */
-    bool is_unknown;    /* an attempt may yet be decided */
-    bool has_looked;    /* the register has been read since the order came */
+    uint32_t bucket_id;                /* BUCKET: the one that the last proposal concerns */
+    const struct access_order *access; /* ACCESS; borrowed */
+    uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
+    bool is_unknown;                   /* an attempt may yet be decided */
+    bool has_looked;                   /* the register has been read since the order came */
     char why[512];
 };
 
@@ -217,6 +220,11 @@ void orders_changed(struct rebalancer *r, enum register_outcome outcome, const c
 void orders_looked(struct rebalancer *r, enum register_outcome outcome);
 void orders_go_on(struct rebalancer *r);
 uint64_t orders_deadline_ms(const struct rebalancer *r);
+
+/* ---- rebalancer_access.c */
+/* Judges an ORDER_ACCESS against the served ring. Returns as access_change, with order.why, or
+ * -ERR_UNKNOWN_OUTCOME. ACCESS_TO_CHANGE: order.ring and order.epoch are to be proposed. */
+int access_order_judge(struct rebalancer *r);
 
 /* ---- rebalancer_level.c */
 /* Starts an ORDER_LEVEL. Returns 0, or -ERR_LEVEL with a sentence in order.why. */

@@ -27,7 +27,8 @@
  * marked their directories (rebalancer_level.c).
  *
  * BUCKET is recomputed too. Any outcome without a change is told only after the register was read:
- * the bucket may have just been made or changed through another node.
+ * the bucket may have just been made or changed through another node. So is ACCESS
+ * (rebalancer_access.c).
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -52,7 +53,8 @@ static void order_move(struct rebalancer_order_held *o, enum order_phase to)
     o->phase = to;
 }
 
-static void tell(struct rebalancer *r, uint64_t id, int error, const char *why, uint32_t job)
+static struct rebalancer_effect *tell(struct rebalancer *r, uint64_t id, int error, const char *why,
+                                      uint32_t job)
 {
     struct rebalancer_effect *e = rebalancer_emit(r, REBALANCER_DONE);
 
@@ -60,12 +62,13 @@ static void tell(struct rebalancer *r, uint64_t id, int error, const char *why, 
     e->error = error;
     e->why = why;
     e->job = job;
+    return e;
 }
 
 static void finish(struct rebalancer *r, int error, const char *why)
 {
     order_move(&r->order, ORDER_NONE);
-    tell(r, r->order.id, error, why, r->order.number);
+    tell(r, r->order.id, error, why, r->order.number)->epoch = r->order.epoch;
 }
 
 /* ---- commit ------------------------------------------------------------------------------ */
@@ -176,6 +179,7 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     case ORDER_COMMIT:
     case ORDER_LEVEL:
     case ORDER_BUCKET:
+    case ORDER_ACCESS:
         break;
     }
     return false;
@@ -293,6 +297,25 @@ static void change_bucket(struct rebalancer *r)
         put_edited(r);
 }
 
+static void put_prepared(struct rebalancer *r)
+{
+    put_packed(r, PUT_ORDER, buf_slice(&r->order.ring), r->order.epoch, ask_until_ms(r));
+    order_move(&r->order, ORDER_ASKED);
+}
+
+static void change_access(struct rebalancer *r)
+{
+    int rc;
+
+    if (!put_is_free(r))
+        return;
+    rc = access_order_judge(r);
+    if (rc == ACCESS_TO_CHANGE)
+        put_prepared(r);
+    else
+        look_again(r, rc, r->order.why[0] ? r->order.why : NULL);
+}
+
 static int refuse_slots(struct rebalancer_order_held *o)
 {
     snprintf(o->why, sizeof(o->why), "one node fills at most %u slots at a time",
@@ -316,6 +339,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     o->until_ms = in->u.order.until_ms;
     o->value = in->u.order.value;
     o->number = in->u.order.number;
+    o->access = in->u.order.access;
     o->is_unknown = o->has_looked = false;
     o->epoch = 0;
     o->why[0] = 0;
@@ -413,11 +437,12 @@ void orders_go_on(struct rebalancer *r)
         change_level(r);
     } else if (o->phase == ORDER_WAITING && o->order == ORDER_BUCKET) {
         change_bucket(r);
+    } else if (o->phase == ORDER_WAITING && o->order == ORDER_ACCESS) {
+        change_access(r);
     } else if (o->phase == ORDER_WAITING && o->order != ORDER_COMMIT) {
         change_job(r);
     } else if (o->phase == ORDER_WAITING && put_is_free(r)) {
-        put_packed(r, PUT_ORDER, buf_slice(&o->ring), o->epoch, ask_until_ms(r));
-        order_move(o, ORDER_ASKED);
+        put_prepared(r);
     }
 }
 

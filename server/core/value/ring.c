@@ -13,6 +13,7 @@
  *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
  *     source, and the target holds no slot of the partition.
  *   - Job numbers ascend, and all jobs but the last have ended.
+ *   - An access value can be unpacked, and the ring has the level for it.
  *
  * One allocation holds everything:
  *
@@ -36,6 +37,7 @@ struct ring {
     atomic_uint refs;
     uint32_t partition_shift; /* 64 - log2(n_partitions) */
     struct wire_ring wire;
+    uint64_t access_changes;
     struct ring_slot *slots;          /* [n_partitions * n_slots] */
     struct ring_head *heads;          /* [n_partitions] */
     struct ring_move *moves;          /* [number of MOVEs that have begun] */
@@ -186,6 +188,22 @@ static uint32_t entry_check(const struct wire_ring *w, uint32_t partition)
         w->slot_state[first + w->primary[partition]] != SLOT_READY)
         return 0;
     return n_ready;
+}
+
+/* 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */
+static int check_access(const struct wire_ring *w, uint64_t *ret_changes)
+{
+    struct wire_access access;
+    struct arena arena;
+    int r;
+
+    if (w->access.len > 0 && w->level < LEVEL_ACCESS)
+        return -ERR_BAD_REQUEST;
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    r = w->access.len > 0 ? wire_access_unpack(w->access, &arena, &access) : 0;
+    *ret_changes = r == 0 && w->access.len > 0 ? access.n_changes : 0;
+    arena_deinit(&arena);
+    return r;
 }
 
 /* ---- building ---------------------------------------------------------------------------- */
@@ -427,16 +445,22 @@ static bool pack_entries(struct ring *ring)
 int ring_new(const struct wire_ring *wire, uint32_t (*intern)(void *, const struct wire_id *),
              void *ctx, struct ring **ret)
 {
+    uint64_t access_changes;
     struct ring *ring;
+    int r;
 
     if (wire->level > level_max())
         return -ERR_LEVEL;
     if (!counts_ok(wire) || !members_ok(wire) || !voters_ok(wire) || !buckets_are_sound(wire) ||
         !jobs_ok(wire))
         return -ERR_BAD_REQUEST;
+    r = check_access(wire, &access_changes);
+    if (r < 0)
+        return r;
     ring = ring_copy(wire);
     if (!ring)
         return -ERR_NO_MEMORY;
+    ring->access_changes = access_changes;
     if (!index_members(ring)) {
         ring_unref(ring);
         return -ERR_BAD_REQUEST;
@@ -474,6 +498,11 @@ const struct wire_ring *ring_wire(const struct ring *ring)
 uint64_t ring_epoch(const struct ring *ring)
 {
     return ring->wire.epoch;
+}
+
+uint64_t ring_access_changes(const struct ring *ring)
+{
+    return ring->access_changes;
 }
 
 uint64_t ring_token(const struct ring *ring, const struct key *key)

@@ -25,6 +25,8 @@ void ring_unref(struct ring *ring);       /* accepts NULL */
 
 const struct wire_ring *ring_wire(const struct ring *ring);
 uint64_t ring_epoch(const struct ring *ring);
+/* How often the access value has been changed. */
+uint64_t ring_access_changes(const struct ring *ring);
 uint64_t ring_token(const struct ring *ring, const struct key *key);
 uint32_t ring_partition(const struct ring *ring, uint64_t token);
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket);

@@ -13,7 +13,8 @@
  *
  * A slot must not return to a former holder: that node lacks the writes made since, and the later
  * holder would delete its copy. Such a ring results from a recovery (register_recover.c) on a node
- * that had missed the last moves.
+ * that had missed the last moves. Such a ring may also have an older access value, in which dropped
+ * users and revoked keys would be valid again.
  */
 #include "server/core/value/ring.h"
 
@@ -110,6 +111,8 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
         return "its jobs' numbers go backward";
     if (b->level < a->level)
         return "its level goes backward";
+    if (ring_access_changes(next) < ring_access_changes(held) || (a->access.len && !b->access.len))
+        return "it lacks changes of users and rights: was it recovered from an older ring?";
     for (uint32_t p = 0; p < b->n_partitions; p++) {
         uint32_t old = p / (b->n_partitions / a->n_partitions);
 

@@ -4,6 +4,7 @@
  *     OP_JOB, to look        --> answered at once
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
+ *     OP_ACCESS, OP_JOIN     --> access_orders.c
  *     OP_PLAN, to commit     --> planner.c --+
  *     change a bucket -----------------------+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
@@ -28,6 +29,7 @@
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
+#include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/control/planner.h"
@@ -181,9 +183,7 @@ static void answer_buckets(struct control *c, struct letter *letter)
 static void answer(struct control *c, struct admin_order *o)
 {
     if (o->error == -ERR_NO_QUORUM && !*o->why) {
-        question_refuse(c, o->letter, o->error,
-                        slice_str("too few voters are up to decide; `quoit admin status` says what "
-                                  "to do"));
+        question_refuse(c, o->letter, o->error, slice_str(QUESTION_NO_VOTERS));
     } else if (o->error == -ERR_LEVEL_LOW) {
         levels_refuse_low(c, o->letter, o->level);
     } else if (o->error) {
@@ -304,6 +304,21 @@ static bool await_newcomer(struct admin *a, struct letter *letter, uint64_t unti
     return true;
 }
 
+/* The requester of a job: "user@host" as this node has seen it, or what the client has said if
+ * nobody is logged in. */
+static struct slice requester(const struct asker *asker, struct slice said,
+                              char text[LIMIT_JOB_BY_BYTES + 1])
+{
+    const char *port = strrchr(asker->from, ':');
+    int host_len = (int)(port ? (size_t)(port - asker->from) : strlen(asker->from));
+
+    if (!asker->user[0])
+        return said;
+    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s@%.*s", asker->user, host_len, asker->from) < 0)
+        return slice_str(asker->user);
+    return slice_str(text);
+}
+
 /* newcomer_ms: the time until which the plan waits for nodes that are to be added. */
 static void take_plan(struct admin *a, struct control *c, struct letter *letter,
                       const struct wire_request *req, uint64_t until_ms, uint64_t newcomer_ms)
@@ -311,6 +326,7 @@ static void take_plan(struct admin *a, struct control *c, struct letter *letter,
     uint64_t commit = req->u.plan.commit_epoch;
     struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
     struct planned *planned = NULL;
+    char by[LIMIT_JOB_BY_BYTES + 1];
     int rc = planner_make(c, &req->u.plan, &planned);
     const struct wire_job *rival = rc == 0 && commit ? find_rival(planned->ring, commit) : NULL;
 
@@ -329,7 +345,7 @@ static void take_plan(struct admin *a, struct control *c, struct letter *letter,
     } else if (commit) {
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
-        event.u.order.by = req->u.plan.by;
+        event.u.order.by = requester(&letter->u.question.asker, req->u.plan.by, by);
         order(a, c, letter, planned, until_ms, &event);
         return;
     } else {
@@ -429,6 +445,8 @@ static void take(struct admin *a, struct control *c, struct letter *letter, uint
         take_upgrade(a, c, letter, &req, until_ms);
     else if (req.op == OP_BUCKET)
         take_bucket(a, c, letter, &req.u.bucket, until_ms);
+    else if (req.op == OP_ACCESS || req.op == OP_JOIN)
+        access_orders_take(&c->access_orders, c, letter, until_ms);
     else if (req.op == OP_PUT)
         refuse_put(c, letter, &req);
     else if (req.op == OP_PLAN)
@@ -493,12 +511,13 @@ void admin_ring_kept(struct admin *a, struct control *c)
     }
 }
 
-void admin_deinit(struct admin *a)
+void admin_deinit(struct admin *a, struct control *c)
 {
     while (a->waits) {
         struct admin_wait *wait = a->waits;
 
         a->waits = wait->next;
+        change_audit_unanswered(c, wait->letter);
         letter_free(wait->letter);
         free(wait);
     }
@@ -506,6 +525,7 @@ void admin_deinit(struct admin *a)
         struct admin_order *o = a->orders;
 
         a->orders = o->next;
+        change_audit_unanswered(c, o->letter);
         letter_free(o->letter);
         planned_free(o->planned);
         free(o);

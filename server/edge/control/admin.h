@@ -16,7 +16,7 @@ struct letter;
 struct admin {
     struct admin_order *orders; /* awaiting their outcome; at most QUESTIONS_MAX a worker */
     struct admin_wait *waits;   /* plans that wait for a new node; the same limit */
-    uint64_t last_id;
+    uint64_t last_id;           /* of orders to the rebalancer, also those of access_orders.c */
 };
 
 /* OP_PLAN, OP_JOB: takes the letter, and answers now or when the register has decided. */
@@ -28,6 +28,6 @@ void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_e
 void admin_ring_kept(struct admin *a, struct control *c);
 /* The set of nodes that are up may have changed: retries the plans that wait. */
 void admin_look(struct admin *a, struct control *c);
-void admin_deinit(struct admin *a);
+void admin_deinit(struct admin *a, struct control *c);
 
 #endif

@@ -8,6 +8,9 @@
 struct control;
 struct letter;
 
+/* The text of ERR_NO_QUORUM for an order. */
+#define QUESTION_NO_VOTERS "too few voters are up to decide; `quoit admin status` says what to do"
+
 /* Queues a question. Takes the letter. */
 void question_take(struct control *c, struct letter *letter);
 /* Call once in each wake-up. Handles the oldest question; its answer may have to wait for the

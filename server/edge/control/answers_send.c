@@ -2,6 +2,7 @@
 #include "server/edge/control/answers.h"
 
 #include "proto/err.h"
+#include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -22,6 +23,7 @@ void question_answer(struct control *c, struct letter *letter, struct wire_respo
 {
     uint32_t worker = letter->from;
 
+    change_audit(c, letter, res);
     res->id = letter->u.question.id;
     res->ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
     letter->type = LETTER_ANSWER;

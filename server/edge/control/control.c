@@ -157,6 +157,7 @@ static void spread(struct control *c)
         publish(c, c->ring);
     if (membership_driver_set_ring(&c->membership, c) < 0)
         control_die(c, "out of memory.");
+    cut_off_driver_look(&c->cut_off, c);
     rc = register_driver_set_ring(&c->ring_register, c);
     if (rc < 0)
         control_die(c, "what %s holds of the register cannot be used: %s.", c->node->disk.dir,
@@ -292,6 +293,7 @@ static void on_woken(struct loop *l)
     reap(c);
     scrub_woken(&c->scrub);
     question_next(c);
+    access_orders_go_on(&c->access_orders, c);
     if (c->n_idle == c->node->n_workers)
         next_stop_step(c);
 }
@@ -369,11 +371,14 @@ static void on_membership_tick(struct control *c)
 {
     rebalancer_driver_look(&c->rebalancer); /* for the rings that members serve */
     admin_look(&c->admin, c);
+    access_orders_go_on(&c->access_orders, c);
+    cut_off_driver_look(&c->cut_off, c);
 }
 
 static void on_order_done(struct control *c, const struct rebalancer_effect *done)
 {
     admin_ordered(&c->admin, c, done);
+    access_orders_done(&c->access_orders, c, done);
 }
 
 /* A part calls only the parts below it (README.md). Every call upward is one of these hooks. */
@@ -439,7 +444,8 @@ void control_deinit(struct control *c)
     ring_shelf_deinit(&c->shelf);
     register_driver_deinit(&c->ring_register);
     rebalancer_driver_deinit(&c->rebalancer);
-    admin_deinit(&c->admin);
+    admin_deinit(&c->admin, c);
+    access_orders_deinit(&c->access_orders, c);
     letters_free(&c->questions);
     ring_unref(c->ring);
     ring_unref(c->decided);

@@ -4,9 +4,11 @@
 #define QUOIT_EDGE_CONTROL_H
 
 #include "server/core/membership/belonging.h"
+#include "server/edge/control/access_orders.h"
 #include "server/edge/control/admin.h"
 #include "server/edge/control/caller.h"
 #include "server/edge/control/control_links.h"
+#include "server/edge/control/cut_off_driver.h"
 #include "server/edge/control/form_driver.h"
 #include "server/edge/control/full_nodes.h"
 #include "server/edge/control/load.h"
@@ -37,6 +39,8 @@ struct control {
     struct register_driver ring_register;
     struct rebalancer_driver rebalancer;
     struct admin admin;
+    struct access_orders access_orders;
+    struct cut_off_driver cut_off;
     struct scrub scrub;
     struct tls_watch tls_watch;
     struct link_guard guard;

@@ -27,8 +27,8 @@ void levels_answer(struct control *c, struct letter *letter);
 void levels_mark(struct control *c, uint32_t level);
 /* True if no member is known to be too old for the level. Otherwise text names those members. */
 bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES]);
-/* Refuses a request that needs LEVEL_BUCKETS or LEVEL_STRONG, and names the members that are too
- * old. Takes the letter. */
+/* Refuses a request that needs a level from LEVEL_BUCKETS to LEVEL_ACCESS, and names the members
+ * that are too old. Takes the letter. */
 void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level);
 /* True if all members are up, as raising the level requires. Otherwise text names the others. */
 bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES]);

@@ -119,15 +119,18 @@ bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_
 
 void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
 {
+    static const char *const brings[] = {[LEVEL_BUCKETS] = "buckets and expiry",
+                                         [LEVEL_STRONG] = "strong buckets",
+                                         [LEVEL_ACCESS] =
+                                             "users, roles, revoked keys and join tokens"};
     char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
     bool allowed = levels_allow(c, level, old);
 
     snprintf(text, sizeof(text),
              "%s need level %u, and the cluster has level %u. %.512s%s "
              "`quoit admin upgrade %u` raises it",
-             level == LEVEL_STRONG ? "strong buckets" : "buckets and expiry", level,
-             ring_wire(c->decided)->level, allowed ? "" : old, allowed ? "The command" : "; then",
-             level);
+             brings[level], level, ring_wire(c->decided)->level, allowed ? "" : old,
+             allowed ? "The command" : "; then", level);
     question_refuse(c, letter, ERR_LEVEL_LOW, slice_str(text));
 }
 

@@ -1,6 +1,7 @@
 /* ring_transfer: see ring_transfer.h. Patches are made from the rings in ring_shelf.c. */
 #include "server/edge/control/ring_transfer.h"
 
+#include "server/core/membership/verdict.h"
 #include "server/edge/control/control.h"
 
 static void push_whole(struct control *c, struct slice ring)
@@ -37,7 +38,9 @@ void ring_transfer_announce(struct control *c)
     static const struct wire_gossip nothing = {.kind = GOSSIP_RUMOURS};
     struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = &nothing};
 
-    control_links_broadcast(&c->links, &msg); /* the epoch is in every message */
+    for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++)
+        if (c->links.peers[node] && verdict_is_up(c->links.peers[node]->state))
+            control_links_send(&c->links, node, &msg); /* the epoch is in every message */
 }
 
 /* The ring of exactly this epoch; NULL: not on the shelf. */

@@ -23,7 +23,7 @@ struct ring_request {
  * it can, else the whole ring. Beyond RING_TRANSFER_PUSH_BYTES_MAX it sends nothing: members ask
  * for the ring when they see its epoch. */
 void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring);
-/* Sends our ring's epoch to every member that is up. A member with an older ring then asks. */
+/* Sends our ring's epoch to every member and candidate that is up. One with an older ring asks. */
 void ring_transfer_announce(struct control *c);
 /* Asks a node for its ring. whole: a patch is not accepted. */
 void ring_transfer_ask(struct control *c, uint32_t node, bool whole);

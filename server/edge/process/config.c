@@ -12,6 +12,7 @@
 #include "server/edge/process/config.h"
 #include "proto/err.h"
 #include "server/core/seam/worker.h"
+#include "server/edge/process/access_shelf.h"
 #include "storage/lmdb/store_lmdb.h"
 #include <argp.h>
 #include <errno.h>
@@ -129,11 +130,9 @@ static const struct argp_option options[] = {
 static const struct {
     const char *name;
     enum config_key key;
-} file_only[] = {{"idle-timeout", KEY_IDLE_TIMEOUT},
-                 {"frame-timeout", KEY_FRAME_TIMEOUT},
-                 {"stall-timeout", KEY_STALL_TIMEOUT},
-                 {"stop-timeout", KEY_STOP_TIMEOUT},
-                 {"max-connections", KEY_MAX_CONNECTIONS}};
+} file_only[] = {{"idle-timeout", KEY_IDLE_TIMEOUT},   {"frame-timeout", KEY_FRAME_TIMEOUT},
+                 {"stall-timeout", KEY_STALL_TIMEOUT}, {"stop-timeout", KEY_STOP_TIMEOUT},
+                 {"cut-off-time", KEY_CUT_OFF_TIME},   {"max-connections", KEY_MAX_CONNECTIONS}};
 #define N_FILE_ONLY (sizeof(file_only) / sizeof(file_only[0]))
 #define N_OPTIONS (sizeof(options) / sizeof(options[0]) - 1)
 
@@ -151,7 +150,7 @@ static const char doc[] =
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
     "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
-    "(16384).\n\n"
+    "(16384), cut-off-time (1m).\n\n"
     "SIGTERM finishes the requests in flight and exits 0. The log goes to stderr.\n"
     "Exit: 0 stopped, 1 cannot run, 2 wrong usage or configuration.";
 
@@ -233,6 +232,7 @@ static void config_defaults(struct config *c)
     c->frame_ms = DEFAULT_FRAME_MS;
     c->stall_ms = DEFAULT_STALL_MS;
     c->stop_ms = DEFAULT_STOP_MS;
+    c->cut_off_ms = ACCESS_CUT_OFF_MS;
     c->connections_max = DEFAULT_CONNECTIONS_MAX;
 }
 
@@ -483,6 +483,8 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
         return set_duration(&c->frame_ms, text, why);
     case KEY_STALL_TIMEOUT:
         return set_duration(&c->stall_ms, text, why);
+    case KEY_CUT_OFF_TIME:
+        return set_duration(&c->cut_off_ms, text, why);
     case KEY_STOP_TIMEOUT:
         return set_duration(&c->stop_ms, text, why);
     case KEY_MAX_CONNECTIONS:

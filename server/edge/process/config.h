@@ -51,7 +51,7 @@ struct config {
     bool has_peer_listen; /* it was given, and is not the default */
 
     /* Only in the file: bounds that tests and unusual sites change. */
-    uint32_t idle_ms, frame_ms, stall_ms, stop_ms;
+    uint32_t idle_ms, frame_ms, stall_ms, stop_ms, cut_off_ms;
     uint32_t connections_max;
 };
 
@@ -111,6 +111,7 @@ enum config_key {
     KEY_FRAME_TIMEOUT,
     KEY_STALL_TIMEOUT,
     KEY_STOP_TIMEOUT,
+    KEY_CUT_OFF_TIME,
     KEY_MAX_CONNECTIONS,
     KEY_FILE_END,       /* keys before this one may appear in the file */
     KEY_ACCEPT_SUSPECT, /* not for the file: there it would accept the next failure too */

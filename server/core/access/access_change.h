@@ -1,0 +1,51 @@
+/* access_change: the access value that follows an operator's order, or the use of a join token.
+ * Pure.
+ *
+ * A proposal for the register may end with an unknown outcome, and its order is then judged again
+ * against newer rings. That a ring is not as ordered does not show that the proposal lost: another
+ * administrator may have revoked the grant meanwhile, and must not see it come back. So each order
+ * has a random id, and the value lists the ids of its last ACCESS_CHANGE_IDS_MAX changes.
+ *
+ * Each change also removes expired tokens, and grants for dropped buckets.
+ */
+#ifndef QUOIT_CORE_ACCESS_CHANGE_H
+#define QUOIT_CORE_ACCESS_CHANGE_H
+
+#include "proto/wire.h"
+
+/* Bytes of ACCESS_BYTES_MAX that no order which gives something may use: a full value must still
+ * take revoked keys. */
+#define ACCESS_RESERVE_BYTES (64u << 10)
+#define ACCESS_WHY_BYTES 256u
+
+struct access_order {
+    uint64_t id; /* random */
+    /* Checked as by wire_request_unpack, and not LIST. If is_join: only token.lock and used_by. */
+    struct wire_access_request request;
+    bool is_join;
+    /* The user that gives the order; empty: nobody is logged in. The door has checked its rights,
+     * but perhaps by an older ring. Not used if is_join. */
+    struct slice asker;
+    uint8_t cursor_key[ACCESS_SECRET_BYTES]; /* random; used if the value has none yet */
+};
+
+#define ACCESS_TO_CHANGE 1
+
+/* Compares a ring with an order. wall_ms: since 1970.
+ *   0                  the ring is as ordered, or the order has been carried out before
+ *   ACCESS_TO_CHANGE   the packed value for the next ring has been appended to *out
+ *   -ERR_REFUSED, -ERR_DENIED, -ERR_UNKNOWN_BUCKET, -ERR_LOGIN (a join)    with a sentence in `why`
+ *   -ERR_LEVEL_LOW, -ERR_NO_MEMORY                                         `why` is empty */
+int access_change(const struct wire_ring *ring, const struct access_order *order, uint64_t wall_ms,
+                  struct buf *out, char why[ACCESS_WHY_BYTES]);
+
+/* The value as clients are told of it: with the built-in roles, and without secrets, expired tokens
+ * and grants for dropped buckets. *ret lies in the arena. 0 or -ERR_NO_MEMORY. */
+int access_list(const struct wire_ring *ring, uint64_t wall_ms, struct arena *arena,
+                struct wire_access *ret);
+
+/* The token with this lock, or NULL. */
+const struct wire_join_token *access_find_token(const struct wire_access *access,
+                                                const uint8_t lock[ACCESS_SECRET_BYTES]);
+
+#endif

@@ -1,0 +1,217 @@
+/* change_audit: see change_audit.h. An entry words the request much like the command that sends it,
+ * "user grant ann writer", and is cut where it is too long. It names no hash, lock or proof. */
+#include "server/edge/control/change_audit.h"
+
+#include "proto/tls/secret.h"
+#include "server/core/access/access_change.h"
+#include "server/edge/control/control.h"
+#include "server/edge/process/audit.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+struct words {
+    char text[LIMIT_ERROR_TEXT_BYTES];
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct words *w, const char *fmt, ...)
+{
+    size_t len = strlen(w->text);
+    va_list args;
+
+    va_start(args, fmt);
+    vsnprintf(w->text + len, sizeof(w->text) - len, fmt, args);
+    va_end(args);
+}
+
+/* Bytes from a client, as one word. */
+static void say_word(struct words *w, const char *before, struct slice bytes)
+{
+    say(w, "%s", before);
+    for (size_t i = 0; i < bytes.len; i++) {
+        if (bytes.data[i] > ' ' && bytes.data[i] <= '~' && bytes.data[i] != '%')
+            say(w, "%c", bytes.data[i]);
+        else
+            say(w, "%%%02X", bytes.data[i]);
+    }
+}
+
+/* ---- the cluster --------------------------------------------------------------------------- */
+
+static void say_plan(struct words *w, const struct wire_plan_request *plan)
+{
+    static const char *const verbs[] = {[CHANGE_ADD] = " add ",
+                                        [CHANGE_DRAIN] = " drain ",
+                                        [CHANGE_REMOVE] = " remove ",
+                                        [CHANGE_WEIGHT] = " weight ",
+                                        [CHANGE_REPLACE] = " replace "};
+
+    say(w, "commit");
+    for (size_t i = 0; i < plan->n_changes; i++) {
+        const struct wire_change *change = &plan->changes[i];
+
+        say_word(w, verbs[change->kind], change->node);
+        if (change->kind == CHANGE_REPLACE)
+            say_word(w, " ", change->by);
+        if (change->weight)
+            say(w, " %u", change->weight);
+    }
+}
+
+static void say_job(struct words *w, const struct wire_request *req)
+{
+    static const char *const verbs[] = {
+        [JOB_PAUSE] = "pause", [JOB_RESUME] = "resume", [JOB_CANCEL] = "cancel",
+        [JOB_LIMIT] = "limit", [JOB_LEAST] = "least",   [JOB_SLOTS] = "slots"};
+
+    say(w, "job %s", verbs[req->u.job.order]);
+    if (req->u.job.order >= JOB_LIMIT)
+        say(w, " %u", req->u.job.value);
+    if (req->u.job.number)
+        say(w, " of job %u", req->u.job.number);
+}
+
+static void say_bucket(struct words *w, const struct wire_bucket_request *req)
+{
+    static const char *const verbs[] = {[BUCKET_CREATE] = "bucket create ",
+                                        [BUCKET_SET] = "bucket set ",
+                                        [BUCKET_DROP] = "bucket drop "};
+
+    say_word(w, verbs[req->order], req->bucket.name);
+    if (req->order == BUCKET_CREATE && req->bucket.kind == BUCKET_STRONG)
+        say(w, " strong");
+    if (req->order == BUCKET_SET || (req->order == BUCKET_CREATE && req->bucket.ttl_ms))
+        say(w, " ttl %" PRIu64 "ms", req->bucket.ttl_ms);
+}
+
+/* ---- the access value ---------------------------------------------------------------------- */
+
+static void say_user(struct words *w, enum wire_access_order order, const struct wire_user *user)
+{
+    say_word(w, " ", user->name);
+    for (size_t i = 0; i < user->n_roles; i++)
+        say_word(w, " ", user->roles[i]);
+    if (order == ACCESS_USER_ADD && user->password.cost)
+        say(w, " (with a password)");
+    if (order == ACCESS_USER_PASSWORD && !user->password.cost)
+        say(w, " (none)");
+    if (order == ACCESS_USER_LIMIT || user->connections)
+        say(w, " %u", user->connections);
+}
+
+static void say_role(struct words *w, const struct wire_role *role)
+{
+    static const char *const rights[] = {"read", "write", "admin", "monitor"};
+
+    say_word(w, " ", role->name);
+    for (size_t i = 0; i < role->n_grants; i++) {
+        const struct wire_grant *g = &role->grants[i];
+
+        for (uint32_t bit = 0; bit < sizeof(rights) / sizeof(rights[0]); bit++)
+            if (g->rights & 1u << bit)
+                say(w, "%s%s", g->rights & ((1u << bit) - 1) ? "," : " ", rights[bit]);
+        if (g->bucket)
+            say(w, " bucket %u", g->bucket);
+        if (g->prefix.len > 0)
+            say_word(w, " prefix ", g->prefix);
+    }
+}
+
+static void say_access(struct words *w, const struct wire_access_request *req)
+{
+    static const char *const verbs[ACCESS_ORDER_LAST + 1] = {
+        [ACCESS_USER_ADD] = "user add",           [ACCESS_USER_DROP] = "user drop",
+        [ACCESS_USER_PASSWORD] = "user password", [ACCESS_USER_GRANT] = "user grant",
+        [ACCESS_USER_REVOKE] = "user revoke",     [ACCESS_USER_LIMIT] = "user limit",
+        [ACCESS_ROLE_ADD] = "role add",           [ACCESS_ROLE_DROP] = "role drop",
+        [ACCESS_ROLE_GRANT] = "role grant",       [ACCESS_ROLE_REVOKE] = "role revoke",
+        [ACCESS_KEY_REVOKE] = "key revoke ",      [ACCESS_TOKEN_ADD] = "token add",
+        [ACCESS_TOKEN_DROP] = "token drop"};
+
+    say(w, "%s", verbs[req->order]);
+    if (req->order <= ACCESS_USER_LIMIT) {
+        say_user(w, req->order, &req->user);
+    } else if (req->order <= ACCESS_ROLE_REVOKE) {
+        say_role(w, &req->role);
+    } else if (req->order == ACCESS_KEY_REVOKE) {
+        for (size_t i = 0; i < FINGERPRINT_BYTES; i++)
+            say(w, "%02x", req->revoked.key.b[i]);
+        say(w, " (%.*s)", (int)req->revoked.name.len,
+            req->revoked.name.len ? (const char *)req->revoked.name.data : "");
+    } else {
+        say_word(w, " ", req->token.name);
+    }
+}
+
+/* Names the node that the token is for, if the token is known. */
+static void say_join(struct words *w, const struct control *c, const struct wire_join_request *req,
+                     struct arena *arena)
+{
+    const struct wire_join_token *token = NULL;
+    uint8_t lock[ACCESS_SECRET_BYTES];
+    struct wire_access access;
+
+    if (c->decided && wire_access_unpack(ring_wire(c->decided)->access, arena, &access) == 0 &&
+        secret_sha256(slice_of(req->proof, ACCESS_SECRET_BYTES), lock) == 0)
+        token = access_find_token(&access, lock);
+    say(w, "join");
+    if (token)
+        say_word(w, " ", token->name);
+}
+
+/* ---- entries ------------------------------------------------------------------------------- */
+
+/* Says nothing if the request only looks. */
+static void say_request(struct words *w, const struct control *c, struct slice body)
+{
+    struct wire_request req;
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len) + WIRE_ARENA_BUDGET_RING);
+    if (wire_request_unpack(body, &arena, &req) < 0)
+        say(w, "a request that could not be read");
+    else if (req.op == OP_PLAN && req.u.plan.commit_epoch)
+        say_plan(w, &req.u.plan);
+    else if (req.op == OP_JOB && req.u.job.order != JOB_LOOK)
+        say_job(w, &req);
+    else if (req.op == OP_UPGRADE && req.u.upgrade_level)
+        say(w, "upgrade %u", req.u.upgrade_level);
+    else if (req.op == OP_BUCKET && req.u.bucket.order >= BUCKET_CREATE)
+        say_bucket(w, &req.u.bucket);
+    else if (req.op == OP_ACCESS && req.u.access->order != ACCESS_LIST)
+        say_access(w, req.u.access);
+    else if (req.op == OP_JOIN)
+        say_join(w, c, &req.u.join, &arena);
+    arena_deinit(&arena);
+}
+
+void change_audit(const struct control *c, const struct letter *letter,
+                  const struct wire_response *res)
+{
+    const struct wire_error *error = &res->error;
+    struct words what = {0}, why = {0};
+
+    if (!c->node->audit || !letter->u.question.request)
+        return;
+    say_request(&what, c, blob_slice(letter->u.question.request));
+    if (!what.text[0])
+        return;
+    if (error->code)
+        say(&why, "%.*s", (int)error->text.len, (const char *)error->text.data);
+    audit_write(c->node->audit,
+                &(struct audit_entry){.kind = AUDIT_CHANGE,
+                                      .who = slice_str(letter->u.question.asker.user),
+                                      .from = letter->u.question.asker.from,
+                                      .what = what.text,
+                                      .outcome = error->code ? err_name(error->code) : "ok",
+                                      .why = error->code ? why.text : NULL});
+}
+
+void change_audit_unanswered(const struct control *c, const struct letter *letter)
+{
+    struct wire_response res = {
+        .error = {.code = ERR_UNKNOWN_OUTCOME, .text = slice_str("the node has stopped")}};
+
+    change_audit(c, letter, &res);
+}

@@ -1,0 +1,17 @@
+/* change_audit: an entry of the audit log for each change that control is asked for, with its
+ * outcome. Requests that only look get none. Control thread. */
+#ifndef QUOIT_EDGE_CHANGE_AUDIT_H
+#define QUOIT_EDGE_CHANGE_AUDIT_H
+
+#include "proto/wire.h"
+
+struct control;
+struct letter;
+
+/* The letter is a question, and `res` is about to answer it. */
+void change_audit(const struct control *c, const struct letter *letter,
+                  const struct wire_response *res);
+/* The node stops before it knows the outcome. */
+void change_audit_unanswered(const struct control *c, const struct letter *letter);
+
+#endif
