@@ -380,6 +380,8 @@ void client_take(struct worker_loop *wl, struct letter *letter)
     if (cl) {
         cl->wl = wl;
         cl->counted = true;
+        cl->begun_ms = loop_now_ms(&wl->loop);
+        door_init(&cl->door, &wl->doorway, &cl->conn);
     }
     if (!cl || conn_move_in(&cl->conn, &wl->loop, &handler, letter) < 0) {
         free(cl);
