@@ -84,6 +84,21 @@ static void write_records(void)
     }
 }
 
+/* The access value alone, and in a ring. */
+static void write_access(void)
+{
+    struct wire_ring ring = *sample_ring_with_buckets();
+    struct buf value = {0}, packed = {0};
+
+    must(wire_access_pack(sample_access(), &value));
+    write_file("access", 0, 0xff, buf_slice(&value));
+    ring.access = buf_slice(&value);
+    must(wire_ring_pack(&ring, &packed));
+    write_file("ring", 2, 0xff, buf_slice(&packed));
+    buf_deinit(&value);
+    buf_deinit(&packed);
+}
+
 /* A file of each format. */
 static void write_import(void)
 {
@@ -154,6 +169,7 @@ int main(int argc, char **argv)
     write_file("frame", 0, 1, buf_slice(&stream));
     write_file("frame", 1, 7, slice_of(stream.data, stream.len / 2));
     write_file("frame", 2, 255, buf_slice(&stream));
+    write_access();
     write_log();
     write_records();
     write_import();

@@ -2,7 +2,7 @@
 # fuzz-no-link instruments everything that the fuzzers link, so that they see edges inside proto/.
 # scripts/fuzz makes that build and runs them.
 if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
-  foreach name : ['frame', 'request', 'response', 'peer', 'ring']
+  foreach name : ['frame', 'request', 'response', 'peer', 'ring', 'access']
     executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: proto_dep,
       include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   endforeach
@@ -19,6 +19,6 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, c_args: '-DQUOIT_PLANT_OVERREAD',
     link_args: '-fsanitize=fuzzer')
   executable('fuzz_corpus', 'fuzz_corpus.c', '../unit/proto/wire_sample.c',
-    '../unit/proto/wire_sample_strong.c',
+    '../unit/proto/wire_sample_strong.c', '../unit/proto/wire_sample_access.c',
     dependencies: storage_pure_dep, include_directories: root_inc)
 endif

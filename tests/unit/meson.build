@@ -6,7 +6,8 @@ wrap_malloc_dep = declare_dependency(
 # What several tests share is compiled once. Name: source, the rig that it builds on, dependencies.
 rigs = {}
 foreach name, r : {
-  'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c'], '', proto_dep],
+  'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c',
+                   'proto/wire_sample_access.c'], '', proto_dep],
   'story': ['core/story.c', '', core_dep],
   'cluster': ['core/cluster.c', '', [core_dep, storage_dep]],
   'register': ['core/register_rig.c', '', core_dep],
@@ -33,6 +34,7 @@ unit_tests = {
     'tables': [proto_dep, pb_dep],
     'token': [proto_dep, murmur_dep],
     'wire': rigs['wire_sample'],
+    'wire_access': rigs['wire_sample'],
     'wire_bad': rigs['wire_sample'],
     'wire_bucket': rigs['wire_sample'],
     'wire_range': proto_dep,
@@ -63,6 +65,8 @@ unit_tests = {
     'floor_facts': rigs['cluster'],
     'admission': core_dep,
     'belonging': core_dep,
+    'access_change': core_dep,
+    'cut_off': core_dep,
     'core_buckets': core_dep,
     'claim': core_dep,
     'clock_expiry': core_dep,
@@ -94,6 +98,7 @@ unit_tests = {
     'plan': core_dep,
     'job': rigs['job'],
     'rebalancer': rigs['job'],
+    'rebalancer_access': rigs['job'],
     'rebalancer_bucket': rigs['job'],
     'rebalancer_level': rigs['job'],
     'refusal': core_dep,

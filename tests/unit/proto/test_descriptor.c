@@ -83,6 +83,10 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 static void repeated_fields_are_the_known_ones(void **state)
 {
     assert_int_equal(count_repeated(&quoit__ring__descriptor), 16);
+    assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
+    assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__login_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 8);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 2);
@@ -328,6 +332,27 @@ static void field_numbers_of_strong_buckets_never_change(void **state)
     assert_int_equal(QUOIT__STRONG_WAIT__WAIT_REPLICAS, 4);
 }
 
+static void field_numbers_of_users_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__grant__descriptor, {"rights", 1}, {"bucket", 2}, {"prefix", 3});
+    ASSERT_NUMBERS(quoit__role__descriptor, {"name", 1}, {"grants", 2});
+    ASSERT_NUMBERS(quoit__password__descriptor, {"cost", 1}, {"salt", 2}, {"hash", 3});
+    ASSERT_NUMBERS(quoit__user__descriptor, {"name", 1}, {"roles", 2}, {"password", 3},
+                   {"connections", 4});
+    ASSERT_NUMBERS(quoit__revoked_key__descriptor, {"key", 1}, {"name", 2}, {"expires_ms", 3});
+    ASSERT_NUMBERS(quoit__join_token__descriptor, {"lock", 1}, {"name", 2}, {"expires_ms", 3},
+                   {"parcel", 4}, {"used_by", 5});
+    ASSERT_NUMBERS(quoit__access__descriptor, {"cursor_key", 1}, {"users", 2}, {"roles", 3},
+                   {"revoked", 4}, {"tokens", 5}, {"n_changes", 6}, {"change_ids", 7});
+    ASSERT_NUMBERS(quoit__access_request__descriptor, {"order", 1}, {"user", 2}, {"role", 3},
+                   {"revoked", 4}, {"token", 5});
+    ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2});
+    ASSERT_NUMBERS(quoit__login_request__descriptor, {"user", 1}, {"password", 2});
+    ASSERT_NUMBERS(quoit__login_result__descriptor, {"by", 1}, {"user", 2}, {"roles", 3});
+    ASSERT_NUMBERS(quoit__join_request__descriptor, {"proof", 1}, {"by", 2});
+    ASSERT_NUMBERS(quoit__join_result__descriptor, {"parcel", 1});
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -338,6 +363,7 @@ int main(void)
         cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
         cmocka_unit_test(field_numbers_of_ranges_never_change),
         cmocka_unit_test(field_numbers_of_strong_buckets_never_change),
+        cmocka_unit_test(field_numbers_of_users_never_change),
     };
     return cmocka_run_group_tests_name("descriptor", tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 
 #include "proto/frame.h"
 #include "proto/level.h"
+#include "tests/unit/proto/assert_access.h"
 #include "tests/unit/proto/wire_sample.h"
 #include "tests/unit/readme.h"
 
@@ -272,6 +273,7 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
     }
     if (a->op == OP_DELETE)
         assert_true(a->u.stamp == b->u.stamp);
+    assert_access_request(a, b);
 }
 
 static void assert_load(const struct wire_load *a, const struct wire_load *b)
@@ -479,9 +481,10 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_int_equal(a->u.bucket.n_buckets, b->u.bucket.n_buckets);
         assert_buckets(a->u.bucket.buckets, b->u.bucket.buckets, a->u.bucket.n_buckets);
         break;
-    case RESULT_LOGIN: /* test_wire_access.c compares these */
+    case RESULT_LOGIN:
     case RESULT_ACCESS:
     case RESULT_JOIN:
+        assert_access_result(a, b);
         break;
     }
 }

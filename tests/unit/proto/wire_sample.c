@@ -145,6 +145,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_bucket_requests(&out[14]);
     sample_range_requests(&out[21]);
     sample_strong_requests(&out[24]);
+    sample_access_requests(&out[24 + SAMPLE_STRONG_REQUESTS]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -418,6 +419,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[19].type = RESULT_SCAN;
     out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
     sample_strong_responses(&out[20]);
+    sample_access_responses(&out[20 + SAMPLE_STRONG_RESPONSES]);
 }
 
 static void sample_forms(struct wire_peer *out)

@@ -9,9 +9,11 @@
 #define SAMPLE_STRONG_REQUESTS 6
 #define SAMPLE_STRONG_RESPONSES 4
 #define SAMPLE_STRONG_PEERS 23
+#define SAMPLE_ACCESS_REQUESTS (ACCESS_ORDER_LAST + 4)
+#define SAMPLE_ACCESS_RESPONSES 5
 
-#define SAMPLE_REQUESTS (24 + SAMPLE_STRONG_REQUESTS)
-#define SAMPLE_RESPONSES (20 + SAMPLE_STRONG_RESPONSES)
+#define SAMPLE_REQUESTS (24 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS)
+#define SAMPLE_RESPONSES (20 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES)
 #define SAMPLE_PEERS (62 + SAMPLE_STRONG_PEERS)
 
 /* All bytes are static. */
@@ -23,6 +25,11 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
 void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS]);
 void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES]);
 void sample_strong_peers(struct wire_peer out[SAMPLE_STRONG_PEERS]);
+/* The first requests are one for each order, indexed by it. */
+void sample_access_requests(struct wire_request out[SAMPLE_ACCESS_REQUESTS]);
+void sample_access_responses(struct wire_response out[SAMPLE_ACCESS_RESPONSES]);
+/* A static access value. Each secret in it begins with "SECRET". */
+const struct wire_access *sample_access(void);
 
 /* A ring with n_members members and its table, all arrays from malloc; sample_ring_free. */
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members);
