@@ -35,6 +35,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'shell': [1, [quoitd, quoit_exe]],
+    'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'users': [1, [quoitd, quoit_exe]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],

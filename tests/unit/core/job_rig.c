@@ -2,8 +2,8 @@
 
 #include "proto/level.h"
 
-/* The level of the node whose step is under way; of the rig itself, which reads all rings, 2. */
-static uint32_t known_level = 2;
+/* The level of the node whose step is under way; the rig itself reads all rings. */
+static uint32_t known_level = LEVEL_ACCESS;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -149,7 +149,7 @@ void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
     event.wall_ms = 1700000000000u + rig->now_ms;
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
-    known_level = 2;
+    known_level = LEVEL_ACCESS;
     for (uint32_t i = 0; i < fx.n; i++)
         run_effect(rig, n, &fx.list[i]);
 }
