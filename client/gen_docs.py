@@ -7,7 +7,7 @@
 The SOURCE of a page depends on its template:
 
     quoit.1        the command; `quoit __tables` prints its verbs and options as JSON
-    libquoit.3     quoit.h
+    libquoit.3     quoit.h; quoit_access.h beside it is read too
     quoit.yaml.5   the sample configuration
     quoitd.8       the daemon; its --help is read
 """
@@ -168,11 +168,12 @@ def scd_comment(comment: str) -> str:
     return "\n\n".join(out) + "\n"
 
 
-def library_parts(header: str) -> dict[str, str]:
-    """Comments that begin in the first column become text, the declarations between them code."""
-    text = Path(header).read_text(encoding="utf-8")
+def header_parts(header: Path, first: str) -> tuple[str, str]:
+    """The essay, and the declarations from the text `first` on. Comments that begin in the first
+    column become text, the declarations between them code."""
+    text = header.read_text(encoding="utf-8")
     essay = text[:text.index("*/") + 2]
-    body = text[text.index("/* Version of this header"):text.rindex("#ifdef __cplusplus")]
+    body = text[text.index(first):text.rindex("#ifdef __cplusplus")]
     out = []
     for piece in re.split(r"^(/\*.*?\*/)$", body, flags=re.M | re.S):
         if HEADING.fullmatch(piece):
@@ -183,7 +184,13 @@ def library_parts(header: str) -> dict[str, str]:
             code = re.sub(r"^QUOIT_API (.*?;)", lambda m: m[1].replace("\n" + " " * 10, "\n"),
                           piece.strip("\n"), flags=re.M | re.S)
             out.append(scd_literal(re.sub(r" +\\$", r" \\", code, flags=re.M)) + "\n")
-    return {"ESSAY": scd_comment(essay).split("\n\n", 1)[1], "DECLARATIONS": "\n".join(out)}
+    return scd_comment(essay).split("\n\n", 1)[1], "\n".join(out)
+
+
+def library_parts(header: str) -> dict[str, str]:
+    essay, declarations = header_parts(Path(header), "/* Version of this header")
+    access = header_parts(Path(header).with_name("quoit_access.h"), "#define QUOIT_WHY_BYTES")
+    return {"ESSAY": essay, "DECLARATIONS": declarations, "ACCESS": "\n".join(access)}
 
 
 def man(source: str, template: str, version: str) -> str:

@@ -124,7 +124,7 @@ foreach name, how : pages
   page = name + '.' + how[0]
   scd = custom_target(page + '.scd', input: page + '.scd.in', output: page + '.scd',
     command: [python, gen_docs, how[1], 'man', '@INPUT@', meson.project_version()],
-    depend_files: gen_docs, capture: true, build_by_default: scdoc.found())
+    depend_files: [gen_docs, 'quoit_access.h'], capture: true, build_by_default: scdoc.found())
   if scdoc.found()
     custom_target(page, input: scd, output: page, command: scdoc, feed: true, capture: true,
       build_by_default: true, install: true, install_dir: get_option('mandir') / 'man' + how[0])

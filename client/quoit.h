@@ -42,6 +42,8 @@
  *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade, quoit_buckets) are not resent
  *     either, even with QUOIT_REPEAT.
  *
+ * For TLS, passwords, users and rights, see quoit_access.h.
+ *
  * Calls return 0 for success, QUOIT_NOT_FOUND (positive) for a missing key, QUOIT_CONFLICT
  * (positive) for a condition that does not hold, and -QUOIT_ERR_x for a failure. Bytes in a result
  * are borrowed: in a callback until it returns, after a blocking call until the next call with the

@@ -27,8 +27,8 @@
  * A handle with a password logs in after the Hello, and the connection is UP only once that has
  * succeeded. So no request is ever written behind a handshake or a login that may still fail.
  *
- * A DRAINING connection was up until its node said that nobody is logged in on it any more. It takes
- * no new request, and becomes IDLE when those in flight have ended.
+ * A DRAINING connection was up until its node said that nobody is logged in on it any more. It
+ * takes no new request, and becomes IDLE when those in flight have ended.
  *
  * A target keeps its last *refusal* of a handshake or login: see session_login.c.
  *

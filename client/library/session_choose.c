@@ -9,8 +9,8 @@
  * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
  * closes its connections; other nodes are connected to instead.
  *
- * A request fails at once if every candidate has failed it, and one of them has refused the handle's
- * certificate or password: see is_refused.
+ * A request fails at once if every candidate has failed it, and one of them has refused the
+ * handle's certificate or password: see is_refused.
  *
  * Endpoints may leave the cluster for good while the handle lives. A request with a key still has
  * the key's owners; a request without one falls back on the other members of the ring.

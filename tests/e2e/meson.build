@@ -11,6 +11,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     link_with: libquoit.get_shared_lib())
   library_strong_exe = executable('library_strong', 'library_strong.c',
     include_directories: root_inc, link_with: libquoit.get_shared_lib())
+  library_doors_exe = executable('library_doors', 'library_doors.c',
+    include_directories: root_inc, link_with: libquoit.get_shared_lib())
   strong_client = executable('strong_client', '../chaos/strong_client.c',
     include_directories: root_inc, link_with: libquoit.get_shared_lib())
   # name: number of tests that share its cases and run side by side, arguments. Where there are
@@ -22,6 +24,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, library_exe]],
     'queries': [1, [quoitd, quoit_exe, library_order_exe]],
     'updates': [1, [quoitd, quoit_exe, library_strong_exe]],
+    'library_doors': [1, [quoitd, quoit_exe, proto_dir, library_doors_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper]],

@@ -46,7 +46,8 @@ def installed():
 
 
 def functions():
-    return re.findall(r"QUOIT_API[^;(]*?\b(quoit_\w+)\(", installed()["quoit.h"].read_text())
+    headers = installed()["quoit.h"].read_text() + installed()["quoit_access.h"].read_text()
+    return re.findall(r"QUOIT_API[^;(]*?\b(quoit_\w+)\(", headers)
 
 
 def a_program_builds_by_pkg_config():
@@ -55,7 +56,7 @@ def a_program_builds_by_pkg_config():
     env = {**os.environ, "PKG_CONFIG_LIBDIR": str(found["libquoit.pc"].parent),
            "PKG_CONFIG_PATH": "", "PKG_CONFIG_SYSROOT_DIR": str(ROOT)}
     source = SCRATCH / "outside.c"
-    source.write_text("#include <quoit.h>\n#include <stdio.h>\n"
+    source.write_text("#include <quoit.h>\n#include <quoit_access.h>\n#include <stdio.h>\n"
                       "int main(void) { struct quoit *q; quoit_free(quoit_new(0, &q) ? 0 : q);"
                       "return puts(quoit_version_string()) < 0; }\n")
     program = SCRATCH / "outside"

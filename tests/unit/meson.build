@@ -141,6 +141,7 @@ unit_tests = {
     'client_codes': client_dep,
     'client_finish': [cli_dep, client_dep],
     'client_job': cli_dep,
+    'client_login': client_dep,
     'client_mark': client_dep,
     'client_memory': [client_dep, rigs['wire_sample'], wrap_malloc_dep],
     'client_pace': cli_dep,

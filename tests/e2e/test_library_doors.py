@@ -1,0 +1,160 @@
+#!/usr/bin/python3
+"""TLS, users and rights through the library, on real nodes.
+
+    test_library_doors.py QUOITD QUOIT PROTO_DIR LIBRARY_DOORS        prints TAP
+
+LIBRARY_DOORS is library_doors.c, which has the checks. This file makes its nodes and certificates.
+"""
+
+import os
+import ssl
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from client import load_schemas
+from doors import (OUTSIDE, READ, WRITE, Authority, TlsNodes, enter_namespace, fingerprint, grant,
+                   replace_files)
+from harness import START_S, Skip, chosen, equal, run_all, wait_until
+from nodes import Nodes
+
+NO_NETWORK = enter_namespace()
+QUOITD, QUOIT, PROTO_DIR, PROGRAM = (Path(a).resolve() for a in sys.argv[1:5])
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-library-doors-")
+PB = load_schemas(PROTO_DIR, SCRATCH.name)
+CROWD = os.environ.get("CROWD", "100")  # connections of one handle
+REFUSAL_S = 45  # less than the timeout of one of the program's calls
+
+
+def address(c, i):
+    return f"{c.host}:{c.clients[i]}"
+
+
+def command(c, case, *folders, nodes=None):
+    return [PROGRAM, ",".join(address(c, i) for i in c.nodes(nodes)), case, *folders]
+
+
+def run(*args, timeout=START_S, **options):
+    p = subprocess.run(command(*args, **options), capture_output=True, text=True, timeout=timeout)
+    equal(p.returncode, 0, p.stderr)
+
+
+def run_with(steps, *args, **options):
+    """Takes one of the steps each time that the program waits."""
+    with subprocess.Popen(command(*args, **options), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True) as p:
+        try:
+            for step in steps:
+                equal(p.stdout.readline(), "ready\n", "what the program says")
+                step()
+                print(file=p.stdin, flush=True)
+            equal(p.wait(START_S), 0, "exit code")
+        finally:
+            p.kill()
+
+
+def mistakes_of_a_program_are_told_before_anything_is_sent(c):
+    run(c, "mistakes", c.folder_of("root"))
+
+
+def every_order_shows_in_the_list(c):
+    run(c, "orders", c.folder_of("root"))
+
+
+def a_loop_of_ones_own_gets_large_values(c):
+    run(c, "own_loop", c.folder_of("root"))
+
+
+def a_forked_child_leaves_the_connections_alone(c):
+    run(c, "forks", c.folder_of("root"), nodes=[0])
+
+
+def refused_certificates_fail_every_call_at_once(c):
+    other = Authority(c.root)
+    not_trusted = other.user("root")
+    (not_trusted / "ca.crt").write_text(c.authority.root_pem + other.root_pem)
+    run(c, "refused_tls", other.anonymous(), not_trusted, timeout=REFUSAL_S)
+
+
+def refused_users_fail_every_call_at_once(c):
+    run(c, "refused_users", c.folder_of(None), c.folder_of("unknown"), timeout=REFUSAL_S)
+
+
+def a_handle_goes_on_after_a_change_of_its_password(c):
+    c.add_user("ann", grant(READ | WRITE, prefix=b"ann/"), password="one")
+    run(c, "passwords", c.folder_of("root"), c.folder_of(None))
+
+
+def a_handle_takes_a_new_certificate_in_place_of_a_revoked_one(c):
+    c.add_user("bob", grant(READ | WRITE))
+    folder = c.folder_of("bob")
+
+    def revoke():
+        with c.client(0) as root:
+            c.all_reach(root.access("KEY_REVOKE", revoked={
+                "key": fingerprint(folder / "tls.crt"), "name": b"user bob",
+                "expires_ms": 1 << 44}).epoch)
+    run_with([revoke, lambda: replace_files(c.authority.user("bob"), folder)], c, "renews", folder)
+
+
+def many_connections_log_in_again_after_a_restart(c):
+    def restart():
+        c.stop([1])
+        c.start([1])
+    run_with([restart], c, "crowd", c.folder_of(None), CROWD, nodes=[1])
+
+
+def endpoints_are_checked_by_host_and_members_by_name(c):
+    def has_no_host():
+        try:
+            c.client(2).close()
+        except ssl.SSLCertVerificationError:
+            return True
+        return False
+    replace_files(c.authority.node("n2", ["elsewhere.invalid"]), c.folder(2))
+    wait_until("n2 has its new certificate", has_no_host)
+    run(c, "refused_tls", c.folder_of("root"), nodes=[2], timeout=REFUSAL_S)
+    run(c, "forks", c.folder_of("root"), nodes=[0, 2])
+    run(c, "routes", c.folder_of("root"), address(c, 2), nodes=[0])
+
+
+def a_failed_login_does_not_become_nobody_on_a_plain_node(c):
+    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
+        run(plain, "plain", c.folder_of("root"), timeout=REFUSAL_S)
+
+
+class OpenNodes(Nodes):
+    host = OUTSIDE
+
+    def options(self, _):
+        return ["--insecure"]
+
+
+def no_password_goes_over_plain_text_off_loopback(_):
+    if NO_NETWORK:
+        raise Skip(NO_NETWORK)
+    with OpenNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
+        run(plain, "in_the_open", timeout=REFUSAL_S)
+
+
+def no_node_has_ended_meanwhile(c):
+    """The library would have gone on with the others."""
+    for i in c.nodes(None):
+        equal(c.processes[i].poll(), None, f"status of n{i}, whose log is\n{c.log(i)}")
+
+
+TESTS = [mistakes_of_a_program_are_told_before_anything_is_sent, every_order_shows_in_the_list,
+         a_loop_of_ones_own_gets_large_values, a_forked_child_leaves_the_connections_alone,
+         refused_certificates_fail_every_call_at_once, refused_users_fail_every_call_at_once,
+         a_handle_goes_on_after_a_change_of_its_password,
+         a_handle_takes_a_new_certificate_in_place_of_a_revoked_one,
+         many_connections_log_in_again_after_a_restart,
+         endpoints_are_checked_by_host_and_members_by_name,
+         a_failed_login_does_not_become_nobody_on_a_plain_node,
+         no_password_goes_over_plain_text_off_loopback, no_node_has_ended_meanwhile]
+
+if __name__ == "__main__":
+    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB) as shared:
+        shared.add_user("watch", roles=["monitor"], password="right")
+        sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))
