@@ -42,6 +42,7 @@ enum cli_output {
 
 #define CLI_CHANGE_ARGS_MAX 259 /* arguments of an admin verb; a plan names 256 nodes at most */
 #define CLI_SHOWN_KEY_BYTES 320
+#define CLI_SEE_RIGHTS "`quoit whoami` shows your rights."
 
 struct verb;
 
@@ -169,8 +170,8 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
 void report_no_bucket(const struct cli *cli, const char *name);
 /* Says that `what` needs a strong bucket, and how to get one. */
 void report_not_strong(const struct cli *cli, const char *what);
-/* Says what to do about -QUOIT_ERR_TLS, -QUOIT_ERR_LOGIN or -QUOIT_ERR_DENIED, and nothing for other
- * codes. report_result does it by itself. */
+/* The sentence of a refusal says what to do. This adds what only the command knows: which variable
+ * has named the folder or the user. report_result calls it by itself. */
 void report_access_advice(const struct cli *cli, int code);
 /* Commands that a message proposes lack a --tls or --user that was given as a flag. Text that is
  * printed goes through report_see_hints, which returns it; at the end

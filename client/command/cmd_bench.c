@@ -397,7 +397,7 @@ static bool report_refusals(const struct team *team)
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
         if (team->stats->error_codes[codes[i]] == 0)
             continue;
-        report("bench: operations were refused: %s.", quoit_error_text(-codes[i]));
+        report("bench: operations were refused: %s. " CLI_SEE_RIGHTS, quoit_error_text(-codes[i]));
         report_access_advice(team->bench.cli, -codes[i]);
         return true;
     }

@@ -258,22 +258,15 @@ static void report_unknown(const struct cli *cli, const char *head, const char *
 
 static const char *access_advice(const struct cli *cli, int code)
 {
-    const char *const *of = cli->opt.of;
-
-    if (code == -QUOIT_ERR_DENIED)
-        return "`quoit whoami` shows your rights; an admin gives more with `quoit admin user "
-               "grant`.";
-    if (code == -QUOIT_ERR_TLS && !of[OPT_TLS])
-        return "Give --tls DIR, or set QUOIT_TLS: a folder with the cluster's ca.crt.";
-    if (code == -QUOIT_ERR_TLS)
-        return cli->opt.from_env[OPT_TLS] ? "QUOIT_TLS names the folder of certificates." : NULL;
-    if (code != -QUOIT_ERR_LOGIN)
+    if (code == -QUOIT_ERR_TLS && !cli->opt.of[OPT_TLS])
+        return "QUOIT_TLS names that folder for all commands.";
+    if (code == -QUOIT_ERR_TLS && cli->opt.from_env[OPT_TLS])
+        return "The folder of certificates was taken from QUOIT_TLS.";
+    if (code != -QUOIT_ERR_LOGIN || !cli->opt.of[OPT_USER])
         return NULL;
-    if (!of[OPT_USER])
-        return "Log in with --user NAME, or with the tls.crt and tls.key of a user in the folder "
-               "of --tls.";
-    return cli->in_shell ? "To type the password again, start the shell again."
-                         : "An admin sets a new password with `quoit admin user password NAME`.";
+    if (cli->in_shell)
+        return "To type the password again, start the shell again.";
+    return cli->opt.from_env[OPT_USER] ? "The user was taken from QUOIT_USER." : NULL;
 }
 
 void report_access_advice(const struct cli *cli, int code)

@@ -403,12 +403,12 @@ static int greet(struct import *im)
         quoit_ping(im->sender.q, &options, &r);
     else
         quoit_ring(im->sender.q, &options, &r);
-    if (r.code == 0 && login_reach(im->cli, im->sender.q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
-        r = (struct quoit_result){
-            .code = -QUOIT_ERR_DENIED,
-            .text = "you lack the right write for this bucket; nothing was stored",
-            .node = ""};
-    return r.code < 0 ? report_result(im->cli, "import", slice_of(NULL, 0), &r) : CLI_OK;
+    if (r.code < 0)
+        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
+    if (login_reach(im->cli, im->sender.q, QUOIT_RIGHT_WRITE) != LOGIN_REACH_NONE)
+        return CLI_OK;
+    report("import: you lack the right write for this bucket. Nothing was stored. " CLI_SEE_RIGHTS);
+    return CLI_DENIED;
 }
 
 static int run_with_rejects(struct import *im)

@@ -269,6 +269,7 @@ static void count_life(struct sender *s, const struct flight *f, const struct qu
 
 static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
+    static const char denied[] = "you lack the right write for this key"; /* fits one line */
     struct flight *f = ctx;
     struct sender *s = f->sender;
 
@@ -280,7 +281,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
         window_widen(s);
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
-        count_mistake(s, f, r->text);
+        count_mistake(s, f, r->code == -QUOIT_ERR_DENIED ? denied : r->text);
     } else if (put_again(s, f, r->code)) {
         return;
     } else {

@@ -148,7 +148,7 @@ int summary_print(const struct summary *s)
         report_advice(s);
     }
     if (s->sender->n_denied > 0)
-        report_access_advice(s->cli, -QUOIT_ERR_DENIED);
+        report(CLI_SEE_RIGHTS);
     if (s->sender->stopped) {
         report_stop(s);
         report_access_advice(s->cli, s->sender->stop_code);

@@ -58,11 +58,11 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
         is_named = !o->said_common_reason;
         o->said_common_reason = true;
     }
-    if (is_named && r->code == -QUOIT_ERR_DENIED) {
+    if (is_named && r->code == -QUOIT_ERR_DENIED && o->was_denied) {
         char shown[CLI_SHOWN_KEY_BYTES];
 
         cli_show_key(o->cli, key, shown);
-        report("%s %s: %s.", o->cli->verb->name, shown, r->text);
+        report("%s %s: you lack the right for this key, too.", o->cli->verb->name, shown);
     } else if (is_named) {
         report_result(o->cli, o->cli->verb->name, key, r);
     }
@@ -206,8 +206,6 @@ int outcomes_end(const struct outcomes *o, bool is_early)
         report("%s: out of memory; some results were not printed.", cli->verb->name);
     if (o->first_bad_place > 0 || cli->verbose || (is_wanted && !cli->quiet))
         summarise(o, has_unnamed);
-    if (o->was_denied)
-        report_access_advice(cli, -QUOIT_ERR_DENIED);
     say_where(o, is_early);
     return exit_code(o, is_early);
 }

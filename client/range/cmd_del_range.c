@@ -141,10 +141,10 @@ static int report_rest(const struct ending *e)
     return p->n_failed > 0 && code != CLI_INTERRUPTED && code != CLI_PARTIAL ? CLI_UNKNOWN : code;
 }
 
-static int report_denied(const struct cli *cli, const struct selection *selection, const char *why)
+static int report_denied(const struct selection *selection, const char *which)
 {
-    report("%s: %s. Nothing was deleted.", selection->what, why);
-    report_access_advice(cli, -QUOIT_ERR_DENIED);
+    report("%s: you lack the right %s. Nothing was deleted. " CLI_SEE_RIGHTS, selection->what,
+           which);
     return CLI_DENIED;
 }
 
@@ -160,7 +160,7 @@ static int delete_records(const struct cli *cli, const struct selection *selecti
                              &meter, &e.progress);
     progress_clear(&meter.progress);
     if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
-        return report_denied(cli, selection, e.progress.text);
+        return report_denied(selection, "read or write for these records; both are needed");
     if (ending_is_refusal(&e))
         return ending_report(&e);
     printed = print_deleted(&e);
@@ -183,7 +183,7 @@ static int run(const struct cli *cli, const struct selection *selection)
     if (cli->opt.of[OPT_DRY_RUN])
         return count(cli, selection);
     if (login_reach(cli, selection->q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
-        return report_denied(cli, selection, "you lack the right write for this bucket");
+        return report_denied(selection, "write for this bucket");
     if (asks)
         code = count(cli, selection);
     if (asks && (code == CLI_OK || code == CLI_PARTIAL))

@@ -62,6 +62,8 @@ static int report_refusal(const struct ending *e)
                             "Give it with the same cluster, bucket, key or prefix, --from, --to "
                             "and --reverse as the command that printed it",
                             what);
+    if (exit_of_code(e->code) == CLI_DENIED && e->progress.n_gaps > 0)
+        text = e->progress.gaps[0].text; /* it is about the user, not about partitions */
     if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)
         report_too_long(e->selection);
     else

@@ -56,19 +56,11 @@ static int read_prefix(const struct order *o, struct typed_grant *t)
     return code;
 }
 
-/* A bucket that was dropped has no name, and is given as the list shows it: "#7". */
-static int find_bucket(struct order *o, struct typed_grant *t, bool takes_id)
+static int find_bucket(struct order *o, struct typed_grant *t)
 {
     struct quoit_result r;
-    uint64_t id = 0;
-    int code;
+    int code = cli_bucket_name(o->cli, t->bucket);
 
-    if (takes_id && t->bucket[0] == '#' && text_size(t->bucket + 1, &id) == 0 && id > 0 &&
-        id <= UINT32_MAX) {
-        t->grant.bucket = (uint32_t)id;
-        return CLI_OK;
-    }
-    code = cli_bucket_name(o->cli, t->bucket);
     if (code == CLI_OK)
         code = order_connect(o);
     if (code != CLI_OK || quoit_bucket_id(o->q, t->bucket, &t->grant.bucket, &at_once, &r) == 0)
@@ -80,7 +72,7 @@ static int find_bucket(struct order *o, struct typed_grant *t, bool takes_id)
 }
 
 /* Puts the grant into the change. */
-static int read_grant(struct order *o, struct typed_grant *t, bool takes_id)
+static int read_grant(struct order *o, struct typed_grant *t)
 {
     const char *prefix = o->cli->opt.of[OPT_PREFIX], *misfit;
     int code;
@@ -97,7 +89,7 @@ static int read_grant(struct order *o, struct typed_grant *t, bool takes_id)
     if (code == CLI_OK && prefix)
         code = read_prefix(o, t);
     if (code == CLI_OK && t->bucket)
-        code = find_bucket(o, t, takes_id);
+        code = find_bucket(o, t);
     if (code != CLI_OK)
         return code;
     view_grant(&t->grant, t->bucket, t->text);
@@ -136,7 +128,7 @@ static int list(struct order *o)
 static int give_grant(struct order *o, enum quoit_access_order order)
 {
     struct typed_grant t = {0};
-    int code = read_grant(o, &t, false);
+    int code = read_grant(o, &t);
 
     if (code == CLI_OK)
         code = order_give(o, order);
@@ -207,7 +199,7 @@ static void print_rest(struct order *o)
 static int revoke_rights(struct order *o)
 {
     struct typed_grant t = {0};
-    int code = read_grant(o, &t, true);
+    int code = read_grant(o, &t);
 
     if (code == CLI_OK)
         code = order_list(o);
@@ -247,8 +239,14 @@ static int drop(struct order *o)
     if (!role)
         return order_drop(o, QUOIT_ACCESS_ROLE_DROP, NULL);
     n = count_holders(o);
-    snprintf(loss, sizeof(loss), "Role %s has %zu grant%s, and %zu user%s it.", role->name,
-             role->n_grants, text_plural(role->n_grants), n, n == 1 ? " has" : "s have");
+    if (n > 0) { /* the nodes would refuse it too, but only after the question */
+        report("%s: refused, nothing was changed: %zu user%s this role. `quoit admin user list` "
+               "shows who, and `quoit admin user revoke NAME %s` takes it away.",
+               o->what, n, n == 1 ? " has" : "s have", role->name);
+        return CLI_SAFETY;
+    }
+    snprintf(loss, sizeof(loss), "Role %s has %zu grant%s, and no user has the role.", role->name,
+             role->n_grants, text_plural(role->n_grants));
     return order_drop(o, QUOIT_ACCESS_ROLE_DROP, loss);
 }
 

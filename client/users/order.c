@@ -161,21 +161,19 @@ int order_take(struct order *o, enum quoit_access_order order, const char *missi
 
 int order_drop(struct order *o, enum quoit_access_order order, const char *loss)
 {
-    const char *const *of = o->cli->opt.of;
     char missing[32], question[128];
     int code;
 
     snprintf(missing, sizeof(missing), "there is no such %s", o->kind);
-    if (!loss && (!of[OPT_YES] || of[OPT_DRY_RUN]))
+    if (!loss)
         return report_missing(o, missing);
-    if (loss)
-        order_say(o, "%s", loss);
-    if (of[OPT_DRY_RUN])
+    order_say(o, "%s", loss);
+    if (o->cli->opt.of[OPT_DRY_RUN])
         return order_end(o, NULL);
     snprintf(question, sizeof(question), "Drop %s %s?", o->kind, o->change.name);
     code = ask(o->cli, question);
     if (code == CLI_OK)
-        code = order_take(o, order, loss ? NULL : missing);
+        code = order_give(o, order);
     if (code != CLI_OK)
         return code;
     order_say(o, "The %s %s is dropped.", o->kind, o->change.name);
@@ -213,6 +211,7 @@ void order_say(const struct order *o, const char *format, ...)
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     cli_words(text, 0);
+    fflush(stdout); /* before the notes on stderr */
 }
 
 int order_end(const struct order *o, json_t *grant)

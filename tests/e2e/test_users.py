@@ -127,7 +127,7 @@ ADMIN_VERBS = [["admin", *words.split()] for words in (
 
 def whoever_is_not_logged_in_gets_exit_7_from_every_verb(c):
     for args in VERBS + ADMIN_VERBS + [["where", "k"], ["whoami"], ["admin", "bucket"]]:
-        has(quoit(c, *args, who=None, ok=DENIED, stdin="k\tv\n").stderr, "--user NAME")
+        has(quoit(c, *args, who=None, ok=DENIED, stdin="k\tv\n").stderr, "--user and a password")
     has(quoit(c, "ping", who=None).stdout, "serving")
     for args in ["ping"], ["get", "k"], ["ls"]:
         has(quoit(c, *args, who=False, ok=DENIED).stderr, "QUOIT_TLS")
@@ -234,7 +234,7 @@ def users_are_added_changed_and_dropped(c):
     has(user("add", "ann", "--role", "reader,monitor").stdout, "quoit cert user ann")
     has(user("grant", "ann", "writer").stdout, "has the role writer")
     user("revoke", "ann", "reader", "monitor")
-    has(user("revoke", "ann", "wrter", ok=NOT_FOUND).stderr, "no such role")
+    has(user("revoke", "ann", "reader", ok=NOT_FOUND).stderr, "no such role")
     has(user("grant", "ann", "wrter", ok=REFUSED).stderr, "wrter")
     user("limit", "ann", "20")
     equal(user_of(c, "ann"),
@@ -273,11 +273,15 @@ def a_grant_is_exactly_what_the_line_says(c):
     equal(grants_of(c, "shop"),
           {("read,write", "vault", "eu:"), ("read", None, ""), ("write", "default", "/xs=")})
     has(role("list").stdout, 'shop write default "\\xff\\x1b"')
-    has(role("revoke", "shop", "write", "-b", "vault", ok=NOT_FOUND).stderr, "nothing was changed")
+    has(role("revoke", "shop", "write", "-b", "vault", ok=REFUSED).stderr, "another bucket or")
+    has(role("revoke", "shop", "monitor", ok=NOT_FOUND).stderr, "nothing was changed")
     has(role("revoke", "shop", "read", "-b", "vault", "--prefix", "eu:").stdout,
         "shop read (all) (all)")
     check(("write", "vault", "eu:") in grants_of(c, "shop"), "the other right of the grant stays")
     role("grant", "reader", "write", ok=REFUSED)
+    quoit(c, "admin", "user", "add", "clerk", "--role", "shop")
+    has(role("drop", "shop", "--yes", ok=REFUSED).stderr, "1 user has this role")
+    quoit(c, "admin", "user", "revoke", "clerk", "shop", "reader", ok=PARTIAL)
     role("drop", "shop", "--yes")
     role("drop", "shop", "--yes", ok=NOT_FOUND)
 
