@@ -78,9 +78,9 @@ shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 
 # The verbs for certificates.
 cert_lib = static_library('quoitcert', [
-    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cmd_make.c',
-    'cert/cmd_show.c', 'cert/folder.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c',
-    'cert/verbs_cert.c'],
+    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c',
+    'cert/cmd_make.c', 'cert/cmd_revoke.c', 'cert/cmd_show.c', 'cert/cmd_token.c', 'cert/folder.c',
+    'cert/hosts.c', 'cert/issue.c', 'cert/signer.c', 'cert/verbs_cert.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 

@@ -39,6 +39,6 @@ proto_dep = declare_dependency(link_with: [proto_lib, pb_lib],
 tls_lib = static_library('tls',
   ['tls/tls_check.c', 'tls/tls_files.c', 'tls/tls_session.c', 'tls/tls_set.c', 'tls/tls_why.c',
    'tls/tls_x509.c',
-   'tls/secret.c', 'tls/secret_file.c'],
+   'tls/join_token.c', 'tls/tls_call.c', 'tls/secret.c', 'tls/secret_file.c'],
   dependencies: [proto_dep, openssl_dep], pic: true, implicit_include_directories: false)
 tls_dep = declare_dependency(link_with: tls_lib, dependencies: [proto_dep, openssl_dep])

@@ -1,5 +1,6 @@
 /* quoitd: one node. Reads the configuration, sets up the process and calls node_run (start.c). */
 #include "server/edge/process/config.h"
+#include "server/edge/process/joining.h"
 #include "server/edge/recover.h"
 #include "server/edge/start.h"
 #include <fcntl.h>
@@ -76,5 +77,5 @@ int main(int argc, char **argv)
         return 0;
     set_up_heap();
     set_up_process();
-    return node_run(&config);
+    return joining_run(&config) < 0 ? 1 : node_run(&config);
 }

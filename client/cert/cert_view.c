@@ -68,6 +68,18 @@ const char *cert_view_dir(const struct authority *a, char ret[VIEW_WORD_BYTES])
     return ret;
 }
 
+const char *cert_view_reach(const struct cli *cli, char ret[VIEW_WORD_BYTES])
+{
+    bool has_tls = cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS];
+    bool has_endpoints = cli->opt.of[OPT_ENDPOINTS] && !cli->opt.from_env[OPT_ENDPOINTS];
+    char tls[VIEW_WORD_BYTES], endpoints[VIEW_WORD_BYTES];
+
+    snprintf(ret, VIEW_WORD_BYTES, "%s%.500s%s%.500s", has_tls ? " --tls " : "",
+             has_tls ? cert_view_word(cli->opt.of[OPT_TLS], tls) : "", has_endpoints ? " -e " : "",
+             has_endpoints ? cert_view_word(cli->opt.of[OPT_ENDPOINTS], endpoints) : "");
+    return ret;
+}
+
 const char *cert_view_address(const struct certificate *node, unsigned port,
                               char ret[VIEW_WORD_BYTES])
 {

@@ -22,6 +22,8 @@ void cert_view_say(FILE *to, const char *format, ...) __attribute__((format(prin
 const char *cert_view_word(const char *word, char ret[VIEW_WORD_BYTES]);
 /* " --dir DIR", or "" for the default. Returns ret. */
 const char *cert_view_dir(const struct authority *a, char ret[VIEW_WORD_BYTES]);
+/* " --tls DIR -e HOST:PORT", as far as this command was given them as flags. Returns ret. */
+const char *cert_view_reach(const struct cli *cli, char ret[VIEW_WORD_BYTES]);
 /* "HOST:PORT" of a node's first host, as a word for the shell. Returns ret. */
 const char *cert_view_address(const struct certificate *node, unsigned port,
                               char ret[VIEW_WORD_BYTES]);

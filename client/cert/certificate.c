@@ -10,6 +10,7 @@
 #include "client/cert/folder.h"
 #include "client/command/cli.h"
 #include "client/command/text.h"
+#include "proto/tls/tls_x509.h"
 
 uint64_t certificate_now_ms(void)
 {
@@ -37,67 +38,12 @@ void name_encode(const char *name, char ret[NAME_ENCODED_BYTES])
 
 /* ---- what a certificate says -------------------------------------------------------------- */
 
-static bool read_time(const ASN1_TIME *t, uint64_t *ret_ms)
-{
-    struct tm tm;
-    time_t seconds;
-
-    if (!t || !ASN1_TIME_to_tm(t, &tm))
-        return false;
-    seconds = timegm(&tm);
-    *ret_ms = seconds < 0 ? 0 : (uint64_t)seconds * 1000;
-    return true;
-}
-
-static void read_uri(const ASN1_IA5STRING *uri, struct identity *ret)
-{
-    char text[NAME_ENCODED_BYTES + 64], *name = NULL;
-    struct buf id = {0};
-    size_t len = 0;
-
-    text_show(slice_of(uri->data, (size_t)uri->length), text, sizeof(text));
-    if (!strncmp(text, "quoit://user/", 13)) {
-        ret->kind = IDENTITY_USER;
-        name = text + 13;
-    } else if (!strncmp(text, "quoit://node/", 13) && strlen(text) > 46 &&
-               text_hex_decode(slice_of(text + 13, 32), &id) == 0 && id.len == WIRE_ID_BYTES) {
-        ret->kind = IDENTITY_NODE;
-        memcpy(ret->cluster.b, id.data, id.len);
-        name = text + 46;
-    }
-    buf_deinit(&id);
-    for (; name && *name && len < LIMIT_NAME_BYTES; name++) {
-        ret->name[len++] = *name;
-        if (*name == '%' && isxdigit(name[1]) && isxdigit(name[2])) {
-            ret->name[len - 1] = (char)strtoul((char[]){name[1], name[2], 0}, NULL, 16);
-            name += 2;
-        }
-    }
-}
-
-static bool read_who(X509 *x509, struct identity *ret)
-{
-    GENERAL_NAMES *names = X509_get_ext_d2i(x509, NID_subject_alt_name, NULL, NULL);
-    unsigned char *der = NULL;
-    int len = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x509), &der);
-    bool ok = len > 0 && EVP_Digest(der, (size_t)len, ret->key.b, NULL, EVP_sha256(), NULL);
-
-    ret->kind = IDENTITY_OTHER;
-    for (int i = 0; i < sk_GENERAL_NAME_num(names) && ret->kind == IDENTITY_OTHER; i++) {
-        if (sk_GENERAL_NAME_value(names, i)->type == GEN_URI)
-            read_uri(sk_GENERAL_NAME_value(names, i)->d.uniformResourceIdentifier, ret);
-    }
-    GENERAL_NAMES_free(names);
-    OPENSSL_free(der);
-    return ok;
-}
-
 bool certificates_add(struct certificates *all, X509 *x509)
 {
     struct certificate c = {.x509 = x509, .is_authority = X509_check_ca(x509) != 0}, *list;
 
-    if (!read_who(x509, &c.who) || !read_time(X509_get0_notAfter(x509), &c.who.expires_ms) ||
-        !read_time(X509_get0_notBefore(x509), &c.begins_ms))
+    c.begins_ms = tls_x509_time_ms(X509_get0_notBefore(x509));
+    if (tls_x509_identity(x509, &c.who) < 0)
         return false;
     list = reallocarray(all->list, all->n + 1, sizeof(*list));
     if (!list)
@@ -195,9 +141,9 @@ int certificates_read(struct certificates *all, const char *file)
 {
     struct buf pem = {0};
     size_t before = all->n;
-    int code = folder_read(file, &pem);
+    int code = folder_read_pem(file, &pem);
 
-    if (code == CLI_OK && !parse(all, buf_slice(&pem))) {
+    if (code == CLI_OK && pem.len > 0 && !parse(all, buf_slice(&pem))) {
         report("%s has a certificate that is damaged or cut off. Copy the file again.", file);
         code = CLI_ERROR;
     } else if (code == CLI_OK && all->n == before) {

@@ -25,7 +25,7 @@ struct certificates {
 /* Appends the certificates of a PEM file, which must have one at least. CLI_OK, or CLI_ERROR after
  * a message. */
 int certificates_read(struct certificates *all, const char *file);
-/* Takes a reference of its own. False: no memory, or the certificate's key or times are damaged. */
+/* Takes a reference of its own. False: no memory. */
 bool certificates_add(struct certificates *all, struct x509_st *x509);
 void certificates_deinit(struct certificates *all);
 
@@ -41,7 +41,7 @@ void certificate_holder(const struct certificate *c, char ret[HOLDER_TEXT_BYTES]
 bool certificate_same_holder(const struct identity *a, const struct identity *b);
 
 void fingerprint_text(const struct fingerprint *key, char ret[FINGERPRINT_TEXT_BYTES]);
-/* Percent-encodes a name, for a URI and for the name of a file. */
+/* Percent-encodes a name, to be the name of a file. */
 void name_encode(const char *name, char ret[NAME_ENCODED_BYTES]);
 /* Milliseconds since 1970. */
 uint64_t certificate_now_ms(void);

@@ -8,6 +8,8 @@ int cmd_cert_init(struct cli *cli);
 int cmd_cert_authority(struct cli *cli);
 int cmd_cert_node(struct cli *cli);
 int cmd_cert_user(struct cli *cli);
+int cmd_cert_token(struct cli *cli);
+int cmd_cert_revoke(struct cli *cli);
 int cmd_cert_show(struct cli *cli);
 
 #endif

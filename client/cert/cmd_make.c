@@ -10,6 +10,8 @@
 #define CLIENT_PORT 7400u
 #define PEER_PORT 7401u
 
+static const struct identity root_user = {.kind = IDENTITY_USER, .name = ACCESS_ROOT};
+
 struct task {
     const struct cli *cli;
     struct authority a;
@@ -251,27 +253,33 @@ static void advise_start(const struct task *t, const struct identity *who)
            cert_view_address(c, PEER_PORT, peers));
 }
 
-/* Prints a command of this user, to the node whose certificate was made last. */
-static void advise_command(const struct task *t, const struct identity *who, const char *verb)
+/* The address of the node whose certificate was made last. */
+static const char *endpoint(const struct task *t, char ret[VIEW_WORD_BYTES])
 {
-    char folder[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES] = "HOST:7400";
-
-    for (size_t i = 0; i < t->a.issued.n; i++) {
-        if (t->a.issued.list[i].who.kind == IDENTITY_NODE)
-            cert_view_address(&t->a.issued.list[i], CLIENT_PORT, address);
+    for (size_t i = t->a.issued.n; i > 0; i--) {
+        if (t->a.issued.list[i - 1].who.kind == IDENTITY_NODE)
+            return cert_view_address(&t->a.issued.list[i - 1], CLIENT_PORT, ret);
     }
-    printf("  quoit --tls %s -e %s %s\n", folder_word(t, who, folder), address, verb);
+    return "HOST:7400";
+}
+
+/* Prints the beginning of a command of this user, up to the verb. */
+static void advise_as(const struct task *t, const struct identity *who)
+{
+    char folder[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
+
+    printf("  quoit --tls %s -e %s ", folder_word(t, who, folder), endpoint(t, address));
 }
 
 static void advise_renewed(const struct task *t, const struct identity *who)
 {
-    char name[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES];
+    char name[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
 
     printf("\nNext, copy the three files over the old ones; no restart is needed. The old key\n"
            "stays valid until its own end, unless you then revoke it:\n"
-           "  quoit cert revoke %s %s --older%s\n",
+           "  quoit cert revoke %s %s --older -e %s%s\n",
            who->kind == IDENTITY_NODE ? "node" : "user", cert_view_word(who->name, name),
-           cert_view_dir(&t->a, dir));
+           endpoint(t, address), cert_view_dir(&t->a, dir));
 }
 
 static void advise_new(const struct task *t, const struct identity *who)
@@ -281,14 +289,16 @@ static void advise_new(const struct task *t, const struct identity *who)
         printf("Add --cluster or --join, unless it is the only node.\n");
         return;
     }
-    if (strcmp(who->name, ACCESS_ROOT) != 0)
-        printf("\nNext, as root, give the user its rights, unless it has them:\n"
-               "  quoit admin user add %s reader writer\n"
-               "Then hand over the folder. With it:\n",
+    if (strcmp(who->name, ACCESS_ROOT) != 0) {
+        printf("\nNext, unless the user exists, add it with a role such as reader or writer:\n");
+        advise_as(t, &root_user);
+        printf("\\\n        admin user add %s --role reader\nThen hand over the folder. With it:\n",
                who->name);
-    else
+    } else {
         printf("\nroot has all rights. Next:\n");
-    advise_command(t, who, "whoami");
+    }
+    advise_as(t, who);
+    printf("whoami\n");
 }
 
 static int run_holder(struct task *t, enum identity_kind kind)
@@ -354,9 +364,9 @@ static int init_authority(struct task *t, const struct identity *root)
 
 static int run_init(struct task *t)
 {
-    struct wish node, root = {.who = {.kind = IDENTITY_USER, .name = ACCESS_ROOT}};
+    struct wish node, root = {.who = root_user};
     int code = issue_wish(t->cli, IDENTITY_NODE, &node);
-    char dir[VIEW_WORD_BYTES];
+    char dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
 
     if (code != CLI_OK)
         return code;
@@ -373,9 +383,10 @@ static int run_init(struct task *t)
     advise_key(t);
     advise_start(t, &node.who);
     printf("Then use it as root:\n");
-    advise_command(t, &root.who, "admin status");
-    printf("Another machine joins with a token:\n  quoit cert token NAME HOST%s\n",
-           cert_view_dir(&t->a, dir));
+    advise_as(t, &root.who);
+    printf("admin status\nAnother machine joins with a token:\n"
+           "  quoit cert token NAME HOST -e %s%s\n",
+           endpoint(t, address), cert_view_dir(&t->a, dir));
     return CLI_OK;
 }
 

@@ -6,7 +6,6 @@
 #include "client/cert/cmd_cert.h"
 #include "client/cert/folder.h"
 #include "client/cert/issue.h"
-#include "client/command/text.h"
 #include "proto/tls/tls_files.h"
 
 static void show_one(const struct cli *cli, const struct certificate *c, const char *file,
@@ -48,8 +47,14 @@ static int show_file(const struct cli *cli, const char *file, json_t *list,
 /* Opens the folder as a node or a client would. */
 static int check_usable(const char *dir, enum identity_kind kind)
 {
-    (void)dir;
-    (void)kind;
+    char why[TLS_WHY_BYTES] = "out of memory";
+    struct tls_files *files;
+
+    if (tls_files_open(dir, kind == IDENTITY_NODE ? TLS_OF_NODE : TLS_OF_CLIENT, &files, why) < 0) {
+        report("this folder cannot be used: %s", why);
+        return CLI_ERROR;
+    }
+    tls_files_close(files);
     return CLI_OK;
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
+#include "proto/tls/tls_x509.h"
 
 /* Room for a bundle of all public authorities, which has about 200 KiB. */
 #define FILE_BYTES_MAX (1u << 20)
@@ -29,6 +30,19 @@ int folder_read(const char *file, struct buf *ret)
     report("cannot read %s: %s", file,
            errno == EFBIG ? "it is too large for a certificate or a key" : strerror(errno));
     return CLI_ERROR;
+}
+
+int folder_read_pem(const char *file, struct buf *ret)
+{
+    struct buf text = {0};
+    int code = folder_read(file, &text);
+
+    if (code == CLI_OK && tls_x509_tidy_pem(buf_slice(&text), ret) < 0) {
+        report("out of memory");
+        code = CLI_ERROR;
+    }
+    secret_file_forget(&text);
+    return code;
 }
 
 /* Signals wait while files are written, so that none leaves a key in a hidden folder. */

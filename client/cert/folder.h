@@ -22,6 +22,8 @@ int folder_put(const char *path, const char *name, struct slice bytes);
 /* Fills the empty *ret; the caller ends it with secret_file_forget. CLI_OK, or CLI_ERROR after a
  * message. */
 int folder_read(const char *file, struct buf *ret);
+/* Like folder_read, and tidies what editors do to a PEM file. */
+int folder_read_pem(const char *file, struct buf *ret);
 /* True unless the entry is known to be missing. */
 bool folder_has(const char *path, const char *name);
 

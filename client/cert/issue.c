@@ -35,11 +35,7 @@ int issue_expiry(const struct cli *cli, uint64_t default_ms, uint64_t *ret_ms)
 /* The rule of `quoitd --name`. */
 static bool is_node_name(const char *name)
 {
-    size_t len = 0;
-
-    while (name[len] > ' ' && name[len] < 127 && !strchr("\"',\\", name[len]))
-        len++;
-    return len > 0 && len <= LIMIT_NAME_BYTES && !name[len];
+    return identity_name_is_valid(slice_str(name)) && !strpbrk(name, "\"',\\");
 }
 
 int issue_name(const struct cli *cli, enum identity_kind kind, const char *name,

@@ -26,7 +26,7 @@ static int read_key(const char *file, EVP_PKEY **ret)
     bool was_asked = false;
     BIO *bio;
 
-    if (folder_read(file, &pem) != CLI_OK)
+    if (folder_read_pem(file, &pem) != CLI_OK)
         return CLI_ERROR;
     bio = BIO_new_mem_buf(pem.data, (int)pem.len);
     *ret = bio ? PEM_read_bio_PrivateKey(bio, NULL, ask_pass_phrase, &was_asked) : NULL;
@@ -119,17 +119,12 @@ static bool push_name(GENERAL_NAMES *names, int type, const char *text)
 
 static bool add_alternative_names(X509 *x, const struct identity *who, const struct hosts *hosts)
 {
-    char name[NAME_ENCODED_BYTES], cluster[33], uri[NAME_ENCODED_BYTES + 64];
+    char uri[IDENTITY_URI_BYTES];
     GENERAL_NAMES *names = GENERAL_NAMES_new();
     uint8_t address[16];
     bool ok;
 
-    name_encode(who->name, name);
-    cli_id_hex(who->cluster.b, cluster);
-    if (who->kind == IDENTITY_NODE)
-        snprintf(uri, sizeof(uri), "quoit://node/%s/%s", cluster, name);
-    else
-        snprintf(uri, sizeof(uri), "quoit://user/%s", name);
+    identity_uri(who, uri);
     ok = names && push_name(names, GEN_URI, uri);
     for (size_t i = 0; ok && i < hosts->n; i++)
         ok = push_name(names, host_address(hosts->list[i], address) ? GEN_IPADD : GEN_DNS,

@@ -5,6 +5,12 @@
 
 #define WORKS_ALONE .outputs = "table|json|jsonl", .common = OPTIONS(OPT_OUTPUT, OPT_QUIET, OPT_END)
 
+#define ASKS_CLUSTER                                                                               \
+    .outputs = "table|json|jsonl",                                                                 \
+    .common = OPTIONS(OPT_TLS, OPT_ENDPOINTS, OPT_TIMEOUT, OPT_OUTPUT, OPT_QUIET, OPT_END)
+
+#define ABOUT_LOGIN                                                                                \
+    "It needs the right admin. Without --tls and --user it logs in as DIR/users/root."
 #define ABOUT_HOSTS                                                                                \
     "A HOST is a DNS name or an IP address, without a port: give all by which the\n"               \
     "node is dialled. localhost, 127.0.0.1 and ::1 are added."
@@ -91,6 +97,49 @@ static const struct verb verbs[] = {
         .min_args = 1,
         .max_args = 1,
         .run = cmd_cert_user,
+    },
+    {
+        .name = "cert token",
+        .usage = "NAME [HOST...]",
+        .summary = "Make a token with which a new machine joins.",
+        .about = "On the new machine, `quoitd --data DIR --join-token FILE` fetches the node's\n"
+                 "certificates, listens on the first HOST, and joins. The token works once, and\n"
+                 "for an hour; until then it is as secret as a key. A new token for the same\n"
+                 "NAME replaces the old one. The certificate is signed here: the cluster only\n"
+                 "keeps it, sealed, and no node gets the authority's key.\n" ABOUT_HOSTS
+                 "\n" ABOUT_LOGIN,
+        .examples = "  quoit cert token n2 10.0.0.2 --file n2.token\n"
+                    "  quoit cert token n2 10.0.0.2 | ssh 10.0.0.2 'umask 077; cat > n2.token'\n"
+                    "  quoit cert token n2 --drop          withdraw a token\n",
+        ASKS_CLUSTER,
+        .options = OPTIONS(OPT_FILE, OPT_DROP, OPT_DIR, OPT_VALID, OPT_END),
+        .exits = "0 done, 3 no token to drop, 5 no node reachable, 6 outcome unknown,\n"
+                 "      7 not allowed, 8 no quorum, 9 refused",
+        .see_also = "quoit admin add, quoit cert node, quoitd(8)",
+        .min_args = 1,
+        .max_args = 1 + HOSTS_GIVEN_MAX,
+        .run = cmd_cert_token,
+    },
+    {
+        .name = "cert revoke",
+        .usage = "user NAME | node NAME | FILE",
+        .summary = "Have the cluster refuse the keys of a user or node.",
+        .about = "Lists the keys and asks. With a NAME these are all that the authority in DIR\n"
+                 "has made for it; with a FILE, the key of that certificate. Open connections end\n"
+                 "within a second. It cannot be undone, but a new certificate can be made.\n"
+                 "Only with --force does it revoke the key with which it is logged in, the last\n"
+                 "key of root, or the key with which a member is running.\n" ABOUT_LOGIN,
+        .examples = "  quoit cert revoke user ann\n"
+                    "  quoit cert revoke node n2 --older   after a renewal: all but the newest\n"
+                    "  quoit cert revoke ann.crt --yes\n",
+        ASKS_CLUSTER,
+        .options = OPTIONS(OPT_OLDER, OPT_FORCE, OPT_YES, OPT_DRY_RUN, OPT_DIR, OPT_END),
+        .exits = "0 done, 1 not confirmed, 3 no such certificate, 5 no node reachable,\n"
+                 "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused",
+        .see_also = "quoit cert show, quoit admin user",
+        .min_args = 1,
+        .max_args = 2,
+        .run = cmd_cert_revoke,
     },
     {
         .name = "cert show",

@@ -24,7 +24,7 @@ edge_lib = static_library('edge', [
   'monitor/http.c', 'monitor/metrics.c',
   'process/sockaddr.c', 'process/anchor.c', 'process/cgroup.c', 'process/config.c',
   'process/config_check.c', 'process/config_file.c', 'process/config_value.c',
-  'process/directory.c', 'process/disk.c', 'process/log.c', 'process/log_json.c',
+  'process/directory.c', 'process/disk.c', 'process/joining_plan.c', 'process/joining_run.c', 'process/log.c', 'process/log_json.c',
   'process/machine.c',
   'process/audit.c', 'process/audit_file.c', 'process/audit_quota.c', 'process/guesses.c',
   'process/passwords.c',

@@ -37,6 +37,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'many': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
+    'certs': [1, [quoitd, quoit_exe]],
     'shell': [1, [quoitd, quoit_exe]],
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'users': [1, [quoitd, quoit_exe]],

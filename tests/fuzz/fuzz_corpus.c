@@ -118,7 +118,8 @@ static void write_import(void)
         write_file("import", i, files[i].choice, slice_str(files[i].text));
 }
 
-/* Page tokens without their checksum; the byte of choice is their format. */
+/* Page tokens without their checksum; the byte of choice is their format. Join tokens, as bytes and
+ * as text. */
 static void write_tokens(void)
 {
     static const char of_key[] = "hashhash\0\1"
@@ -126,7 +127,15 @@ static void write_tokens(void)
     static const char with_gap[] = "hashhash\4\0"
                                    "\0\2\0\3\0\0"
                                    "\0\11\3\377\0\6\0\0cursor";
+    static const char of_join[] = "luster-16-bytes"
+                                  "made--ms"
+                                  "\1the-fingerprint-of-the-authority"
+                                  "\0\2n2\0\3db2"
+                                  "\1\0\10db1:7400\0\12[::1]:7401"
+                                  "and-then-thirty-two-secret-bytes";
 
+    write_file("token", 2, 'c', slice_of(of_join, sizeof(of_join) - 1));
+    write_file("token", 3, 'q', slice_str("uoit-join-1.AAAA"));
     write_file("token", 0, 1, slice_of(of_key, sizeof(of_key) - 1));
     write_file("token", 1, 1, slice_of(with_gap, sizeof(with_gap) - 1));
 }

@@ -1,9 +1,13 @@
-/* Page tokens, which programs take from their users. The input is read as a text, and as the bytes
- * of a token that gets a right checksum here. What is accepted has spans that a walk can rely on,
- * and is written back as a token that says the same.
+/* Page tokens, which programs take from their users, and join tokens. The input is read as a text,
+ * and as the bytes of a token that gets a right checksum here. What is accepted is written back as
+ * a token that says the same, and a page token has spans that a walk can rely on.
  */
 #include "client/library/page_token.h"
+#include "proto/tls/join_token.h"
+#include "proto/tls/secret.h"
 #include "tests/fuzz/fuzz_check.h"
+
+#include <openssl/evp.h>
 
 static void check_span(const struct page_token *token, size_t i)
 {
@@ -35,6 +39,36 @@ static void check_text(const char *text)
     buf_deinit(&written);
 }
 
+static void check_join_text(struct slice text)
+{
+    char written[JOIN_TOKEN_TEXT_BYTES];
+    struct join_token token, again;
+
+    if (join_token_read(text, &token))
+        return;
+    FUZZ_CHECK(token.n_members >= 1 && token.n_authorities >= 1 && token.name[0] && token.host[0]);
+    FUZZ_CHECK(join_token_write(&token, written) == 0);
+    FUZZ_CHECK(!join_token_read(slice_str(written), &again));
+    FUZZ_CHECK(again.n_members == token.n_members && !strcmp(again.host, token.host));
+    FUZZ_CHECK(secret_equal(again.secret, token.secret, sizeof(token.secret)));
+}
+
+/* Gives the bytes their checksum, and has OpenSSL encode them. */
+static void check_join_bytes(struct slice bytes)
+{
+    char text[2 * JOIN_TOKEN_TEXT_BYTES] = JOIN_TOKEN_PREFIX "1.", *digits = text + strlen(text);
+    uint8_t sealed[JOIN_TOKEN_TEXT_BYTES + ACCESS_SECRET_BYTES];
+
+    if (bytes.len == 0 || bytes.len > JOIN_TOKEN_TEXT_BYTES)
+        return;
+    memcpy(sealed, bytes.data, bytes.len);
+    FUZZ_CHECK(secret_sha256(bytes, sealed + bytes.len) == 0);
+    EVP_EncodeBlock((uint8_t *)digits, sealed, (int)bytes.len + 4);
+    for (char *c = digits; (c = strpbrk(c, "+/")); c++)
+        *c = *c == '+' ? '-' : '_';
+    check_join_text(slice_of(text, strcspn(text, "=")));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct buf bytes = {0}, text = {0};
@@ -44,6 +78,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bytes.len = size;
     FUZZ_CHECK(page_token_seal(&bytes, &text) == 0);
     check_text((const char *)text.data);
+    check_join_text(slice_of(data, size));
+    check_join_bytes(slice_of(data, size));
     buf_deinit(&bytes);
     buf_deinit(&text);
     return 0;

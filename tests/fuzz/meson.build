@@ -12,7 +12,7 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
-  executable('fuzz_token', 'fuzz_token.c', dependencies: client_dep,
+  executable('fuzz_token', 'fuzz_token.c', dependencies: [client_dep, tls_dep],
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   # fuzz_frame with an over-read of one byte planted in frame.c, which the fuzzer must find.
   executable('fuzz_frame_planted', 'fuzz_frame.c', '../../proto/frame.c', '../../proto/slice.c',

@@ -13,6 +13,7 @@
 #include "proto/err.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/process/access_shelf.h"
+#include "server/edge/process/joining.h"
 #include "storage/lmdb/store_lmdb.h"
 #include <argp.h>
 #include <errno.h>
@@ -84,6 +85,10 @@ static const struct argp_option options[] = {
     {"cluster", KEY_CLUSTER, "PEER,PEER,...", 0,
      "Form a new cluster of these peer addresses; give every one of these nodes the same list", 4},
     {"join", KEY_JOIN, "PEER,...", 0, "Join the cluster of these peers and wait to be added", 4},
+    {"join-token", KEY_JOIN_TOKEN, "FILE", 0,
+     "Join with a token of quoit cert token (-: standard input). It brings the node's name, its "
+     "certificates (into DATA/tls), the peers, and the host to listen on",
+     4},
     {"replicas", KEY_REPLICAS, "N", 0, "Nodes that hold each key [3]", 4},
     {"zone", KEY_ZONE, "ZONE", 0, "Rack or site: replicas of a key go to different zones", 4},
     {"weight", KEY_WEIGHT, "N", 0, "Share of the data relative to other nodes [1]", 4},
@@ -147,6 +152,8 @@ static const char doc[] =
     "  quoit cert init n1 10.0.0.1\n"
     "  quoitd --data n1 --tls quoit-certs/nodes/n1 --listen 10.0.0.1:7400\n"
     "      a node that other machines can reach, with encryption and users\n"
+    "  quoitd --data n2 --join-token n2.token\n"
+    "      a further node, with a token of `quoit cert token`\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
     "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
@@ -429,6 +436,7 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
     case KEY_ZONE:
         return set_name(c->zone, text, why);
     case KEY_LISTEN:
+        c->has_listen = true;
         return set_address(&c->listen, text, why);
     case KEY_PEER_LISTEN:
         c->has_peer_listen = true;
@@ -443,6 +451,9 @@ int config_set(struct config *c, enum config_key key, const char *text, char why
         return set_addresses(&c->cluster, text, why);
     case KEY_JOIN:
         return set_addresses(&c->join, text, why);
+    case KEY_JOIN_TOKEN:
+        return joining_refuse_token(text, why) < 0 ? -ERR_CONFIG
+                                                   : set_path(c->join_token, text, why);
     case KEY_REPLICAS:
         return set_number(&c->replicas, 1, LIMIT_REPLICAS_MAX, text, why);
     case KEY_WEIGHT:
@@ -538,6 +549,8 @@ static int check_names(int argc, char **argv, char why[CONFIG_WHY_BYTES])
 {
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
         char name[64];
+        if (joining_refuse_token(argv[i], why) < 0)
+            return -ERR_CONFIG;
         size_t len = strncmp(argv[i], "--", 2) == 0 ? strcspn(argv[i] + 2, "=") : 0;
         if (len == 0 || option_known(argv[i] + 2, len))
             continue;
@@ -568,9 +581,9 @@ static int apply_given(struct config *c, const struct given *given, char why[CON
 /* For --check-config: also reads the certificates, which a start reads later. */
 static int tell_valid(const struct config *c, char why[CONFIG_WHY_BYTES])
 {
-    struct tls_files *tls;
+    struct tls_files *tls = NULL;
 
-    if (config_open_tls(c, &tls, why) < 0)
+    if (!c->has_token && config_open_tls(c, &tls, why) < 0)
         return -ERR_CONFIG;
     tls_files_close(tls);
     printf("quoitd: the configuration is valid\n");
@@ -606,6 +619,8 @@ int config_load(struct config *c, int argc, char **argv, char why[CONFIG_WHY_BYT
         rc = config_file_apply(c, path, why);
     if (rc == 0)
         rc = apply_given(c, &given, why);
+    if (rc == 0)
+        rc = joining_plan(c, why);
     if (rc == 0)
         rc = config_check(c, why);
     if (rc < 0)

@@ -2,6 +2,7 @@
 #ifndef QUOIT_EDGE_CONFIG_H
 #define QUOIT_EDGE_CONFIG_H
 
+#include "proto/tls/join_token.h"
 #include "proto/tls/tls_files.h"
 #include "server/core/membership/form.h"
 #include "server/edge/process/log.h"
@@ -49,6 +50,11 @@ struct config {
     uint32_t user_connections_max;     /* of a user that has no limit of its own; 0: by default */
     bool insecure, accept_suspect, check_config;
     bool has_peer_listen; /* it was given, and is not the default */
+    bool has_listen;      /* likewise */
+
+    char join_token[CONFIG_PATH_BYTES]; /* the token's file, "-", or "" */
+    struct join_token token;            /* see joining.h */
+    bool has_token;
 
     /* Only in the file: bounds that tests and unusual sites change. */
     uint32_t idle_ms, frame_ms, stall_ms, stop_ms, cut_off_ms;
@@ -90,6 +96,7 @@ enum config_key {
     KEY_PEER_ADVERTISE,
     KEY_CLUSTER,
     KEY_JOIN,
+    KEY_JOIN_TOKEN,
     KEY_REPLICAS,
     KEY_ZONE,
     KEY_WEIGHT,
