@@ -19,6 +19,7 @@ struct check {
     struct identity who;
     char whose[WHOSE_BYTES];
     char *why;
+    bool has_namesake; /* an authority has the name of an issuer, and has not signed */
 };
 
 static void name_holder(struct check *k)
@@ -83,7 +84,7 @@ static enum tls_fault say_wrong_time(const struct check *k, X509_STORE_CTX *ctx)
     return TLS_FAULT_TIME;
 }
 
-static enum tls_fault say_unverified(const struct check *k, X509_STORE_CTX *ctx)
+static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
 {
     int error = X509_STORE_CTX_get_error(ctx);
 
@@ -96,7 +97,8 @@ static enum tls_fault say_unverified(const struct check *k, X509_STORE_CTX *ctx)
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_UNTRUSTED:
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE: /* another authority of the same name */
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+        k->has_namesake = error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
         return say_wrong_authority(k);
     case X509_V_ERR_CERT_HAS_EXPIRED:
     case X509_V_ERR_CERT_NOT_YET_VALID:
@@ -154,35 +156,49 @@ static enum tls_fault walk_path(struct check *k, STACK_OF(X509) * path)
     return TLS_FAULT_NONE;
 }
 
-/* Those certificates above the holder's that have the pinned key; borrowed. NULL: no memory. */
+/* A list of the certificate above the holder's that has the pinned key, if any. NULL: no memory. */
 static STACK_OF(X509) * find_pinned(const struct tls_set *set, STACK_OF(X509) * chain)
 {
     STACK_OF(X509) *found = sk_X509_new_null();
     struct fingerprint key;
 
-    for (int i = 1; found && i < sk_X509_num(chain); i++)
+    for (int i = 1; found && sk_X509_num(found) == 0 && i < sk_X509_num(chain); i++)
         if (tls_x509_fingerprint(sk_X509_value(chain, i), &key) == 0 && tls_set_trusts(set, &key))
             sk_X509_push(found, sk_X509_value(chain, i));
     return found;
 }
 
-static enum tls_fault check_chain(struct check *k, STACK_OF(X509) * chain)
+static enum tls_fault verify(struct check *k, STACK_OF(X509) * chain, STACK_OF(X509) * trusted)
 {
-    STACK_OF(X509) *pinned = k->set->is_pinned ? find_pinned(k->set, chain) : NULL;
     int purpose = k->demand->of_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     enum tls_fault fault = TLS_FAULT_MEMORY;
 
-    if (ctx && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(chain, 0), chain) &&
+    if (trusted && ctx && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(chain, 0), chain) &&
         X509_STORE_CTX_set_purpose(ctx, purpose)) {
-        X509_STORE_CTX_set0_trusted_stack(ctx, pinned ? pinned : k->set->authorities);
+        X509_STORE_CTX_set0_trusted_stack(ctx, trusted);
         X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), TLS_SECURITY_LEVEL);
         fault = X509_verify_cert(ctx) == 1 ? walk_path(k, X509_STORE_CTX_get0_chain(ctx))
                                            : say_unverified(k, ctx);
     }
     X509_STORE_CTX_free(ctx);
-    sk_X509_free(pinned);
+    return fault;
+}
+
+/* Of authorities with one name, OpenSSL tries only the first unless the certificate has a key
+ * identifier. So after a wrong signature it gets the list again, without its first entry. */
+static enum tls_fault check_chain(struct check *k, STACK_OF(X509) * chain)
+{
+    STACK_OF(X509) *rest =
+        k->set->is_pinned ? find_pinned(k->set, chain) : sk_X509_dup(k->set->authorities);
+    enum tls_fault fault = verify(k, chain, rest);
+
+    while (fault == TLS_FAULT_AUTHORITY && k->has_namesake && sk_X509_num(rest) > 1) {
+        (void)sk_X509_shift(rest);
+        fault = verify(k, chain, rest);
+    }
+    sk_X509_free(rest);
     return fault;
 }
 

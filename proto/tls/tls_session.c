@@ -75,6 +75,8 @@ static int on_chain(X509_STORE_CTX *ctx, void *arg)
         s->error = -ERR_NO_MEMORY;
     X509_STORE_CTX_set_error(ctx, tls_why_alert(fault));
     s->is_checked = !fault;
+    if (!fault)
+        s->why[0] = '\0'; /* of an attempt with another authority */
     return !fault;
 }
 

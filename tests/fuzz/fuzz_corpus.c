@@ -140,6 +140,17 @@ static void write_tokens(void)
     write_file("token", 1, 1, slice_of(with_gap, sizeof(with_gap) - 1));
 }
 
+/* The fuzzer makes its own handshakes: a seed is a way of fuzz_tls.c and one edit or a text. */
+static void write_tls(void)
+{
+    static const char edit[] = "\1\0\50\1";
+
+    for (uint8_t way = 0; way < 4; way++)
+        write_file("tls", way, way, slice_of(edit, sizeof(edit) - 1));
+    write_file("tls", 4, 4, slice_str("quoit://node/000102030405060708090a0b0c0d0e0f/n%2F1"));
+    write_file("tls", 5, 5, slice_str("\xef\xbb\xbf-----END X----------BEGIN X-----\r\n"));
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -183,6 +194,7 @@ int main(int argc, char **argv)
     write_records();
     write_import();
     write_tokens();
+    write_tls();
     buf_deinit(&frame);
     buf_deinit(&stream);
     return 0;

@@ -8,6 +8,7 @@ rigs = {}
 foreach name, r : {
   'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c',
                    'proto/wire_sample_access.c'], '', proto_dep],
+  'tls': ['proto/tls_rig.c', '', tls_dep],
   'story': ['core/story.c', '', core_dep],
   'cluster': ['core/cluster.c', '', [core_dep, storage_dep]],
   'register': ['core/register_rig.c', '', core_dep],
@@ -33,6 +34,8 @@ unit_tests = {
     'range': proto_dep,
     'slice': [proto_dep, threads_dep],
     'tables': [proto_dep, pb_dep],
+    'tls_files': rigs['tls'],
+    'tls_session': rigs['tls'],
     'token': [proto_dep, murmur_dep],
     'wire': rigs['wire_sample'],
     'wire_access': rigs['wire_sample'],
@@ -120,6 +123,7 @@ unit_tests = {
   'edge': {
     'edge_config': edge_dep,
     'edge_conn': edge_dep,
+    'edge_conn_tls': [edge_dep, rigs['tls']],
     'edge_control': edge_dep,
     'edge_counts': edge_dep,
     'edge_disk': edge_dep,
@@ -170,7 +174,7 @@ unit_tests = {
 }
 # Those with more than one thread: TSan has nothing to say of the others.
 unit_threads = ['slice', 'memtable', 'client_uv', 'edge_conn', 'edge_disk', 'edge_resolve',
-  'edge_effects', 'edge_mailbox']
+  'edge_conn_tls', 'edge_effects', 'edge_mailbox']
 unit_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP'})
 unit_env.set('QUOIT_SOURCE', meson.project_source_root())
 # It looks which pages its memory has: nothing else may touch them.

@@ -46,7 +46,7 @@ static size_t conn_left(const struct conn *c);
 /* ---- states -------------------------------------------------------------------------------- */
 
 /*
- *   conn_dial                 conn_open
+ *   conn_dial_node            conn_open, conn_accept, conn_move_in
  *       |                         |
  *       v          connected      v    conn_finish
  *   CONNECTING ---------------> OPEN ---------------> FINISHING

@@ -166,17 +166,13 @@ struct conn {
  * on_closed is the last callback. */
 int conn_open(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
               struct slice unread);
-/* Starts to dial; c and the result as for conn_open. The connection is closed at must_ms unless the
- * handler clears c->must_ms before. */
-int conn_dial(struct conn *c, struct loop *l, const struct conn_handler *handler,
-              const struct sockaddr *to, uint64_t must_ms);
-
 /* As conn_open, for a socket that was just accepted. The first byte tells TLS from plain text. No
  * frame is handled, and nothing appended is sent, before the policy is satisfied. */
 int conn_accept(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
                 const struct conn_policy *policy);
-/* As conn_dial, under a policy; copies policy and expect. If the other side turns out to have no
- * TLS while plain text is allowed, it is dialled again in plain text; c->other is NULL then. */
+/* Starts to dial; c and the result as for conn_open. Copies policy and expect. The connection is
+ * closed at must_ms unless the handler clears c->must_ms before. If the other side turns out to
+ * have no TLS while plain text is allowed, it is dialled again in plain text: c->other is NULL. */
 int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *handler,
                    const struct sockaddr *to, uint64_t must_ms, const struct conn_policy *policy,
                    const struct tls_expect *expect);
@@ -214,9 +210,6 @@ void conn_finish(struct conn *c);
 void conn_close(struct conn *c, int error);
 /* Printable ASCII; valid until on_closed returns. */
 const char *conn_why(const struct conn *c);
-
-/* It is open, has had TURNSTILE_YIELDS_MS to complete a handshake, and has not. */
-bool conn_is_stranger(const struct conn *c, uint64_t now_ms);
 
 /* Of a LETTER_SOCKET. Accepts NULL. */
 void conn_tls_free(struct conn_tls *t);

@@ -161,12 +161,6 @@ int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *ha
     return 0;
 }
 
-int conn_dial(struct conn *c, struct loop *l, const struct conn_handler *handler,
-              const struct sockaddr *to, uint64_t must_ms)
-{
-    return conn_dial_node(c, l, handler, to, must_ms, &(struct conn_policy){0}, NULL);
-}
-
 /* ---- closing ------------------------------------------------------------------------------- */
 
 void conn_finish(struct conn *c)

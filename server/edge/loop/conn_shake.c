@@ -365,12 +365,6 @@ void conn_shake_eof(struct conn *c)
 
 /* ---- limits in time ------------------------------------------------------------------------ */
 
-bool conn_is_stranger(const struct conn *c, uint64_t now_ms)
-{
-    return c->state == CONN_OPEN && conn_is_shaking(c) &&
-           now_ms - c->tls->arrived_ms >= TURNSTILE_YIELDS_MS;
-}
-
 bool conn_shake_sweep(struct conn *c, uint64_t now_ms)
 {
     if (c->plain_until_ms && loop_wall_ms(c->loop) >= c->plain_until_ms) {
