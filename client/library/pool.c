@@ -159,7 +159,6 @@ void pool_up(struct pool *p, uint32_t conn, uint64_t now_ms)
     t->leaving_ms = t->unready_ms = 0;
     t->reason[0] = '\0';
     t->refusal = (struct pool_refusal){0};
-    t->was_up = true;
 }
 
 void pool_ease(struct pool *p, uint32_t conn, uint64_t sent_ms, uint64_t now_ms)

@@ -129,7 +129,7 @@ struct pool_target {
     uint64_t unready_ms;       /* UNREADY until this time */
     struct pool_reading clock; /* in its last reply on any connection */
     struct pool_conn *conns;
-    bool was_up;                 /* at any time in the life of the handle */
+    bool has_accepted;           /* a socket, at any time in the life of the handle */
     struct pool_refusal refusal; /* of the last failure */
     uint32_t n_wrong;            /* logins in a row whose password it has refused */
     uint64_t shut_ms;            /* when it last refused a request with LOGIN on a new connection */

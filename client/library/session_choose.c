@@ -217,7 +217,7 @@ static bool has_failed(const struct pool_target *t, const struct session_slot *r
 
 /* True if waiting is useless: all candidates have failed, and one has refused the handle. A refused
  * login would be refused everywhere. A failure of TLS may be the fault of one node, so the request
- * waits for a node that has worked before and is away now. */
+ * waits for a node that is only slow, or has been there before. */
 static bool is_refused(const struct session *s, const struct session_slot *r,
                        const struct candidates *c, uint64_t now_ms)
 {
@@ -230,7 +230,7 @@ static bool is_refused(const struct session *s, const struct session_slot *r,
             return false;
         by_login |= t->refusal.code == ERR_LOGIN;
         by_tls |= t->refusal.code == ERR_TLS;
-        may_return |= !t->refusal.code && t->was_up;
+        may_return |= !t->refusal.code && t->has_accepted;
     }
     return by_login || (by_tls && !may_return);
 }

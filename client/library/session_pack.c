@@ -6,6 +6,7 @@ int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf 
     struct wire_request req = {.id = SESSION_HELLO_ID, .op = OP_HELLO, .hlc = s->hlc};
     uint32_t n_workers = pool_target_of(&s->pool, conn)->n_workers, lane = conn % s->pool.lanes;
 
+    pool_target_of(&s->pool, conn)->has_accepted = true;
     pool_conn(&s->pool, conn)->is_private = is_private;
     pool_conn(&s->pool, conn)->credentials = s->credentials;
     req.u.hello.protocol = WIRE_PROTOCOL;

@@ -257,6 +257,25 @@ static void test_one_bad_certificate_fails_no_request(void **state)
     end(&t);
 }
 
+static void test_a_slow_node_is_waited_for_beside_a_bad_certificate(void **state)
+{
+    struct buf out = {0};
+    struct story t;
+
+    begin(&t, "ab", true, 16);
+    put(&t, "k");
+    EXPECT(&t, "connect b");
+    tls_fails(&t, 'b');
+    EXPECT(&t, "close b; connect a");
+    assert_int_equal(session_hello(&t.s, conn_of(&t, 'a'), true, &out), 0);
+    at(&t, t.now + POOL_CONNECT_MS);
+    run(&t);
+    assert_non_null(strstr(t.trace, "close a"));
+    assert_int_equal(t.s.n_pending, 1);
+    buf_deinit(&out);
+    end(&t);
+}
+
 static void test_a_refused_certificate_fails_at_once_beside_a_dead_endpoint(void **state)
 {
     struct story t;
@@ -548,6 +567,7 @@ int main(void)
         cmocka_unit_test(test_a_login_as_nobody_is_no_login),
         cmocka_unit_test(test_no_password_is_sent_in_the_open),
         cmocka_unit_test(test_one_bad_certificate_fails_no_request),
+        cmocka_unit_test(test_a_slow_node_is_waited_for_beside_a_bad_certificate),
         cmocka_unit_test(test_a_refused_certificate_fails_at_once_beside_a_dead_endpoint),
         cmocka_unit_test(test_plain_text_at_a_port_with_tls_gets_the_nodes_sentence),
         cmocka_unit_test(test_tls_that_breaks_later_leaves_a_write_unknown),
