@@ -19,6 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from doors import Authority
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
 from nodes import Nodes
 
@@ -109,8 +110,10 @@ def sample_keys():
 def the_sample_is_taken_with_each_of_its_lines():
     sample, file = installed()["quoit.yaml"].read_text(), SCRATCH / "sample.yaml"
     equal(re.findall(r"^[^#\n].*", sample, re.M), ["data: /var/lib/quoit"], "what the sample sets")
+    sample = sample.replace("#tls: /etc/quoit/tls", f"#tls: {Authority(SCRATCH).node('n1')}")
     for key in sample_keys():
-        file.write_text(sample.replace(f"\n#{key}: ", f"\n{key}: "))
+        text = sample.replace("\n#tls: ", "\ntls: ") if key == "plain-until" else sample
+        file.write_text(text.replace(f"\n#{key}: ", f"\n{key}: "))
         has(output(QUOITD, "--config", file, "--check-config"), "valid")
 
 
@@ -120,7 +123,7 @@ def the_sample_names_every_key_with_its_default():
     equal(sorted(sample_keys()), sorted(n.lower().replace("_", "-") for n in names), "keys")
     told = output(QUOITD, "--help", env={**os.environ, "ARGP_HELP_FMT": "rmargin=1000"})
     defaults = dict(re.findall(r"--([a-z-]+)=\S+\s[^\[\n]*\[([^ <\]]+)\]$", told, re.M) +
-                    re.findall(r"([a-z]+-[a-z]+) \((\d+\w*)\)", told))
+                    re.findall(r"([a-z]+(?:-[a-z]+)+) \((\d+\w*)\)", told))
     shown = {key: value for key, (value, example) in sample_keys().items() if not example}
     equal(shown, {**defaults, "data": "/var/lib/quoit", "insecure": "false"}, "defaults")
 
