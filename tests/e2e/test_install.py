@@ -114,7 +114,11 @@ def the_sample_is_taken_with_each_of_its_lines():
     for key in sample_keys():
         text = sample.replace("\n#tls: ", "\ntls: ") if key == "plain-until" else sample
         file.write_text(text.replace(f"\n#{key}: ", f"\n{key}: "))
-        has(output(QUOITD, "--config", file, "--check-config"), "valid")
+        if key == "join-token":  # only a running cluster makes one: see test_certs.py
+            has(subprocess.run([QUOITD, "--config", file, "--check-config"], capture_output=True,
+                               text=True).stderr, "cannot read /etc/quoit/join.token")
+        else:
+            has(output(QUOITD, "--config", file, "--check-config"), "valid")
 
 
 def the_sample_names_every_key_with_its_default():
