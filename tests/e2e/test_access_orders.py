@@ -123,7 +123,8 @@ def changes_are_made_during_a_job_and_reach_a_candidate():
 def each_change_is_audited_with_its_outcome_and_without_secrets():
     with Cluster(1) as c, c.client(0) as root:
         password = hashed("tulip")
-        root.access("ROLE_ADD", role={"name": b"shop", "grants": [grant(READ | WRITE, 1, b"a b\0")]})
+        odd = grant(READ | WRITE, 1, b"a b\0")
+        root.access("ROLE_ADD", role={"name": b"shop", "grants": [odd]})
         root.access("USER_ADD", user={"name": b"ann", "roles": [b"shop"], "password": password})
         refused(REFUSED, root.access, "ROLE_DROP", role={"name": b"shop"})
         root.access("LIST")

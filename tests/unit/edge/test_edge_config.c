@@ -109,7 +109,7 @@ static void every_option_is_taken_from_the_file(void **state)
                   "peer-advertise: b:14\ncluster: b:14,e:1\nreplicas: 2\n"
                   "zone: east\nweight: 3\nworkers: 4\nmap-size: 8MiB\n"
                   "log-level: warn\nlog-format: json\nhttp-listen: off\ninsecure: true\n"
-                  "idle-timeout: 2s\nframe-timeout: 300ms\nstall-timeout: 1m\n"
+                  "idle-timeout: 2s\nframe-timeout: 300ms\nstall-timeout: 1m\ncut-off-time: 3s\n"
                   "stop-timeout: 1s\nmax-connections: 17\npurge-age: 20m\nclock-trust: 2h\n");
     assert_int_equal(load("--config", path, NULL), CONFIG_GO);
     unlink(path);
@@ -126,6 +126,7 @@ static void every_option_is_taken_from_the_file(void **state)
     assert_string_equal(c.zone, "east");
     assert_int_equal(c.weight, 3);
     assert_int_equal(c.workers, 4);
+    assert_int_equal(c.cut_off_ms, 3000);
     assert_true(c.map_bytes == 8u << 20);
     assert_int_equal(c.log_level, LOG_WARN);
     assert_true(c.insecure);
