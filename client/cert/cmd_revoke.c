@@ -231,27 +231,42 @@ static void print_chosen(const struct task *t)
     }
 }
 
+static bool is_own(const struct task *t, const struct certificate *c)
+{
+    return t->own.n > 0 && fingerprint_equal(&c->who.key, &t->own.list[0].who.key);
+}
+
+static int give_order(struct task *t, const struct certificate *c)
+{
+    char holder[HOLDER_TEXT_BYTES];
+    struct quoit_access_change change = {
+        .size = sizeof(change), .name = holder, .expires_ms = c->who.expires_ms};
+
+    certificate_holder(c, holder);
+    memcpy(change.key, c->who.key.b, sizeof(change.key));
+    return cluster_order(&t->cluster, QUOIT_ACCESS_KEY_REVOKE, &change);
+}
+
 /* The key in use goes last, since no order can follow it. */
 static int give_orders(struct task *t)
 {
-    char holder[HOLDER_TEXT_BYTES];
+    const struct certificate *own = NULL;
+    size_t n_done = 0;
     int code = CLI_OK;
 
-    for (size_t i = 0; code == CLI_OK && i < 2 * t->chosen.n; i++) {
-        const struct certificate *c = &t->chosen.list[i % t->chosen.n];
-        struct quoit_access_change change = {
-            .size = sizeof(change), .name = holder, .expires_ms = c->who.expires_ms};
-        bool is_own = t->own.n > 0 && fingerprint_equal(&c->who.key, &t->own.list[0].who.key);
-
-        if (is_own != (i >= t->chosen.n))
-            continue;
-        certificate_holder(c, holder);
-        memcpy(change.key, c->who.key.b, sizeof(change.key));
-        code = cluster_order(&t->cluster, QUOIT_ACCESS_KEY_REVOKE, &change);
-        if (code != CLI_OK && i > 0 && t->chosen.n > 1)
-            report("some of the keys may be revoked; the same command revokes the rest.");
+    for (size_t i = 0; code == CLI_OK && i < t->chosen.n; i++) {
+        if (is_own(t, &t->chosen.list[i]))
+            own = &t->chosen.list[i];
+        else if ((code = give_order(t, &t->chosen.list[i])) == CLI_OK)
+            n_done++;
     }
-    return code;
+    if (code == CLI_OK && own)
+        code = give_order(t, own);
+    if (code == CLI_OK || n_done == 0)
+        return code;
+    report("%zu of the %zu keys are revoked; the same command revokes the rest.", n_done,
+           t->chosen.n);
+    return CLI_PARTIAL;
 }
 
 static void print_done(const struct task *t)

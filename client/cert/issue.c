@@ -166,11 +166,13 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
     if (w.who.kind == IDENTITY_NODE) {
         if (w.hosts.n == 0 && last)
             certificate_hosts(last, &w.hosts);
-        if (w.hosts.n == 0)
-            return report_usage(cli,
-                                "node %s has no certificate yet, so a HOST is needed: the name or "
-                                "address at which clients and other nodes reach it",
-                                w.who.name);
+        if (w.hosts.n == 0) {
+            report_usage(cli,
+                         "node %s has no certificate yet, so a HOST is needed: the name or "
+                         "address at which clients and other nodes reach it",
+                         w.who.name);
+            return CLI_USAGE;
+        }
         hosts_add_loopback(&w.hosts);
         w.who.cluster = a->cluster;
     }

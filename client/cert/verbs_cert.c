@@ -135,7 +135,8 @@ static const struct verb verbs[] = {
         ASKS_CLUSTER,
         .options = OPTIONS(OPT_OLDER, OPT_FORCE, OPT_YES, OPT_DRY_RUN, OPT_DIR, OPT_END),
         .exits = "0 done, 1 not confirmed, 3 no such certificate, 5 no node reachable,\n"
-                 "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused",
+                 "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused,\n"
+                 "      10 some of the keys were revoked",
         .see_also = "quoit cert show, quoit admin user",
         .min_args = 1,
         .max_args = 2,

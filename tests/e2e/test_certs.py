@@ -243,7 +243,8 @@ def a_second_machine_joins_with_one_command():
         d.start("n1", "--tls", "quoit-certs/nodes/n1", "--listen", f"{OUTSIDE}:7410",
                 "--peer-listen", f"{OUTSIDE}:7411")
         d.sees("n1")
-        has(d.refuses("n3", "--join-token", d.token("n3", "10.78.0.3")), "no address of this machine")
+        elsewhere = d.token("n3", "10.78.0.3")
+        has(d.refuses("n3", "--join-token", elsewhere), "no address of this machine")
         token = d.token("n2", OUTSIDE)
         secret = token.read_text().strip()[-40:]
         equal(token.stat().st_mode & 0o777, 0o600)
@@ -356,7 +357,8 @@ def revoking_a_key_that_is_needed_takes_force():
         shutil.copytree(d.certs / "users/root", d.root / "old")
         d.cert("user", "root")
         d.order("revoke", "user", "root", "--tls", "old", "--yes", "--force")
-        wait_until("root is out", lambda: not d.is_in("old") and not d.is_in("quoit-certs/users/root"))
+        wait_until("root is out",
+                   lambda: not d.is_in("old") and not d.is_in("quoit-certs/users/root"))
         d.cert("user", "root")
         check(d.is_in("quoit-certs/users/root"), "a new key of root is refused")
 

@@ -271,9 +271,7 @@ static int tell_failure(const struct joining *j)
                     "this machine reach their client ports? Then start again with the same token.",
                     j->why);
     if (j->code == -ERR_TLS)
-        return fail("the join token was not shown to %s. It is for another cluster, or the "
-                    "authority has changed since: make a new one with `quoit cert token %s`.",
-                    j->why, name);
+        return fail("the join token was not shown to %s.", j->why);
     if (j->code == -ERR_LOGIN && clock_ms(CLOCK_REALTIME) > j->token->made_ms + ACCESS_TOKEN_MS)
         return fail("the join token has expired: it holds for an hour. Make a new one with `quoit "
                     "cert token %s`.",
