@@ -215,16 +215,22 @@ struct wire_scan_result {
 };
 
 enum wire_load_flag {
-    LOAD_NO_SPACE = 1,     /* refuses writes */
-    LOAD_CLOCK = 2,        /* its clock is off: it stamps nothing */
-    LOAD_BEHIND = 4,       /* it was away, or full, and may lack what was written meanwhile */
-    LOAD_HANGS = 8,        /* a worker or the disk does not answer */
-    LOAD_MAP = 16,         /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
-    LOAD_UNREACHED = 32,   /* in a status only: up, but the answering node has no link to it */
-    LOAD_LOW_SPACE = 64,   /* little room is left for writes, or none */
-    LOAD_UPROOTED = 128,   /* its data directory was moved or replaced: it refuses writes */
-    LOAD_WAS_SUSPECT = 256 /* its store was accepted as suspect: it is out of strong buckets */
+    LOAD_NO_SPACE = 1,      /* refuses writes */
+    LOAD_CLOCK = 2,         /* its clock is off: it stamps nothing */
+    LOAD_BEHIND = 4,        /* it was away, or full, and may lack what was written meanwhile */
+    LOAD_HANGS = 8,         /* a worker or the disk does not answer */
+    LOAD_MAP = 16,          /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
+    LOAD_UNREACHED = 32,    /* in a status only: up, but the answering node has no link to it */
+    LOAD_LOW_SPACE = 64,    /* little room is left for writes, or none */
+    LOAD_UPROOTED = 128,    /* its data directory was moved or replaced: it refuses writes */
+    LOAD_WAS_SUSPECT = 256, /* its store was accepted as suspect: it is out of strong buckets */
+    LOAD_EXPIRES = 512,     /* its certificate expires within LOAD_EXPIRES_MS, or has expired */
+    LOAD_AUTHORITY = 1024,  /* with EXPIRES: because its authority does */
+    LOAD_TLS_FILES = 2048   /* it cannot use its files for TLS, and keeps the earlier ones */
 };
+
+/* Notice that is given of a certificate's end: time enough for a holiday. */
+#define LOAD_EXPIRES_MS (30ull * 24 * 3600 * 1000)
 
 #define LOAD_DAMAGED_MAX 4u
 
@@ -242,6 +248,7 @@ struct wire_load {
     size_t n_damaged;
     uint32_t n_behind;
     struct wire_strong_load strong;
+    uint32_t certificate_left_s, plain_left_s, n_plain;
     uint8_t extra[LIMIT_LOAD_EXTRA_BYTES]; /* unknown fields, as above, but kept by value */
     size_t n_extra;
 };
@@ -278,7 +285,11 @@ enum wire_problem_kind {
     PROBLEM_LOW_SPACE = 13,
     PROBLEM_UPROOTED = 14,
     PROBLEM_WAS_SUSPECT = 15,
-    PROBLEM_LAST = PROBLEM_WAS_SUSPECT
+    PROBLEM_EXPIRED = 16,
+    PROBLEM_TLS_FILES = 17,
+    PROBLEM_EXPIRES = 18, /* a note, as is the next: see trouble_count_faults */
+    PROBLEM_PLAIN_TEXT = 19,
+    PROBLEM_LAST = PROBLEM_PLAIN_TEXT
 };
 
 struct wire_problem {

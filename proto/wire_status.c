@@ -56,6 +56,9 @@ Quoit__Load *pb_write_load(const struct wire_load *load, struct pb_load *parts,
     ret->disk_left_ms = load->disk_left_ms;
     ret->pause_us = load->pause_us;
     ret->n_behind = load->n_behind;
+    ret->certificate_left_s = load->certificate_left_s;
+    ret->plain_left_s = load->plain_left_s;
+    ret->n_plain = load->n_plain;
     ret->n_damaged = load->n_damaged;
     ret->damaged = (uint64_t *)load->damaged; /* only read */
     ret->strong = write_strong(&load->strong, &parts->strong);
@@ -231,7 +234,10 @@ void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *
                               .disk_missing_bytes = pb->disk_missing_bytes,
                               .disk_left_ms = pb->disk_left_ms,
                               .pause_us = pb->pause_us,
-                              .n_behind = pb->n_behind};
+                              .n_behind = pb->n_behind,
+                              .certificate_left_s = pb->certificate_left_s,
+                              .plain_left_s = pb->plain_left_s,
+                              .n_plain = pb->n_plain};
     for (size_t i = 0; i < pb->n_damaged && i < LOAD_DAMAGED_MAX; i++)
         ret->damaged[ret->n_damaged++] = pb->damaged[i];
     if (pb->strong)

@@ -431,13 +431,16 @@ static void print_levels(const struct quoit_status *s)
 
 static void print_problems(const struct quoit_status *s, const struct quoit_member *only)
 {
-    bool first = true;
+    bool first = true, in_notes = false;
 
     putchar('\n');
     for (size_t i = 0; i < s->n_problems; i++) {
         if (!status_concerns(s->problems[i].member, only))
             continue;
-        printf("%-8s", first ? "WRONG" : "");
+        bool begins_notes = !in_notes && status_is_note(&s->problems[i]);
+
+        in_notes |= begins_notes;
+        printf("%-8s", begins_notes ? "NOTE" : first ? "WRONG" : "");
         cli_words(s->problems[i].text, 8);
         first = false;
     }
@@ -510,7 +513,7 @@ static bool is_healthy(const struct quoit_status *s, const struct quoit_member *
     if (!only)
         return s->verdict == QUOIT_HEALTHY;
     for (size_t i = 0; i < s->n_problems; i++)
-        if (s->problems[i].member == only)
+        if (s->problems[i].member == only && !status_is_note(&s->problems[i]))
             return false;
     return is_up(only);
 }

@@ -6,10 +6,10 @@
 
 #include "client/command/bucket_view.h"
 
-static const char *const problem_words[] = {"other",     "down",      "stopped",  "never_came",
-                                            "no_space",  "clock",     "more",     "voters",
-                                            "behind",    "hangs",     "leaving",  "unfinished",
-                                            "unreached", "low_space", "uprooted", "was_suspect"};
+static const char *const problem_words[] = {
+    "other",    "down",        "stopped", "never_came", "no_space",   "clock",     "more",
+    "voters",   "behind",      "hangs",   "leaving",    "unfinished", "unreached", "low_space",
+    "uprooted", "was_suspect", "expired", "tls_files",  "expires",    "plain_text"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -42,6 +42,13 @@ static const char *problem_word(uint32_t kind)
 {
     return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
                                                                    : problem_words[0];
+}
+
+bool status_is_note(const struct quoit_problem *p)
+{
+    const char *word = problem_word(p->kind);
+
+    return !strcmp(word, "expires") || !strcmp(word, "plain_text");
 }
 
 static json_t *strong_json(const struct quoit_strong_status *strong)

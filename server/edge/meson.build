@@ -1,7 +1,8 @@
 # The only folder of the server with libuv, threads, sockets, files and a clock.
 yaml_dep = dependency('yaml-0.1')
 jansson_dep = dependency('jansson')
-microhttpd_dep = dependency('libmicrohttpd')
+# It speaks HTTPS through GnuTLS, to which monitor/https.c gives the certificates.
+microhttpd_dep = [dependency('libmicrohttpd'), dependency('gnutls')]
 
 edge_lib = static_library('edge', [
   'recover.c', 'start.c',
@@ -21,7 +22,7 @@ edge_lib = static_library('edge', [
   'loop/conn.c', 'loop/conn_large.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c',
   'loop/loop_resolve.c', 'loop/mailbox.c',
   'loop/conn_life.c', 'loop/conn_shake.c', 'loop/conn_tls.c', 'loop/shaker.c', 'loop/turnstile.c',
-  'monitor/http.c', 'monitor/metrics.c',
+  'monitor/guard.c', 'monitor/http.c', 'monitor/https.c', 'monitor/metrics.c', 'monitor/porch.c',
   'process/sockaddr.c', 'process/anchor.c', 'process/cgroup.c', 'process/config.c',
   'process/config_check.c', 'process/config_file.c', 'process/config_value.c',
   'process/directory.c', 'process/disk.c', 'process/joining_plan.c', 'process/joining_run.c',

@@ -442,6 +442,10 @@ static int start_control(struct daemon *d, struct listener_fds *peers, struct li
 
     if (rc == 0 && http->n > 0)
         rc = http_start(&d->http, &d->control, http);
+    if (rc == -ERR_CONFIG)
+        return fail("the port for monitors cannot use the certificate and key in %s. Make them "
+                    "again with quoit cert node, or put that port on loopback (--http-listen).",
+                    n->config.tls);
     if (rc < 0)
         return cannot_watch(rc);
     tell_listening(n, "clients", &n->client_address);

@@ -30,6 +30,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'rings': [2, [quoitd, quoit_exe, ring_tamper]],
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'install': [1, [quoitd, quoit_exe]],
+    'monitors': [1, [quoitd, quoit_exe, proto_dir]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],

@@ -136,7 +136,10 @@ unit_tests = {
     'edge_mailbox': edge_dep,
     'edge_meter': edge_dep,
     'edge_anchor': edge_dep,
+    'edge_audit': edge_dep,
+    'edge_passwords': edge_dep,
     'edge_pauses': edge_dep,
+    'edge_porch': edge_dep,
     'edge_ring_shelf': [edge_dep, rigs['wire_sample']],
     'edge_scrub': edge_dep,
   },
@@ -174,7 +177,8 @@ unit_tests = {
 }
 # Those with more than one thread: TSan has nothing to say of the others.
 unit_threads = ['slice', 'memtable', 'client_uv', 'edge_conn', 'edge_disk', 'edge_resolve',
-  'edge_conn_tls', 'edge_effects', 'edge_mailbox']
+  'edge_conn_tls',
+  'edge_audit', 'edge_passwords', 'edge_effects', 'edge_mailbox']
 unit_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP'})
 unit_env.set('QUOIT_SOURCE', meson.project_source_root())
 # It looks which pages its memory has: nothing else may touch them.

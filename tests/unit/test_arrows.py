@@ -69,6 +69,7 @@ ROOMS = {
                             "server/core/value", "storage/store.h", "storage/bytes.h",
                             "server/core/access", "proto/tls"),
     "server/edge/monitor": ("server/edge/control", "server/edge/worker", "server/edge/loop",
+                            "server/edge/process", "proto/tls",
                             "server/core/value", "server/core/membership/verdict.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
@@ -118,6 +119,9 @@ THIRD_PARTY = {
     "zlib.h": r"(client/import/unpack\.c|tests/.*)",
     "histedit.h": r"client/shell/editor\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
+    "gnutls/abstract.h": r"server/edge/monitor/https\.c",
+    "gnutls/x509.h": r"server/edge/monitor/https\.c",
+    "gnutls/gnutls.h": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
     "cmocka.h": r"tests/.*",

@@ -287,7 +287,58 @@ static void tell_unfinished(const struct subject *s, char *text, char *advice)
     snprintf(advice, TROUBLE_TEXT_BYTES, "quoit admin balance");
 }
 
-/* In the order of the list: the gravest first. */
+static bool has_expired(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_EXPIRES) &&
+           m->load.certificate_left_s == 0;
+}
+
+static bool expires(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_EXPIRES) && !has_expired(m);
+}
+
+static void tell_expiry(const struct subject *s, char *text, char *advice)
+{
+    const struct wire_load *load = &s->m->load;
+    const char *whose = load->flags & LOAD_AUTHORITY ? "authority" : "certificate";
+    char left[TROUBLE_DURATION_BYTES];
+
+    trouble_duration((uint64_t)load->certificate_left_s * SECOND_MS, left);
+    if (load->certificate_left_s == 0)
+        snprintf(text, TROUBLE_TEXT_BYTES,
+                 "the %s of %.*s has expired: no client or node can connect to it anew", whose,
+                 s->name_len, s->name);
+    else
+        snprintf(text, TROUBLE_TEXT_BYTES, "the %s of %.*s expires in %s", whose, s->name_len,
+                 s->name, left);
+    if (load->flags & LOAD_AUTHORITY)
+        snprintf(advice, TROUBLE_TEXT_BYTES,
+                 "make a new authority, add it to the ca.crt of all nodes and clients, and then "
+                 "give each a certificate from it");
+    else
+        snprintf(advice, TROUBLE_TEXT_BYTES,
+                 "make a new certificate (quoit cert node %.*s HOST...) and copy its files into "
+                 "the --tls folder of %.*s; the node needs no restart",
+                 s->name_len, s->name, s->name_len, s->name);
+}
+
+static bool has_bad_files(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_TLS_FILES);
+}
+
+static void tell_bad_files(const struct subject *s, char *text, char *advice)
+{
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s cannot use the files in its --tls folder: it goes on with the earlier ones",
+             s->name_len, s->name);
+    snprintf(advice, TROUBLE_TEXT_BYTES,
+             "do not restart %.*s yet: its log says which file is wrong; put that right",
+             s->name_len, s->name);
+}
+
+/* In the order of the list: the gravest first, and notes last. */
 static const struct {
     enum wire_problem_kind kind;
     bool (*is_so)(const struct wire_member_status *m);
@@ -301,13 +352,16 @@ static const struct {
     {PROBLEM_UNREACHED, is_unreached, tell_unreached},
     {PROBLEM_HANGS, hangs, tell_hangs},
     {PROBLEM_UPROOTED, is_uprooted, tell_uprooted},
+    {PROBLEM_EXPIRED, has_expired, tell_expiry},
     {PROBLEM_WAS_SUSPECT, was_suspect, tell_was_suspect},
     {PROBLEM_NO_SPACE, is_full, tell_full},
     {PROBLEM_LOW_SPACE, is_filling_up, tell_filling_up},
     {PROBLEM_UNFINISHED, has_unfinished, tell_unfinished, .of_idleness = true},
     {PROBLEM_CLOCK, has_bad_clock, tell_clock},
+    {PROBLEM_TLS_FILES, has_bad_files, tell_bad_files},
     {PROBLEM_BEHIND, is_behind, tell_behind},
     {PROBLEM_LEAVING, stays, tell_stays, .of_idleness = true},
+    {PROBLEM_EXPIRES, expires, tell_expiry},
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -567,6 +621,57 @@ static int list_of_cluster(const struct wire_status_result *status, bool idle, s
     return r < 0 ? r : n;
 }
 
+/* The members that have TLS and still take plain text. */
+struct plain_text {
+    uint32_t n_members, left_s; /* left_s: of the one that takes it longest */
+    uint64_t n_connections;
+    const struct wire_member_status *busiest;
+};
+
+static struct plain_text plain_text_of(const struct wire_status_result *status)
+{
+    struct plain_text p = {0};
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct wire_member_status *m = &status->members[i];
+
+        if (!verdict_is_up(m->state) || m->load.plain_left_s == 0)
+            continue;
+        p.n_members++;
+        p.n_connections += m->load.n_plain;
+        if (m->load.plain_left_s > p.left_s)
+            p.left_s = m->load.plain_left_s;
+        if (!p.busiest || m->load.n_plain > p.busiest->load.n_plain)
+            p.busiest = m;
+    }
+    return p;
+}
+
+/* One note for all, of no member: a command that does not know notes then finds each member sound
+ * during the switch. */
+static int tell_plain_text(const struct plain_text *p, struct arena *arena,
+                           struct wire_problem *ret)
+{
+    char text[TROUBLE_TEXT_BYTES], left[TROUBLE_DURATION_BYTES], use[TROUBLE_TEXT_BYTES / 2];
+    struct slice name = p->busiest->member.name;
+
+    trouble_duration((uint64_t)p->left_s * SECOND_MS, left);
+    if (p->n_connections == 0)
+        snprintf(use, sizeof(use), "no connection uses it now");
+    else
+        snprintf(use, sizeof(use), "%" PRIu64 " %s it, %u at %.*s", p->n_connections,
+                 p->n_connections == 1 ? "connection uses" : "connections use",
+                 p->busiest->load.n_plain, (int)name.len, (const char *)name.data);
+    snprintf(text, sizeof(text), "%u %s plain text without a login for another %s: %s",
+             p->n_members, p->n_members == 1 ? "node with TLS takes" : "nodes with TLS take", left,
+             use);
+    *ret = (struct wire_problem){
+        .kind = PROBLEM_PLAIN_TEXT,
+        .advice = slice_str("give TLS to all nodes and clients before that time ends; to end it "
+                            "sooner, restart each node without --plain-until")};
+    return keep(arena, text, &ret->text);
+}
+
 static bool is_so(size_t kind, const struct wire_member_status *m, bool idle)
 {
     return kinds[kind].is_so(m) && (idle || !kinds[kind].of_idleness);
@@ -578,6 +683,7 @@ int trouble_list(const struct wire_status_result *status, bool idle, struct aren
     const struct wire_member_status *members = status->members;
     int r = list_of_cluster(status, idle, arena, out);
     size_t n = status->n_members, n_told = r < 0 ? 0 : (size_t)r, n_all = n_told;
+    struct plain_text plain = plain_text_of(status);
 
     for (size_t k = 0; k < N_KINDS; k++)
         for (size_t i = 0; i < n; i++)
@@ -594,5 +700,18 @@ int trouble_list(const struct wire_status_result *status, bool idle, struct aren
             r = tell(k, status, i, arena, &out[n_told]);
             n_told++;
         }
+    if (r >= 0 && plain.busiest && n_told < LIMIT_PROBLEMS_MAX)
+        r = tell_plain_text(&plain, arena, &out[n_told++]);
     return r < 0 ? r : (int)n_told;
+}
+
+size_t trouble_count_faults(const struct wire_problem *list, size_t n)
+{
+    size_t n_faults = 0;
+
+    /* Notes come last, so behind the first of them PROBLEM_MORE stands for notes too. */
+    while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
+           list[n_faults].kind != PROBLEM_PLAIN_TEXT)
+        n_faults++;
+    return n_faults;
 }

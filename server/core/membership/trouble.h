@@ -16,6 +16,10 @@
 int trouble_list(const struct wire_status_result *status, bool idle, struct arena *arena,
                  struct wire_problem *out);
 
+/* Entries of such a list that are not mere notes. A note leaves the verdict as it is: a switch to
+ * TLS waits for HEALTHY between nodes, and a certificate that lives for a day is no fault. */
+size_t trouble_count_faults(const struct wire_problem *list, size_t n);
+
 /* "850 ms", "12 s", "4 min 10 s", "3 h 5 min", "2 days 4 h". */
 #define TROUBLE_DURATION_BYTES 48u
 void trouble_duration(uint64_t ms, char ret[TROUBLE_DURATION_BYTES]);

@@ -280,6 +280,37 @@ static void look_at_anchors(struct load *l)
                  "data=%s", LOG_STR(c->node->disk.dir));
 }
 
+/* Rounded up, so that 0 means that the time has come. */
+static uint32_t seconds_until(uint64_t then_ms, uint64_t wall_ms)
+{
+    uint64_t s = then_ms > wall_ms ? (then_ms - wall_ms + 999) / 1000 : 0;
+
+    return s < UINT32_MAX ? (uint32_t)s : UINT32_MAX;
+}
+
+static void look_at_tls(struct load *l, const struct node *n)
+{
+    struct loop *loop = &l->control->loop;
+    uint64_t wall_ms = loop_wall_ms(loop);
+    struct tls_state state;
+
+    if (!n->tls)
+        return;
+    tls_files_state(n->tls, &state);
+    l->now.flags &= ~(uint32_t)(LOAD_EXPIRES | LOAD_AUTHORITY | LOAD_TLS_FILES);
+    l->now.flags |= state.is_stale ? LOAD_TLS_FILES : 0;
+    l->now.certificate_left_s = 0;
+    if (state.self.expires_ms < wall_ms + LOAD_EXPIRES_MS) {
+        l->now.flags |= LOAD_EXPIRES;
+        l->now.flags |= state.authority_expires_ms <= state.self.expires_ms ? LOAD_AUTHORITY : 0;
+        l->now.certificate_left_s = seconds_until(state.self.expires_ms, wall_ms);
+    }
+    l->now.plain_left_s = seconds_until(n->config.plain_until_ms, wall_ms);
+    l->now.n_plain = l->now.plain_left_s ? loop_count_plain(loop) : 0;
+    for (uint32_t i = 0; l->now.plain_left_s && i < n->n_workers; i++)
+        l->now.n_plain += (uint32_t)meter_get(&n->workers[i]->meters.plain_conns);
+}
+
 void load_look(struct load *l)
 {
     struct control *c = l->control;
@@ -292,6 +323,7 @@ void load_look(struct load *l)
         l->now.flags |= LOAD_WAS_SUSPECT;
     look_at_work(l, c->node, loop_now_ms(&c->loop));
     look_at_strong(l, c->node);
+    look_at_tls(l, c->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
     membership_driver_set_load(&c->membership, &l->now);
     full_nodes_look(&c->full_nodes, c);

@@ -200,7 +200,7 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
     if (n < 0)
         return n;
     ret->n_problems = (size_t)n;
-    ret->verdict = verdict_beside(ret->verdict, ret->n_problems);
+    ret->verdict = verdict_beside(ret->verdict, trouble_count_faults(problems, ret->n_problems));
     return 0;
 }
 

@@ -344,3 +344,15 @@ struct conn *loop_find_conn(const struct loop *l, uint64_t id)
         return NULL;
     return l->slots[i].conn;
 }
+
+uint32_t loop_count_plain(const struct loop *l)
+{
+    uint32_t n = 0;
+
+    for (const struct list *at = l->conns.next; at != &l->conns; at = at->next) {
+        const struct conn *c = list_entry(at, struct conn, all);
+
+        n += c->state == CONN_OPEN && c->plain_until_ms != 0 && !c->tls;
+    }
+    return n;
+}

@@ -160,5 +160,7 @@ void loop_post_one(struct loop *to, struct letter *letter);
 int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id);
 void loop_remove_conn(struct loop *l, struct conn *c, uint64_t id);
 struct conn *loop_find_conn(const struct loop *l, uint64_t id);
+/* Connections in plain text that a node with TLS still tolerates. Walks all connections. */
+uint32_t loop_count_plain(const struct loop *l);
 
 #endif

@@ -1,4 +1,4 @@
-/* http: serves monitors on a port of its own, in clear text and read-only.
+/* http: serves monitors on a port of its own, read-only.
  *
  *   GET /metrics   figures for Prometheus (metrics.c)
  *   GET /healthz   200 while the control thread runs; otherwise restart the process
@@ -15,30 +15,43 @@
  * its last request. A new connection replaces the one that has been idle for longest. The seat also
  * ends a connection that sends a byte now and then, which the library's idle time-out would keep
  * for ever.
+ *
+ * On a node with TLS the port is guarded, unless it listens on loopback only. A connection then
+ * passes the porch (porch.h), which gives it to a second instance of the library if it speaks TLS,
+ * and /metrics asks the guard (guard.h). Plain HTTP is served as before until --plain-until, and
+ * then only told to use HTTPS. A refusal ends its connection, so a stranger gets no more checks of
+ * certificates than the porch allows handshakes.
  */
 #include "server/edge/monitor/http.h"
 #include "proto/err.h"
+#include "proto/tls/secret.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/status.h"
 #include "server/edge/monitor/metrics.h"
 #include "server/edge/worker/worker_loop.h"
 #include <microhttpd.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 /* Longest time between two runs of the library. */
 #define HTTP_RUN_MS 1000u
+/* The same while a connection waits in the porch, or for the check of its password. */
+#define HTTP_RUN_SOON_MS 20u
+/* Shortest time-out that is granted for HTTPS. While a handshake waits for the client's bytes, the
+ * library (0.9.75) asks to be run again at once, and the loop would do nothing else. */
+#define HTTP_RUN_SECURE_MS 5u
 
 static const char text_type[] = "text/plain; charset=utf-8";
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
 static enum MHD_Result reply(struct MHD_Connection *conn, unsigned status, const char *type,
-                             size_t len, const void *body)
+                             struct slice body, bool is_last)
 {
-    struct MHD_Response *res =
-        MHD_create_response_from_buffer(len, (void *)(uintptr_t)body, MHD_RESPMEM_MUST_COPY);
+    struct MHD_Response *res = MHD_create_response_from_buffer(
+        body.len, (void *)(uintptr_t)body.data, MHD_RESPMEM_MUST_COPY);
     enum MHD_Result r;
 
     if (!res)
@@ -47,6 +60,11 @@ static enum MHD_Result reply(struct MHD_Connection *conn, unsigned status, const
     MHD_add_response_header(res, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED) /* a 405 must list the allowed methods */
         MHD_add_response_header(res, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    if (status == MHD_HTTP_UNAUTHORIZED)
+        MHD_add_response_header(res, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+                                "Basic realm=\"quoit\", charset=\"UTF-8\"");
+    if (is_last)
+        MHD_add_response_header(res, MHD_HTTP_HEADER_CONNECTION, "close");
     r = MHD_queue_response(conn, status, res);
     MHD_destroy_response(res);
     return r;
@@ -54,24 +72,35 @@ static enum MHD_Result reply(struct MHD_Connection *conn, unsigned status, const
 
 static enum MHD_Result say(struct MHD_Connection *conn, unsigned status, const char *sentence)
 {
-    return reply(conn, status, text_type, strlen(sentence), sentence);
+    return reply(conn, status, text_type, slice_str(sentence), false);
 }
 
-static enum MHD_Result get_metrics(struct control *c, struct MHD_Connection *conn)
+/* The sentence has no newline yet. */
+static enum MHD_Result turn_down(struct http *h, struct MHD_Connection *conn, unsigned status,
+                                 const char *sentence)
+{
+    char line[GUARD_WHY_BYTES + 1];
+
+    h->n_refused++;
+    snprintf(line, sizeof(line), "%s\n", sentence);
+    return reply(conn, status, text_type, slice_str(line), true);
+}
+
+static enum MHD_Result get_metrics(struct http *h, struct MHD_Connection *conn)
 {
     enum MHD_Result r;
     struct buf page;
 
     buf_init(&page);
-    if (metrics_write(c, &page) < 0)
+    if (metrics_write(h, &page) < 0)
         r = say(conn, MHD_HTTP_INTERNAL_SERVER_ERROR, "out of memory\n");
     else
-        r = reply(conn, MHD_HTTP_OK, METRICS_CONTENT_TYPE, page.len, page.data);
+        r = reply(conn, MHD_HTTP_OK, METRICS_CONTENT_TYPE, buf_slice(&page), false);
     buf_deinit(&page);
     return r;
 }
 
-static enum MHD_Result get_health(struct control *c, struct MHD_Connection *conn)
+static enum MHD_Result get_health(struct http *h, struct MHD_Connection *conn)
 {
     return say(conn, MHD_HTTP_OK, "ok\n");
 }
@@ -113,9 +142,9 @@ const char *http_not_ready(const struct control *c)
     return NULL;
 }
 
-static enum MHD_Result get_ready(struct control *c, struct MHD_Connection *conn)
+static enum MHD_Result get_ready(struct http *h, struct MHD_Connection *conn)
 {
-    const char *why_not = http_not_ready(c);
+    const char *why_not = http_not_ready(h->control);
 
     return why_not ? say(conn, MHD_HTTP_SERVICE_UNAVAILABLE, why_not)
                    : say(conn, MHD_HTTP_OK, "ready\n");
@@ -132,6 +161,15 @@ static struct http_seat *seat_of(struct http *h, const struct MHD_Connection *co
     return NULL;
 }
 
+/* NULL: plain HTTP. */
+static void *session_of(struct MHD_Connection *conn)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+
+    return info ? info->tls_session : NULL;
+}
+
 static void on_connection(void *ctx, struct MHD_Connection *conn, void **socket_context,
                           enum MHD_ConnectionNotificationCode what)
 {
@@ -139,9 +177,22 @@ static void on_connection(void *ctx, struct MHD_Connection *conn, void **socket_
     bool comes = what == MHD_CONNECTION_NOTIFY_STARTED;
     struct http_seat *seat = seat_of(h, comes ? NULL : conn);
 
-    if (seat) /* the library takes no more connections than there are seats */
-        *seat = (struct http_seat){.conn = comes ? conn : NULL,
-                                   .since_ms = loop_now_ms(&h->control->loop)};
+    if (!seat) /* its request is not answered */
+        return;
+    if (seat->keys)
+        https_end(seat->keys, session_of(conn));
+    guard_check_unref(seat->check);
+    *seat =
+        (struct http_seat){.conn = comes ? conn : NULL, .since_ms = loop_now_ms(&h->control->loop)};
+    if (comes && session_of(conn))
+        seat->keys = https_begin(&h->https, session_of(conn));
+}
+
+static void seat_resume(struct http_seat *seat)
+{
+    if (seat->is_suspended)
+        MHD_resume_connection(seat->conn);
+    seat->is_suspended = false;
 }
 
 static void seat_end(struct http_seat *seat)
@@ -151,6 +202,7 @@ static void seat_end(struct http_seat *seat)
 
     shutdown(info->connect_fd, SHUT_RDWR); /* the library finds it closed */
     seat->ended = true;
+    seat_resume(seat);
 }
 
 void http_sweep(struct http *h, uint64_t now_ms)
@@ -191,8 +243,83 @@ static void make_room(struct http *h)
 
 static const struct {
     const char *path;
-    enum MHD_Result (*get)(struct control *c, struct MHD_Connection *conn);
-} pages[] = {{"/metrics", get_metrics}, {"/healthz", get_health}, {"/readyz", get_ready}};
+    enum MHD_Result (*get)(struct http *h, struct MHD_Connection *conn);
+    bool is_open; /* over HTTPS too, it needs no user */
+} pages[] = {
+    {"/metrics", get_metrics, false}, {"/healthz", get_health, true}, {"/readyz", get_ready, true}};
+
+static struct sockaddr_storage address_of(struct MHD_Connection *conn)
+{
+    const struct sockaddr *from =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    struct sockaddr_storage copy = {.ss_family = from->sa_family};
+
+    memcpy(&copy, from, address_sockaddr_len(&copy));
+    return copy;
+}
+
+static enum MHD_Result turn_down_plain(struct http *h, struct MHD_Connection *conn)
+{
+    static const char why[] = "this port speaks HTTPS: ask with https://, and trust the "
+                              "cluster's ca.crt";
+    struct sockaddr_storage from = address_of(conn);
+
+    guard_audit_tls(h->control->node, &from, why);
+    return turn_down(h, conn, MHD_HTTP_BAD_REQUEST, why);
+}
+
+static void wipe_and_free(char *text)
+{
+    if (text)
+        secret_wipe(text, strlen(text));
+    MHD_free(text);
+}
+
+static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
+                                   char why[GUARD_WHY_BYTES])
+{
+    struct sockaddr_storage from = address_of(seat->conn);
+    struct identity certificate;
+    struct guard_request req = {.from = &from, .certificate = &certificate};
+    int rc = https_client(&h->https, session_of(seat->conn), &certificate, why);
+
+    if (rc == -ERR_TLS) {
+        guard_audit_tls(h->control->node, &from, why);
+        return GUARD_DENIED;
+    }
+    if (rc < 0) {
+        snprintf(why, GUARD_WHY_BYTES, "%s", err_text(rc));
+        return GUARD_BUSY;
+    }
+    char *password = NULL;
+    char *name = MHD_basic_auth_get_username_password(seat->conn, &password);
+
+    if (name && password) {
+        req.name = name;
+        req.password = password;
+    }
+    enum guard_answer answer = guard_ask(h->control->node, &req, &seat->check, why);
+
+    wipe_and_free(password);
+    wipe_and_free(name);
+    return answer;
+}
+
+/* While a password is checked the connection is suspended; the library then calls again. */
+static enum MHD_Result get_page(struct http *h, struct http_seat *seat, size_t page)
+{
+    char why[GUARD_WHY_BYTES];
+    enum guard_answer answer =
+        seat->keys && !pages[page].is_open ? ask_guard(h, seat, why) : GUARD_OK;
+
+    if (answer == GUARD_OK)
+        return pages[page].get(h, seat->conn);
+    if (answer != GUARD_LATER)
+        return turn_down(h, seat->conn, answer, why);
+    MHD_suspend_connection(seat->conn);
+    seat->is_suspended = true;
+    return MHD_YES;
+}
 
 /* Called at least twice for a request: first with *seen NULL, when the headers are in; then until
  * the body has been read. The body is discarded. */
@@ -203,23 +330,27 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *conn, const 
     struct http *h = ctx;
     struct http_seat *seat = seat_of(h, conn);
 
+    if (!seat || seat->ended)
+        return MHD_NO;
     if (!*seen) {
         *seen = h;
-        if (seat) {
-            seat->since_ms = loop_now_ms(&h->control->loop);
-            seat->answering = true;
-        }
+        seat->since_ms = loop_now_ms(&h->control->loop);
+        seat->answering = true;
         return MHD_YES;
     }
     if (*body_len > 0) {
         *body_len = 0;
         return MHD_YES;
     }
+    if (h->is_guarded && !seat->keys &&
+        loop_wall_ms(&h->control->loop) >= h->control->node->config.plain_until_ms)
+        return turn_down_plain(h, conn);
+    h->n_plain += h->is_guarded && !seat->keys;
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return say(conn, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are answered here\n");
     for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++)
         if (strcmp(path, pages[i].path) == 0)
-            return pages[i].get(h->control, conn);
+            return get_page(h, seat, i);
     return say(conn, MHD_HTTP_NOT_FOUND, "there are /metrics, /healthz and /readyz\n");
 }
 
@@ -228,8 +359,11 @@ static void on_answered(void *ctx, struct MHD_Connection *conn, void **seen,
 {
     struct http_seat *seat = seat_of(ctx, conn);
 
-    if (seat)
-        seat->answering = false;
+    if (!seat)
+        return;
+    seat->answering = false;
+    guard_check_unref(seat->check); /* a verdict holds for one request */
+    seat->check = NULL;
 }
 
 /* ---- in the loop --------------------------------------------------------------------------- */
@@ -246,60 +380,143 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     run(poll->data);
 }
 
+static void hand_over(struct http *h, struct http_server *to, int fd,
+                      const struct sockaddr_storage *from)
+{
+    make_room(h);
+    /* If it fails, it closes the descriptor. */
+    MHD_add_connection(to->daemon, fd, (const struct sockaddr *)from, address_sockaddr_len(from));
+}
+
+/* Lowers *ms to the time until it must be run again, but not below least_ms. */
+static void run_server(struct http_server *server, uint64_t least_ms, uint64_t *ms)
+{
+    MHD_UNSIGNED_LONG_LONG due_ms;
+
+    if (!server->daemon)
+        return;
+    MHD_run(server->daemon);
+    if (MHD_get_timeout(server->daemon, &due_ms) == MHD_YES && due_ms < *ms)
+        *ms = due_ms > least_ms ? due_ms : least_ms;
+}
+
+static bool has_waiting(const struct http *h)
+{
+    for (size_t i = 0; i < HTTP_SEATS; i++)
+        if (h->seats[i].is_suspended)
+            return true;
+    return h->porch.n_guests > 0;
+}
+
 static void run(struct http *h)
 {
-    MHD_UNSIGNED_LONG_LONG ms;
+    uint64_t now_ms = loop_now_ms(&h->control->loop), ms = HTTP_RUN_MS;
+    struct porch_guest guest;
 
-    http_sweep(h, loop_now_ms(&h->control->loop));
-    MHD_run(h->daemon);
-    if (MHD_get_timeout(h->daemon, &ms) == MHD_NO || ms > HTTP_RUN_MS)
-        ms = HTTP_RUN_MS;
+    http_sweep(h, now_ms);
+    if (h->is_guarded)
+        https_look(&h->https);
+    while (porch_next(&h->porch, now_ms, &guest))
+        hand_over(h, guest.is_tls ? &h->secure : &h->plain, guest.fd, &guest.from);
+    for (size_t i = 0; i < HTTP_SEATS; i++)
+        if (h->seats[i].is_suspended && guard_is_ready(h->seats[i].check))
+            seat_resume(&h->seats[i]);
+    run_server(&h->secure, HTTP_RUN_SECURE_MS, &ms);
+    run_server(&h->plain, 0, &ms);
+    if (ms > HTTP_RUN_SOON_MS && has_waiting(h))
+        ms = HTTP_RUN_SOON_MS;
     uv_timer_start(&h->timer, on_http_timer, ms, 0);
 }
 
 static void on_accept(void *ctx, int fd)
 {
     struct http *h = ctx;
-    struct sockaddr_storage from;
+    struct sockaddr_storage from = {0};
     socklen_t len = sizeof(from);
 
     if (getpeername(fd, (struct sockaddr *)&from, &len) < 0) {
         close(fd); /* gone already */
         return;
     }
-    make_room(h);
-    MHD_add_connection(h->daemon, fd, (struct sockaddr *)&from, len); /* or it closes the fd */
+    if (h->is_guarded)
+        porch_add(&h->porch, fd, &from, loop_now_ms(&h->control->loop));
+    else
+        hand_over(h, &h->plain, fd, &from);
     run(h);
+}
+
+/* 0 or -ERR_IO. */
+static int watch(struct http *h, uv_poll_t *poll, int fd)
+{
+    if (uv_poll_init(&h->control->loop.uv, poll, fd) < 0)
+        return -ERR_IO;
+    poll->data = h;
+    uv_poll_start(poll, UV_READABLE, on_poll);
+    return 0;
+}
+
+/* 0 or -ERR_IO. */
+static int start_server(struct http *h, struct http_server *server, bool is_secure)
+{
+    unsigned flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET |
+                     (is_secure ? MHD_USE_TLS | MHD_ALLOW_SUSPEND_RESUME : 0);
+    const union MHD_DaemonInfo *info;
+
+    /* For plain HTTP the list of options ends before those of TLS. */
+    server->daemon = MHD_start_daemon(
+        flags, 0, NULL, NULL, on_request, h, MHD_OPTION_CONNECTION_LIMIT, HTTP_SEATS,
+        MHD_OPTION_CONNECTION_TIMEOUT, HTTP_TIMEOUT_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)HTTP_CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, h,
+        MHD_OPTION_NOTIFY_COMPLETED, on_answered, h,
+        is_secure ? MHD_OPTION_HTTPS_PRIORITIES : MHD_OPTION_END, HTTPS_PRIORITIES,
+        MHD_OPTION_HTTPS_CERT_CALLBACK, https_no_certificate(), MHD_OPTION_END);
+    info = server->daemon ? MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
+    return info ? watch(h, &server->poll, info->epoll_fd) : -ERR_IO;
+}
+
+static int start_guarded(struct http *h)
+{
+    int rc = porch_init(&h->porch);
+
+    if (rc == 0)
+        rc = watch(h, &h->porch_poll, h->porch.epoll_fd);
+    if (rc == 0)
+        rc = https_init(&h->https, h->control->node);
+    return rc < 0 ? rc : start_server(h, &h->secure, true);
 }
 
 int http_start(struct http *h, struct control *c, struct listener_fds *fds)
 {
-    const union MHD_DaemonInfo *info;
+    const struct node *n = c->node;
 
     h->control = c;
-    h->daemon =
-        MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, h,
-                         MHD_OPTION_CONNECTION_LIMIT, HTTP_SEATS, MHD_OPTION_CONNECTION_TIMEOUT,
-                         HTTP_TIMEOUT_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                         (size_t)HTTP_CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection,
-                         h, MHD_OPTION_NOTIFY_COMPLETED, on_answered, h, MHD_OPTION_END);
-    info = h->daemon ? MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
-    if (!info) {
-        listener_close_fds(fds);
-        return -ERR_IO;
-    }
-    uv_poll_init(&c->loop.uv, &h->poll, info->epoll_fd);
+    h->is_guarded = n->tls && !address_all_loopback(&n->config.http_listen_at);
     uv_timer_init(&c->loop.uv, &h->timer);
-    h->poll.data = h->timer.data = h;
-    uv_poll_start(&h->poll, UV_READABLE, on_poll);
+    h->timer.data = h;
+    int rc = start_server(h, &h->plain, false);
+
+    if (rc == 0 && h->is_guarded)
+        rc = start_guarded(h);
+    if (rc < 0) {
+        listener_close_fds(fds);
+        return rc;
+    }
     return listener_start(&h->listener, &c->loop, fds, on_accept, h);
 }
 
 void http_stop(struct http *h)
 {
-    if (!h->daemon)
+    if (!h->plain.daemon)
         return;
     listener_deinit(&h->listener);
-    MHD_stop_daemon(h->daemon); /* closes its connections */
-    h->daemon = NULL;
+    for (size_t i = 0; i < HTTP_SEATS; i++)
+        seat_resume(&h->seats[i]);    /* the library cannot stop with a suspended one */
+    MHD_stop_daemon(h->plain.daemon); /* closes its connections */
+    if (h->secure.daemon)
+        MHD_stop_daemon(h->secure.daemon);
+    h->plain.daemon = h->secure.daemon = NULL;
+    if (h->is_guarded) {
+        porch_deinit(&h->porch);
+        https_deinit(&h->https);
+    }
 }

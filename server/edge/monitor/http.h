@@ -3,6 +3,9 @@
 #define QUOIT_EDGE_HTTP_H
 
 #include "server/edge/loop/listener.h"
+#include "server/edge/monitor/guard.h"
+#include "server/edge/monitor/https.h"
+#include "server/edge/monitor/porch.h"
 
 struct MHD_Connection;
 struct MHD_Daemon;
@@ -25,18 +28,35 @@ struct http_seat {
     uint64_t since_ms;           /* time of its start, or of its last request */
     bool answering;              /* from its request to the end of the answer; else it is idle */
     bool ended;                  /* the library will find it closed */
+    struct https_keys *keys;     /* NULL: plain HTTP */
+    struct guard_check *check;   /* of the request's password, or NULL */
+    bool is_suspended;           /* the library leaves it alone until that check is ready */
+};
+
+/* One instance of the library. It speaks either plain HTTP or HTTPS. */
+struct http_server {
+    struct MHD_Daemon *daemon; /* NULL: not started, or stopped */
+    uv_poll_t poll;
 };
 
 struct http {
     struct control *control;
-    struct MHD_Daemon *daemon; /* NULL: not started, or stopped */
     struct listener listener;
-    uv_poll_t poll;
+    struct http_server plain;
+    /* The port needs TLS: the node has it, and the port is not on loopback only. The fields up to
+     * the timer are used only then. */
+    bool is_guarded;
+    struct http_server secure;
+    struct https https;
+    struct porch porch;
+    uv_poll_t porch_poll;
+    uint64_t n_refused, n_plain; /* requests since the start: refused, and served in plain text */
     uv_timer_t timer;
     struct http_seat seats[HTTP_SEATS];
 };
 
-/* Takes the listening sockets. 0, or -ERR_IO: the library cannot start (they are closed). */
+/* Takes the listening sockets. On failure they are closed: -ERR_IO, the library cannot start; or
+ * -ERR_CONFIG, it cannot use the node's certificate. */
 int http_start(struct http *h, struct control *c, struct listener_fds *fds);
 /* Call after the control loop has ended, because that loop watches descriptors that are closed
  * here. Does nothing if the server is stopped or was never started. */

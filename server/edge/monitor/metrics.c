@@ -30,6 +30,10 @@
 /* What a page is made from. */
 struct page {
     const struct control *c;
+    const struct http *http;
+    struct tls_state tls; /* if the node has TLS */
+    struct password_counts passwords;
+    struct audit_counts audit;
     struct buf *out;
     struct wire_status_result status; /* if there is a ring */
     bool has_status;
@@ -86,6 +90,7 @@ static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_SERVING] = "not_serving",
                                                           [METER_CORRUPT] = "corrupt",
                                                           [METER_BAD_REQUEST] = "bad_request",
+                                                          [METER_DENIED] = "denied",
                                                           [METER_ERROR] = "error"};
 
 /* Sum over all workers of the meter at `offset` in struct meters. */
@@ -199,6 +204,99 @@ static void write_strong_waiting(struct page *p, const char *name)
 
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
         put(p, "%s{reason=\"%s\"} %u\n", name, reasons[i], p->c->load.strong.n_waiting[i]);
+}
+
+/* ---- TLS, passwords and the audit log ------------------------------------------------------ */
+
+/* A node without TLS has no such series, so that no alert takes it for one that has expired. */
+static void put_of_tls(struct page *p, const char *name, uint64_t value)
+{
+    if (p->c->node->tls)
+        put(p, "%s %" PRIu64 "\n", name, value);
+}
+
+static void write_certificate_expiry(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->tls.self.expires_ms / 1000);
+}
+
+static void write_authority_expiry(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->tls.authority_expires_ms / 1000);
+}
+
+static void write_files_stale(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->tls.is_stale || p->http->https.is_stale);
+}
+
+static void write_handshakes(struct page *p, const char *name)
+{
+    const struct node *n = p->c->node;
+    uint64_t done = 0, failed = 0, refused = 0;
+
+    for (uint32_t i = 0; i <= n->n_workers; i++) {
+        const struct loop *l = i < n->n_workers ? &n->workers[i]->loop : &p->c->loop;
+
+        done += atomic_load(&l->shakes.n_done);
+        failed += atomic_load(&l->shakes.n_failed);
+        refused += atomic_load(&l->shakes.n_refused);
+    }
+    put(p, "%s{outcome=\"done\"} %" PRIu64 "\n", name, done);
+    put(p, "%s{outcome=\"failed\"} %" PRIu64 "\n", name, failed);
+    put(p, "%s{outcome=\"refused\"} %" PRIu64 "\n", name, refused);
+}
+
+static void write_plain_left(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->c->load.now.plain_left_s);
+}
+
+static void write_plain_connections(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->c->load.now.n_plain);
+}
+
+static void write_monitors_plain(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->http->n_plain);
+}
+
+static void write_monitors_refused(struct page *p, const char *name)
+{
+    put_of_tls(p, name, p->http->n_refused + p->http->porch.n_turned_away);
+}
+
+static void write_passwords(struct page *p, const char *name)
+{
+    static const char *const verdicts[PASSWORD_LATER] = {[PASSWORD_RIGHT] = "right",
+                                                         [PASSWORD_WRONG] = "wrong",
+                                                         [PASSWORD_BLOCKED] = "blocked",
+                                                         [PASSWORD_BUSY] = "busy"};
+
+    for (uint32_t v = PASSWORD_RIGHT; v < PASSWORD_LATER; v++)
+        put(p, "%s{outcome=\"%s\"} %" PRIu64 "\n", name, verdicts[v], p->passwords.verdicts[v]);
+}
+
+static void write_password_hashes(struct page *p, const char *name)
+{
+    put(p, "%s %" PRIu64 "\n", name, p->passwords.hashes);
+}
+
+static void write_passwords_waiting(struct page *p, const char *name)
+{
+    put(p, "%s %u\n", name, p->passwords.n_waiting);
+}
+
+static void write_audit_entries(struct page *p, const char *name)
+{
+    put(p, "%s{outcome=\"written\"} %" PRIu64 "\n", name, p->audit.written);
+    put(p, "%s{outcome=\"left_out\"} %" PRIu64 "\n", name, p->audit.left_out);
+}
+
+static void write_audit_failing(struct page *p, const char *name)
+{
+    put(p, "%s %d\n", name, p->audit.file_fails);
 }
 
 /* ---- single values ------------------------------------------------------------------------- */
@@ -460,6 +558,39 @@ static const struct metric metrics[] = {
     {"quoit_clock_off", GAUGE, "1 while this node's clock is off, so that it stamps no write.",
      .value = clock_off},
 
+    {"quoit_tls_certificate_expiry_timestamp_seconds", GAUGE,
+     "When this node's certificate, or another in its chain, expires.",
+     .write = write_certificate_expiry},
+    {"quoit_tls_authority_expiry_timestamp_seconds", GAUGE,
+     "When the authority of this node's certificate expires.", .write = write_authority_expiry},
+    {"quoit_tls_files_stale", GAUGE,
+     "1 while the files in the --tls folder cannot be used, and earlier ones are.",
+     .write = write_files_stale},
+    {"quoit_tls_handshakes_total", COUNTER,
+     "Handshakes with clients and nodes. Refused: by a limit, or because one side has no TLS.",
+     .write = write_handshakes},
+    {"quoit_tls_plain_left_seconds", GAUGE, "Time for which plain text is still taken beside TLS.",
+     .write = write_plain_left},
+    {"quoit_tls_plain_connections", GAUGE,
+     "Connections of clients and nodes in plain text beside TLS.",
+     .write = write_plain_connections},
+    {"quoit_monitor_plain_requests_total", COUNTER,
+     "Requests in plain HTTP that the HTTPS port has served.", .write = write_monitors_plain},
+    {"quoit_monitor_refusals_total", COUNTER,
+     "Requests that the HTTPS port refused, and connections that it closed unserved.",
+     .write = write_monitors_refused},
+    {"quoit_password_checks_total", COUNTER, "Passwords that were given, by outcome.",
+     .write = write_passwords},
+    {"quoit_password_hashes_total", COUNTER,
+     "Passwords that were not remembered, and cost a run of scrypt.",
+     .write = write_password_hashes},
+    {"quoit_password_checks_waiting", GAUGE, "Passwords that wait for their check.",
+     .write = write_passwords_waiting},
+    {"quoit_audit_entries_total", COUNTER, "Entries of the audit log: written, or left out.",
+     .write = write_audit_entries},
+    {"quoit_audit_file_failing", GAUGE, "1 while the file of --audit-log cannot be written.",
+     .write = write_audit_failing},
+
     {"quoit_strong_led_partitions", GAUGE, "Partitions whose strong keys this node leads.",
      METER(strong.led)},
     {"quoit_strong_terms_total", COUNTER,
@@ -585,11 +716,16 @@ static void write_metric(struct page *p, const struct metric *m)
         put(p, "%s %" PRIu64 "\n", m->name, stored(p->c, m->store - 1));
 }
 
-int metrics_write(struct control *c, struct buf *out)
+int metrics_write(const struct http *h, struct buf *out)
 {
-    struct page p = {.c = c, .out = out};
+    struct control *c = h->control;
+    struct page p = {.c = c, .http = h, .out = out};
     struct arena arena;
 
+    if (c->node->tls)
+        tls_files_state(c->node->tls, &p.tls);
+    passwords_count(c->node->passwords, &p.passwords);
+    audit_count(c->node->audit, &p.audit);
     arena_init(&arena, STATUS_ARENA_BYTES);
     p.has_status = status_look(c, &arena, &p.status) == 0;
     for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++)

@@ -6,9 +6,9 @@
 
 #define METRICS_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
-struct control;
+struct http;
 
 /* Appends the page. 0 or -ERR_NO_MEMORY. Control thread. */
-int metrics_write(struct control *c, struct buf *out);
+int metrics_write(const struct http *h, struct buf *out);
 
 #endif

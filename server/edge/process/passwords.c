@@ -21,6 +21,7 @@
 #include "server/base/list.h"
 #include "server/edge/process/guesses.h"
 #include "storage/disk/thread.h"
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -207,6 +208,7 @@ static void line_finish_first(struct passwords *p, struct line *line, enum passw
     struct job *job = list_entry(line->jobs.next, struct job, link);
 
     list_remove(&job->link);
+    assert(line->jobs.next != &job->link);
     p->counts.verdicts[verdict]++;
     p->counts.n_waiting--;
     if (--line->n_jobs == 0) {

@@ -25,7 +25,7 @@ struct password_check {
     const struct access_user *user; /* NULL: there is none of this name. Borrowed for the call */
     const struct sockaddr_storage *from; /* the client's address */
     /* After PASSWORD_LATER: called once, on the passwords' thread or inside passwords_stop, with
-     * another verdict than LATER. The verdict is about the user's password as it was at the call. */
+     * another verdict than LATER. It is about the user's password as it was at the call. */
     void (*done)(void *ctx, enum password_verdict verdict);
     void *ctx;
 };

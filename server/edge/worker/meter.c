@@ -98,6 +98,9 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:
         return METER_BAD_REQUEST;
+    case ERR_LOGIN:
+    case ERR_DENIED:
+        return METER_DENIED;
     default:
         return METER_ERROR;
     }

@@ -29,6 +29,7 @@ enum meter_outcome {
     METER_NOT_SERVING, /* no ring yet, or stopping */
     METER_CORRUPT,
     METER_BAD_REQUEST, /* the client's mistake */
+    METER_DENIED,      /* nobody is logged in, or the user lacks a right */
     METER_ERROR,       /* anything else */
     METER_OUTCOMES
 };
@@ -63,6 +64,7 @@ struct meters {
     /* Gauges: */
     meter ops, ops_bytes;      /* in flight */
     meter conns, unsent_bytes; /* of clients and links */
+    meter plain_conns;         /* those of them in plain text, until --plain-until */
     meter store_waiting;       /* operations that the store had no room for */
     meter records_in_memory;   /* of the store, on their way to the data file */
     meter pairs_differ;        /* of replicas, as last compared */

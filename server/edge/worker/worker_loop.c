@@ -282,6 +282,8 @@ static void take_look(struct worker_loop *wl)
 
     look_at_core(wl->core, m);
     meter_set(&m->conns, wl->loop.n_conns);
+    if (loop_wall_ms(&wl->loop) < wl->node->config.plain_until_ms)
+        meter_set(&m->plain_conns, loop_count_plain(&wl->loop));
     meter_set(&m->unsent_bytes, wl->loop.unsent_bytes);
     meter_set(&m->store_waiting, wl->batch.n);
     meter_set(&m->clock_off, worker_clock_is_off(wl->core, loop_wall_ms(&wl->loop)));

@@ -436,6 +436,54 @@ static void what_is_lost_at_the_next_start_is_told_before_it(void **state)
     arena_deinit(&arena);
 }
 
+static void an_expiry_is_a_note_until_it_has_come(void **state)
+{
+    struct wire_member_status members[] = {member("n1", MEMBER_ALIVE), member("n2", MEMBER_ALIVE)};
+    struct wire_problem got[LIMIT_PROBLEMS_MAX];
+    struct arena arena;
+
+    members[0].load.flags = LOAD_EXPIRES | LOAD_AUTHORITY;
+    members[0].load.certificate_left_s = 29 * 86400;
+    arena_init(&arena, 64u << 10);
+    assert_int_equal(list_of(members, 2, &arena, got), 1);
+    assert_text(got[0].text, "the authority of n1 expires in 29 days 0 h");
+    assert_int_equal(trouble_count_faults(got, 1), 0);
+    members[1].load.flags = LOAD_EXPIRES | LOAD_TLS_FILES;
+    assert_int_equal(list_of(members, 2, &arena, got), 3);
+    assert_int_equal(got[0].kind, PROBLEM_EXPIRED);
+    assert_text(got[0].text,
+                "the certificate of n2 has expired: no client or node can connect to it anew");
+    assert_int_equal(got[1].kind, PROBLEM_TLS_FILES);
+    assert_int_equal(trouble_count_faults(got, 3), 2);
+    arena_deinit(&arena);
+}
+
+static void plain_text_is_one_note_for_all_members(void **state)
+{
+    struct wire_member_status members[] = {member("n1", MEMBER_ALIVE), member("n2", MEMBER_ALIVE),
+                                           member("n3", MEMBER_ALIVE)};
+    struct wire_problem got[LIMIT_PROBLEMS_MAX];
+    struct arena arena;
+
+    members[0].load.plain_left_s = 3600;
+    members[1].load.plain_left_s = 60;
+    members[0].load.n_plain = 4;
+    members[1].load.n_plain = 8;
+    arena_init(&arena, 64u << 10);
+    assert_int_equal(list_of(members, 3, &arena, got), 1);
+    assert_int_equal(got[0].member, 0);
+    assert_text(got[0].text, "2 nodes with TLS take plain text without a login for another 1 h 0 "
+                             "min: 12 connections use it, 8 at n2");
+    assert_int_equal(trouble_count_faults(got, 1), 0);
+    members[1].state = MEMBER_DOWN;
+    members[0].load.n_plain = 0;
+    assert_int_equal(list_of(members, 3, &arena, got), 2);
+    assert_text(got[1].text, "1 node with TLS takes plain text without a login for another 1 h 0 "
+                             "min: no connection uses it now");
+    assert_int_equal(trouble_count_faults(got, 2), 1);
+    arena_deinit(&arena);
+}
+
 static void who_is_not_reached_is_told_by_whom(void **state)
 {
     struct wire_member_status members[] = {member("n1", MEMBER_ALIVE), member("n2", MEMBER_ALIVE),
@@ -712,6 +760,8 @@ int main(void)
         cmocka_unit_test(a_lost_disk_is_told_from_a_node_that_is_away),
         cmocka_unit_test(nodes_that_have_all_moved_are_told_how_they_meet),
         cmocka_unit_test(what_is_lost_at_the_next_start_is_told_before_it),
+        cmocka_unit_test(an_expiry_is_a_note_until_it_has_come),
+        cmocka_unit_test(plain_text_is_one_note_for_all_members),
         cmocka_unit_test(who_is_not_reached_is_told_by_whom),
         cmocka_unit_test(who_was_to_leave_is_not_forgotten),
         cmocka_unit_test(another_cluster_in_a_members_place_is_told),

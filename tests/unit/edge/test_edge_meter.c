@@ -115,6 +115,8 @@ static void every_error_has_an_outcome(void **state)
     }
     assert_int_equal(meter_outcome_of(-ERR_UNKNOWN_OUTCOME), METER_UNKNOWN);
     assert_int_equal(meter_outcome_of(ERR_NO_QUORUM), METER_NO_QUORUM);
+    assert_int_equal(meter_outcome_of(ERR_LOGIN), METER_DENIED);
+    assert_int_equal(meter_outcome_of(ERR_DENIED), METER_DENIED);
     assert_int_equal(meter_outcome_of(ERR_VALUE_TOO_LARGE), METER_BAD_REQUEST);
     assert_int_equal(meter_outcome_of(ERR_TERM), METER_NEW_TERM);
     for (int code = ERR_NOT_STRONG; code <= ERR_OVERFLOW; code++)

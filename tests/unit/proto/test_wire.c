@@ -286,6 +286,9 @@ static void assert_load(const struct wire_load *a, const struct wire_load *b)
     assert_true(a->disk_bytes == b->disk_bytes && a->disk_used_bytes == b->disk_used_bytes);
     assert_true(a->disk_missing_bytes == b->disk_missing_bytes);
     assert_true(a->disk_left_ms == b->disk_left_ms);
+    assert_int_equal(a->certificate_left_s, b->certificate_left_s);
+    assert_int_equal(a->plain_left_s, b->plain_left_s);
+    assert_int_equal(a->n_plain, b->n_plain);
     assert_true(a->pause_us == b->pause_us && a->n_behind == b->n_behind);
     assert_memory_equal(&a->strong, &b->strong, sizeof(a->strong));
     assert_int_equal(a->n_damaged, b->n_damaged);

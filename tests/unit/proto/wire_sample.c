@@ -217,6 +217,9 @@ static const struct wire_status_result *sample_status(bool with_ring)
     members[1].load.disk_missing_bytes = 6ull << 40;
     members[1].load.disk_left_ms = 60000;
     members[1].load.n_behind = 7;
+    members[1].load.certificate_left_s = 86400;
+    members[1].load.plain_left_s = 600;
+    members[1].load.n_plain = 12;
     members[1].load.strong = (struct wire_strong_load){
         1ull << 40, 2, 3, 4, 5, 2500, WAIT_TERM, wire_id_half(&ring->members[3].id)};
     members[1].load.n_damaged = 2;
