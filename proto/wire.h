@@ -177,6 +177,7 @@ struct wire_hello_result {
     struct wire_id node_id, cluster_id; /* cluster zero: none yet */
     struct slice software;
     uint32_t n_workers, worker;
+    uint32_t ring_seed; /* space.seed of its ring; 0: not told */
 };
 
 struct wire_ping_result {

@@ -66,6 +66,7 @@ static void response_write_hello(const struct wire_hello_result *from, Quoit__He
     ret->software = pb_bytes(from->software);
     ret->n_workers = from->n_workers;
     ret->worker = from->worker;
+    ret->ring_seed = from->ring_seed;
 }
 
 static void response_write_ping(const struct wire_ping_result *from, Quoit__PingResult *ret)
@@ -274,6 +275,7 @@ static int response_read_hello(const Quoit__HelloResult *pb, struct wire_hello_r
     ret->protocol = pb->protocol;
     ret->n_workers = pb->n_workers;
     ret->worker = pb->worker;
+    ret->ring_seed = pb->ring_seed;
     return 0;
 }
 

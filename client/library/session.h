@@ -200,6 +200,7 @@ struct session {
     uint32_t dirty_head, dirty_tail; /* connections with an action to hand out */
     uint64_t wake_ms;
     struct wire_id cluster_id; /* zero: none met yet */
+    uint32_t ring_seed;        /* of that cluster; 0: not told */
     uint64_t hlc, epoch_seen;
     struct kinds kinds;
     struct mark mark;

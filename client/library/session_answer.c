@@ -50,14 +50,19 @@ void session_received(struct session *s, uint64_t now_ms, uint32_t conn)
     c->suspect = c->is_probed = false;
 }
 
-/* A handle stays with the first cluster it meets, so that keys of two clusters are never mixed. */
-static bool cluster_fits(struct session *s, const struct wire_id *id)
+/* A handle stays with the first cluster it meets, so that keys of two clusters are never mixed. The
+ * id alone does not tell: with TLS it comes from the certificate, so a member that has lost its
+ * disk and is started alone forms another cluster with the same id. */
+static bool cluster_fits(struct session *s, const struct wire_hello_result *hello)
 {
-    if (wire_id_is_zero(id)) /* the node has no cluster yet */
+    if (wire_id_is_zero(&hello->cluster_id)) /* the node has no cluster yet */
         return true;
-    if (wire_id_is_zero(&s->cluster_id))
-        s->cluster_id = *id;
-    return wire_id_equal(&s->cluster_id, id);
+    if (wire_id_is_zero(&s->cluster_id)) {
+        s->cluster_id = hello->cluster_id;
+        s->ring_seed = hello->ring_seed;
+    }
+    return wire_id_equal(&s->cluster_id, &hello->cluster_id) &&
+           (!s->ring_seed || !hello->ring_seed || s->ring_seed == hello->ring_seed);
 }
 
 /* A refusal of the connection as a whole ends the connection. */
@@ -114,7 +119,7 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     }
     if (res->type != RESULT_HELLO || res->u.hello.protocol < WIRE_PROTOCOL)
         return -ERR_UNSUPPORTED;
-    if (!cluster_fits(s, &res->u.hello.cluster_id)) {
+    if (!cluster_fits(s, &res->u.hello)) {
         session_drop(s, now_ms, conn, "belongs to another cluster than the first node");
         return 0;
     }

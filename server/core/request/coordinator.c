@@ -244,8 +244,10 @@ static void reply_hello(struct worker *w, uint64_t conn, const struct wire_reque
                                              .software = blob_slice(w->software),
                                              .n_workers = w->n_workers,
                                              .worker = w->index};
-    if (w->ring)
+    if (w->ring) {
         res.u.hello.cluster_id = ring_wire(w->ring)->cluster_id;
+        res.u.hello.ring_seed = ring_wire(w->ring)->space.seed;
+    }
     worker_reply(w, conn, &res, out);
 }
 

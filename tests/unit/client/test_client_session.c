@@ -1512,22 +1512,24 @@ static void test_a_word_about_the_connection_closes_it(void **state)
     end(&t);
 }
 
-static void test_a_node_of_another_cluster_is_not_used(void **state)
+/* The first node has the id 1 and the seed 7. */
+static void meet_another_cluster(uint8_t id, uint32_t seed)
 {
     struct wire_response res = {.id = SESSION_HELLO_ID, .type = RESULT_HELLO};
     struct story t;
 
-    (void)state;
     begin(&t, "ab", true, 16);
     res.u.hello.protocol = WIRE_PROTOCOL;
     get(&t, "1");
     run(&t);
     res.u.hello.cluster_id.b[0] = 1;
+    res.u.hello.ring_seed = 7;
     deliver(&t, conn_of(&t, 'b'), &res);
     get(&t, "2");
     run(&t);
     forget(&t);
-    res.u.hello.cluster_id.b[0] = 2;
+    res.u.hello.cluster_id.b[0] = id;
+    res.u.hello.ring_seed = seed;
     deliver(&t, conn_of(&t, 'a'), &res);
     EXPECT(&t, "close a");
     res.u.hello.cluster_id.b[0] = 0; /* a node without a cluster yet may become one of ours */
@@ -1539,6 +1541,13 @@ static void test_a_node_of_another_cluster_is_not_used(void **state)
     EXPECT(&t, "");
     assert_int_equal(pool_conn(&t.s.pool, conn_of(&t, 'a'))->state, POOL_UP);
     end(&t);
+}
+
+static void test_a_node_of_another_cluster_is_not_used(void **state)
+{
+    (void)state;
+    meet_another_cluster(2, 0);
+    meet_another_cluster(1, 8); /* a member with TLS that has formed a cluster alone */
 }
 
 static void test_an_internal_error_leaves_a_write_open(void **state)
