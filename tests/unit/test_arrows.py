@@ -91,7 +91,7 @@ ROOMS = {
     "client/users": ("client", "client/command"),
 
     "tests/unit": (),
-    "tests/unit/proto": ("tests/unit",),
+    "tests/unit/proto": ("tests/unit", "proto/tls"),
     "tests/unit/storage": ("tests/unit", "storage/*"),
     "tests/unit/core": ("tests/unit", "server/core/*", "server/base", "storage",
                         "storage/model"),
@@ -100,7 +100,8 @@ ROOMS = {
     "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*"),
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model"),
-    "tests/fuzz": ("tests/unit/proto", "storage/*", "client/import", "client/library"),
+    "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/import",
+                   "client/library"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/e2e": ("client",),
     "tests/chaos": ("client",),
