@@ -14,6 +14,7 @@
  */
 #include "server/edge/worker/client.h"
 #include "proto/err.h"
+#include "server/edge/process/sockaddr.h"
 #include "server/edge/worker/question.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
@@ -234,7 +235,8 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
                                                 : err_text(error);
 
     send_refusal(c, 0, error, text, limit, actual);
-    log_warn(c->loop->log, "closed a client", "error=%s", err_name(error));
+    if (error != ERR_TLS) /* on_closed logs that, with its sentence */
+        log_warn(c->loop->log, "closed a client", "error=%s", err_name(error));
 }
 
 /* Refuses at the last sweep before the client gives up, so that it learns that nothing was
@@ -253,11 +255,32 @@ static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
     return true;
 }
 
+/* The connection has ended for a reason of TLS. The client may know no more than an alert. */
+static void tell_tls(const struct client *cl)
+{
+    const struct conn *c = &cl->conn;
+    char from[ADDRESS_TEXT_BYTES] = "unknown";
+    struct audit_entry entry = {.kind = AUDIT_REFUSAL,
+                                .from = from,
+                                .what = "connection of a client",
+                                .outcome = err_name(ERR_TLS),
+                                .why = c->why};
+
+    if (c->remote.ss_family)
+        address_sockaddr_text(&c->remote, from);
+    log_warn(c->loop->log, "no TLS with a client", "address=%s reason=%s", LOG_STR(from),
+             log_sentence(c->why).s);
+    if (c->error == -ERR_TLS)
+        audit_write(cl->wl->node->audit, &entry);
+}
+
 static void on_closed(struct conn *c)
 {
     struct client *cl = (struct client *)c;
     struct worker_loop *wl = cl->wl;
 
+    if (c->why)
+        tell_tls(cl);
     if (cl->counted)
         atomic_fetch_sub(&wl->node->n_clients, 1);
     if (cl->refused)
