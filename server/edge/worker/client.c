@@ -336,16 +336,16 @@ static void refuse_connection(struct worker_loop *wl, int fd)
     conn_finish(&cl->conn);
 }
 
-/* True if the client has had its time to log in, and has not. */
-static bool is_stranger(const struct client *cl, uint64_t now_ms)
+/* True if the client has to log in, and has not. */
+static bool is_stranger(const struct client *cl)
 {
     bool may_be_free = cl->door.state == DOOR_NEW && !cl->wl->node->tls;
 
-    return !may_be_free && !door_is_in(&cl->door) && cl->conn.state != CONN_CLOSING &&
-           now_ms - cl->begun_ms >= CLIENT_LOGIN_MS;
+    return !may_be_free && !door_is_in(&cl->door) && cl->conn.state != CONN_CLOSING;
 }
 
-/* This worker's oldest client that has not logged in; else its longest-idle one; else NULL. */
+/* This worker's oldest stranger, if that has had its time to log in. Without strangers, its
+ * longest-idle client: so a flood of them does not push users out. Else NULL. */
 static struct client *find_yielding(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
@@ -357,8 +357,8 @@ static struct client *find_yielding(struct worker_loop *wl)
 
         if (c->handler != &handler || !cl->counted)
             continue;
-        if (is_stranger(cl, now_ms))
-            return cl; /* the list is in order of arrival */
+        if (is_stranger(cl)) /* the list is in order of arrival */
+            return now_ms - cl->begun_ms >= CLIENT_LOGIN_MS ? cl : NULL;
         if ((!idlest || c->active_ms < idlest->conn.active_ms) &&
             conn_is_idle(c, now_ms, CLIENT_YIELDS_MS))
             idlest = cl;
