@@ -23,6 +23,7 @@ import kills
 import moves
 import network
 import partitions
+import rights
 import storm
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
@@ -34,7 +35,7 @@ DIRECTORY = ROOT / "build/chaos"
 LOGS = ROOT / "build/chaos-logs"
 # In `strong`, purges come soon: they end terms, and forget deleted and expired keys.
 PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
-PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong"]
+PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -61,13 +62,16 @@ locks exclude, and keys be linearizable.
                              move       nodes join and leave, and are killed
                              strong     strong keys under kills, stops, cuts,
                                         clock jumps, moves and replacement
+                             rights     the same on three nodes with TLS, users,
+                                        and rights that come and go
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
       --strong-nodes N,...
                          sizes through which the cluster of `strong` grows:
                          1, and 3 to 9 [1,3,5]
-      --histories DIR    write the histories of `strong` there, as JSON lines
+      --histories DIR    write the histories of `strong` and `rights` there, as
+                         JSON lines
       --rate OPS         operations per second that the clients begin [3000]
       --converge         demand after each fault that the replicas agree within a
                          minute by themselves; without it after cuts only
@@ -218,7 +222,7 @@ class Chaos:
 
     def _keep_history(self, name, history):
         """Among the logs, in case that they are kept; and where it was asked for."""
-        path = DIRECTORY / "strong" / name
+        path = DIRECTORY / name.partition("-")[0] / name
         with open(path, "w", encoding="utf-8") as file:
             file.writelines(history.lines())
         if self.options.histories:
@@ -240,6 +244,15 @@ class Chaos:
                           lambda t, part, _, until: part.run(t, random.Random(t.seed), until),
                           share=len(own) / sum(len(run[0]) for run in runs))
         self.skipped += [("strong", f"the fault {name}: {why}") for name, why in t.lacks.items()]
+
+    def rights(self):
+        with rights.GuardedStorm(self.tools, DIRECTORY / "rights", 4, f"{self.options.seed}/rights",
+                                 strong_rate=self.options.rate / 3, rate=self.options.rate / 20,
+                                 keys=300, clients=8, tell=self.tell,
+                                 no_network=self.options.no_namespace, options=PURGES) as t:
+            self._run(rights.GuardedStorms([3], 3, self._keep_history), t,
+                      lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
+        self.skipped += [("rights", f"the fault {name}: {why}") for name, why in t.lacks.items()]
 
     # ---- all of it
 
@@ -321,7 +334,7 @@ def main():
         return 0
     options = parse(arguments)
     options.no_namespace = None
-    if {"partition", "strong"} & set(options.only):
+    if {"partition", "strong", "rights"} & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]

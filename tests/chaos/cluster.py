@@ -124,7 +124,7 @@ class Node:
         return "\n".join(f"    | {line}" for line in self.log().splitlines()[-n:])
 
     def client(self, timeout_s=5.0):
-        return Client(self.cluster.pb, (self.host, self.client_port), timeout_s)
+        return Client(self.cluster.pb, (self.host, self.client_port), timeout_s, self.cluster.tls)
 
     def _tries(self, ask):
         self.check_runs()
@@ -158,6 +158,7 @@ class Cluster:
         self.quoitd, self.pb = Path(quoitd).resolve(), pb
         self.directory, self.options = Path(directory), list(options)
         self.directory.mkdir(parents=True, exist_ok=True)
+        self.tls = None  # the ssl.SSLContext of its clients, if the nodes have TLS
         ports = [7400, 7401] * n if hosts else free_ports(2 * n)
         self.nodes = [Node(self, i, hosts[i] if hosts else "127.0.0.1", ports[2 * i:2 * i + 2])
                       for i in range(n)]

@@ -22,6 +22,7 @@ import heapq
 import random
 import selectors
 import socket
+import ssl
 import struct
 import threading
 import time
@@ -79,6 +80,34 @@ class Watch:
             self.failures.append((op.began, now, op.node, op.kind, code))
 
 
+class Cipher:
+    """TLS of one connection, from bytes to bytes. Its errors are OSErrors."""
+
+    def __init__(self, context, host):
+        self.arrived, self.leaving, self.waiting = ssl.MemoryBIO(), ssl.MemoryBIO(), b""
+        self.tls = context.wrap_bio(self.arrived, self.leaving, server_hostname=host)
+
+    def encrypt(self, plain):
+        """What is to be sent. During the handshake the plain bytes wait here."""
+        self.waiting += plain
+        try:
+            while self.waiting:
+                self.waiting = self.waiting[self.tls.write(self.waiting):]
+        except ssl.SSLWantReadError:
+            pass
+        return self.leaving.read()
+
+    def decrypt(self, data):
+        self.arrived.write(data)
+        parts = []
+        try:
+            while part := self.tls.read(1 << 18):
+                parts.append(part)
+        except ssl.SSLWantReadError:
+            pass
+        return b"".join(parts)
+
+
 class Connection:
     def __init__(self, engine, node, address):
         self.engine, self.node, self.address = engine, node, address
@@ -90,6 +119,7 @@ class Connection:
 
     def _empty(self):
         self.pending, self.out, self.left, self.got = {}, [], b"", b""
+        self.cipher = self.engine.tls and Cipher(self.engine.tls, self.address[0])
 
     def dial(self, now):
         self.retry = now + CONNECT_S
@@ -134,7 +164,8 @@ class Connection:
             self.close(now)
 
     def flush(self):
-        data = self.left + b"".join(self.out)
+        plain = b"".join(self.out)
+        data = self.left + (self.cipher.encrypt(plain) if self.cipher else plain)
         self.out.clear()
         try:
             sent = self.socket.send(data) if data else 0
@@ -152,6 +183,9 @@ class Connection:
             return
         if not part:
             raise OSError("closed by the node")
+        if self.cipher:
+            part = self.cipher.decrypt(part)
+            self.flush()  # the handshake's answer
         data, at = self.got + part, 0
         while len(data) - at >= 4:
             (length,) = struct.unpack_from(">I", data, at)
@@ -215,9 +249,9 @@ class Batch:
 
 
 class Engine(threading.Thread):
-    def __init__(self, pb, addresses):
+    def __init__(self, pb, addresses, tls=None):
         super().__init__(daemon=True)
-        self.pb = pb
+        self.pb, self.tls = pb, tls
         self.selector = selectors.DefaultSelector()
         self.connections = [Connection(self, i, a) for i, a in enumerate(addresses)]
         self.runnable = collections.deque()  # (task, what it is sent)
@@ -334,14 +368,14 @@ class Load:
     """Clients of all nodes and sweeps, over an engine, for one history."""
 
     def __init__(self, pb, names, addresses, history, seed, n_keys=2000, n_clients=96, rate=3000,
-                 deadline_ms=2000):
+                 deadline_ms=2000, tls=None):
         self.names, self.history, self.seed = names, history, seed
         self.keys = [b"chaos/%06d" % i for i in range(n_keys)]
         self.n_shared = max(1, n_keys // 10)  # written by every client; the others by one each
         self.n_clients, self.rate = n_clients, rate
         self.deadline_ms = deadline_ms  # of the clients' requests; sanitizers need more
         self.purges = False  # True: a deletion's version may be purged between two sweeps
-        self.engine = Engine(pb, addresses)
+        self.engine = Engine(pb, addresses, tls)
         self.engine.start()
         self.clients, self.ending, self.round = None, False, 0
 

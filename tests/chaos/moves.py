@@ -38,7 +38,7 @@ class Moving(Trial):
         self._start(self.nodes[0])
         self.nodes[0].wait_stores()
         self.load = Load(self.tools.pb, self.cluster.names, self.cluster.addresses, self.history,
-                         self.seed, **self.load_options)
+                         self.seed, tls=self.cluster.tls, **self.load_options)
         wait_until("the clients reach it", lambda: self.load.engine.connections[0].up)
         self.load.start()
         self.run_for(1.0)

@@ -39,12 +39,15 @@ TIMEOUT_MS = 2500  # of a call; some faults last longer
 class Storm(Moving):
     """n counts a spare node too. `lacks` says which faults cannot be made here, and why."""
 
+    OFF_LOOPBACK = ("--insecure",)  # options that let a node listen there
+
     def __init__(self, tools, directory, n, seed, strong_rate, no_network=None, no_clocks=None,
                  options=(), timeouts_ms=(TIMEOUT_MS,), **more):
         self.lacks = {name: why for name, why in (("cut", no_network), ("clock", no_clocks)) if why}
         self.network = None if no_network else Network(n)
         super().__init__(tools, directory, n, seed, hosts=self.network and self.network.hosts,
-                         options=["--insecure", *options] if self.network else options, **more)
+                         options=[*self.OFF_LOOPBACK, *options] if self.network else options,
+                         **more)
         self.strong_rate, self.timeouts_ms = strong_rate, timeouts_ms
         self.libquoit = self.strong = None
         for node in self.nodes:
@@ -60,8 +63,7 @@ class Storm(Moving):
         if self.strong is not None:
             self.strong.ending.set()
         if self.libquoit is not None:
-            self.libquoit.process.kill()
-            self.libquoit.process.wait()
+            self.libquoit.kill()
         super().__exit__()
         if self.network is not None:
             self.network.close()
@@ -70,13 +72,15 @@ class Storm(Moving):
         super().begin()
         self.load.purges = "--purge-age" in self.cluster.options
         bucket = self.ask("bucket", "CREATE", BUCKET.encode(), kind=BUCKET_STRONG)[BUCKET.encode()]
-        self.libquoit = Library(self.tools.strong_client, bucket, self.cluster.addresses)
+        self.libquoit = self.open_library(bucket)
         self._learn(ROUTED)
         self._learn(ANY_NODE)
 
+    def open_library(self, bucket):
+        return Library(self.tools.strong_client, bucket, self.cluster.addresses)
+
     def _learn(self, handle):
-        wait_until("the library finds the bucket",
-                   lambda: self.libquoit.call(handle, "learn", BUCKET, TIMEOUT_MS)[0] == "OK")
+        wait_until("the library finds the bucket", lambda: self.libquoit.learn(handle, TIMEOUT_MS))
 
     def end(self, converge=None):
         self.libquoit.close()
@@ -274,7 +278,7 @@ class Storms:
                 self._stage(t, rng, n, now + (until - now) / (len(self.sizes) - i))
             finally:
                 if t.strong is not None:
-                    self.keep(f"strong-{n}-nodes-{min(n, self.n_replicas)}-replicas.jsonl",
+                    self.keep(f"{self.name}-{n}-nodes-{min(n, self.n_replicas)}-replicas.jsonl",
                               t.strong.history)
 
     def summary(self):

@@ -8,7 +8,8 @@ word of a key names its workload.
     lock       tokens grow; nobody gets the lock, and its holder does not lose it, inside a lease
     chain      each value replaces one other by compare-and-set. None is replaced twice
     register   linearizable (linear.py), as chains are too
-    all        versions grow with each write and name one value; no error means a bug
+    all        versions grow with each write and name one value; no error means a bug; a user
+               without the right does and sees nothing, and one with it is not denied
 
 A lease is counted from the *beginning* of the call that got or renewed it, as a careful client
 counts it. The nodes' clocks end it, so a lease during a clock fault promises nothing but its token.
@@ -60,8 +61,10 @@ def check_versions(calls):
 
 def check_errors(calls):
     for call in calls:
-        if call.error not in ERRORS:
+        if call.error not in ERRORS and (call.error != "DENIED" or call.permitted):
             yield f"no fault explains the error of {call}"
+        if call.permitted is False and (call.outcome == OK or call.looked):
+            yield f"the user has no right to {call}"
 
 
 def check_counter(calls):

@@ -2,6 +2,9 @@
  *
  *   strong_client BUCKET_ID ENDPOINTS [DIRECT_ENDPOINTS...]
  *
+ * The environment may name a folder of certificates (STRONG_TLS), and a user with its password
+ * (STRONG_USER, STRONG_PASSWORD).
+ *
  * Handle 0 routes by the ring; each further argument makes a direct handle. A line of input is a
  * call, a line of output its result. Calls run side by side, and end in any order.
  *
@@ -20,7 +23,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/quoit.h"
+#include "client/quoit_access.h"
 
 #define HANDLES_MAX 16
 #define INPUT_BYTES 65536u
@@ -199,6 +202,11 @@ static void serve(struct client *c)
 int main(int argc, char **argv)
 {
     struct client c = {0};
+    struct quoit_security security = {.size = sizeof(security),
+                                      .tls_dir = getenv("STRONG_TLS"),
+                                      .user = getenv("STRONG_USER"),
+                                      .password = getenv("STRONG_PASSWORD")};
+    char why[QUOIT_WHY_BYTES];
 
     if (argc < 3 || argc - 2 > HANDLES_MAX)
         die("usage: strong_client BUCKET_ID ENDPOINTS [DIRECT_ENDPOINTS...]");
@@ -209,8 +217,8 @@ int main(int argc, char **argv)
         quoit_config_init(&config);
         config.endpoints = argv[i];
         config.direct = i > 2;
-        if (quoit_new(&config, &c.handles[c.n_handles++]) < 0)
-            die("the endpoints are not valid");
+        if (quoit_new_secure(&config, &security, why, &c.handles[c.n_handles++]) < 0)
+            die(why);
     }
     serve(&c);
     for (size_t i = 0; i < c.n_handles; i++)

@@ -27,6 +27,8 @@ class Call:
     expected: str | None = None  # cas; None: the key must be absent
     ttl_ms: int = 0
     via: str = ""  # the handle
+    user: str = ""  # in a run with users
+    permitted: bool | None = True  # the user has the right. None: it comes and goes
     began_ns: int = 0
     ended_ns: int = 0
     outcome: str = INFO
@@ -55,6 +57,7 @@ class Call:
         said = f", found {self.found}" if self.looked or self.found is not None else ""
         if self.f == "delete" and self.existed is not None:
             said = ", existed" if self.existed else ", did not exist"
+        asked += f" by {self.user}" if self.user else ""
         return (f"[{self.f}{asked} via {self.via}, {self.began_ns / NS:.4f} to "
                 f"{self.ended_ns / NS:.4f} s: {self.error or self.outcome}{said}]")
 
@@ -69,6 +72,8 @@ def event_of(index, call, ends):
     event.update(key=call.key, value=call.value, via=call.via)
     if call.f == "cas":
         event["value"] = [call.expected, call.value]
+    if call.user:
+        event["user"] = call.user
     if call.ttl_ms:
         event["ttl_ms"] = call.ttl_ms
     if not ends:

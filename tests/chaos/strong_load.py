@@ -12,6 +12,7 @@ to one that is cut off or has just lost its term.
 
 import collections
 import itertools
+import os
 import queue
 import random
 import subprocess
@@ -38,11 +39,12 @@ READERS = 8  # threads that read all keys at the end
 class Library:
     """strong_client, for any number of threads."""
 
-    def __init__(self, program, bucket, addresses):
+    def __init__(self, program, bucket, addresses, environment=None):
         each = [f"{host}:{port}" for host, port in addresses]
         self.process = subprocess.Popen(
             [program, str(bucket), ",".join(each), ",".join(each), *each], stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, bufsize=1, text=True, preexec_fn=die_with_parent)
+            stdout=subprocess.PIPE, bufsize=1, text=True, preexec_fn=die_with_parent,
+            env={**os.environ, **(environment or {})})
         self.numbers, self.waiting, self.lock = itertools.count(), {}, threading.Lock()
         self.reader = threading.Thread(target=self._read, daemon=True)
         self.reader.start()
@@ -73,6 +75,18 @@ class Library:
         code, hlc, existed, attempts, found = result
         return code, int(hlc), EXISTED[existed], int(attempts), bytes.fromhex(found).decode(
             errors="replace")
+
+    def caller(self, _key, _rng):
+        """Who makes the next call: (its Library, the user, whether that is permitted)."""
+        return self, "", True
+
+    def learn(self, handle, timeout_ms):
+        """True if the handle has found the bucket, and so knows its kind."""
+        return self.call(handle, "learn", BUCKET, timeout_ms)[0] == "OK"
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
 
     def close(self):
         self.process.stdin.close()
@@ -114,8 +128,10 @@ class Client:
     def _call(self, verb, f, key, condition=IF_ANY, if_version=0, **asked):
         load = self.load
         handle, via = self._handle()
-        call = load.history.begin(Call(self.process, f, key, via=via, **asked), load.now_ns())
-        code, hlc, existed, call.attempts, found = load.libquoit.call(
+        library, user, permitted = load.libquoit.caller(key, self.rng)
+        call = load.history.begin(Call(self.process, f, key, via=via, user=user,
+                                       permitted=permitted, **asked), load.now_ns())
+        code, hlc, existed, call.attempts, found = library.call(
             handle, verb, key, self.rng.choice(load.timeouts_ms), condition,
             if_version or call.expected, call.value, call.ttl_ms)
         call.ended_ns = load.now_ns()
@@ -123,7 +139,9 @@ class Client:
         if code == "OK" or (code == "NOT_FOUND" and f == "read"):
             call.outcome = OK
         else:
-            call.outcome, call.error = INFO if code == "UNKNOWN_OUTCOME" else FAIL, code
+            # What is not permitted must never be seen, also if its answer was lost.
+            is_open = code == "UNKNOWN_OUTCOME" and permitted is not False
+            call.outcome, call.error = INFO if is_open else FAIL, code
         if call.outcome == OK or code == CONFLICT:
             call.version, call.found = hlc, found or None  # no value is empty
             call.existed = existed if f == "delete" else None

@@ -196,6 +196,17 @@ def an_error_that_no_fault_explains_is_found():
     written().do("read", outcome=FAIL, error="CORRUPT").is_wrong("no fault explains")
 
 
+def rights_are_kept_both_ways():
+    denied = {"outcome": FAIL, "error": "DENIED"}
+    for permitted in False, None:
+        written().do("write", "b", permitted=permitted, **denied).read("a").is_right()
+    written().do("write", "b", **denied).is_wrong("no fault explains")
+    written().do("write", "b", permitted=False).is_wrong("has no right")
+    written().read("a", permitted=False).is_wrong("has no right")
+    written().cas("x", "b", permitted=False, **conflict("a")).is_wrong("has no right")
+    Story("counter").add(1).add(permitted=None, **denied).read("2").is_wrong("although refused")
+
+
 def too_few_writes_are_told():
     history = Story("counter").add(1).add(2).add(**UNKNOWN).read("2").history
     equal(len(shortfalls(history, 2)), 3, "workloads that did nothing")
@@ -229,7 +240,8 @@ TESTS = [a_counter_lies_between_done_and_possible, a_counter_answers_no_sum_twic
          a_register_may_show_an_unknown_write_late_or_never,
          a_register_that_is_not_linearizable_is_found, the_search_agrees_with_trying_all_orders,
          a_search_that_gives_up_is_a_failure, versions_grow_and_name_one_value,
-         an_error_that_no_fault_explains_is_found, too_few_writes_are_told,
+         an_error_that_no_fault_explains_is_found, rights_are_kept_both_ways,
+         too_few_writes_are_told,
          the_report_tells_unknown_outcomes_and_the_longest_pause,
          a_history_is_written_as_json_lines]
 

@@ -131,9 +131,9 @@ class Client:
         """Without a name it only asks who is logged in."""
         return self.call(login={"user": user, "password": password})
 
-    def access(self, order, **fields):
+    def access(self, order, deadline_ms=0, **fields):
         """order: "USER_ADD" and so on. fields: of an AccessRequest, as dictionaries."""
-        return self.call(access={"order": "ACCESS_" + order, **fields})
+        return self.call(deadline_ms, access={"order": "ACCESS_" + order, **fields})
 
     def get(self, partition_key, sort_key=b"", level=0, bucket=0, **options):
         return self.call(get=self.pb.GetRequest(

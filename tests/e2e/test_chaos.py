@@ -22,6 +22,7 @@ import kills  # noqa: E402
 import moves  # noqa: E402
 import network  # noqa: E402
 import partitions  # noqa: E402
+import rights  # noqa: E402
 import storm  # noqa: E402
 from client import load_schemas  # noqa: E402
 from harness import check, main  # noqa: E402
@@ -162,6 +163,19 @@ def strong_keys_hold_under_faults():
         t.end()
 
 
+def strong_keys_hold_with_tls_and_rights_that_come_and_go():
+    rng = random.Random(SEED)
+    with rights.GuardedStorm(TOOLS, Path(SCRATCH.name) / "rights", 3, f"{SEED}/rights",
+                             strong_rate=MOVE_RATE / 2, rate=20, keys=20, clients=2, tell=say,
+                             no_network=NO_NETWORK, no_clocks="not in the short form") as t:
+        t.begin()
+        t.begin_stage(3)
+        for name in filter(t.can, ["kill", "cut"]):
+            t.strike(name, rng, 0.5)
+        say(rights.figures(t.end_stage(converge=False)))
+        t.end()
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -194,7 +208,8 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          a_stopped_node_is_not_waited_for_and_loses_nothing, cuts_of_every_kind_heal,
          a_node_whose_clock_is_ahead_refuses_to_stamp, disks_that_are_not_the_nodes_own_are_refused,
          nodes_come_and_go_under_load, ten_keys_of_forty_clients_outlive_joins_and_a_drain,
-         the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults]
+         the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults,
+         strong_keys_hold_with_tls_and_rights_that_come_and_go]
 
 
 if QUICK:  # the case before it moves slots as well
