@@ -26,6 +26,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import faked_clock
 from client import Client, QuoitError
 from harness import check, equal, wait_until
 from nodes import Nodes
@@ -262,6 +263,26 @@ class TlsNodes(Nodes):
         """See add_user. Returns when all nodes know of the user."""
         with self.client(0) as root:
             self.all_reach(add_user(root, name, *grants, **options))
+
+
+class Hurried(TlsNodes):
+    """Both clocks of n0 can be put forward, so that a minute passes at once."""
+
+    @staticmethod
+    def works_with(quoitd):
+        """TSan and libfaketime do not go together."""
+        return b"__tsan_init" not in quoitd.read_bytes()
+
+    def environment(self, i):
+        if i > 0:
+            return os.environ
+        self.hurry(0)
+        return {**os.environ, **faked_clock.environment(self.root / "clock"),
+                "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
+
+    def hurry(self, seconds):
+        """The node notices within faked_clock.FILE_READ_S."""
+        faked_clock.set_offset(self.root / "clock", seconds)
 
 
 def enter_namespace():

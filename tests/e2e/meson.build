@@ -34,6 +34,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],
+    'rights': [2, [quoitd, quoit_exe, proto_dir]],
+    'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
+    'switch': [1, [quoitd, quoit_exe, proto_dir, strong_client]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],
     'many': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],
@@ -54,6 +57,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     e2e_tests += {
       'levels': [2, [quoitd, quoitd_next, quoit_exe, meson.project_source_root()]],
       'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+      'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
   endif
   foreach name, t : e2e_tests

@@ -54,6 +54,8 @@ class Shell:
     """One bash, in a directory that looks like a clone that was built. It has a process group of
     its own, so that close() ends the nodes that it has started."""
 
+    default_ports = DEFAULT_PORTS
+
     def __init__(self, root, source, quoitd, quoit):
         self.root, self.n_commands = root, 0
         self.ports = defaultdict(free_port)
@@ -83,7 +85,7 @@ class Shell:
         """Returns the exit code, and the file that gets what the command prints."""
         if command.endswith("&"):  # a node, which must not take the default ports
             command = command[:-1] + "".join(f" {option} 127.0.0.1:{port}"
-                                             for option, port in DEFAULT_PORTS.items()
+                                             for option, port in self.default_ports.items()
                                              if option not in command.split()) + " &"
         self.n_commands += 1
         output, code = (self.root / f"output/{self.n_commands}.{end}" for end in ("txt", "code"))

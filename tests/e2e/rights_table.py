@@ -1,0 +1,297 @@
+"""rights_table: every request of the client protocol, and who may make it.
+
+It is written by hand from the rules in docs/security.md, not derived from the server's table.
+test_rights.py sends each row as each user, and demands that the rows use every operation, field and
+order of the schemas.
+"""
+
+import collections
+import hashlib
+import itertools
+import time
+
+from doors import ADMIN, LOGIN, MONITOR, READ, WRITE, grant, hashed
+
+PARTITIONS = 1024
+DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
+INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
+PASSWORD = "correct horse"
+NO_JOB = 35
+
+
+def on(rights, prefix):
+    return [grant(rights, bucket, prefix) for bucket in (DEFAULT, STRONG)]
+
+
+# The users of the table, with their grants. The one named "password" logs in with one.
+GRANTS = {
+    "no_role": [],
+    "read": on(READ, INSIDE),
+    "write": on(WRITE, INSIDE),
+    "both": on(READ | WRITE, INSIDE),
+    "password": on(READ | WRITE, INSIDE),
+    "in_two_grants": on(READ, b"") + on(WRITE, INSIDE),
+    "reads_elsewhere": on(READ, ELSEWHERE) + on(WRITE, INSIDE),
+    "other_prefix": on(READ | WRITE, ELSEWHERE),
+    "longer_prefix": on(READ | WRITE, INSIDE + b"key/"),
+    "other_bucket": [grant(READ | WRITE, OTHER), grant(ADMIN, OTHER)],
+    "only_monitor": [grant(MONITOR)],
+    "bucket_admin": [grant(ADMIN, STRONG)],
+    "only_admin": [grant(ADMIN)],
+}
+BUILT_IN = {"role_" + name: name for name in ("reader", "writer", "monitor", "admin")}
+# No certificate; the certificate of a user that does not exist; that of a node.
+NOT_LOGGED_IN = {"nobody", "unknown", "node"}
+
+LOGGED_IN = {*GRANTS, *BUILT_IN, "root"}
+ANYBODY = LOGGED_IN | NOT_LOGGED_IN
+EVERYWHERE = {"root", "role_admin", "role_writer"}
+BOTH = EVERYWHERE | {"both", "password", "in_two_grants"}
+READERS = BOTH | {"read", "role_reader"}
+WRITERS = BOTH | {"write", "reads_elsewhere"}
+READERS_OF_SOME = READERS | {"other_prefix", "longer_prefix", "reads_elsewhere"}
+ADMINS = {"root", "role_admin", "only_admin"}
+MONITORS = ADMINS | {"only_monitor", "role_monitor"}
+
+# request: a dictionary of a Request, or a function that makes one. It gets the client of root, and
+# first makes what the request needs. gives: the code that those in `who` get.
+Row = collections.namedtuple("Row", "name who request gives", defaults=[0])
+NUMBERS = itertools.count(1)
+KEY = {"bucket": STRONG, "partition_key": INSIDE + b"key"}
+LWW_KEY = {"partition_key": INSIDE + b"key", "sort_key": b"s"}
+PAGE = {"partition": 1, "n_partitions": PARTITIONS}
+FAR_MS = 1 << 47
+
+
+def now_hlc(ahead_ms=0):
+    return (time.time_ns() // 1_000_000 + ahead_ms) << 16
+
+
+def new_name():
+    return b"made-%d" % next(NUMBERS)
+
+
+def of_a_number(**request):
+    """The keys have a value, so that a delete or a condition has something to do."""
+    def make(root):
+        for key in KEY, LWW_KEY:
+            root.call(put={"key": key, "value": b"1"})
+        return request
+    return make
+
+
+def update(**fields):
+    return of_a_number(update={"key": KEY, **fields})
+
+
+def of_a_key(**fields):
+    return {"range": {"bucket": STRONG, "partition_key": KEY["partition_key"], **fields}}
+
+
+def of_a_partition(**fields):
+    return {"range": {"bucket": STRONG, **PAGE, **fields}}
+
+
+def next_page(root):
+    for sort_key in b"a", b"b":
+        root.put(KEY["partition_key"], b"1", sort_key, bucket=STRONG)
+    return of_a_key(cursor=root.call(**of_a_key(limit=1)).cursor)
+
+
+def with_attempt(root):
+    return {**of_a_number(put={"key": KEY, "value": b"2"})(root),
+            "attempt": {"id": next(NUMBERS), "mark": now_hlc()}}
+
+
+def with_doubt(root):
+    request, mark = with_attempt(root), now_hlc()
+    request["attempt"].update(mark=mark, doubt_first=mark, doubt_last=mark)
+    return request
+
+
+RECORDS = [
+    Row("get", READERS, {"get": {"key": KEY, "level": 1}}),
+    Row("get, of the default bucket", READERS, {"get": {"key": LWW_KEY}}),
+    Row("get, with all of the envelope", READERS, lambda _: {
+        "get": {"key": KEY}, "deadline_ms": 20000, "ring_epoch": 1, "hlc": now_hlc()}),
+    Row("get, with the prefix in the sort key", {"in_two_grants", "role_reader"} | EVERYWHERE,
+        {"get": {"key": {"bucket": STRONG, "partition_key": b"i", "sort_key": b"n/key"}}}),
+    Row("get, of another bucket", {"other_bucket", "role_reader"} | EVERYWHERE,
+        {"get": {"key": {**KEY, "bucket": OTHER}}}),
+    Row("put", WRITERS, {"put": {"key": KEY, "level": 3, "value": b"2"}}),
+    Row("put, of the default bucket", WRITERS, {"put": {"key": LWW_KEY, "value": b"2"}}),
+    Row("put, until", WRITERS, lambda _: {"put": {"key": LWW_KEY}, "until": now_hlc(600_000)}),
+    Row("put, an attempt", WRITERS, with_attempt),
+    Row("put, a second attempt", WRITERS, with_doubt),
+    *(Row(f"timed_put, {name}", WRITERS,
+          {"timed_put": {"key": KEY, "level": 2, "value": b"2", name: value}})
+      for name, value in (("ttl_ms", 600_000), ("expires_ms", FAR_MS), ("forever", True))),
+    Row("del", WRITERS, of_a_number(**{"del": {"key": KEY, "level": 2}})),
+    Row("stamped_delete", BOTH, lambda root: {
+        **of_a_number()(root), "stamped_delete": {"key": LWW_KEY, "level": 2, "stamp": root.hlc}}),
+
+    Row("update, put", WRITERS, update(kind="UPDATE_PUT", condition="IF_ANY", level=2, value=b"2")),
+    *(Row(f"update, put, {name}", WRITERS, update(value=b"2", **{name: value}))
+      for name, value in (("ttl_ms", 600_000), ("expires_ms", FAR_MS), ("forever", True))),
+    Row("update, put, gives_old", BOTH, update(value=b"2", gives_old=True)),
+    Row("update, put, keeps_life", BOTH, update(value=b"2", keeps_life=True)),
+    Row("update, if absent", BOTH, update(value=b"2", condition="IF_ABSENT")),
+    Row("update, if present", BOTH, update(value=b"2", condition="IF_PRESENT")),
+    Row("update, if version", BOTH, update(value=b"2", condition="IF_VERSION",
+                                           if_version={"hlc": 1, "actor": 1})),
+    Row("update, if value", BOTH, update(value=b"2", condition="IF_VALUE", if_value=b"1")),
+    Row("update, delete", BOTH, update(kind="UPDATE_DELETE")),
+    Row("update, add", BOTH, update(kind="UPDATE_ADD", amount=1)),
+    Row("update, expire", BOTH, update(kind="UPDATE_EXPIRE", ttl_ms=600_000)),
+
+    Row("scan", READERS_OF_SOME, {"scan": {**PAGE, "level": 2, "page_bytes": 1}}),
+    Row("bucket_scan", READERS_OF_SOME, {"bucket_scan": {"bucket": STRONG, "scan": PAGE}}),
+    Row("range of a key", READERS, of_a_key(level=2, gives="GIVES_VALUES", limit=5, page_bytes=9)),
+    Row("range of a key, bounds", READERS, of_a_key(sort_from=b"a", sort_to=b"z", reverse=True)),
+    Row("range of a key, keys", READERS, of_a_key(gives="GIVES_KEYS")),
+    Row("range of a key, count", READERS, of_a_key(gives="GIVES_COUNT")),
+    Row("range of a key, every replica", READERS, of_a_key(gives="GIVES_KEYS", every_replica=True)),
+    Row("range of a key, after", READERS, of_a_key(after={**KEY, "sort_key": b"a"})),
+    Row("range of a key, cursor", READERS, next_page),
+    Row("range of a partition", READERS_OF_SOME, of_a_partition()),
+    Row("range of a partition, count", READERS_OF_SOME, of_a_partition(gives="GIVES_COUNT")),
+    Row("range of a partition, prefix", READERS | {"longer_prefix"},
+        of_a_partition(key_prefix=INSIDE)),
+]
+
+
+def commit(root):
+    change = {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": next(NUMBERS) + 1}
+    return {"plan": {"changes": [change], "commit_epoch": root.plan(change).epoch, "by": b"me"}}
+
+
+def bucket(order, **definition):
+    return {"bucket": {"order": "BUCKET_" + order, "bucket": definition}}
+
+
+def of_a_new_bucket(order, with_id, **more):
+    """The user bucket_admin has that right for it."""
+    def make(root):
+        name = new_name()
+        number = root.bucket("CREATE", name)[name]
+        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        return bucket(order, name=name, id=number if with_id else 0, **more)
+    return make
+
+
+CLUSTER = [
+    Row("hello", ANYBODY, {"hello": {"protocol": 1, "client": b"table", "worker": 1}}),
+    Row("ping", ANYBODY, {"ping": {}}),
+    Row("ring", LOGGED_IN, {"ring": {}}),
+    Row("status", MONITORS, {"status": {}}),
+    Row("status, ring", MONITORS, {"status": {"ring": True}}),
+    Row("plan", MONITORS, {"plan": {}}),
+    Row("plan, changes", MONITORS, {"plan": {"changes": [
+        {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": 2}], "by": b"me"}}),
+    *(Row(f"plan, {kind}", MONITORS,
+          {"plan": {"changes": [{"kind": "CHANGE_" + kind, "node": b"n0", **more}]}})
+      for kind, more in (("ADD", {}), ("DRAIN", {}), ("REMOVE", {}), ("REPLACE", {"by": b"n1"}))),
+    Row("plan, commit", ADMINS, commit),
+    Row("job, look", MONITORS, {"job": {"order": "JOB_LOOK"}}),
+    # A single node has nothing to move. That there is no such job is told only behind the door.
+    *(Row(f"job, {order}", ADMINS, {"job": {"order": "JOB_" + order, "number": 999}}, NO_JOB)
+      for order in ("PAUSE", "RESUME", "CANCEL")),
+    *(Row(f"job, {order}", ADMINS, {"job": {"order": "JOB_" + order, "number": 999, "value": 1}},
+          NO_JOB) for order in ("LIMIT", "LEAST", "SLOTS")),
+    Row("upgrade, report", MONITORS, {"upgrade": {}}),
+    Row("upgrade, level", ADMINS, lambda root: {"upgrade": {"level": root.call(upgrade={}).level}}),
+    Row("bucket, list", LOGGED_IN, bucket("LIST")),
+    Row("bucket, find", LOGGED_IN, bucket("FIND", name=b"strong")),
+    Row("bucket, create", ADMINS, lambda _: bucket("CREATE", name=new_name(), kind=1, ttl_ms=9000)),
+    Row("bucket, set by id", ADMINS | {"bucket_admin"}, of_a_new_bucket("SET", True, ttl_ms=9000)),
+    Row("bucket, set by name", ADMINS, of_a_new_bucket("SET", False, ttl_ms=9000)),
+    Row("bucket, drop by id", ADMINS | {"bucket_admin"}, of_a_new_bucket("DROP", True)),
+    Row("bucket, drop by name", ADMINS, of_a_new_bucket("DROP", False)),
+]
+
+
+def access(order, **fields):
+    return {"access": {"order": "ACCESS_" + order, **fields}}
+
+
+def of_a_new_user(order, **fields):
+    def make(root):
+        name = new_name()
+        root.access("USER_ADD", user={"name": name, "roles": [b"reader"]})
+        return access(order, user={"name": name, **fields})
+    return make
+
+
+def of_a_new_role(order, **fields):
+    def make(root):
+        name = new_name()
+        root.access("ROLE_ADD", role={"name": name, "grants": [grant(READ)]})
+        return access(order, role={"name": name, **fields})
+    return make
+
+
+def proof_of(name):
+    return hashlib.sha256(name).digest()
+
+
+def new_token():
+    name = new_name()
+    return {"name": name, "lock": hashlib.sha256(proof_of(name)).digest(), "parcel": b"sealed"}
+
+
+def only_token(root):
+    """Adds one, and drops the others: their number is limited."""
+    for old in root.access("LIST").list.tokens:
+        root.access("TOKEN_DROP", token={"name": old.name})
+    root.access("TOKEN_ADD", token=(token := new_token()))
+    return token["name"]
+
+
+HASH = hashed(PASSWORD)
+ACCESS = [
+    Row("who is logged in", LOGGED_IN, {"login": {}}),
+    Row("login", ANYBODY, {"login": {"user": b"password", "password": PASSWORD.encode()}}),
+    Row("access, list", ADMINS, access("LIST")),
+    Row("user add", ADMINS, lambda _: access("USER_ADD", user={
+        "name": new_name(), "roles": [b"admin"], "password": HASH, "connections": 5})),
+    Row("user drop", ADMINS, of_a_new_user("USER_DROP")),
+    Row("user grant", ADMINS, of_a_new_user("USER_GRANT", roles=[b"admin"])),
+    Row("user grant, to oneself", ADMINS,
+        access("USER_GRANT", user={"name": b"password", "roles": [b"password"]})),
+    Row("user revoke", ADMINS, of_a_new_user("USER_REVOKE", roles=[b"reader"])),
+    Row("user limit", ADMINS, of_a_new_user("USER_LIMIT", connections=5)),
+    Row("user limit, of oneself", ADMINS,
+        access("USER_LIMIT", user={"name": b"password", "connections": 500})),
+    Row("user password", ADMINS, of_a_new_user("USER_PASSWORD", password=HASH)),
+    Row("user password, of one who has logged in by certificate", ADMINS,
+        access("USER_PASSWORD", user={"name": b"both", "password": HASH})),
+    Row("user password, of one who has logged in by password", ADMINS | {"password"},
+        lambda _: access("USER_PASSWORD", user={"name": b"password", "password": HASH})),
+    Row("role add", ADMINS, lambda _: access("ROLE_ADD", role={
+        "name": new_name(), "grants": [grant(READ, STRONG, INSIDE)]})),
+    Row("role drop", ADMINS, of_a_new_role("ROLE_DROP")),
+    Row("role grant", ADMINS, of_a_new_role("ROLE_GRANT", grants=[grant(WRITE)])),
+    Row("role revoke", ADMINS, of_a_new_role("ROLE_REVOKE", grants=[grant(READ)])),
+    Row("key revoke", ADMINS, lambda _: access("KEY_REVOKE", revoked={
+        "key": proof_of(new_name()), "name": b"user gone", "expires_ms": FAR_MS})),
+    Row("token add", ADMINS, lambda _: access("TOKEN_ADD", token=new_token())),
+    Row("token drop", ADMINS, lambda root: access("TOKEN_DROP", token={"name": only_token(root)})),
+    Row("join", ANYBODY,
+        lambda root: {"join": {"proof": proof_of(only_token(root)), "by": b"m" * 16}}),
+    Row("join, with a wrong proof", {"root", "nobody"},
+        {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
+]
+
+TABLE = RECORDS + CLUSTER + ACCESS
+# Rows that are sent by those in `who` alone: wrong guesses block the address.
+ONLY_BY_THEM = {"join, with a wrong proof"}
+# What no row has, and why that is no gap.
+LEFT_OUT = {
+    "Request.id": "every request has it",
+    "LEVEL_DEFAULT": "rows without a level have it",
+    "CHANGE_NONE": "no request may have it",
+    "BUCKET_KIND_LWW": "rows without a kind have it",
+    "ScanRequest.cursor": "the cases on scans follow and forge cursors",
+    "JoinToken.expires_ms": "no request may have it",
+    "JoinToken.used_by": "no request may have it",
+}

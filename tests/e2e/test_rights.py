@@ -1,0 +1,508 @@
+#!/usr/bin/python3
+"""Rights, from outside: the table of rights_table.py, scans that leave keys out, and changes of
+rights that reach open connections.
+
+    test_rights.py QUOITD QUOIT SCHEMAS [NAME...]       prints TAP
+"""
+
+import itertools
+import os
+import signal
+import struct
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import rights_table as table
+from client import frame, load_schemas, partition_of
+from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, Hurried, TlsNodes, add_user, code_of,
+                   fingerprint, grant, hashed, refused)
+from harness import check, equal, has, main, wait_until
+from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
+
+PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rights-")
+PB = load_schemas(sys.argv[3], SCRATCH.name)
+BAD_REQUEST, TERM = 2, 41
+# The time within which a change of rights holds. Sanitizers make everything ten times slower.
+HOLDS_S = 10 if os.environ.get("QUOIT_TEST_QUICK") else 1
+CUT_OFF_S = 60
+SCANNED = range(4)  # the partitions in which the keys of scans lie, side by side
+
+
+def cluster(n, *more, kind=TlsNodes):
+    return kind(PROGRAMS, SCRATCH.name, PB, n, more=more)
+
+
+def make_buckets(c):
+    with c.client(0) as root:
+        root.bucket("CREATE", b"strong", kind="BUCKET_KIND_STRONG")
+        equal(root.bucket("CREATE", b"other"),
+              {b"default": DEFAULT, b"strong": STRONG, b"other": OTHER}, "buckets")
+        c.all_reach(root.ring_epoch)
+
+
+def catch_up(root):
+    """Until no job makes new rings, and its worker has the last one."""
+    wait_until("the jobs have ended", lambda: all(job.ended_ms for job in root.job().jobs))
+    epoch = root.access("LIST").epoch
+    wait_until("the worker has the ring", lambda: root.ring().epoch >= epoch)
+
+
+def pages(clients, **fields):
+    """All pages of a range; each is asked of the next client."""
+    cursor = b""
+    for number in range(10000):
+        page = clients[number % len(clients)].call(range={**fields, "cursor": cursor})
+        yield page
+        if not (cursor := page.cursor):
+            return
+    raise AssertionError(f"the range {fields} has no end")
+
+
+def pages_of_all(clients, **fields):
+    for partition in SCANNED:
+        yield from pages(clients, partition=partition, n_partitions=PARTITIONS, **fields)
+
+
+# ---- the table
+
+def names_in_schema(message, found):
+    """Adds the names of its fields and of their enums' values, and so on downwards."""
+    for field in message.fields:
+        found.add(f"{message.name}.{field.name}")
+        if field.enum_type:
+            found.update(value.name for value in field.enum_type.values)
+        if field.message_type:
+            names_in_schema(field.message_type, found)
+    return found
+
+
+def names_in_request(message, fields, found):
+    """The same of what a dictionary of such a message names."""
+    for name, value in fields.items():
+        field = message.fields_by_name[name]
+        found.add(f"{message.name}.{name}")
+        for one in value if isinstance(value, list) else [value]:
+            if field.enum_type:
+                found.add(one if isinstance(one, str)
+                          else field.enum_type.values_by_number[one].name)
+            if field.message_type:
+                names_in_request(field.message_type, one, found)
+
+
+class Table:
+    """A node with the users of the table, and a connection of each."""
+
+    def __init__(self, c):
+        self.c, self.root, self.clients = c, c.client(0), {}
+        self.named, self.wrong, self.n_cells = set(), [], 0
+        make_buckets(c)
+        for name, grants in table.GRANTS.items():
+            add_user(self.root, name, *grants,
+                     password=table.PASSWORD if name == "password" else None)
+        for name, role in table.BUILT_IN.items():
+            add_user(self.root, name, roles=[role])
+
+    def client(self, user):
+        if user not in self.clients:
+            folder = {"nobody": None, "node": self.c.folder(0)}.get(user, user)
+            self.clients[user] = self.c.client(
+                0, folder, password=table.PASSWORD if user == "password" else None)
+        return self.clients[user]
+
+    def request_of(self, row):
+        """Made when the workers know of what was made for it."""
+        fields = row.request(self.root) if callable(row.request) else row.request
+        names_in_request(PB.Request.DESCRIPTOR, fields, self.named)
+        catch_up(self.root)
+        return fields
+
+    def state(self):
+        """What a request could change. Every change but a write makes a new ring."""
+        records = [self.root.call(range={"bucket": key.get("bucket", 0),
+                                         "partition_key": key["partition_key"]}).records
+                   for key in (table.KEY, table.LWW_KEY)]
+        return self.root.access("LIST").epoch, [[str(r) for r in own] for own in records]
+
+    def send(self, row, user, fields, expected):
+        client = self.client(user)
+        request = PB.Request(**{**fields, "id": client.request().id})
+        client.send(request)
+        response = client.receive()
+        while response.error.code == TERM and expected == 0:  # as the protocol asks
+            request.attempt.mark = response.error.limit
+            client.send(request)
+            response = client.receive()
+        self.n_cells += 1
+        if (response.id, response.error.code) != (request.id, expected):
+            self.wrong.append(f"{row.name}, by {user}: {response.error.code}, not {expected}: "
+                              f"{response.error.text.decode()}")
+        if response.error.code in (LOGIN, DENIED) and (
+                response.error.retryable or not response.error.text or
+                response.WhichOneof("result")):
+            self.wrong.append(f"{row.name}, by {user}: a refusal is {response}")
+        if fields.get("login"):  # it is somebody else now
+            self.clients.pop(user).close()
+        if expected == 0 and request.access.user.name == b"password" and "password" in self.clients:
+            self.clients.pop("password").close()  # a new password ends its login
+
+    def try_row(self, row):
+        others = set() if row.name in table.ONLY_BY_THEM else table.ANYBODY - row.who
+        fields, before = self.request_of(row), self.state()
+        for user in sorted(others):
+            self.send(row, user, fields, LOGIN if user in table.NOT_LOGGED_IN else DENIED)
+        if self.state() != before:
+            self.wrong.append(f"{row.name}: a refused request has changed something")
+        for user in sorted(row.who):
+            self.send(row, user, self.request_of(row), row.gives)
+
+
+def each_request_is_done_for_those_with_the_right_and_refused_for_all_others():
+    with cluster(1) as c:
+        t = Table(c)
+        for row in table.TABLE:
+            t.try_row(row)
+        check(not t.wrong, f"{len(t.wrong)} cells are wrong:\n" + "\n".join(t.wrong[:60]))
+        equal(names_in_schema(PB.Request.DESCRIPTOR, set()) - t.named, set(table.LEFT_OUT),
+              "operations, fields and orders that no row of rights_table.py has")
+        print(f"# {len(table.TABLE)} requests, {t.n_cells} cells", flush=True)
+
+
+def who_may_only_write_learns_nothing_of_what_was_there():
+    with cluster(1) as c:
+        make_buckets(c)
+        c.add_user("blind", grant(WRITE))
+        with c.client(0) as root, c.client(0, "blind") as blind:
+            def answers(client):
+                for key in b"put", b"del":
+                    root.put(key, b"there", bucket=STRONG)
+                told = [client.update(key, STRONG, value=b"new") for key in (b"put", b"none")]
+                return told, [client.call(**{"del": {"key": client.key(key, bucket=STRONG)}})
+                              for key in (b"del", b"never")]
+            equal([told.existed for told in answers(root)[1]], [PB.EXISTED_YES, PB.EXISTED_NO],
+                  "what root is told")
+            root.call(**{"del": {"key": root.key(b"none", bucket=STRONG)}})
+            puts, deletes = answers(blind)
+            equal(deletes[0].existed, PB.EXISTED_NOT_KNOWN, "existed")
+            for there, absent in puts, deletes:
+                equal(*([f.name for f, _ in told.ListFields()] for told in (there, absent)),
+                      "fields of the answers with and without a value before")
+
+
+def a_bucket_that_is_made_again_inherits_no_right():
+    with cluster(1) as c, c.client(0) as root:
+        old = root.bucket("CREATE", b"b")[b"b"]
+        c.add_user("ann", grant(READ, old), grant(ADMIN, old))
+        with c.client(0, "ann") as ann:
+            ann.bucket("DROP", b"b", id=old)
+            new = root.bucket("CREATE", b"b")[b"b"]
+            c.all_reach(root.ring_epoch)
+            refused(DENIED, ann.get, b"k", bucket=new)
+            refused(DENIED, ann.bucket, "DROP", b"b", id=new)
+            code_of(ann.bucket, "DROP", b"b", id=old)
+            code_of(ann.bucket, "DROP", b"default", id=old)
+        equal(root.bucket("LIST"), {b"default": DEFAULT, b"b": new}, "buckets")
+
+
+# ---- scans
+
+def scanned_key(ring, prefix, bucket=DEFAULT):
+    return next(key for n in itertools.count()
+                if partition_of(ring, key := prefix + b"%d" % n, bucket) in SCANNED)
+
+
+def fill(c):
+    """Returns the keys in the default bucket that ann may read. All others contain "hidden"."""
+    make_buckets(c)
+    c.add_user("ann", grant(READ, DEFAULT, b"in/"), grant(READ, DEFAULT, b"in/1"),
+               grant(READ, DEFAULT, b"x/y/"), grant(WRITE, DEFAULT, b"hidden"))
+    shown = set()
+    with c.client(0) as root:
+        ring = root.ring()
+        for i in range(6):
+            for prefix in b"in/%d-" % i, b"x/y/%d-" % i:
+                for sort_key in b"", b"s":
+                    root.put(key := scanned_key(ring, prefix), b"shown", sort_key, level=3)
+                    shown.add((key, sort_key))
+            for prefix in b"hidden/", b"inhidden", b"x/hidden":
+                root.put(scanned_key(ring, prefix + b"%d-" % i), b"hidden", level=3)
+            root.put(scanned_key(ring, b"in/%d-hidden" % i, OTHER), b"hidden", level=3,
+                     bucket=OTHER)
+        root.put(gone := scanned_key(ring, b"hidden and gone"), b"hidden", level=3)
+        root.delete(gone, level=3)
+    return shown
+
+
+def keys_of(told):
+    for page in told:
+        check(b"hidden" not in page.SerializeToString(), f"a page tells too much: {page}")
+    return sorted((r.key.partition_key, r.key.sort_key) for page in told for r in page.records)
+
+
+def old_scan_pages(clients, wrap):
+    for partition in SCANNED:
+        cursor, number = b"", 0
+        while number == 0 or cursor:
+            page = clients[number % 3].call(**wrap(
+                {"partition": partition, "n_partitions": PARTITIONS, "page_bytes": 1,
+                 "cursor": cursor}))
+            yield page
+            cursor, number = page.cursor, number + 1
+
+
+def check_scans(ann, shown):
+    for wrap in (lambda s: {"scan": s}), (lambda s: {"bucket_scan": {"bucket": 1, "scan": s}}):
+        equal(keys_of(list(old_scan_pages(ann, wrap))), sorted(shown), "a scan")
+    for prefix in b"", b"i", b"in/1", b"x/":
+        expected = sorted(key for key in shown if key[0].startswith(prefix))
+        for more in ({"page_bytes": 1}, {"gives": "GIVES_KEYS", "limit": 1, "level": 3},
+                     {"gives": "GIVES_KEYS", "every_replica": True}, {"level": 1}):
+            equal(keys_of(list(pages_of_all(ann, key_prefix=prefix, **more))), expected,
+                  f"prefix {prefix}, {more}")
+        for more in {}, {"limit": 1}:
+            told = list(pages_of_all(ann, key_prefix=prefix, gives="GIVES_COUNT", **more))
+            equal((keys_of(told), sum(page.count for page in told)), ([], len(expected)),
+                  f"count of prefix {prefix}, {more}")
+    for reverse in False, True:
+        key = min(shown)[0]
+        told = list(pages(ann, partition_key=key, page_bytes=1, reverse=reverse))
+        equal(keys_of(told), [(key, b""), (key, b"s")], "one key")
+    refused(DENIED, lambda: list(pages_of_all(ann, key_prefix=b"hidden")))
+
+
+def check_starts(root, ann):
+    """A scan may not be made to begin at a key that is hidden."""
+    n_tried = 0
+    for partition in SCANNED:
+        where = {"partition": partition, "n_partitions": PARTITIONS}
+        for page in pages([root], limit=1, **where):
+            if b"hidden" in page.cursor:
+                n_tried += 1
+                refused(DENIED, ann.call, range={**where, "cursor": page.cursor})
+                refused(DENIED, ann.call, scan={**where, "cursor": page.cursor})
+    check(n_tried > 0, "root has got no cursor with a hidden key")
+    ring = root.ring()
+    for key in scanned_key(ring, b"hidden/0-"), scanned_key(ring, b"hidden and absent"):
+        where = {"partition": partition_of(ring, key), "n_partitions": PARTITIONS}
+        for bucket in 0, OTHER:  # which is ignored
+            after = {"partition_key": key, "bucket": bucket}
+            root.call(range={**where, "after": after})
+            refused(DENIED, ann.call, range={**where, "after": after})
+
+
+def check_sealed(ann):
+    """A sealed cursor (proto/README.md) that was changed is refused."""
+    where = {"n_partitions": PARTITIONS, "page_bytes": 1}
+    sealed = [(partition, page.cursor) for partition in SCANNED
+              for page in pages([ann], partition=partition, **where)
+              if page.cursor[12:14] == b"\xff\xff"]
+    check(sealed, "no cursor was sealed")
+    partition, cursor = sealed[0]
+    for at in 0, 20, len(cursor) - 1:
+        forged = cursor[:at] + bytes([cursor[at] ^ 1]) + cursor[at + 1:]
+        refused(BAD_REQUEST, ann.call, range={**where, "partition": partition, "cursor": forged})
+    refused(BAD_REQUEST, ann.call,
+            range={**where, "partition": (partition + 1) % PARTITIONS, "cursor": cursor})
+
+
+def scans_give_all_permitted_keys_and_tell_of_no_other():
+    with cluster(3) as c:
+        shown = fill(c)
+        ann = [c.client(i, "ann") for i in range(3)]
+        check_scans(ann, shown)
+        with c.client(1) as root:
+            check_starts(root, ann[2])
+        check_sealed(ann[0])
+
+
+# ---- what a client may not get, or move
+
+def raw_answer(client, **op):
+    """Its bytes as they came, with whatever the schema does not know."""
+    client.send(client.request(**op))
+    body = client._receive(struct.unpack(">I", client._receive(4))[0])
+    equal(PB.Response.FromString(body).error.code, 0, f"code of {op}")
+    return body
+
+
+def no_answer_contains_a_hash_a_salt_a_lock_or_a_parcel():
+    password, lock, parcel = hashed("secret"), os.urandom(32), os.urandom(40)
+    with cluster(1) as c, c.client(0) as root:
+        root.access("TOKEN_ADD", token={"name": b"n9", "lock": lock, "parcel": parcel})
+        bodies = [raw_answer(root, access={"order": "ACCESS_USER_ADD", "user": {
+            "name": b"ann", "roles": [b"admin"], "password": password}})]
+        catch_up(root)
+        with c.client(0, None) as ann:
+            bodies += [raw_answer(ann, **op) for op in (
+                {"login": {"user": b"ann", "password": b"secret"}}, {"login": {}}, {"ring": {}},
+                {"status": {"ring": True}}, {"plan": {}}, {"job": {}}, {"upgrade": {}},
+                {"bucket": {}}, {"access": {}})]
+            listed = ann.access("LIST").list
+            equal((ann.ring().access, listed.cursor_key), (b"", b""), "the ring's users, the key")
+            equal([u.password.cost for u in listed.users if u.name == b"ann"], [14], "the list")
+        for secret in password["salt"], password["hash"], lock, parcel:
+            check(not any(secret in body for body in bodies), "an answer has a secret")
+
+
+def only_a_request_that_is_let_in_moves_the_clock():
+    def is_adopted(client, **op):
+        """The counter shows it, as long as the node's own time has not reached that of the hlc."""
+        while True:
+            client.hlc = sent = now_hlc(400) | 0x7000
+            code_of(client.call, **op)
+            root.hlc = 0
+            stamp = root.put(b"k", b"").version.hlc
+            if now_hlc() >> 16 < sent >> 16:
+                return stamp > sent
+    get = {"get": {"key": {"partition_key": INSIDE}}}
+    with cluster(1) as c, c.client(0) as root:
+        c.add_user("ann", grant(READ, prefix=INSIDE))
+        for user in None, "unknown":
+            with c.client(0, user) as stranger:
+                for op in get, {"ping": {}}, {"hello": {"protocol": 1}}, {"login": {}}:
+                    check(not is_adopted(stranger, **op), f"{user} moves the clock by {op}")
+        with c.client(0, "ann") as ann:
+            check(not is_adopted(ann, put=get["get"]), "a refused put moves the clock")
+            check(is_adopted(ann, **get), "the clock of a user is not adopted")
+
+
+def the_server_says_who_has_changed_the_cluster():
+    change = {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": 2}
+    with cluster(1) as c:
+        c.add_user("ann", grant(ADMIN))
+        with c.client(0, "ann", source="127.0.0.9") as ann:
+            ann.call(plan={"changes": [change], "commit_epoch": ann.plan(change).epoch,
+                           "by": b"root@elsewhere"})
+            wait_until("the job is listed", lambda: ann.job().jobs)
+            equal(ann.job().jobs[-1].by, b"ann@127.0.0.9", "by")
+
+
+# ---- changes
+
+def holds(what, clients, code):
+    """On each connection a get ends with this code, if it begins HOLDS_S from now or later."""
+    until = time.monotonic() + HOLDS_S
+    for i, client in enumerate(clients):
+        while True:
+            began = time.monotonic()
+            try:
+                got = code_of(client.get, b"k")
+            except OSError:  # a connection that may no longer be used may be ended
+                got = LOGIN
+            if got == code:
+                break
+            check(began < until, f"{what}: after {HOLDS_S} s connection {i} gets {got}, not {code}")
+            time.sleep(0.005)
+
+
+def changes_of_rights_reach_open_connections_of_all_nodes_within_a_second():
+    def on_all_workers(*args, **options):
+        made = [c.client(i, *args, **options) for i in (0, 1, 1, 2)]
+        for client, worker in zip(made, (1, 1, 2, 1)):
+            if "password" not in options:
+                client.hello(worker)
+        return made
+    ann, bob, role = {"name": b"ann"}, {"name": b"bob"}, {"name": b"r", "grants": [grant(READ)]}
+    with cluster(3) as c, c.client(2) as root:
+        c.add_user("bob", roles=["reader"], password="old")
+        certified, by_password = on_all_workers("ann"), on_all_workers("bob", password="old")
+        root.access("ROLE_ADD", role=role)
+        holds("at first", certified, LOGIN)
+        for order, fields, code in (
+                ("USER_ADD", {"user": ann}, DENIED),
+                ("USER_GRANT", {"user": {**ann, "roles": [b"r"]}}, 0),
+                ("ROLE_REVOKE", {"role": role}, DENIED), ("ROLE_GRANT", {"role": role}, 0),
+                ("USER_REVOKE", {"user": {**ann, "roles": [b"r"]}}, DENIED),
+                ("USER_DROP", {"user": ann}, LOGIN),
+                ("USER_ADD", {"user": {**ann, "roles": [b"r"]}}, 0),
+                ("KEY_REVOKE", {"revoked": {"key": fingerprint(c.folder_of("ann") / "tls.crt"),
+                                            "name": b"user ann"}}, LOGIN)):
+            root.access(order, **fields)
+            holds(order, certified, code)
+        holds("a new connection with the revoked key", [c.client(0, "ann")], LOGIN)
+        holds("another key of the same user", on_all_workers(c.authority.user("ann")), 0)
+        holds("the other user", by_password, 0)
+        root.access("USER_PASSWORD", user={**bob, "password": hashed("new")})
+        holds("a new password", by_password, LOGIN)
+        for client in by_password:
+            refused(LOGIN, client.login, b"bob", b"old")
+            client.login(b"bob", b"new")
+        holds("a new login", by_password, 0)
+        root.access("USER_DROP", user=bob)
+        holds("a dropped user", by_password, LOGIN)
+
+
+def a_node_that_is_cut_off_serves_on_and_then_refuses_admin():
+    with cluster(3, kind=Hurried) as c:
+        c.add_user("ann", grant(READ | WRITE))
+        with c.client(0, "ann") as ann:
+            ann.put(b"k", b"v", level=3)
+        c.stop([1, 2], signal.SIGKILL)
+
+        def asks(user, **op):
+            with c.client(0, user) as client:
+                return client.call(**op)
+
+        def lists():
+            return code_of(asks, "root", access={}, deadline_ms=500) != DENIED
+        wait_until("n0 is alone", lambda: asks("root", status={}).n_up == 1)
+        check(lists(), "admin is refused at once")
+        c.hurry(CUT_OFF_S + 5)
+        wait_until("admin is refused", lambda: not lists(), CUT_OFF_S / 2)
+        has(refused(DENIED, asks, "root", bucket={"order": "BUCKET_CREATE",
+                                                  "bucket": {"name": b"b"}}), "majority")
+        equal(asks("ann", get={"key": {"partition_key": b"k"}, "level": 1}).value, b"v", "value")
+        equal(asks("root", status={}).n_up, 1, "monitor goes on")
+        c.start([1, 2])
+        wait_until("admin is taken again", lists)
+
+
+# ---- pipelines
+
+def pipelined(client, *ops):
+    """Sends all in one piece; the codes of their answers."""
+    requests = [client.request(**op) for op in ops]
+    client.send_bytes(b"".join(frame(r.SerializeToString()) for r in requests))
+    answers = {(a := client.receive()).id: a for _ in requests}
+    return [answers[r.id] for r in requests]
+
+
+def requests_behind_a_hello_that_moves_and_behind_a_login_are_all_answered():
+    """Their bytes span several records of TLS, and partly lie decrypted in the old worker."""
+    value = os.urandom(3000)
+    puts = [{"put": {"key": {"partition_key": b"in/%d" % i}, "value": value}} for i in range(30)]
+    outside = {"put": {"key": {"partition_key": b"out"}}}
+    with cluster(1, "--workers", "3") as c:
+        c.add_user("ann", grant(READ | WRITE, prefix=INSIDE), password="secret")
+        right, wrong = ({"login": {"user": b"ann", "password": p}} for p in (b"secret", b"guess"))
+        for worker in range(3):
+            hello = {"hello": {"protocol": 1, "worker": worker + 1}}
+            for user, ops, codes in (
+                    ("ann", [*puts, outside], [0] * 30 + [DENIED]),
+                    (None, [puts[0], right, *puts, outside], [LOGIN] + [0] * 31 + [DENIED]),
+                    ("root", [right, outside, wrong, *puts], [0, DENIED] + [LOGIN] * 31)):
+                with c.client(0, user) as client:
+                    greeted, *answers = pipelined(client, hello, *ops)
+                    equal(greeted.hello.worker, worker, "worker")
+                    equal([a.error.code for a in answers], codes, f"codes of {user}")
+        with c.client(0, "ann") as ann:
+            equal(ann.get(b"in/29").value, value, "value")
+
+
+TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_others,
+         who_may_only_write_learns_nothing_of_what_was_there,
+         a_bucket_that_is_made_again_inherits_no_right,
+         scans_give_all_permitted_keys_and_tell_of_no_other,
+         no_answer_contains_a_hash_a_salt_a_lock_or_a_parcel,
+         only_a_request_that_is_let_in_moves_the_clock, the_server_says_who_has_changed_the_cluster,
+         changes_of_rights_reach_open_connections_of_all_nodes_within_a_second,
+         a_node_that_is_cut_off_serves_on_and_then_refuses_admin,
+         requests_behind_a_hello_that_moves_and_behind_a_login_are_all_answered]
+
+if not Hurried.works_with(PROGRAMS[0]):
+    TESTS.remove(a_node_that_is_cut_off_serves_on_and_then_refuses_admin)
+
+if __name__ == "__main__":
+    main(TESTS, sys.argv[4:])
