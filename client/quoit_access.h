@@ -8,10 +8,9 @@
  *
  * All calls of quoit.h work with such a handle. Three more failures may end any of them. Each comes
  * with a sentence, and means that nothing was done:
- *
- *   -QUOIT_ERR_TLS     one side has no TLS, or refuses the other's certificate
- *   -QUOIT_ERR_LOGIN   nobody is logged in, or the user's password or certificate was refused
- *   -QUOIT_ERR_DENIED  the user lacks a right
+ *   - -QUOIT_ERR_TLS: one side has no TLS, or refuses the other's certificate;
+ *   - -QUOIT_ERR_LOGIN: nobody is logged in, or the user's password or certificate was refused;
+ *   - -QUOIT_ERR_DENIED: the user lacks a right.
  *
  * A node that refuses a connection or a login is left for the others. When no node is left, calls
  * fail at once, without waiting for their timeout.
