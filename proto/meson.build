@@ -3,12 +3,12 @@ protoc = find_program('protoc')
 find_program('protoc-gen-c')
 
 pb_generated = []
-foreach name : ['access', 'ring', 'quoit', 'peer']
+foreach name : ['ring', 'quoit', 'peer']
   pb_generated += custom_target(name + '-pb',
     input: name + '.proto',
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     # imports name sibling files, so every schema is a source of each
-    depend_files: ['access.proto', 'ring.proto', 'quoit.proto', 'peer.proto'],
+    depend_files: ['ring.proto', 'quoit.proto', 'peer.proto'],
     command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
 endforeach
 

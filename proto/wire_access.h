@@ -1,5 +1,5 @@
 /* wire_access: users, roles and their messages as plain structs. wire.h includes it, and packs
- * them. access.proto says what each field means. */
+ * them. quoit.proto says what each field means. */
 #ifndef QUOIT_PROTO_WIRE_ACCESS_H
 #define QUOIT_PROTO_WIRE_ACCESS_H
 

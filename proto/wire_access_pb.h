@@ -1,11 +1,9 @@
-/* wire_access_pb: the messages of access.proto to and from generated code. Private to proto/, like
- * wire_pb.h. Packing borrows the caller's bytes and takes generated structs from an arena. */
+/* wire_access_pb: users, roles and their messages to and from generated code. Private to proto/,
+ * like wire_pb.h. Packing borrows the caller's bytes and takes generated structs from an arena. */
 #ifndef QUOIT_PROTO_WIRE_ACCESS_PB_H
 #define QUOIT_PROTO_WIRE_ACCESS_PB_H
 
 #include "proto/wire_pb.h"
-
-#include "access.pb-c.h"
 
 /* Arena budget for packing: the generated structs of the largest value take about 1 MiB. */
 #define PB_ACCESS_BUDGET (4u << 20)

@@ -15,7 +15,6 @@ import socket
 import struct
 import subprocess
 import sys
-from pathlib import Path
 
 import murmur3
 
@@ -38,8 +37,7 @@ class QuoitError(Exception):
 def load_schemas(schemas, scratch):
     """Generates and imports the Python code of quoit.proto; returns the module."""
     subprocess.run(["protoc", f"--proto_path={schemas}", f"--python_out={scratch}",
-                    *(p.name for p in Path(schemas).glob("*.proto") if p.name != "peer.proto")],
-                   check=True)
+                    "ring.proto", "quoit.proto"], check=True)
     sys.path.insert(0, str(scratch))
     return importlib.import_module("quoit_pb2")
 

@@ -57,8 +57,8 @@ def schema(folder, scratch):
     of what clients and nodes say to each other."""
     from google.protobuf import descriptor_pb2
     out = scratch / "schema"
-    subprocess.run(["protoc", f"--proto_path={folder}", f"--descriptor_set_out={out}",
-                    "--include_imports", "quoit.proto"], check=True)
+    subprocess.run(["protoc", f"--proto_path={folder}", f"--descriptor_set_out={out}", "ring.proto",
+                    "quoit.proto"], check=True)
     found = {}
     for file in descriptor_pb2.FileDescriptorSet.FromString(out.read_bytes()).file:
         for message in file.message_type:

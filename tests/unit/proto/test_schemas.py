@@ -10,8 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-GO_PACKAGES = {"access": "quoit/quoitpb", "ring": "quoit/quoitpb", "quoit": "quoit/quoitpb",
-               "peer": "quoit/quoitpb/peerpb"}
+GO_PACKAGES = {"ring": "quoit/quoitpb", "quoit": "quoit/quoitpb", "peer": "quoit/quoitpb/peerpb"}
 # Fields of the client protocol that were released under a keyword's name.
 RELEASED_KEYWORDS = {"quoit.Request.del", "quoit.JobStep.from"}
 
@@ -27,7 +26,7 @@ def generate(folder):
 
 def main():
     schemas = generate(pathlib.Path(sys.argv[1]) / "proto")
-    keywords = {field.full_name for name in ("access", "ring", "quoit")
+    keywords = {field.full_name for name in ("ring", "quoit")
                 for message in schemas[name].message_types_by_name.values()
                 for field in message.fields if keyword.iskeyword(field.name)}
     packages = {name: schema.GetOptions().go_package for name, schema in schemas.items()}
