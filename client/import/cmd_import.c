@@ -393,7 +393,7 @@ static int close_rejects(struct import *im, int code)
 }
 
 /* Checks that a node answers and fetches the ring, once before the first record. A user who may
- * write some keys gets a refusal for each line with another key; one who may write none, only one. */
+ * write no key is refused here, and not once for each line. */
 static int greet(struct import *im)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};

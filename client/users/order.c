@@ -104,11 +104,16 @@ int order_connect(struct order *o)
 
 static int report_failure(const struct order *o, const struct quoit_result *r)
 {
+    const char *advice = "It is safe to run the command again.";
+
     if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_change(o->cli, o->what, r);
+    if (o->change.password && takes(o->action, OPT_ROLE)) /* a new salt makes it another user */
+        advice = "`quoit admin user list` shows whether the user exists.";
+    else if (o->change.password)
+        advice = "Either password may hold now; try the new one first.";
     report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. %s", o->what, r->text,
-           o->change.password ? "Either password may hold now; try the new one first."
-                              : "It is safe to run the command again.");
+           advice);
     return CLI_UNKNOWN;
 }
 

@@ -1,6 +1,6 @@
-/* order: what `admin user` and `admin role` share. Both read `quoit admin KIND ACTION NAME MORE...`,
- * and give one order of quoit_access. Functions that return int return CLI_OK, or an exit code
- * after a message. */
+/* order: what `admin user` and `admin role` share. Both read `admin KIND ACTION NAME MORE...`, and
+ * give one order of quoit_access. Functions that return int return CLI_OK, or an exit code after a
+ * message. */
 #ifndef QUOIT_CLIENT_ORDER_H
 #define QUOIT_CLIENT_ORDER_H
 

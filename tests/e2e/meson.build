@@ -44,7 +44,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'certs': [1, [quoitd, quoit_exe]],
     'shell': [1, [quoitd, quoit_exe]],
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
-    'users': [1, [quoitd, quoit_exe]],
+    'users': [1, [quoitd, quoit_exe, proto_dir]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }

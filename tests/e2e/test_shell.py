@@ -16,7 +16,7 @@ from pathlib import Path
 
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from nodes import Nodes
-from terminal import BACKSPACE, CLEAN, CTRL_C, CTRL_D, CTRL_Z, LEFT, PROMPT, UP, Terminal
+from terminal import BACKSPACE, CLEAN, CTRL_C, CTRL_Z, LEFT, PROMPT, UP, Terminal
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-shell-")

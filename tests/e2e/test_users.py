@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The command with TLS, passwords and rights, against one node that has TLS.
 
-    test_users.py QUOITD QUOIT        prints TAP
+    test_users.py QUOITD QUOIT PROTO_DIR        prints TAP
 """
 
 import json
@@ -12,14 +12,18 @@ import sys
 import tempfile
 from pathlib import Path
 
+from client import load_schemas
 from doors import Authority, TlsNodes
+from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from nodes import Nodes
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-users-")
-USAGE, NOT_FOUND, DENIED, REFUSED, PARTIAL = 2, 3, 7, 9, 10
+PB = load_schemas(sys.argv[3], SCRATCH.name)
+ERROR, USAGE, NOT_FOUND, UNKNOWN, DENIED, REFUSED, PARTIAL = 1, 2, 3, 6, 7, 9, 10
+LEVEL_LOW_CODE = 37  # on the wire
 MARK = "hunter"  # in every password of this file
 PASSWORD, OTHER = f"{MARK} zwö 1", f"{MARK}-other-2"
 
@@ -81,7 +85,8 @@ def grants_of(c, name):
 def a_password_comes_from_a_file_or_a_descriptor(c):
     with_password(c, "filer")
     for saved in (PASSWORD + "\r\n").encode("utf-8-sig"), (PASSWORD + "\r\n").encode("utf-16"):
-        told = as_json(c, "whoami", "--user", "filer", "--password-file", file_with(saved), who=None)
+        told = as_json(c, "whoami", "--user", "filer", "--password-file", file_with(saved),
+                       who=None)
         equal((told["user"], told["by"]), ("filer", "password"))
     env = {"QUOIT_TLS": str(c.folder_of(None)), "QUOIT_USER": "filer",
            "QUOIT_PASSWORD_FILE": file_with(PASSWORD)}
@@ -369,6 +374,29 @@ def a_node_without_tls_says_that_nobody_has_to_log_in(_):
         quoit(plain, "get", "k", *login("ann"), who=False, ok=NOT_FOUND)
 
 
+def the_list_has_revoked_keys_and_open_tokens(c):
+    with c.client(0) as root:
+        root.access("KEY_REVOKE", revoked={"key": bytes(range(32)), "name": b"user gone",
+                                           "expires_ms": 4102444800000})
+        root.access("TOKEN_ADD", token={"lock": bytes(range(32)), "name": b"n7", "parcel": b"x"})
+    shown = quoit(c, "admin", "user").stdout
+    has(shown, "0001020304050607 2100-01-01T00:00:00.000Z user gone")
+    has(shown.partition("JOIN TOKEN")[2], "n7")
+    told = as_json(c, "admin", "user")
+    equal([key["fingerprint"] for key in told["revoked"]], [bytes(range(32)).hex()])
+    equal([(token["node"], token["used"]) for token in told["tokens"]], [("n7", False)])
+
+
+def an_old_cluster_and_a_lost_answer_are_told(c):
+    low = PB.Error(code=LEVEL_LOW_CODE, text=b"run `quoit admin upgrade 4`")
+    for answers, words, code, sentence in [
+            ({}, "whoami", ERROR, "older quoitd"), ({}, "admin user list", ERROR, "older quoitd"),
+            ({"access": lambda _: low}, "admin role add r", REFUSED, "quoit admin upgrade 4"),
+            ({"access": lambda _: CUT}, "admin user add u", UNKNOWN, "OUTCOME UNKNOWN")]:
+        with FakeNode(PB, answers) as node:
+            has(quoit(c, "-e", node.address, *words.split(), who=False, ok=code).stderr, sentence)
+
+
 def the_help_has_80_columns(c):
     for topic in "admin user", "admin role", "whoami", "login":
         for text in quoit(c, "help", *topic.split()).stdout.splitlines():
@@ -379,7 +407,8 @@ def the_log_has_no_password(c):
     check(MARK not in c.log(0), c.log(0))
 
 
-TESTS = [a_password_comes_from_a_file_or_a_descriptor, a_password_is_never_an_argument_or_a_variable,
+TESTS = [a_password_comes_from_a_file_or_a_descriptor,
+         a_password_is_never_an_argument_or_a_variable,
          whoever_is_not_logged_in_gets_exit_7_from_every_verb,
          a_user_without_rights_gets_exit_7_once,
          a_wrong_password_is_exit_7_and_the_right_one_still_works,
@@ -389,9 +418,10 @@ TESTS = [a_password_comes_from_a_file_or_a_descriptor, a_password_is_never_an_ar
          a_user_of_a_prefix_works_with_every_data_verb, a_user_who_may_only_write_imports,
          the_admin_of_one_bucket_sets_and_drops_it, a_hint_says_that_it_needs_the_flag_too,
          completion_logs_in_and_never_asks, a_node_without_tls_says_that_nobody_has_to_log_in,
+         the_list_has_revoked_keys_and_open_tokens, an_old_cluster_and_a_lost_answer_are_told,
          the_help_has_80_columns, the_log_has_no_password]
 
 if __name__ == "__main__":
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as shared:
+    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB, n=1) as shared:
         quoit(shared, "admin", "bucket", "create", "vault", "--kind", "strong")
-        sys.exit(run_all(chosen(TESTS, sys.argv[3:]), shared))
+        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))
