@@ -96,7 +96,7 @@ ROOMS = {
     "tests/unit/core": ("tests/unit", "server/core/*", "server/base", "storage",
                         "storage/model"),
     "tests/unit/edge": ("tests/unit", "tests/unit/proto", "server/edge/*", "server/core/*",
-                        "storage/*"),
+                        "storage/*", "proto/tls"),
     "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*"),
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model"),

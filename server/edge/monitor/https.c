@@ -48,10 +48,12 @@ static int keys_fill(struct https_keys *keys, struct tls_files *files)
     buf_init(&authorities);
     if (tls_files_pem(files, &chain, &key, &authorities) == 0)
         rc = gnutls_certificate_allocate_credentials(&keys->credentials);
+    gnutls_datum_t chain_pem = {.data = chain.data, .size = (unsigned)chain.len};
+    gnutls_datum_t key_pem = {.data = key.data, .size = (unsigned)key.len};
+
     if (rc == 0)
-        rc = gnutls_certificate_set_x509_key_mem(
-            keys->credentials, &(gnutls_datum_t){chain.data, (unsigned)chain.len},
-            &(gnutls_datum_t){key.data, (unsigned)key.len}, GNUTLS_X509_FMT_PEM);
+        rc = gnutls_certificate_set_x509_key_mem(keys->credentials, &chain_pem, &key_pem,
+                                                 GNUTLS_X509_FMT_PEM);
     secret_wipe(key.data, key.len);
     buf_deinit(&chain);
     buf_deinit(&key);
