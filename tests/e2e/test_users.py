@@ -312,9 +312,10 @@ def a_user_of_a_prefix_works_with_every_data_verb(c):
         eu(verb, "-", stdin=foreign + f"eu:{verb}\tv\n", ok=PARTIAL)
         equal(eu("get", f"eu:{verb}").stdout, "v")
         eu(verb, "-", stdin="us:1\tv\n", ok=DENIED)
-    bench = "bench --keys 10 --clients 2 --duration 50ms --warmup 0 --write cas --prefix".split()
-    eu(*bench, "eu:b")
-    eu(*bench, "us:b", "--no-load", ok=DENIED)
+    # With --rate every operation of the schedule is counted, however late a busy machine starts it.
+    bench = "bench --keys 9 --clients 2 --rate 200 --duration 50ms --warmup 0 --write cas".split()
+    eu(*bench, "--prefix", "eu:b")
+    eu(*bench, "--prefix", "us:b", "--no-load", ok=DENIED)
     eu("del", "--prefix", "eu:", "--yes")
     equal(quoit(c, "-b", "eu", "export").stdout, "us:1\ttheirs\n")
 
