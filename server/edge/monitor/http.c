@@ -179,8 +179,7 @@ static void on_connection(void *ctx, struct MHD_Connection *conn, void **socket_
 
     if (!seat) /* its request is not answered */
         return;
-    if (seat->keys)
-        https_end(seat->keys, session_of(conn));
+    https_end(seat->keys); /* at a close, the library has freed the session already */
     guard_check_unref(seat->check);
     *seat =
         (struct http_seat){.conn = comes ? conn : NULL, .since_ms = loop_now_ms(&h->control->loop)};

@@ -145,9 +145,8 @@ struct https_keys *https_begin(struct https *s, void *session)
     return s->keys;
 }
 
-void https_end(struct https_keys *keys, void *session)
+void https_end(struct https_keys *keys)
 {
-    gnutls_credentials_clear(session);
     keys_unref(keys);
 }
 

@@ -29,9 +29,9 @@ void https_deinit(struct https *s);
 void https_look(struct https *s);
 
 /* `session` is a gnutls_session_t. Call https_begin before its handshake, and https_end with the
- * result before the session is freed. */
+ * result when its connection has closed. */
 struct https_keys *https_begin(struct https *s, void *session);
-void https_end(struct https_keys *keys, void *session);
+void https_end(struct https_keys *keys); /* accepts NULL */
 /* Checks the client's certificate by the files in force now; IDENTITY_NONE if it has shown none.
  * 0, or an error of tls_files_verify. */
 int https_client(struct https *s, void *session, struct identity *ret, char why[TLS_WHY_BYTES]);
