@@ -136,7 +136,8 @@ def a_flood_of_connections_that_never_log_in_keeps_no_user_out():
             flood(c, kind, stack.enter_context(c.client(0)), stack)
         for kind, c in nodes.items():
             wait_until(f"a new client gets in during {kind}", lambda: gets_in(c), GETS_IN_S)
-            c.stop()
+            c.processes[0].terminate()
+        equal([c.processes[0].wait(START_S) for c in nodes.values()], [0] * len(nodes), "statuses")
 
 
 def a_flood_does_not_push_out_users_that_are_idle():
