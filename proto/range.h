@@ -30,7 +30,7 @@ bool range_has(const struct range *range, const struct key *key);
  * may be the prefix itself. Empty if there are none: the prefix is empty, or all 0xff. */
 struct slice range_prefix_end(struct slice prefix, uint8_t *out);
 
-/* A list of prefixes is bytes: for each prefix its length (2 bytes, big-endian), then the prefix. */
+/* A list of prefixes is bytes: for each its length (2 bytes, big-endian), then the prefix. */
 
 /* prefix.len <= LIMIT_KEY_BYTES. 0 or -ERR_NO_MEMORY. */
 int prefixes_append(struct buf *list, struct slice prefix);

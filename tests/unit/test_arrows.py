@@ -56,7 +56,8 @@ ROOMS = {
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
                             "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
                             "storage/disk/thread.h", "proto/tls"),
-    "server/edge/loop": ("server/edge/process", "server/core/seam", "server/core/value"),
+    "server/edge/loop": ("server/edge/process", "server/core/seam", "server/core/value",
+                         "proto/tls"),
     "server/edge/front": ("server/edge/loop", "server/edge/process", "server/core/access",
                           "server/core/value", "storage/store.h", "proto/tls"),
     "server/edge/worker": ("server/edge/front",
@@ -120,9 +121,8 @@ THIRD_PARTY = {
     "zlib.h": r"(client/import/unpack\.c|tests/.*)",
     "histedit.h": r"client/shell/editor\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
-    "gnutls/abstract.h": r"server/edge/monitor/https\.c",
-    "gnutls/x509.h": r"server/edge/monitor/https\.c",
-    "gnutls/gnutls.h": r"server/edge/monitor/https\.c",
+    "openssl/": r"(proto/tls/.*|client/cert/.*|tests/.*)",
+    "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
     "cmocka.h": r"tests/.*",
@@ -190,7 +190,7 @@ def resolve(root, path, name):
 def third_party(path, name):
     if name.endswith(".pb-c.h"):
         return None if GENERATED.fullmatch(path) else f"{path}: {name} belongs in proto/wire*.c"
-    allowed = THIRD_PARTY.get(name)
+    allowed = THIRD_PARTY.get(name) or THIRD_PARTY.get(os.path.dirname(name) + "/")
     if allowed:
         return None if re.fullmatch(allowed, path) else f"{path}: {name} belongs in {allowed}"
     room = os.path.dirname(path)
