@@ -21,7 +21,9 @@
 /* AES-128 first: it is the fastest wherever the processor has AES instructions. */
 #define SUITES_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 #define SUITES_1_2 "ECDHE+AES128+AESGCM:ECDHE+AES256+AESGCM:ECDHE+CHACHA20"
-#define GROUPS "X25519:P-256:P-384"
+/* For the key exchange; every TLS 1.3 has P-256. Not P-384: some clients propose it first, and a
+ * handshake then costs a node five times as much. */
+#define GROUPS "X25519:P-256"
 /* Size limit of the other side's chain: a dozen certificates with RSA keys of 4096 bits. */
 #define CHAIN_BYTES_MAX (32 << 10)
 /* Records after which TLS 1.3 takes a new key; AES-GCM is good for 2^24.5 (RFC 8446, 5.5). */

@@ -146,9 +146,12 @@ static const char *reason_text(int reason)
                "something on the way that interferes with TLS";
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_NO_SHARED_SIGNATURE_ALGORITHMS:
-    case SSL_R_NO_SUITABLE_KEY_SHARE:
         return "the other side offers no cipher that quoit takes: allow TLS 1.3 there, or TLS 1.2 "
                "with ECDHE and AES-GCM";
+    case SSL_R_NO_SUITABLE_KEY_SHARE:
+    case SSL_R_NO_SHARED_GROUPS:
+        return "the other side offers no key exchange that quoit takes: allow X25519 or P-256 "
+               "there";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
         return "the other side showed no certificate, and this address takes only nodes: a client "
                "connects to the client address";

@@ -44,7 +44,7 @@ MOVE_GOAL_MB_S = 150
 KEY_BYTES = 18  # of `quoit bench`: "bench:" and a number
 MOVE_VALUE_BYTES = 4000
 AGAIN_S = 0.2  # mean pause of a client that could not connect
-WARMUP_S = 0.7  # 150 handshakes take half of it
+WARMUP_MS_PER_NODE = 400  # four times what its 50 handshakes take
 SAMPLE_S = 0.02
 CROWD_NICE = 5
 PATIENCE_S = 60
@@ -85,7 +85,8 @@ class Cluster(TlsNodes):
         pids, samples = [p.pid for p in self.processes], []
         with ThreadPoolExecutor(1) as pool:
             run = pool.submit(self.json, "bench", *self.keys, "--no-load", "--reads", 100,
-                              "--clients", 50, "--depth", depth, "--warmup", f"{WARMUP_S}s",
+                              "--clients", 50, "--depth", depth, "--warmup",
+                              f"{WARMUP_MS_PER_NODE * len(pids)}ms",
                               "--duration", f"{seconds}s")
             while wait([run], SAMPLE_S).not_done:
                 samples.append((time.monotonic(), cpu_seconds(pids)))
@@ -143,6 +144,8 @@ def crowd_is_back(c: Cluster, options: argparse.Namespace) -> float:
             writer.transport.abort()
         return back
     tls = context(c.folder_of("root")) if c.has_tls else None
+    if tls:
+        tls.set_ecdh_curve("prime256v1")  # else openssl.cnf may choose one that is refused
     me = threading.get_native_id()
     os.setpriority(os.PRIO_PROCESS, me, os.getpriority(os.PRIO_PROCESS, me) + CROWD_NICE)
     return asyncio.run(run())

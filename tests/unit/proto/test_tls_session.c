@@ -179,6 +179,22 @@ static void old_versions_and_weak_ciphers_are_refused(void **state)
     rig_talk_deinit(&t);
 }
 
+static void a_costly_key_exchange_is_not_taken(void **state)
+{
+    struct rig_talk t;
+
+    rig_talk_init(&t, ann, &any_node, n1, false);
+    SSL_set1_groups_list(t.dialler.session->ssl, "P-384:X25519");
+    assert_connects(&t);
+    assert_int_equal(SSL_get_negotiated_group(t.acceptor.session->ssl), NID_X25519);
+    rig_talk_deinit(&t);
+    rig_talk_init(&t, ann, &any_node, n1, false);
+    SSL_set1_groups_list(t.dialler.session->ssl, "P-384");
+    rig_shake(&t);
+    assert_says(&t.acceptor, "allow X25519 or P-256");
+    rig_talk_deinit(&t);
+}
+
 static void an_answer_in_plain_text_is_recognised(void **state)
 {
     const struct slice answers[] = {slice_of("\0\0\0\1x", 5), slice_str("HTTP/1.1 400")};
@@ -313,6 +329,7 @@ int main(void)
         cmocka_unit_test(both_sides_say_why_a_dialler_is_refused),
         cmocka_unit_test(both_sides_say_why_an_acceptor_is_refused),
         cmocka_unit_test(old_versions_and_weak_ciphers_are_refused),
+        cmocka_unit_test(a_costly_key_exchange_is_not_taken),
         cmocka_unit_test(an_answer_in_plain_text_is_recognised),
         cmocka_unit_test(an_own_authority_with_rsa_and_an_intermediate_works),
         cmocka_unit_test(a_fingerprint_is_trust_enough),
