@@ -12,7 +12,7 @@
 #define LOGIN_NO_USERS "the node runs an older quoitd, which has no users: upgrade every node"
 #define LOGIN_NOT_PRIVATE                                                                          \
     "a password or key is sent without TLS to loopback addresses only, and this node has another " \
-    "address: connect with TLS"
+    "address: connect with TLS and a folder of certificates (--tls DIR)"
 
 struct login_password {
     size_t len; /* 0: none */
