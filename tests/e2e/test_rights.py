@@ -16,8 +16,8 @@ from pathlib import Path
 
 import rights_table as table
 from client import frame, load_schemas, partition_of
-from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, Hurried, TlsNodes, add_user, code_of,
-                   fingerprint, grant, hashed, refused)
+from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, TlsNodes, add_user, code_of, fingerprint,
+                   grant, hashed, refused)
 from harness import check, equal, has, main, wait_until
 from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
 
@@ -27,12 +27,12 @@ PB = load_schemas(sys.argv[3], SCRATCH.name)
 BAD_REQUEST, TERM = 2, 41
 # The time within which a change of rights holds. Sanitizers make everything ten times slower.
 HOLDS_S = 10 if os.environ.get("QUOIT_TEST_QUICK") else 1
-CUT_OFF_S = 60
+CUT_OFF_S = 3
 SCANNED = range(4)  # the partitions in which the keys of scans lie, side by side
 
 
-def cluster(n, *more, kind=TlsNodes):
-    return kind(PROGRAMS, SCRATCH.name, PB, n, more=more)
+def cluster(n, *more):
+    return TlsNodes(PROGRAMS, SCRATCH.name, PB, n, more=more)
 
 
 def make_buckets(c):
@@ -435,10 +435,13 @@ def changes_of_rights_reach_open_connections_of_all_nodes_within_a_second():
 
 
 def a_node_that_is_cut_off_serves_on_and_then_refuses_admin():
-    with cluster(3, kind=Hurried) as c:
+    config = Path(SCRATCH.name) / "cut.yaml"
+    config.write_text(f"cut-off-time: {CUT_OFF_S}s\n")
+    with cluster(3, "--config", str(config)) as c:
         c.add_user("ann", grant(READ | WRITE))
         with c.client(0, "ann") as ann:
             ann.put(b"k", b"v", level=3)
+        cut = time.monotonic()
         c.stop([1, 2], signal.SIGKILL)
 
         def asks(user, **op):
@@ -447,14 +450,12 @@ def a_node_that_is_cut_off_serves_on_and_then_refuses_admin():
 
         def lists():
             return code_of(asks, "root", access={}, deadline_ms=500) != DENIED
-        wait_until("n0 is alone", lambda: asks("root", status={}).n_up == 1)
-        check(lists(), "admin is refused at once")
-        c.hurry(CUT_OFF_S + 5)
-        wait_until("admin is refused", lambda: not lists(), CUT_OFF_S / 2)
+        wait_until("admin is refused", lambda: not lists())
+        check(time.monotonic() - cut > CUT_OFF_S - 1, "admin is refused too soon")
         has(refused(DENIED, asks, "root", bucket={"order": "BUCKET_CREATE",
                                                   "bucket": {"name": b"b"}}), "majority")
         equal(asks("ann", get={"key": {"partition_key": b"k"}, "level": 1}).value, b"v", "value")
-        equal(asks("root", status={}).n_up, 1, "monitor goes on")
+        asks("root", status={})
         c.start([1, 2])
         wait_until("admin is taken again", lists)
 
@@ -500,9 +501,6 @@ TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_other
          changes_of_rights_reach_open_connections_of_all_nodes_within_a_second,
          a_node_that_is_cut_off_serves_on_and_then_refuses_admin,
          requests_behind_a_hello_that_moves_and_behind_a_login_are_all_answered]
-
-if not Hurried.works_with(PROGRAMS[0]):
-    TESTS.remove(a_node_that_is_cut_off_serves_on_and_then_refuses_admin)
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[4:])

@@ -66,13 +66,20 @@ class Switching(TlsNodes):
         with self.plain(0) as c:
             self.authority = Authority(self.root, c.hello().cluster_id.hex())
 
+    def is_whole(self):
+        """Each node reaches all replicas. That is so some seconds before it is healthy."""
+        def stores(i):
+            with self.client(i) as c:
+                return code_of(c.put, b"probe", b"", level=3) == 0
+        return all(stores(i) for i in self.nodes(None))
+
     def restart(self, i, *options):
-        """With TLS, as an operator would."""
+        """With TLS."""
         self.stop([i])
         self.tls[i] = options
         self.start([i])
         self.all_reach(1)
-        wait_until("the cluster is healthy", self.is_healthy)
+        wait_until("the cluster is whole", self.is_whole)
 
 
 class Load:
@@ -153,7 +160,7 @@ def takes_plain_text(c, i):
 
 def a_plain_cluster_is_switched_to_tls_without_a_failed_request():
     with Switching(3) as c:
-        wait_until("the cluster is healthy", c.is_healthy)
+        wait_until("the cluster is whole", c.is_whole)
         c.take_cluster_id()
         old = Load(c, "plain")
         old.goes_on("at first")
@@ -173,6 +180,7 @@ def a_plain_cluster_is_switched_to_tls_without_a_failed_request():
             wait_until(f"n{i} refuses plain text", lambda: not takes_plain_text(c, i))
         new.goes_on("after the window")
         written += new.end()
+        wait_until("the cluster is healthy", c.is_healthy)
         with c.client(0, "app") as app:
             equal([key for key in written if app.get(key, level=3).value != key], [], "lost keys")
         print(f"# {len(written)} writes and as many reads", flush=True)

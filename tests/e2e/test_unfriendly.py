@@ -145,10 +145,13 @@ def a_flood_does_not_push_out_users_that_are_idle():
         idle = [stack.enter_context(c.client(0)) for _ in range(3)]
         for client in idle:
             client.get(b"k")
-        c.hurry(IDLE_S)
         with c.client(0) as inside:
-            wait_until("the node's time has passed", lambda: inside.put(b"k", b"v").version.hlc >>
-                       16 > (time.time() + IDLE_S / 2) * 1000)
+            def has_jumped():  # a request that meets the jump may time out
+                code_of(inside.put, b"k", b"v")
+                return inside.hlc >> 16 > (time.time() + IDLE_S / 2) * 1000
+            inside.hello()
+            c.hurry(IDLE_S)
+            wait_until("the node's time has passed", has_jumped)
             flood(c, "silent", inside, stack)
         for client in idle:
             client.get(b"k")
