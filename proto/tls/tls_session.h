@@ -34,7 +34,7 @@ int tls_session_dial(struct tls_files *f, const struct tls_expect *expect,
 void tls_session_free(struct tls_session *s); /* accepts NULL */
 
 /* The next three consume bytes from the front of *in, append what is to be sent to `out`, and fail
- * with -ERR_NO_MEMORY or -ERR_TLS. After -ERR_TLS, `out` may hold an alert that is worth sending. */
+ * with -ERR_NO_MEMORY or -ERR_TLS. After -ERR_TLS, `out` may hold an alert to send. */
 
 /* 0: it needs more input, and *in is used up. 1: the handshake is complete; the rest of *in is for
  * tls_session_read. A dialler begins with empty input. */
