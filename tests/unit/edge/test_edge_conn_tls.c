@@ -571,6 +571,23 @@ static void what_a_hold_leaves_undecrypted_is_counted_and_handled_later(void **s
     buf_deinit(&all);
 }
 
+static void a_goodbye_waits_for_the_frames_before_it(void **state)
+{
+    struct end e;
+
+    shake(&e);
+    send_frame(&e, "hold");
+    send_frame(&e, "last");
+    tls_session_end(e.session, &e.wire_out);
+    TALK(&e, e.n_frames > 0);
+    turn();
+    assert_non_null(e.conn);
+    conn_release(e.conn, HOLD_LOGIN);
+    TALK(&e, e.eof);
+    assert_true(got_text(&e, "last"));
+    leave(&e);
+}
+
 static void half_a_record_has_the_time_limit_of_a_frame(void **state)
 {
     for (size_t len = 1; len <= TLS_HEADER_BYTES + 1; len++) {
@@ -749,6 +766,7 @@ int main(void)
         CASE(a_move_loses_nothing_wherever_the_bytes_are_split),
         CASE(a_move_after_a_hold_takes_a_long_pipeline_along),
         CASE(what_a_hold_leaves_undecrypted_is_counted_and_handled_later),
+        CASE(a_goodbye_waits_for_the_frames_before_it),
         CASE(half_a_record_has_the_time_limit_of_a_frame),
         CASE(who_reads_no_replies_is_not_read),
         CASE(reads_are_small_while_memory_is_short),
