@@ -131,6 +131,7 @@ static void finish_deletes(struct deletion *d)
         handle_turn(d->reader->q, READER_TELL_MS);
     }
     session_withdraw(&d->reader->q->session, d);
+    d->sweep.is_in_doubt |= d->n_in_flight > 0;
     for (; d->n_in_flight > 0; d->n_in_flight--)
         note_failure(d, d->end_code, slice_str(d->end_text));
 }
@@ -242,7 +243,7 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
                  progress->unheard);
         progress->text = r->text;
     }
-    return d->is_stopped ? -ERR_CLOSED : e;
+    return d->is_stopped ? -ERR_CLOSED : sweep_outcome(&d->sweep, e);
 }
 
 int quoit_del_range(struct quoit *q, const struct quoit_query *query,

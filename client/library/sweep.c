@@ -97,7 +97,15 @@ bool sweep_failed(struct sweep *s, uint64_t now_ms, uint32_t timeout_ms, int cod
     if (!s->is_failing)
         s->failing_ms = now_ms;
     s->is_failing = true;
+    s->is_in_doubt |= code == -ERR_UNKNOWN_OUTCOME;
     return patience_is_final(code) || now_ms - s->failing_ms > timeout_ms / 2;
+}
+
+int sweep_outcome(const struct sweep *s, int code)
+{
+    bool is_refusal = code == -ERR_LOGIN || code == -ERR_DENIED || code == -ERR_TLS;
+
+    return is_refusal && s->is_in_doubt ? -ERR_UNKNOWN_OUTCOME : code;
 }
 
 /* ---- replicas that were away --------------------------------------------------------------- */

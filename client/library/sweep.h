@@ -33,6 +33,7 @@ struct sweep {
     uint64_t n_deleted, n_newer, n_failed;
     bool is_failing;     /* no delete has succeeded since failing_ms */
     uint64_t failing_ms; /* when one failed */
+    bool is_in_doubt;    /* a delete that counts as failed may have been done */
     int code;            /* of the first delete that failed */
     char text[SWEEP_TEXT_BYTES];
 };
@@ -58,6 +59,9 @@ void sweep_deleted(struct sweep *s);
  * or deletes have done nothing but fail for half a time-out. */
 bool sweep_failed(struct sweep *s, uint64_t now_ms, uint32_t timeout_ms, int code,
                   struct slice text);
+/* The code of a call that has ended with `code`. A refusal of the user says that nothing was done,
+ * so it gives way to -ERR_UNKNOWN_OUTCOME if a delete is in doubt. */
+int sweep_outcome(const struct sweep *s, int code);
 
 /* Adds those of `names` ("n2, n3") that the list lacks. The list is a string without its NUL in
  * `len`, or has no bytes. 0 or -ERR_NO_MEMORY. */

@@ -101,6 +101,21 @@ static void deletes_end_when_none_succeeds_or_none_can(void **state)
     assert_string_equal(s.text, "Down: n2");
 }
 
+static void a_refusal_of_the_user_does_not_hide_a_delete_in_doubt(void **state)
+{
+    struct sweep s = {0};
+    struct slice none = {0};
+
+    sweep_failed(&s, 0, 1000, -ERR_DENIED, none);
+    assert_int_equal(sweep_outcome(&s, -ERR_DENIED), -ERR_DENIED);
+    sweep_failed(&s, 1, 1000, -ERR_UNKNOWN_OUTCOME, none);
+    sweep_failed(&s, 2, 1000, -ERR_LOGIN, none);
+    assert_int_equal(sweep_outcome(&s, -ERR_DENIED), -ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(sweep_outcome(&s, -ERR_LOGIN), -ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(sweep_outcome(&s, -ERR_TLS), -ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(sweep_outcome(&s, -ERR_NO_QUORUM), -ERR_NO_QUORUM);
+}
+
 static void each_unheard_node_is_named_once(void **state)
 {
     static const char *const pages[] = {"", "n22", "n2, n22", "n3, n2", ", "};
@@ -120,6 +135,7 @@ int main(void)
         cmocka_unit_test(a_clock_far_from_the_others_does_not_count),
         cmocka_unit_test(newer_records_stay_unless_they_are_of_the_future),
         cmocka_unit_test(deletes_end_when_none_succeeds_or_none_can),
+        cmocka_unit_test(a_refusal_of_the_user_does_not_hide_a_delete_in_doubt),
         cmocka_unit_test(each_unheard_node_is_named_once),
     };
     return cmocka_run_group_tests_name("client_sweep", tests, NULL, NULL);
