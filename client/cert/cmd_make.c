@@ -342,12 +342,15 @@ int cmd_cert_user(struct cli *cli)
 
 /* ---- init --------------------------------------------------------------------------------- */
 
-/* Root's folder is made last. Without it an earlier init was cut short, and this one goes on. */
-static int init_authority(struct task *t, const struct identity *root)
+/* Root's folder is made last. Without it an earlier init was cut short, and this one goes on. But
+ * if root is on record and this node is not, the folder has only been moved. */
+static int init_authority(struct task *t, const struct identity *node, const struct identity *root)
 {
     char folder[SECRET_PATH_BYTES];
     int code = authority_lock(&t->a);
 
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
     if (code != CLI_OK)
         return code;
     if (authority_state(&t->a) != AUTHORITY_READY)
@@ -356,10 +359,12 @@ static int init_authority(struct task *t, const struct identity *root)
     if (folder_has(folder, TLS_FILE_CERTIFICATE))
         return refuse_second(t);
     code = authority_open(&t->a);
-    if (code == CLI_OK && !wire_id_is_zero(&t->cluster) &&
-        !wire_id_equal(&t->cluster, &t->a.cluster))
+    if (code != CLI_OK)
+        return code;
+    if ((!wire_id_is_zero(&t->cluster) && !wire_id_equal(&t->cluster, &t->a.cluster)) ||
+        (issue_newest(&t->a, root) && !issue_newest(&t->a, node)))
         return refuse_second(t);
-    return code;
+    return CLI_OK;
 }
 
 static int run_init(struct task *t)
@@ -371,9 +376,7 @@ static int run_init(struct task *t)
     if (code != CLI_OK)
         return code;
     root.who.expires_ms = node.who.expires_ms;
-    code = init_authority(t, &root.who);
-    if (code == CLI_OK)
-        code = issue_read_record(&t->a);
+    code = init_authority(t, &node.who, &root.who);
     if (code == CLI_OK)
         code = make_holder(t, &node);
     if (code == CLI_OK)

@@ -190,6 +190,23 @@ static void check_node(struct task *t)
     }
 }
 
+/* Otherwise the key would be called revoked, and still work in its own cluster. */
+static int check_cluster_of_node(const struct task *t)
+{
+    const uint8_t *asked = t->cluster.status->cluster_id;
+    char its[33], theirs[33];
+
+    if (t->holder.kind != IDENTITY_NODE || wire_id_is_zero(&t->holder.cluster) ||
+        memcmp(t->holder.cluster.b, asked, WIRE_ID_BYTES) == 0)
+        return CLI_OK;
+    cli_id_hex(t->holder.cluster.b, its);
+    cli_id_hex(asked, theirs);
+    report("refused, nothing was changed: the certificate is for cluster %.6s, but the node that "
+           "answers belongs to cluster %.6s. Check --dir and --endpoints.",
+           its, theirs);
+    return CLI_SAFETY;
+}
+
 static int check_dangers(struct task *t)
 {
     check_own(t);
@@ -321,6 +338,8 @@ static int run(struct task *t, struct certificates *of_file)
         code = ask_possible(t->cli, "revokes the keys", "lists them and changes nothing");
     if (code == CLI_OK)
         code = cluster_open(&t->cluster, t->cli, &t->a);
+    if (code == CLI_OK)
+        code = check_cluster_of_node(t);
     if (code == CLI_OK)
         code = choose(t, is_file ? of_file : &t->a.issued);
     return code == CLI_OK ? revoke_chosen(t) : code;

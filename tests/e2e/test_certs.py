@@ -162,6 +162,9 @@ def an_authority_is_never_overwritten():
     d.cert("init", "n1", "db1", "--cluster", "cd" * 16, code=9)
     equal(d.made("init", "n1", "db1")[0]["cluster"], "ab" * 16)  # goes on where root is missing
     d.cert("init", "n1", "db1", code=9)
+    (d.certs / "users/root").rename(d.root / "mine")
+    d.cert("init", "m1", "db2", code=9)  # or two clusters would have one id and one root
+    d.cert("init", "n1", "db1")
     equal(contents(d.certs / "authority"), before)
 
 
@@ -279,10 +282,11 @@ def a_token_works_once_and_survives_mistakes():
         has(d.refuses("c", "--join-token", token, "--tls", "n1-tls", *at), "not overwritten")
         has(d.refuses("n1", "--join-token", token, *at), "is in use")
 
-        (d.root / "n2/tls/tls.key.quoit-new").mkdir(parents=True)  # fails after the answer
+        at += ["--tls", "n2"]  # the data directory itself
+        (d.root / "n2/tls.key.quoit-new").mkdir(parents=True)  # fails after the answer
         has(d.refuses("n2", "--join-token", token, *at), "the join token is not lost")
-        has(d.refuses("e", "--join-token", aged(token, 60_000), *at), "has been used")
-        (d.root / "n2/tls/tls.key.quoit-new").rmdir()
+        has(d.refuses("e", "--join-token", aged(token, 60_000), *at[:-2]), "has been used")
+        (d.root / "n2/tls.key.quoit-new").rmdir()
         with open(token) as stdin:
             d.start("n2", "--join-token", "-", *at, stdin=stdin)
         d.sees("n2", "candidates")
@@ -340,6 +344,9 @@ def revoking_shuts_out_the_keys_that_it_lists():
         wait_until("the new key is refused", lambda: not d.is_in("quoit-certs/users/ann"))
         has(d.order("revoke", "user", "ann", "--yes").stdout, "Nothing to revoke")
         has(d.order("revoke", "n1-tls/ca.crt", "--yes", code=1).stderr, "--next")
+        d.cert("init", "m1", "db1", "--dir", "other")
+        has(d.order("revoke", "other/nodes/m1", "--yes", code=9).stderr, "is for cluster")
+        d.order("revoke", d.made("node", "n2", "db2")[0]["path"], "--yes")
 
 
 def revoking_a_key_that_is_needed_takes_force():

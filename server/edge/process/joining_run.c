@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define FILE_BY "join.by"
+#define FILE_TRIAL "join.trial" /* shows that the folder of certificates can be written */
 
 /* Time for one member to connect, shake hands and have the voters agree. */
 #define MEMBER_MS 4000u
@@ -162,8 +163,8 @@ static int prepare(struct joining *j)
                     j->disk.dir);
     if (check_host(j) < 0 || settle_by(j) < 0)
         return -1;
-    rc = write_file(j->config->tls, FILE_BY, slice_of(j->plain, sizeof(j->plain))); /* a trial */
-    remove_file(j->config->tls, FILE_BY);
+    rc = write_file(j->config->tls, FILE_TRIAL, slice_of(j->plain, sizeof(j->plain)));
+    remove_file(j->config->tls, FILE_TRIAL);
     if (rc == 0 && join_token_proof(j->token, j->request.proof) < 0)
         return fail("out of memory");
     return rc;
