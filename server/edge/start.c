@@ -19,6 +19,8 @@
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"
+#include "server/edge/security/audit.h"
+#include "server/edge/security/passwords.h"
 #include "server/edge/worker/worker_loop.h"
 #include "storage/disk/suspect.h"
 #include "storage/engine/store_log.h"

@@ -95,7 +95,7 @@ def client_hello(c):
 def small_node(kind=TlsNodes):
     config = Path(SCRATCH.name) / "few.yaml"
     config.write_text(f"max-connections: {CONNECTIONS_MAX}\n")
-    return kind(PROGRAMS, SCRATCH.name, PB, 1, more=["--config", str(config)])
+    return kind(PROGRAMS, SCRATCH.name, PB, 1, more=["--config", str(config), "--workers", "1"])
 
 
 def sends(c, data):
@@ -122,18 +122,20 @@ def flood(c, kind, inside, stack):
 
 def gets_in(c):
     try:
-        with c.client(0) as new:
+        with c.client(0, source="127.0.0.2") as new:
             return new.get(b"k").found
     except (OSError, QuoitError):
         return False
 
 
 def a_flood_of_connections_that_never_log_in_keeps_no_user_out():
-    """Each kind has a node of its own, so that their times to log in pass together."""
+    """Another address gets in at once, and that of the flood when the time to log in is over. Each
+    kind has a node of its own, so that those times pass together."""
     with contextlib.ExitStack() as stack:
         nodes = {kind: stack.enter_context(small_node()) for kind in STRANGERS}
         for kind, c in nodes.items():
             flood(c, kind, stack.enter_context(c.client(0)), stack)
+            stack.enter_context(c.client(0)).get(b"k")
         for kind, c in nodes.items():
             wait_until(f"a new client gets in during {kind}", lambda: gets_in(c), GETS_IN_S)
             c.processes[0].terminate()

@@ -5,7 +5,7 @@
 #include "proto/tls/secret.h"
 #include "server/core/access/access_change.h"
 #include "server/edge/control/control.h"
-#include "server/edge/process/audit.h"
+#include "server/edge/security/audit.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -6,6 +6,7 @@
 #include "server/edge/front/door_impl.h"
 
 #include "proto/tls/secret.h"
+#include "server/edge/security/audit.h"
 #include <stdarg.h>
 #include <stdio.h>
 

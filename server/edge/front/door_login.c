@@ -9,6 +9,7 @@
 #include "server/edge/front/door_impl.h"
 
 #include "proto/tls/secret.h"
+#include "server/edge/security/passwords.h"
 #include <stdio.h>
 
 /* The name is only claimed, so it does not stand as who has asked. */

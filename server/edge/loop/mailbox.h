@@ -5,7 +5,7 @@
 #include "proto/wire.h"
 #include "server/base/list.h"
 #include "server/core/seam/event.h"
-#include "server/edge/process/passwords.h"
+#include "server/edge/security/passwords.h"
 #include <pthread.h>
 
 /* Peer requests that may wait in one mailbox; the sender's edge answers further ones OVERLOADED. A

@@ -7,6 +7,8 @@
 #include "server/edge/monitor/guard.h"
 #include "proto/err.h"
 #include "proto/tls/secret.h"
+#include "server/edge/security/audit.h"
+#include "server/edge/security/passwords.h"
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -15,6 +15,8 @@
 #include "server/edge/control/control.h"
 #include "server/edge/control/status.h"
 #include "server/edge/monitor/http.h"
+#include "server/edge/security/audit.h"
+#include "server/edge/security/passwords.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_PORCH_H
 #define QUOIT_EDGE_PORCH_H
 
-#include "server/edge/process/guesses.h"
+#include "server/edge/security/guesses.h"
 #include <stddef.h>
 
 /* Connections that may wait. A further one replaces the oldest of the address that has most. */

@@ -5,19 +5,19 @@
 #include "proto/level.h"
 #include "proto/tls/tls_files.h"
 #include "server/edge/process/access_shelf.h"
-#include "server/edge/process/audit.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
-#include "server/edge/process/passwords.h"
 #include "server/edge/process/seats.h"
 #include "storage/store.h"
 #include <stdatomic.h>
 
 struct worker_loop;
 struct loop;
+struct passwords;
+struct audit;
 
 /* Set up by control before the workers run. Read-only afterwards, except where a field says so. */
 struct node {

@@ -15,6 +15,8 @@
 #include "server/edge/worker/client.h"
 #include "proto/err.h"
 #include "server/edge/process/sockaddr.h"
+#include "server/edge/security/audit.h"
+#include "server/edge/security/guesses.h"
 #include "server/edge/worker/question.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
@@ -344,32 +346,67 @@ static bool is_stranger(const struct client *cl)
     return !may_be_free && !door_is_in(&cl->door) && cl->conn.state != CONN_CLOSING;
 }
 
-/* This worker's oldest stranger, if that has had its time to log in. Without strangers, its
- * longest-idle client: so a flood of them does not push users out. Else NULL. */
-static struct client *find_yielding(struct worker_loop *wl)
+/* The client behind an entry of the loop's list, if it counts towards the limit; else NULL. */
+static struct client *counted_client(struct list *at)
+{
+    struct conn *c = list_entry(at, struct conn, all);
+
+    return c->handler == &handler && ((struct client *)c)->counted ? (struct client *)c : NULL;
+}
+
+/* True if the address of this stranger has CLIENT_CROWD of them, from this one on. */
+static bool is_of_crowd(struct client *first)
+{
+    struct guesser who = guesser_of(&first->conn.remote);
+    uint32_t n = 0;
+
+    for (struct list *at = &first->conn.all; at != &first->wl->loop.conns; at = at->next) {
+        const struct client *cl = counted_client(at);
+
+        n += cl && is_stranger(cl) && guesser_equal(guesser_of(&cl->conn.remote), who);
+        if (n == CLIENT_CROWD)
+            return true;
+    }
+    return false;
+}
+
+/* True if the oldest stranger has to make room for the new connection at fd. */
+static bool stranger_yields(struct client *cl, int fd)
+{
+    struct sockaddr_storage from;
+    socklen_t len = sizeof(from);
+
+    if (loop_now_ms(&cl->wl->loop) - cl->begun_ms >= CLIENT_LOGIN_MS)
+        return true;
+    return getpeername(fd, (struct sockaddr *)&from, &len) == 0 &&
+           !guesser_equal(guesser_of(&from), guesser_of(&cl->conn.remote)) && is_of_crowd(cl);
+}
+
+/* This worker's oldest stranger, if that yields. Without strangers, its longest-idle client: so a
+ * flood of them does not push users out. Else NULL. */
+static struct client *find_yielding(struct worker_loop *wl, int fd)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
     struct client *idlest = NULL;
 
     for (struct list *at = wl->loop.conns.next; at != &wl->loop.conns; at = at->next) {
-        struct conn *c = list_entry(at, struct conn, all);
-        struct client *cl = (struct client *)c;
+        struct client *cl = counted_client(at);
 
-        if (c->handler != &handler || !cl->counted)
+        if (!cl)
             continue;
         if (is_stranger(cl)) /* the list is in order of arrival */
-            return now_ms - cl->begun_ms >= CLIENT_LOGIN_MS ? cl : NULL;
-        if ((!idlest || c->active_ms < idlest->conn.active_ms) &&
-            conn_is_idle(c, now_ms, CLIENT_YIELDS_MS))
+            return stranger_yields(cl, fd) ? cl : NULL;
+        if ((!idlest || cl->conn.active_ms < idlest->conn.active_ms) &&
+            conn_is_idle(&cl->conn, now_ms, CLIENT_YIELDS_MS))
             idlest = cl;
     }
     return idlest;
 }
 
 /* Otherwise unused connections would lock out new ones until idle-timeout. */
-static bool make_room(struct worker_loop *wl)
+static bool make_room(struct worker_loop *wl, int fd)
 {
-    struct client *cl = find_yielding(wl);
+    struct client *cl = find_yielding(wl, fd);
 
     if (!cl)
         return false;
@@ -387,7 +424,7 @@ void client_accept(void *worker_loop, int fd)
     if (atomic_fetch_add(&wl->node->n_clients, 1) >= wl->node->clients_max) {
         /* undo the add, or count the evicted client out */
         atomic_fetch_sub(&wl->node->n_clients, 1);
-        if (!make_room(wl)) {
+        if (!make_room(wl, fd)) {
             refuse_connection(wl, fd);
             return;
         }

@@ -12,6 +12,9 @@ struct worker_loop;
 /* The same for a client that has not logged in, idle or not: time for a handshake and a password
  * on a busy node. */
 #define CLIENT_LOGIN_MS 2000u
+/* An address with this many such clients on one worker yields one at once to another address. So a
+ * flood from one machine cannot keep the others out. */
+#define CLIENT_CROWD 4u
 
 /* Set in the tag of a request that has passed the door as DOOR_BLIND. Meters do not use the bit. */
 #define CLIENT_TAG_BLIND (1ull << 63)

@@ -1,8 +1,8 @@
 /* test_edge_audit: what an entry looks like, where it goes, and which are left out in a flood. */
-#include "server/edge/process/audit.h"
+#include "server/edge/security/audit.h"
 
 #include "proto/err.h"
-#include "server/edge/process/audit_quota.h"
+#include "server/edge/security/audit_quota.h"
 #include "tests/unit/test.h"
 
 #include <fcntl.h>

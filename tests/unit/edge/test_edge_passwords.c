@@ -1,8 +1,8 @@
 /* test_edge_passwords: verdicts, what they cost, and how many guesses an address gets. */
-#include "server/edge/process/passwords.h"
+#include "server/edge/security/passwords.h"
 
 #include "proto/tls/secret.h"
-#include "server/edge/process/guesses.h"
+#include "server/edge/security/guesses.h"
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>

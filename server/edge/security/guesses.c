@@ -6,7 +6,7 @@
  * unblock one. When all rows of a set are taken, further guesses go to its shared row, which counts
  * against every address of the set. A full table therefore blocks too early, never too late.
  */
-#include "server/edge/process/guesses.h"
+#include "server/edge/security/guesses.h"
 #include <netinet/in.h>
 #include <stddef.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_AUDIT_QUOTA_H
 #define QUOIT_EDGE_AUDIT_QUOTA_H
 
-#include "server/edge/process/audit.h"
+#include "server/edge/security/audit.h"
 
 #define AUDIT_WINDOW_MS 60000u
 /* Entries of one kind and source in a window: about 25 MB a day under a flood. */

@@ -3,7 +3,7 @@
  * Every user has a quota of logins and one of refusals, which nobody else can use up. Strangers
  * have a quota by host, and one together. Changes have none.
  */
-#include "server/edge/process/audit_quota.h"
+#include "server/edge/security/audit_quota.h"
 
 static void source_name(const struct audit_entry *entry, char ret[LIMIT_NAME_BYTES + 1])
 {

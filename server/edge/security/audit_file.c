@@ -1,5 +1,5 @@
 /* audit_file: see audit_file.h. */
-#include "server/edge/process/audit_file.h"
+#include "server/edge/security/audit_file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -12,11 +12,11 @@
  * tells how many were left out. Changes have no quota and room of their own in the queue: one is
  * lost only if nothing at all can be written until that room is full or the node stops.
  */
-#include "server/edge/process/audit.h"
+#include "server/edge/security/audit.h"
 #include "proto/err.h"
 #include "server/base/list.h"
-#include "server/edge/process/audit_file.h"
-#include "server/edge/process/audit_quota.h"
+#include "server/edge/security/audit_file.h"
+#include "server/edge/security/audit_quota.h"
 #include "storage/disk/thread.h"
 #include <inttypes.h>
 #include <poll.h>

@@ -15,11 +15,11 @@
  *     to be counted if it is wrong: not while it waits behind others, and not if it finds no room.
  *   - Only wrong passwords count, so any number of right ones may come from one address.
  */
-#include "server/edge/process/passwords.h"
+#include "server/edge/security/passwords.h"
 #include "proto/err.h"
 #include "proto/tls/secret.h"
 #include "server/base/list.h"
-#include "server/edge/process/guesses.h"
+#include "server/edge/security/guesses.h"
 #include "storage/disk/thread.h"
 #include <assert.h>
 #include <stdlib.h>
