@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 import rights_table as table
-from client import frame, load_schemas, partition_of
+from client import frame, load_schemas, partition_of, token_of
 from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, TlsNodes, add_user, code_of, fingerprint,
                    grant, hashed, refused)
 from harness import check, equal, has, main, wait_until
@@ -317,6 +317,25 @@ def scans_give_all_permitted_keys_and_tell_of_no_other():
         check_sealed(ann[0])
 
 
+def the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key():
+    """Else a search by halves would find that sort key out."""
+    with cluster(1) as c, c.client(0) as root:
+        c.add_user("ann", grant(READ, prefix=b"in/"))
+        ring = root.ring()
+        shown = scanned_key(ring, b"in/")
+        hidden = next(key for n in itertools.count()
+                      if partition_of(ring, key := b"hidden%d" % n) == partition_of(ring, shown)
+                      and token_of(ring, key) > token_of(ring, shown))
+        root.put(shown, b"", b"a")
+        root.put(hidden, b"", b"m")
+        with c.client(0, "ann") as ann:
+            below, above = (ann.call(range={"partition": partition_of(ring, shown), "limit": 1,
+                                            "n_partitions": PARTITIONS, "sort_to": to})
+                            for to in (b"l", b"n"))
+        equal(keys_of([below]), [(shown, b"a")], "keys")
+        equal(above, below, "pages of ranges with and without the hidden record")
+
+
 # ---- what a client may not get, or move
 
 def raw_answer(client, **op):
@@ -496,6 +515,7 @@ TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_other
          who_may_only_write_learns_nothing_of_what_was_there,
          a_bucket_that_is_made_again_inherits_no_right,
          scans_give_all_permitted_keys_and_tell_of_no_other,
+         the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key,
          no_answer_contains_a_hash_a_salt_a_lock_or_a_parcel,
          only_a_request_that_is_let_in_moves_the_clock, the_server_says_who_has_changed_the_cluster,
          changes_of_rights_reach_open_connections_of_all_nodes_within_a_second,

@@ -165,6 +165,12 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
     return &m->place;
 }
 
+/* True if the client's user may not read the key. */
+static bool is_hidden(const struct merger *m, const struct key *key)
+{
+    return m->op->scan.only.len > 0 && !prefixes_have(m->op->scan.only, key->partition);
+}
+
 /* Moves all heads past the key of `first`, and returns the record that the page gets, or NULL. */
 static const struct wire_record *merge_take(struct merger *m, const struct scan_head *first)
 {
@@ -186,7 +192,7 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
             copies.floor = purge_floor_max(copies.floor, m->op->scans[i].floor);
         }
     }
-    if (m->op->scan.only.len > 0 && !prefixes_have(m->op->scan.only, place.key->partition))
+    if (is_hidden(m, place.key))
         return NULL;
     if (m->op->all_until_ms)
         return choose_oldest(m, &copies);
@@ -201,7 +207,8 @@ static bool page_is_full(const struct merger *m)
 }
 
 /* Merges until the page is full or the horizon is reached. Returns the place after which the next
- * page begins. */
+ * page begins. A hidden key does not end a full page: the cursor would tell that one lies in the
+ * client's range of sort keys. */
 static const struct scan_place *merge_run(struct merger *m)
 {
     const struct scan_head *first;
@@ -209,9 +216,10 @@ static const struct scan_place *merge_run(struct merger *m)
     while ((first = merge_first(m))) {
         const struct wire_record *record;
 
-        if (page_is_full(m))
+        if (!page_is_full(m))
+            m->last = first->place;
+        else if (!is_hidden(m, first->place.key))
             return &m->last;
-        m->last = first->place;
         record = merge_take(m, first);
         if (!record)
             continue;
