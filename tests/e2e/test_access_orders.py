@@ -24,6 +24,7 @@ PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUTHORITY = Authority(SCRATCH.name)
 REFUSED = 34
 PATIENCE_MS = 60000
+GUESSES_MAX = 10
 
 
 class Cluster(TlsNodes):
@@ -145,6 +146,19 @@ def each_change_is_audited_with_its_outcome_and_without_secrets():
         has(c.changes(0)[2]["why"], "user ann has role shop")
 
 
+def a_used_token_cannot_fill_the_audit_log():
+    with Cluster(1) as c, c.client(0) as root, c.client(0, None) as machine:
+        proof = add_token(root, b"n1")
+        wait_until("it has joined", lambda: not code_of(
+            machine.call, join={"proof": proof, "by": b"x" * 16}))
+        told = [refused(LOGIN, machine.call, join={"proof": proof, "by": b"y" * 16})
+                for _ in range(30)]
+        has(told[0], "has been used")
+        has(told[-1], "too many")
+        c.stop()
+        check(len(c.changes(0)) <= 2 + GUESSES_MAX, f"{len(c.changes(0))} changes are recorded")
+
+
 def a_recovery_from_an_older_ring_brings_no_dropped_user_back():
     def recover(i):
         c.stop([i])
@@ -171,6 +185,7 @@ def a_recovery_from_an_older_ring_brings_no_dropped_user_back():
 TESTS = [administrators_and_machines_at_once_are_all_served,
          changes_are_made_during_a_job_and_reach_a_candidate,
          each_change_is_audited_with_its_outcome_and_without_secrets,
+         a_used_token_cannot_fill_the_audit_log,
          a_recovery_from_an_older_ring_brings_no_dropped_user_back]
 
 if __name__ == "__main__":

@@ -151,19 +151,31 @@ int door_login(struct door *d, const struct wire_request *req, uint64_t tag,
 
 /* ---- join tokens --------------------------------------------------------------------------- */
 
-static bool has_lock(const struct wire_access *access, const uint8_t lock[ACCESS_SECRET_BYTES])
+static const struct wire_join_token *find_token(const struct wire_access *access,
+                                                const uint8_t lock[ACCESS_SECRET_BYTES])
 {
-    bool has = false;
+    const struct wire_join_token *found = NULL;
 
     for (size_t i = 0; i < access->n_tokens; i++)
-        has |= secret_equal(access->tokens[i].lock, lock, ACCESS_SECRET_BYTES);
-    return has;
+        if (secret_equal(access->tokens[i].lock, lock, ACCESS_SECRET_BYTES))
+            found = &access->tokens[i];
+    return found;
 }
 
-/* Whether the token is still unused and in time is for the register to decide. */
+/* An expired token stays listed until the next change of the access value. */
+static bool is_spent(const struct door *d, const struct wire_join_token *token,
+                     const struct wire_id *by)
+{
+    return loop_wall_ms(d->conn->loop) >= token->expires_ms ||
+           (!wire_id_is_zero(&token->used_by) && !wire_id_equal(&token->used_by, by));
+}
+
+/* Whether the token is still unused and in time is for the register to decide. One that seems spent
+ * counts as a wrong guess: each try costs a read of the register and an entry in the audit log. */
 int door_check_join(struct door *d, const struct wire_join_request *join)
 {
     struct passwords *passwords = d->way->node->passwords;
+    const struct wire_join_token *token;
     uint8_t lock[ACCESS_SECRET_BYTES];
 
     if (!d->conn->other)
@@ -174,9 +186,11 @@ int door_check_join(struct door *d, const struct wire_join_request *join)
         return refuse_blocked(d);
     if (secret_sha256(slice_of(join->proof, sizeof(join->proof)), lock) < 0)
         return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
-    if (has_lock(access_wire(d->way->access), lock))
+    token = find_token(access_wire(d->way->access), lock);
+    if (!token || is_spent(d, token, &join->by))
+        passwords_count_wrong(passwords, &d->conn->remote);
+    if (token)
         return 0;
-    passwords_count_wrong(passwords, &d->conn->remote);
     return door_refuse(d, ERR_LOGIN,
                        "the cluster does not know this join token: it has expired, or was dropped. "
                        "Make a new one with `quoit cert token`");
