@@ -102,6 +102,7 @@ struct tls_session {
     struct tls_demand demand;
     struct identity other;
     uint32_t n_records; /* written with the present key */
+    uint32_t n_own;     /* messages of TLS itself since the last read began */
     int error;          /* once it has failed */
     bool has_heard, is_checked, is_done, met_plain;
     char why[TLS_WHY_BYTES];

@@ -28,6 +28,9 @@
 #define CHAIN_BYTES_MAX (32 << 10)
 /* Records after which TLS 1.3 takes a new key; AES-GCM is good for 2^24.5 (RFC 8446, 5.5). */
 #define KEY_RECORDS_MAX (1u << 23)
+/* Messages of TLS itself in one read after the handshake. A real sender has a new key once in
+ * gigabytes. Each has 27 bytes, and costs the reader's thread a key derivation. */
+#define OWN_MESSAGES_MAX 32u
 /* Bytes that header, nonce and tag add to a record, at most. */
 #define RECORD_EXTRA_BYTES 32u
 /* An ALPN list: the length, then the name. */
@@ -37,8 +40,14 @@
 
 static int bio_read(BIO *bio, char *to, size_t room, size_t *ret_len)
 {
-    const struct tls_session *s = BIO_get_data(bio);
+    struct tls_session *s = BIO_get_data(bio);
 
+    if (s->n_own > OWN_MESSAGES_MAX) {
+        tls_say(s->why, "the other side sent too many new keys or other messages of TLS in a row: "
+                        "check its TLS library");
+        s->error = -ERR_TLS;
+        return 0;
+    }
     if (!s->in || s->in->len == 0) {
         BIO_set_retry_read(bio);
         return 0;
@@ -64,6 +73,13 @@ static int bio_write(BIO *bio, const char *data, size_t len, size_t *ret_len)
 static long bio_control(BIO *bio, int command, long number, void *pointer)
 {
     return command == BIO_CTRL_FLUSH;
+}
+
+static void on_progress(const SSL *ssl, int where, int value)
+{
+    struct tls_session *s = SSL_get_app_data(ssl);
+
+    s->n_own += s->is_done && where & SSL_CB_EXIT;
 }
 
 static int on_chain(X509_STORE_CTX *ctx, void *arg)
@@ -120,6 +136,7 @@ int tls_session_prepare(struct tls_set *set)
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(ctx, CHAIN_BYTES_MAX);
     SSL_CTX_set_cert_verify_callback(ctx, on_chain, NULL);
+    SSL_CTX_set_info_callback(ctx, on_progress);
     SSL_CTX_set_client_hello_cb(ctx, on_client_hello, NULL);
     return SSL_CTX_set_num_tickets(ctx, 0) && SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) &&
                    SSL_CTX_set_ciphersuites(ctx, SUITES_1_3) &&
@@ -304,6 +321,7 @@ int tls_session_read(struct tls_session *s, struct slice *in, uint8_t *to, size_
         return fail(s);
     if (SSL_get_shutdown(s->ssl) & SSL_RECEIVED_SHUTDOWN)
         return -ERR_CLOSED;
+    s->n_own = 0;
     BIO_clear_retry_flags(SSL_get_rbio(s->ssl));
     lend(s, in, out);
     while (ok && *ret_len < room && (in->len > 0 || SSL_pending(s->ssl) > 0)) {

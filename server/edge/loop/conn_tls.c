@@ -127,6 +127,10 @@ void conn_tls_received(struct conn *c, struct slice bytes)
 {
     c->tls->rest = bytes;
     feed(c);
+    /* Tiny records are costly even if they complete no frame. A large frame is left out, because a
+     * hold would restart its time limit. */
+    if (c->state == CONN_OPEN && !c->large)
+        conn_turn_check(c);
 }
 
 void conn_tls_resume(struct conn *c)

@@ -307,6 +307,33 @@ static void records_arrive_in_any_pieces_across_a_new_key(void **state)
     rig_talk_deinit(&t);
 }
 
+/* Sends that many new keys in one piece; returns what the reader makes of them. */
+static int read_new_keys(struct rig_talk *t, unsigned n_keys)
+{
+    struct tls_session *s = t->dialler.session;
+
+    s->out = &t->acceptor.heard;
+    for (unsigned i = 0; i < n_keys; i++)
+        assert_true(SSL_key_update(s->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1 &&
+                    SSL_do_handshake(s->ssl) == 1);
+    s->out = NULL;
+    rig_step(&t->acceptor, &t->dialler);
+    return t->acceptor.rc;
+}
+
+static void a_flood_of_new_keys_ends_the_session(void **state)
+{
+    struct rig_talk t;
+
+    rig_talk_init(&t, files_of(NULL), &any_node, n1, false);
+    assert_connects(&t);
+    for (int i = 0; i < 100; i++)
+        assert_int_equal(read_new_keys(&t, 2), 1);
+    read_new_keys(&t, 100);
+    assert_says(&t.acceptor, "too many");
+    rig_talk_deinit(&t);
+}
+
 static void a_changed_record_ends_both_sides(void **state)
 {
     struct rig_talk t;
@@ -335,6 +362,7 @@ int main(void)
         cmocka_unit_test(a_fingerprint_is_trust_enough),
         cmocka_unit_test(nothing_is_written_or_read_before_the_handshake),
         cmocka_unit_test(records_arrive_in_any_pieces_across_a_new_key),
+        cmocka_unit_test(a_flood_of_new_keys_ends_the_session),
         cmocka_unit_test(a_changed_record_ends_both_sides),
     };
     return cmocka_run_group_tests(tests, begin, rig_end);
