@@ -349,7 +349,6 @@ void cli_words_to(FILE *to, const char *text, int indent)
 {
     int column = indent;
 
-    report_see_hints(text);
     while (*text) {
         int len = (int)strcspn(text, " ");
 

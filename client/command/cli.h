@@ -173,11 +173,6 @@ void report_not_strong(const struct cli *cli, const char *what);
 /* The sentence of a refusal says what to do. This adds what only the command knows: which variable
  * has named the folder or the user. report_result calls it by itself. */
 void report_access_advice(const struct cli *cli, int code);
-/* Commands that a message proposes lack a --tls or --user that was given as a flag. Text that is
- * printed goes through report_see_hints, which returns it; at the end
- * report_flags_of_hints says so, once. */
-const char *report_see_hints(const char *text);
-void report_flags_of_hints(const struct cli *cli, int exit_code);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
 int exit_of_result(const char *what, int code);

@@ -386,7 +386,7 @@ static int give_order(struct cli *cli, struct quoit *q, const struct asked *a)
     if (cli_is_json(cli))
         return cli_json_print(cli, view_json(&v));
     if (!cli->quiet)
-        printf("Job %u %s.\n", v.job->number, report_see_hints(a->order->said));
+        printf("Job %u %s.\n", v.job->number, a->order->said);
     return CLI_OK;
 }
 

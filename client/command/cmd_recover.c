@@ -85,8 +85,8 @@ static void explain(const struct quoit_status *s, const struct voters *v)
            "    quoitd recover --data DIR --yes    %s decides alone from then on\n\n"
            "Start that node, and remove the lost nodes:\n\n"
            "    quoit admin remove%s\n\n"
-           "or put new ones in their place, with %s.\n",
-           v->node, v->node, v->away, report_see_hints("`quoit admin replace DEAD NEW`"));
+           "or put new ones in their place, with `quoit admin replace DEAD NEW`.\n",
+           v->node, v->node, v->away);
 }
 
 /* During an upgrade, a recovery would split the cluster in two. */
@@ -104,8 +104,8 @@ static void explain_silence(const struct voters *v)
     printf("No member of the cluster is up. The voters are%s; the node that answers\n"
            "waits to be added and holds nothing. Start them again: that loses nothing.\n"
            "If some are gone for good, start one that is left and ask it:\n\n"
-           "%s",
-           v->away, report_see_hints("    quoit admin recover --endpoints ADDRESS\n"));
+           "    quoit admin recover --endpoints ADDRESS\n",
+           v->away);
 }
 
 int cmd_admin_recover(struct cli *cli)

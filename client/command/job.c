@@ -71,8 +71,9 @@ static int follow_end(struct follow *f, const struct job_view *v)
     if (talk && job_drained(v->job, drained, sizeof(drained)))
         printf("Can be switched off: %s\n", drained);
     else if (talk && !done && v->job->replaced_by)
-        printf("Job %u was replaced after %s by job %u, which decides what becomes of the rest%s",
-               f->number, took, v->job->replaced_by, report_see_hints(": quoit admin job\n"));
+        printf("Job %u was replaced after %s by job %u, which decides what becomes of the rest: "
+               "quoit admin job\n",
+               f->number, took, v->job->replaced_by);
     else if (talk && !done)
         printf("Job %u was cancelled after %s. What had moved by then stays.\n", f->number, took);
     return done ? CLI_OK : CLI_PARTIAL;

@@ -41,10 +41,7 @@ static int run_verb(struct cli *cli)
         return report_usage(cli, "%s: too many arguments; quote what belongs together",
                             cli->verb->name);
     code = cli_setup(cli);
-    if (code == CLI_OK)
-        code = cli->verb->run(cli);
-    report_flags_of_hints(cli, code);
-    return code;
+    return code == CLI_OK ? cli->verb->run(cli) : code;
 }
 
 static void drop_first(struct opt_values *v)

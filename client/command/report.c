@@ -4,7 +4,6 @@
  */
 #include <inttypes.h>
 #include <stdarg.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,45 +14,6 @@
 #define REPORT_BYTES_MAX 2048
 #define REPORT_COLUMNS 80
 #define REPORT_INDENT 7 /* strlen("quoit: ") */
-
-static atomic_bool has_hint; /* threads of bench report too */
-
-const char *report_see_hints(const char *text)
-{
-    static const char *const starts[] = {"`quoit ", "\nquoit ", ": quoit ", "  quoit "};
-    /* These ask no node. */
-    static const char *const offline[] = {"help", "cert user", "cert node", "cert show"};
-
-    for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
-        for (const char *at = text; (at = strstr(at, starts[i]));) {
-            bool asks_node = true;
-
-            at += strlen(starts[i]);
-            for (size_t j = 0; j < sizeof(offline) / sizeof(offline[0]); j++)
-                asks_node &= strncmp(at, offline[j], strlen(offline[j])) != 0;
-            if (asks_node)
-                has_hint = true;
-        }
-    }
-    return text;
-}
-
-void report_flags_of_hints(const struct cli *cli, int exit_code)
-{
-    bool tls = cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS];
-    bool user = cli->opt.of[OPT_USER] && !cli->opt.from_env[OPT_USER];
-
-    if (!has_hint || !(tls || user) || cli->in_shell || cli->quiet || exit_code == CLI_USAGE)
-        return;
-    fflush(stdout);
-    report("the commands above need the same %s, or %s.",
-           tls && user ? "--tls and --user"
-           : tls       ? "--tls"
-                       : "--user",
-           tls && user ? "QUOIT_TLS and QUOIT_USER"
-           : tls       ? "QUOIT_TLS"
-                       : "QUOIT_USER");
-}
 
 /* Width of a word in columns, counted as code points, which is enough for messages. */
 static size_t columns(const char *word, size_t len)
@@ -71,7 +31,6 @@ static void print_wrapped(const char *text)
     size_t column = REPORT_INDENT, len, width;
     bool first = true;
 
-    report_see_hints(text);
     fputs("quoit: ", stderr);
     while (*text) {
         if (*text == '\n') {

@@ -337,14 +337,6 @@ def the_admin_of_one_bucket_sets_and_drops_it(c):
     quoit(c, "admin", "bucket", "drop", "own", "--yes", who="owner")
 
 
-def a_hint_says_that_it_needs_the_flag_too(c):
-    has(quoit(c, "get", "-b", "nowhere", "k", ok=1).stderr, "need the same --tls, or QUOIT_TLS")
-    said = quoit(c, "get", "-b", "nowhere", "k", ok=1, who=False,
-                 env={"QUOIT_TLS": str(c.folder_of("root"))}).stderr
-    check("--tls" not in said, said)
-    equal(quoit(c, "put", "k", "v").stderr, "")
-
-
 def completion_logs_in_and_never_asks(c):
     script = file_with(subprocess.run(
         [sys.executable, Path(__file__).resolve().parents[2] / "client/gen_docs.py", QUOIT, "bash"],
@@ -417,7 +409,7 @@ TESTS = [a_password_comes_from_a_file_or_a_descriptor,
          the_shell_asks_once_and_keeps_no_secret, the_command_of_a_lock_does_not_get_the_descriptor,
          users_are_added_changed_and_dropped, a_grant_is_exactly_what_the_line_says,
          a_user_of_a_prefix_works_with_every_data_verb, a_user_who_may_only_write_imports,
-         the_admin_of_one_bucket_sets_and_drops_it, a_hint_says_that_it_needs_the_flag_too,
+         the_admin_of_one_bucket_sets_and_drops_it,
          completion_logs_in_and_never_asks, a_node_without_tls_says_that_nobody_has_to_log_in,
          the_list_has_revoked_keys_and_open_tokens, an_old_cluster_and_a_lost_answer_are_told,
          the_help_has_80_columns, the_log_has_no_password]
