@@ -26,7 +26,6 @@
 #include "storage/engine/store_log.h"
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -46,18 +45,6 @@ struct daemon {
 
 /* ---- start --------------------------------------------------------------------------------- */
 
-static int fail(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-static int fail(const char *fmt, ...)
-{
-    char text[1024];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
-    log_last_words(STDERR_FILENO, text);
-    return -1;
-}
-
 /* If the host is a name with several addresses, the message names the one that was refused. */
 static int cannot_listen(const struct address *a, const struct address_answers *at,
                          const struct listener_fds *fds, const char *whom, const char *option)
@@ -71,16 +58,17 @@ static int cannot_listen(const struct address *a, const struct address_answers *
     address_text(a, text);
     address_sockaddr_text(&at->list[fds->refused], numeric);
     named = strcmp(text, numeric) != 0 && at->n > 1;
-    return fail("cannot listen for %s on %s%s%s%s: %s. %s --%s.", whom, text, named ? " (" : "",
-                named ? numeric : "", named ? ")" : "", strerror(error), advice, option);
+    return log_give_up("cannot listen for %s on %s%s%s%s: %s. %s --%s.", whom, text,
+                       named ? " (" : "", named ? numeric : "", named ? ")" : "", strerror(error),
+                       advice, option);
 }
 
 /* The system has refused an event loop, or the watch of a socket. */
 static int cannot_watch(int rc)
 {
     if (rc == -ERR_NO_MEMORY)
-        return fail("out of memory");
-    return fail(
+        return log_give_up("out of memory");
+    return log_give_up(
         "the system refuses to watch sockets for this process. Check its limit of open files.");
 }
 
@@ -178,16 +166,18 @@ static int open_store(struct node *n)
 
     /* Before the store opens, which removes its mark. */
     if (suspect && n->config.accept_suspect && !suspect_set_past(n->disk.store, true))
-        return fail("cannot write %s/" SUSPECT_PAST_NAME ": %s", n->disk.store, strerror(errno));
+        return log_give_up("cannot write %s/" SUSPECT_PAST_NAME ": %s", n->disk.store,
+                           strerror(errno));
     int rc = store_log_open(&config, &options, &n->store, why);
     if (rc == -ERR_SUSPECT)
-        return fail("%s\nThe node does not serve it. Replace this node, or, to take the risk that "
-                    "its last acknowledged writes are lost, start it once with --accept-suspect. "
-                    "With three replicas or more, it then takes no part in strong buckets until it "
-                    "is replaced.",
-                    why);
+        return log_give_up(
+            "%s\nThe node does not serve it. Replace this node, or, to take the risk that "
+            "its last acknowledged writes are lost, start it once with --accept-suspect. "
+            "With three replicas or more, it then takes no part in strong buckets until it "
+            "is replaced.",
+            why);
     if (rc < 0)
-        return fail("%s", why);
+        return log_give_up("%s", why);
     if (suspect)
         log_warn(&n->log,
                  "a suspect store is accepted: what was acknowledged shortly before the "
@@ -343,21 +333,22 @@ static int start_ring(struct control *c)
     int rc = load_ring(c);
 
     if (rc < 0)
-        return fail("the ring in %s cannot be read: %s", n->disk.dir, err_text(rc));
+        return log_give_up("the ring in %s cannot be read: %s", n->disk.dir, err_text(rc));
     if (rc > 0 && access_shelf_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
-        return fail("out of memory");
+        return log_give_up("out of memory");
     if (rc == 0)
         rc = form_driver_look(&c->form, c);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
-        return fail("quoit.json in %s names cluster %s, but its store has no ring: the store was "
-                    "lost or replaced. Take the directory from a backup, or remove the whole "
-                    "directory to start as a new node.",
-                    n->disk.dir, LOG_ID(&n->disk.cluster_id));
+        return log_give_up(
+            "quoit.json in %s names cluster %s, but its store has no ring: the store was "
+            "lost or replaced. Take the directory from a backup, or remove the whole "
+            "directory to start as a new node.",
+            n->disk.dir, LOG_ID(&n->disk.cluster_id));
     else if (n->config.join.n > 0)
         rc = form_driver_join(&c->form, c);
     else
         rc = form_driver_start(&c->form, c);
-    return rc < 0 ? fail("cannot form or join a cluster: %s", err_text(rc)) : 0;
+    return rc < 0 ? log_give_up("cannot form or join a cluster: %s", err_text(rc)) : 0;
 }
 
 /* Marks a directory of an earlier version as this version's. Done last, once store and ring have
@@ -372,11 +363,11 @@ static int start_mark(struct node *n)
         return 0;
     int rc = s->ops->mark(s, STORE_FORMAT_FIRST, why);
     if (rc < 0)
-        return fail("%s%s", why,
-                    rc == -ERR_NO_SPACE
-                        ? ". Make room on its disk, then start this node again; the "
-                          "earlier version can still use the directory."
-                        : "");
+        return log_give_up("%s%s", why,
+                           rc == -ERR_NO_SPACE
+                               ? ". Make room on its disk, then start this node again; the "
+                                 "earlier version can still use the directory."
+                               : "");
     log_info(&n->log,
              "this directory was written by an earlier version of quoit and now belongs to this "
              "version: no earlier version opens it any more",
@@ -392,10 +383,10 @@ static int take_disk(struct node *n)
 
     /* With TLS the name is the certificate's, which must not rename another node's directory. */
     if (disk_open(&n->disk, k->data, n->tls ? "" : k->name, why) < 0)
-        return fail("%s", why);
+        return log_give_up("%s", why);
     if (n->tls && certificate_check_disk(n, why) < 0) {
         disk_close(&n->disk);
-        return fail("%s", why);
+        return log_give_up("%s", why);
     }
     return 0;
 }
@@ -405,7 +396,7 @@ static int take_certificates(struct node *n)
 {
     char why[CONFIG_WHY_BYTES];
 
-    return config_open_tls(&n->config, &n->tls, why) < 0 ? fail("%s", why) : 0;
+    return config_open_tls(&n->config, &n->tls, why) < 0 ? log_give_up("%s", why) : 0;
 }
 
 /* Checks the certificate against the name that other nodes know. A ring that cannot be read is
@@ -426,7 +417,7 @@ static int settle_name(struct control *c)
         rc = certificate_check_ring(c->node, &wire, why);
     arena_deinit(&arena);
     buf_deinit(&bytes);
-    return rc < 0 ? fail("%s", why) : 0;
+    return rc < 0 ? log_give_up("%s", why) : 0;
 }
 
 static void tell_listening(struct node *n, const char *whom, const struct address *a)
@@ -445,9 +436,10 @@ static int start_control(struct daemon *d, struct listener_fds *peers, struct li
     if (rc == 0 && http->n > 0)
         rc = http_start(&d->http, &d->control, http);
     if (rc == -ERR_CONFIG)
-        return fail("the port for monitors cannot use the certificate and key in %s. Make them "
-                    "again with quoit cert node, or put that port on loopback (--http-listen).",
-                    n->config.tls);
+        return log_give_up(
+            "the port for monitors cannot use the certificate and key in %s. Make them "
+            "again with quoit cert node, or put that port on loopback (--http-listen).",
+            n->config.tls);
     if (rc < 0)
         return cannot_watch(rc);
     tell_listening(n, "clients", &n->client_address);
@@ -465,9 +457,10 @@ static int check_file_size(void)
 
     if (getrlimit(RLIMIT_FSIZE, &limit) < 0 || limit.rlim_cur >= START_FILE_BYTES)
         return 0;
-    return fail("files of this process may have %llu KiB (ulimit -f), and the store needs %u MiB "
-                "at least: start it with ulimit -f unlimited (systemd: LimitFSIZE=infinity)",
-                (unsigned long long)limit.rlim_cur >> 10, START_FILE_BYTES >> 20);
+    return log_give_up(
+        "files of this process may have %llu KiB (ulimit -f), and the store needs %u MiB "
+        "at least: start it with ulimit -f unlimited (systemd: LimitFSIZE=infinity)",
+        (unsigned long long)limit.rlim_cur >> 10, START_FILE_BYTES >> 20);
 }
 
 /* A node without TLS keeps an audit log only if it is given a file for it. 0 or -1. */
@@ -477,10 +470,11 @@ static int start_passwords_and_audit(struct node *n)
     int rc = passwords_new(&n->passwords);
 
     if (rc < 0)
-        return fail("%s", rc == -ERR_IO ? "OpenSSL gives no random numbers" : "out of memory");
+        return log_give_up("%s",
+                           rc == -ERR_IO ? "OpenSSL gives no random numbers" : "out of memory");
     if (!n->tls && !n->config.audit_log[0])
         return 0;
-    return audit_new(&n->log, n->config.audit_log, &n->audit, why) < 0 ? fail("%s", why) : 0;
+    return audit_new(&n->log, n->config.audit_log, &n->audit, why) < 0 ? log_give_up("%s", why) : 0;
 }
 
 static int start(struct daemon *d)
@@ -492,7 +486,7 @@ static int start(struct daemon *d)
     settle_machine(n);
     settle_limits(n);
     if (getrandom(&n->start, sizeof(n->start), 0) != sizeof(n->start))
-        return fail("no random numbers: %s", strerror(errno));
+        return log_give_up("no random numbers: %s", strerror(errno));
     rc = control_init(&d->control);
     if (rc < 0)
         return cannot_watch(rc);
@@ -562,7 +556,7 @@ int node_run(const struct config *config)
     int status = 1;
 
     if (!d) {
-        fail("out of memory");
+        log_give_up("out of memory");
         return 1;
     }
     if (take_certificates(&d->node) < 0) {

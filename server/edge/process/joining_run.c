@@ -11,7 +11,6 @@
 #include "server/edge/process/joining.h"
 #include <errno.h>
 #include <jansson.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
@@ -42,18 +41,6 @@ struct joining {
     struct join_parcel parcel; /* points into `plain` */
 };
 
-__attribute__((format(printf, 1, 2))) static int fail(const char *fmt, ...)
-{
-    char text[LOG_LINE_BYTES];
-    va_list args;
-
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
-    log_last_words(STDERR_FILENO, text);
-    return -1;
-}
-
 static uint64_t clock_ms(clockid_t clock)
 {
     struct timespec t;
@@ -76,8 +63,9 @@ static int write_file(const char *dir, const char *name, struct slice bytes)
     if (secret_file_make_folder(dir) == 0 && secret_file_path(dir, name, file) == 0 &&
         secret_file_write(file, bytes) == 0)
         return 0;
-    return fail("cannot write to %s: %s. Mend that and start again; the join token is not lost.",
-                dir, strerror(errno));
+    return log_give_up(
+        "cannot write to %s: %s. Mend that and start again; the join token is not lost.", dir,
+        strerror(errno));
 }
 
 static void remove_file(const char *dir, const char *name)
@@ -121,16 +109,17 @@ static int check_host(const struct joining *j)
         fault = "is a loopback address on this machine, which the cluster cannot reach";
     if (!fault)
         return 0;
-    return fail("%s %s. If this is the machine of node %s, give --listen with one of its "
-                "addresses, or 0.0.0.0:7400 for all. The join token has not been used.",
-                c->listen.host, fault, j->token->name);
+    return log_give_up("%s %s. If this is the machine of node %s, give --listen with one of its "
+                       "addresses, or 0.0.0.0:7400 for all. The join token has not been used.",
+                       c->listen.host, fault, j->token->name);
 }
 
 static int refuse_folder(const struct joining *j)
 {
-    return fail("%s has a node's key already, which is not overwritten. Start with --tls and "
-                "--join in place of --join-token; or give --tls another folder.",
-                j->config->tls);
+    return log_give_up(
+        "%s has a node's key already, which is not overwritten. Start with --tls and "
+        "--join in place of --join-token; or give --tls another folder.",
+        j->config->tls);
 }
 
 /* Reads the id of an earlier attempt, or draws one. */
@@ -149,7 +138,7 @@ static int settle_by(struct joining *j)
     if (has_file(j->config->tls, TLS_FILE_KEY))
         return refuse_folder(j);
     if (secret_random(by, sizeof(*by)) < 0)
-        return fail("OpenSSL gives no random numbers");
+        return log_give_up("OpenSSL gives no random numbers");
     return write_file(j->disk.dir, FILE_BY, slice_of(by, sizeof(*by)));
 }
 
@@ -158,15 +147,16 @@ static int prepare(struct joining *j)
     int rc;
 
     if (!wire_id_is_zero(&j->disk.cluster_id))
-        return fail("%s belongs to a cluster already, and a join token is for a new node: give "
-                    "--data an empty directory. The token has not been used.",
-                    j->disk.dir);
+        return log_give_up(
+            "%s belongs to a cluster already, and a join token is for a new node: give "
+            "--data an empty directory. The token has not been used.",
+            j->disk.dir);
     if (check_host(j) < 0 || settle_by(j) < 0)
         return -1;
     rc = write_file(j->config->tls, FILE_TRIAL, slice_of(j->plain, sizeof(j->plain)));
     remove_file(j->config->tls, FILE_TRIAL);
     if (rc == 0 && join_token_proof(j->token, j->request.proof) < 0)
-        return fail("out of memory");
+        return log_give_up("out of memory");
     return rc;
 }
 
@@ -268,18 +258,21 @@ static int tell_failure(const struct joining *j)
     const char *name = j->token->name;
 
     if (j->code == -ERR_UNREACHABLE)
-        return fail("no member that the join token names answers (%s). Are they running, and can "
-                    "this machine reach their client ports? Then start again with the same token.",
-                    j->why);
+        return log_give_up(
+            "no member that the join token names answers (%s). Are they running, and can "
+            "this machine reach their client ports? Then start again with the same token.",
+            j->why);
     if (j->code == -ERR_TLS)
-        return fail("the join token was not shown to %s.", j->why);
+        return log_give_up("the join token was not shown to %s.", j->why);
     if (j->code == -ERR_LOGIN && clock_ms(CLOCK_REALTIME) > j->token->made_ms + ACCESS_TOKEN_MS)
-        return fail("the join token has expired: it holds for an hour. Make a new one with `quoit "
-                    "cert token %s`.",
-                    name);
+        return log_give_up(
+            "the join token has expired: it holds for an hour. Make a new one with `quoit "
+            "cert token %s`.",
+            name);
     if (j->code == -ERR_LOGIN)
-        return fail("refused by %s.", j->why);
-    return fail("cannot use the join token now: %s. Start again with the same token.", j->why);
+        return log_give_up("refused by %s.", j->why);
+    return log_give_up("cannot use the join token now: %s. Start again with the same token.",
+                       j->why);
 }
 
 static int redeem(struct joining *j)
@@ -325,7 +318,8 @@ static int write_note(const struct joining *j)
     }
     note = json_pack("{s:s, s:s}", "host", j->token->host, "peers", peers);
     text = note ? json_dumps(note, JSON_INDENT(2)) : NULL;
-    rc = text ? write_file(j->disk.dir, JOINING_FILE_DONE, slice_str(text)) : fail("out of memory");
+    rc = text ? write_file(j->disk.dir, JOINING_FILE_DONE, slice_str(text))
+              : log_give_up("out of memory");
     free(text);
     json_decref(note);
     return rc;
@@ -365,7 +359,7 @@ int joining_run(struct config *c)
     if (!c->has_token)
         return 0;
     if (disk_open(&j.disk, c->data, "", why) < 0) {
-        fail("%s", why);
+        log_give_up("%s", why);
     } else {
         rc = prepare(&j) < 0 || redeem(&j) < 0 ? -1 : keep(&j);
         disk_close(&j.disk);

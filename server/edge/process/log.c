@@ -202,6 +202,18 @@ void log_last_words(int fd, const char *sentence)
         dprintf(fd, "quoitd: %s\n", sentence);
 }
 
+int log_give_up(const char *fmt, ...)
+{
+    char text[LOG_LINE_BYTES];
+    va_list args;
+
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    log_last_words(STDERR_FILENO, text);
+    return -1;
+}
+
 void log_die(const char *fmt, ...)
 {
     char text[1024];

@@ -76,6 +76,8 @@ bool log_line_write(struct logger *log, const struct log_line *l);
 /* Writes "quoitd: sentence" on a line of its own. The line is lost unless fd becomes writable
  * within LOG_LAST_WORDS_MS. */
 void log_last_words(int fd, const char *sentence);
+/* Writes the sentence to stderr as log_last_words does, and returns -1. */
+__attribute__((format(printf, 1, 2))) int log_give_up(const char *fmt, ...);
 /* Writes the sentence to stderr as log_last_words does, and exits with status 1. */
 __attribute__((noreturn, format(printf, 1, 2))) void log_die(const char *fmt, ...);
 
