@@ -88,8 +88,8 @@ int order_run(struct cli *cli, const char *kind, const struct order_action *acti
         code = o.action->run(&o);
     if (code == CLI_OK && !cli->opt.of[OPT_TLS] && !cli->quiet) {
         fflush(stdout);
-        report("this node has no TLS, so nobody has to log in there. Users and rights protect a "
-               "cluster once its nodes run with --tls.");
+        report("this node takes plain text, so nobody has to log in there. Users and rights "
+               "protect a cluster once its nodes run with --tls, and without --plain-until.");
     }
     quoit_free(o.q);
     return code;

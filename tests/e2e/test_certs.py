@@ -8,6 +8,7 @@ import hashlib
 import json
 import os
 import resource
+import select
 import shutil
 import signal
 import socket
@@ -15,6 +16,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -121,13 +123,35 @@ def verifies(folder, purpose):
             "-untrusted", folder / "tls.crt", folder / "tls.crt")
 
 
-def aged(token, ms):
-    """The token as if it had been made `ms` earlier, so that a refusal is not tried again."""
+def rewrite(token, change):
     body = bytearray(base64.urlsafe_b64decode(token.read_text().strip()[len(BEGINNING):] + "=="))
-    body[16:24] = (int.from_bytes(body[16:24], "big") - ms).to_bytes(8, "big")
+    body = change(body)
     body[-4:] = hashlib.sha256(body[:-4]).digest()[:4]
     token.write_text(BEGINNING + base64.urlsafe_b64encode(body).decode().rstrip("="))
     return token
+
+
+def aged(token, ms):
+    """The token as if it had been made `ms` earlier, so that a refusal is not tried again."""
+    return rewrite(token, lambda body: body[:16] + (
+        int.from_bytes(body[16:24], "big") - ms).to_bytes(8, "big") + body[24:])
+
+
+def damage_third_answer(relay, address):
+    """Relays one connection. The answers are: the handshake, the hello, the parcel."""
+    with relay.accept()[0] as near, socket.create_connection(address.split(":")) as far:
+        answers, last = 0, near
+        while ready := select.select([near, far], [], [], START_S)[0]:
+            data = ready[0].recv(65536)
+            answers += ready[0] is far and last is near
+            last = ready[0]
+            if not data:
+                return
+            if answers == 3:
+                near.sendall(b"\x17\x03\x03\x00\x20" + bytes(32))
+                near.recv(65536)
+                return
+            (far if last is near else near).sendall(data)
 
 
 # ---- without a cluster ----
@@ -325,6 +349,20 @@ def a_token_that_is_dropped_expired_or_foreign_is_told_so():
         d.sees("n2", "candidates")
 
 
+def a_token_that_was_shown_is_not_called_unshown():
+    with Desk() as d, socket.create_server(("127.0.0.1", 0)) as relay:
+        d.first_node()
+        token, at, member = d.token("n2"), d.listens("n2"), d.addresses["n1"][0]
+        detour = Path(shutil.copy(token, d.root / "detour"))
+        old, new = (len(a).to_bytes(2, "big") + a.encode()
+                    for a in (member, f"127.0.0.1:{relay.getsockname()[1]}"))
+        rewrite(detour, lambda body: body.replace(old, new))
+        threading.Thread(target=damage_third_answer, args=(relay, member), daemon=True).start()
+        has(d.refuses("n2", "--join-token", detour, *at), "has been shown the join token")
+        d.start("n2", "--join-token", token, *at)
+        d.sees("n2", "candidates")
+
+
 def revoking_shuts_out_the_keys_that_it_lists():
     with Desk() as d:
         d.first_node()
@@ -404,6 +442,7 @@ TESTS = [init_makes_private_folders_that_others_accept, an_authority_is_never_ov
          a_second_machine_joins_with_one_command, a_token_works_once_and_survives_mistakes,
          a_token_that_is_dropped_expired_or_foreign_is_told_so,
          revoking_shuts_out_the_keys_that_it_lists, revoking_a_key_that_is_needed_takes_force,
+         a_token_that_was_shown_is_not_called_unshown,
          the_authority_changes_while_the_node_runs]
 
 if __name__ == "__main__":

@@ -35,6 +35,7 @@ struct joining {
     struct disk disk;
     struct wire_join_request request;
     size_t member;               /* the one that is asked next */
+    bool was_shown;              /* the proof has been sent to a member */
     int code;                    /* of the failure that says most; 0: none yet */
     char why[2 * TLS_WHY_BYTES]; /* that failure, with the member's address */
     uint8_t plain[ACCESS_PARCEL_BYTES_MAX];
@@ -206,8 +207,10 @@ static int fetch_parcel(struct joining *j, struct tls_call *call)
     join.u.join = j->request;
     arena_init(&arena, WIRE_ARENA_BUDGET(TLS_CALL_ANSWER_BYTES));
     rc = ask(j, call, &hello, &arena, &answer);
-    if (rc == 0)
+    if (rc == 0) {
+        j->was_shown = true;
         rc = ask(j, call, &join, &arena, &answer);
+    }
     if (rc == 0 && (answer.type != RESULT_JOIN ||
                     join_parcel_open(j->token, answer.u.join_parcel, j->plain, &j->parcel) < 0))
         rc = note_failure(j, -ERR_CORRUPT, slice_str("its answer does not fit this token"));
@@ -261,6 +264,11 @@ static int tell_failure(const struct joining *j)
         return log_give_up(
             "no member that the join token names answers (%s). Are they running, and can "
             "this machine reach their client ports? Then start again with the same token.",
+            j->why);
+    if (j->code == -ERR_TLS && j->was_shown)
+        return log_give_up(
+            "TLS failed with %s. A member has been shown the join token, which may "
+            "work only for this data directory now. Start again with the same token.",
             j->why);
     if (j->code == -ERR_TLS)
         return log_give_up("the join token was not shown to %s.", j->why);
