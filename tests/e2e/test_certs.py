@@ -363,6 +363,34 @@ def a_token_that_was_shown_is_not_called_unshown():
         d.sees("n2", "candidates")
 
 
+def a_new_token_gives_a_revoked_node_a_new_key():
+    with Desk() as d:
+        d.first_node()
+        first, at = d.token("n2").rename(d.root / "first"), d.listens("n2")
+        d.start("n2", "--join-token", first, *at)
+        d.sees("n2", "candidates")
+        d.stop("n2")
+        d.order("revoke", "node", "n2", "--yes")
+        revoked = contents(d.root / "n2/tls")
+        has(d.refuses("n2", "--join-token", d.token("n3"), *at, code=2), "is that of node n2")
+        wait_until("n2 is missed", lambda: d.order(
+            "token", "n2", "--file", "second", code=None).returncode == 0)
+        has(d.refuses("n2", "--join-token", "second", "--tls", "n1-tls", *at), "not overwritten")
+        d.start("n2", "--join-token", "second", *at)
+        d.sees("n2", "candidates")
+        renewed = contents(d.root / "n2/tls")
+        check(renewed["tls.key"] != revoked["tls.key"], "it has the revoked key")
+        (d.root / "cut").write_text(first.read_text()[:-9])
+        for token, stdin in (("second", None), (first, None), ("gone", None), ("cut", None),
+                             ("-", subprocess.PIPE)):
+            d.stop("n2")
+            d.start("n2", "--join-token", token, *at, stdin=stdin)
+            wait_until("n2 answers", lambda: d.is_in("quoit-certs/users/root", "n2"))
+        equal(contents(d.root / "n2/tls"), renewed)
+        equal(d.log("n2").count("the join token is used"), 2, "tokens that were traded")
+        equal(d.log("n2").count("no join token was read"), 2, "warnings")
+
+
 def revoking_shuts_out_the_keys_that_it_lists():
     with Desk() as d:
         d.first_node()
@@ -443,6 +471,7 @@ TESTS = [init_makes_private_folders_that_others_accept, an_authority_is_never_ov
          a_token_that_is_dropped_expired_or_foreign_is_told_so,
          revoking_shuts_out_the_keys_that_it_lists, revoking_a_key_that_is_needed_takes_force,
          a_token_that_was_shown_is_not_called_unshown,
+         a_new_token_gives_a_revoked_node_a_new_key,
          the_authority_changes_while_the_node_runs]
 
 if __name__ == "__main__":

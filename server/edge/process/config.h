@@ -55,6 +55,9 @@ struct config {
     char join_token[CONFIG_PATH_BYTES]; /* the token's file, "-", or "" */
     struct join_token token;            /* see joining.h */
     bool has_token;
+    bool joins_again;                    /* the directory has used another token before */
+    bool may_replace_key;                /* `tls` is the folder that the earlier token filled */
+    char token_unread[CONFIG_WHY_BYTES]; /* why a later start could not look at the token, or "" */
 
     /* Only in the file: bounds that tests and unusual sites change. */
     uint32_t idle_ms, frame_ms, stall_ms, stop_ms, cut_off_ms;

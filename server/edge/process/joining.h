@@ -7,10 +7,12 @@
  *
  *   DATA/join.by     during step 2: the random id under which this machine uses the token. The
  *                    cluster answers the same id again, so a crash does not lose the token
- *   DATA/join.json   written last: {"host": "10.0.0.2", "peers": "10.0.0.1:7401"}
+ *   DATA/join.json   written last: {"host": "10.0.0.2", "peers": "10.0.0.1:7401", "name": "n2",
+ *                    "cluster": ID, "tls": PATH, "used": [the lock of each token so far]}
  *
- * With join.json a start takes the same defaults from there, and reads no token: the command line
- * of the first start keeps working, and so does `quoitd --data DIR` alone.
+ * With join.json a start takes the same defaults from there, and needs no token: the command line
+ * of the first start keeps working, and so does `quoitd --data DIR` alone. But a token that is not
+ * among the used ones goes through both steps again, and replaces the node's certificates.
  */
 #ifndef QUOIT_EDGE_JOINING_H
 #define QUOIT_EDGE_JOINING_H
@@ -18,10 +20,13 @@
 #include "server/edge/process/config.h"
 
 #define JOINING_FILE_DONE "join.json"
+#define JOINING_MARK_BYTES (2u * ACCESS_SECRET_BYTES + 1u)
 
 /* Refuses a token that stands where a file's name belongs, without repeating it. 0 or
  * -ERR_CONFIG. */
 int joining_refuse_token(const char *text, char why[CONFIG_WHY_BYTES]);
+/* What join.json keeps of a used token: its lock in hexadecimal. 0 or -ERR_NO_MEMORY. */
+int joining_mark(const struct join_token *token, char ret[JOINING_MARK_BYTES]);
 /* Call before config_check. Sets c->has_token if joining_run has work to do. 0, or -ERR_CONFIG with
  * a sentence. */
 int joining_plan(struct config *c, char why[CONFIG_WHY_BYTES]);

@@ -1,17 +1,30 @@
 /* joining_plan: the options that follow from a join token. See joining.h. */
 #include "proto/err.h"
+#include "proto/tls/secret.h"
 #include "proto/tls/secret_file.h"
+#include "server/edge/process/disk.h"
 #include "server/edge/process/joining.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* A token, with room for the blanks and line ends that a mail adds. */
 #define TOKEN_FILE_BYTES_MAX (4 * (size_t)JOIN_TOKEN_TEXT_BYTES)
 /* A word of this length without a slash is more likely a piece of a token than a file's name. */
 #define NAME_BYTES_SHOWN 40u
+/* Time that a later start waits for a token from a pipe, which may stay open and silent. */
+#define PIPE_MS 1000
+
+/* What join.json says. The texts belong to `json`. */
+struct note {
+    json_t *json, *used;
+    const char *host, *peers, *name, *cluster, *tls;
+};
 
 __attribute__((format(printf, 2, 3))) static int refuse(char why[CONFIG_WHY_BYTES], const char *fmt,
                                                         ...)
@@ -35,25 +48,79 @@ int joining_refuse_token(const char *text, char why[CONFIG_WHY_BYTES])
                        "send it to standard input. If somebody may have seen it, make a new one");
 }
 
+int joining_mark(const struct join_token *token, char ret[JOINING_MARK_BYTES])
+{
+    uint8_t lock[ACCESS_SECRET_BYTES];
+    int rc = join_token_lock(token, lock);
+
+    for (size_t i = 0; rc == 0 && i < sizeof(lock); i++)
+        snprintf(ret + 2 * i, 3, "%02x", lock[i]);
+    return rc;
+}
+
+static const char *source_name(const struct config *c)
+{
+    bool may_show = strchr(c->join_token, '/') || strlen(c->join_token) <= NAME_BYTES_SHOWN;
+
+    return !strcmp(c->join_token, "-") ? "standard input" : may_show ? c->join_token : "that file";
+}
+
+static int refuse_unreadable(const struct config *c, char why[CONFIG_WHY_BYTES])
+{
+    return refuse(why,
+                  "--join-token: cannot read %.200s: %s. It takes a file with the token that "
+                  "`quoit cert token` makes",
+                  source_name(c), strerror(errno));
+}
+
+/* Forgets the text. */
+static int parse_token(struct config *c, struct buf *text, char why[CONFIG_WHY_BYTES])
+{
+    const char *fault = join_token_read(buf_slice(text), &c->token);
+
+    secret_file_forget(text);
+    return fault ? refuse(why, "--join-token: %.200s: %s", source_name(c), fault) : 0;
+}
+
 static int read_token(struct config *c, char why[CONFIG_WHY_BYTES])
 {
     bool is_input = strcmp(c->join_token, "-") == 0;
-    bool may_show = strchr(c->join_token, '/') || strlen(c->join_token) <= NAME_BYTES_SHOWN;
-    const char *name = is_input ? "standard input" : may_show ? c->join_token : "that file";
     struct buf text = {0};
-    const char *fault;
 
     if (is_input && isatty(STDIN_FILENO))
         fputs("Paste the join token, then press Enter and Ctrl-D.\n", stderr);
     if ((is_input ? secret_file_read_fd(STDIN_FILENO, TOKEN_FILE_BYTES_MAX, &text)
                   : secret_file_read(c->join_token, TOKEN_FILE_BYTES_MAX, &text)) < 0)
-        return refuse(why,
-                      "--join-token: cannot read %.200s: %s. It takes a file with the token that "
-                      "`quoit cert token` makes",
-                      name, strerror(errno));
-    fault = join_token_read(buf_slice(&text), &c->token);
+        return refuse_unreadable(c, why);
+    return parse_token(c, &text, why);
+}
+
+/* Like read_token, for a node that can start without one: it asks nobody, and a file that is gone or
+ * empty is no fault. True if c->token is set; c->token_unread tells a fault. */
+static bool look_for_token(struct config *c)
+{
+    bool is_input = strcmp(c->join_token, "-") == 0, is_found = false;
+    int fd =
+        is_input ? STDIN_FILENO : open(c->join_token, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    struct buf text = {0};
+
+    if (fd < 0) {
+        if (errno != ENOENT)
+            refuse_unreadable(c, c->token_unread);
+        return false;
+    }
+    if (isatty(fd) || poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, PIPE_MS) != 1)
+        refuse(c->token_unread, "nothing came from %.200s; give a new token in a file",
+               source_name(c));
+    else if ((!is_input && fcntl(fd, F_SETFL, 0) < 0) ||
+             secret_file_read_fd(fd, TOKEN_FILE_BYTES_MAX, &text) < 0)
+        refuse_unreadable(c, c->token_unread);
+    else if (text.len > 0)
+        is_found = parse_token(c, &text, c->token_unread) == 0;
     secret_file_forget(&text);
-    return fault ? refuse(why, "--join-token: %.200s: %s", name, fault) : 0;
+    if (!is_input)
+        close(fd);
+    return is_found;
 }
 
 /* Others cannot dial a wildcard address, so they are given the host of the certificate. */
@@ -84,13 +151,10 @@ static int take_defaults(struct config *c, const char *host, char why[CONFIG_WHY
     return 0;
 }
 
-static int plan_first_start(struct config *c, char why[CONFIG_WHY_BYTES])
+static int plan_with_token(struct config *c, char why[CONFIG_WHY_BYTES])
 {
     const struct join_token *t = &c->token;
-    int rc = read_token(c, why);
 
-    if (rc < 0)
-        return rc;
     if (c->cluster.n > 0)
         return refuse(why, "--cluster forms a new cluster and --join-token joins one: give one of "
                            "them");
@@ -105,23 +169,72 @@ static int plan_first_start(struct config *c, char why[CONFIG_WHY_BYTES])
     return take_defaults(c, t->host, why);
 }
 
+static bool is_used(const struct join_token *token, const struct note *note)
+{
+    char mark[JOINING_MARK_BYTES];
+
+    if (joining_mark(token, mark) < 0)
+        return false;
+    for (size_t i = 0; i < json_array_size(note->used); i++) {
+        const char *used = json_string_value(json_array_get(note->used, i));
+
+        if (used && !strcmp(used, mark))
+            return true;
+    }
+    return false;
+}
+
+static int plan_with_new_token(struct config *c, const struct note *note,
+                               char why[CONFIG_WHY_BYTES])
+{
+    char cluster[2 * WIRE_ID_BYTES + 1], tls[SECRET_PATH_BYTES];
+
+    disk_id_text(&c->token.cluster, cluster);
+    if (strcmp(c->token.name, note->name) != 0 || strcmp(cluster, note->cluster) != 0)
+        return refuse(
+            why,
+            "the join token is for node %s of cluster %.6s, but the data directory is that of node "
+            "%.64s of cluster %.6s: leave --join-token out, or give --data an empty directory",
+            c->token.name, cluster, note->name, note->cluster);
+    c->joins_again = true;
+    c->may_replace_key = !c->tls[0] || (realpath(c->tls, tls) && !strcmp(tls, note->tls));
+    return plan_with_token(c, why);
+}
+
+static bool read_note(const char *file, struct note *n)
+{
+    n->json = json_load_file(file, 0, NULL);
+    return json_unpack(n->json, "{s:s, s:s, s:s, s:s, s:s, s:o}", "host", &n->host, "peers",
+                       &n->peers, "name", &n->name, "cluster", &n->cluster, "tls", &n->tls, "used",
+                       &n->used) == 0 &&
+           n->host[0] && strlen(n->host) <= LIMIT_ADDRESS_BYTES && json_is_array(n->used);
+}
+
+static int refuse_note(const char *file, char why[CONFIG_WHY_BYTES])
+{
+    return refuse(why,
+                  "%.200s cannot be read, or is damaged. Remove it, and give --tls, --listen and "
+                  "--join in place of --join-token",
+                  file);
+}
+
 /* The peers keep a node that was stopped before it got its first ring from forming a cluster. */
 static int plan_later_start(struct config *c, const char *file, char why[CONFIG_WHY_BYTES])
 {
-    json_t *note = json_load_file(file, 0, NULL);
-    const char *host = "", *peers = "";
-    int rc = json_unpack(note, "{s:s, s:s}", "host", &host, "peers", &peers);
+    struct note note = {0};
+    bool is_read = read_note(file, &note);
+    int rc;
 
-    if (rc == 0 && c->join.n == 0 && c->cluster.n == 0)
-        rc = config_set(c, KEY_JOIN, peers, why);
-    if (rc == 0 && host[0] && strlen(host) <= LIMIT_ADDRESS_BYTES)
-        rc = take_defaults(c, host, why);
+    if (is_read && c->join_token[0] && look_for_token(c) && !is_used(&c->token, &note))
+        rc = plan_with_new_token(c, &note, why);
+    else if (!is_read ||
+             (c->join.n == 0 && c->cluster.n == 0 && config_set(c, KEY_JOIN, note.peers, why) != 0))
+        rc = refuse_note(file, why);
     else
-        rc = refuse(why,
-                    "%.200s cannot be read, or is damaged. Remove it, and give --tls, --listen and "
-                    "--join in place of --join-token",
-                    file);
-    json_decref(note);
+        rc = take_defaults(c, note.host, why);
+    if (!c->has_token)
+        secret_wipe(&c->token, sizeof(c->token));
+    json_decref(note.json);
     return rc;
 }
 
@@ -133,5 +246,7 @@ int joining_plan(struct config *c, char why[CONFIG_WHY_BYTES])
         return 0; /* config_check says so */
     if (secret_file_path(c->data, JOINING_FILE_DONE, file) == 0 && access(file, F_OK) == 0)
         return plan_later_start(c, file, why);
-    return c->join_token[0] ? plan_first_start(c, why) : 0;
+    if (!c->join_token[0])
+        return 0;
+    return read_token(c, why) < 0 ? -ERR_CONFIG : plan_with_token(c, why);
 }

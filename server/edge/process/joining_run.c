@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -136,7 +137,7 @@ static int settle_by(struct joining *j)
     secret_file_forget(&bytes);
     if (!wire_id_is_zero(by))
         return 0;
-    if (has_file(j->config->tls, TLS_FILE_KEY))
+    if (!j->config->may_replace_key && has_file(j->config->tls, TLS_FILE_KEY))
         return refuse_folder(j);
     if (secret_random(by, sizeof(*by)) < 0)
         return log_give_up("OpenSSL gives no random numbers");
@@ -147,7 +148,7 @@ static int prepare(struct joining *j)
 {
     int rc;
 
-    if (!wire_id_is_zero(&j->disk.cluster_id))
+    if (!j->config->joins_again && !wire_id_is_zero(&j->disk.cluster_id))
         return log_give_up(
             "%s belongs to a cluster already, and a join token is for a new node: give "
             "--data an empty directory. The token has not been used.",
@@ -312,11 +313,29 @@ static bool has_other_key(const struct joining *j)
     return !is_same && has_file(j->config->tls, TLS_FILE_KEY);
 }
 
+/* The marks of the earlier tokens and of this one. NULL: out of memory. */
+static json_t *used_tokens(const struct joining *j)
+{
+    char file[SECRET_PATH_BYTES], mark[JOINING_MARK_BYTES];
+    json_t *used = json_array(), *note = NULL;
+
+    if (secret_file_path(j->disk.dir, JOINING_FILE_DONE, file) == 0)
+        note = json_load_file(file, 0, NULL);
+    if (note)
+        json_array_extend(used, json_object_get(note, "used"));
+    json_decref(note);
+    if (joining_mark(j->token, mark) == 0 && json_array_append_new(used, json_string(mark)) == 0)
+        return used;
+    json_decref(used);
+    return NULL;
+}
+
 static int write_note(const struct joining *j)
 {
     char peers[CONFIG_ADDRESSES_MAX * ADDRESS_TEXT_BYTES] = "", *text;
+    char cluster[2 * WIRE_ID_BYTES + 1], path[SECRET_PATH_BYTES];
     const struct config_addresses *join = &j->config->join;
-    json_t *note;
+    json_t *note, *tls = json_string(realpath(j->config->tls, path)); /* NULL unless it is UTF-8 */
     int rc;
 
     for (size_t i = 0, len = 0; i < join->n; i++, len = strlen(peers)) {
@@ -324,7 +343,10 @@ static int write_note(const struct joining *j)
             peers[len++] = ',';
         address_text(&join->list[i], peers + len);
     }
-    note = json_pack("{s:s, s:s}", "host", j->token->host, "peers", peers);
+    disk_id_text(&j->token->cluster, cluster);
+    note = json_pack("{s:s, s:s, s:s, s:s, s:o, s:o}", "host", j->token->host, "peers", peers,
+                     "name", j->token->name, "cluster", cluster, "tls", tls ? tls : json_string(""),
+                     "used", used_tokens(j));
     text = note ? json_dumps(note, JSON_INDENT(2)) : NULL;
     rc = text ? write_file(j->disk.dir, JOINING_FILE_DONE, slice_str(text))
               : log_give_up("out of memory");
@@ -337,7 +359,7 @@ static int keep(const struct joining *j)
 {
     const char *tls = j->config->tls;
 
-    if (has_other_key(j))
+    if (!j->config->may_replace_key && has_other_key(j))
         return refuse_folder(j);
     if (write_file(tls, TLS_FILE_AUTHORITY, j->parcel.authorities) < 0 ||
         write_file(tls, TLS_FILE_CERTIFICATE, j->parcel.chain) < 0 ||
@@ -358,12 +380,25 @@ static void tell_success(const struct joining *j)
     log_deinit(&log);
 }
 
+static void tell_unread(const struct config *c)
+{
+    struct logger log;
+
+    log_init(&log, c->log_level, STDERR_FILENO);
+    log.format = c->log_format;
+    log_warn(&log, "no join token was read; this node keeps the certificates that it has", "why=%s",
+             LOG_STR(c->token_unread));
+    log_deinit(&log);
+}
+
 int joining_run(struct config *c)
 {
     struct joining j = {.config = c, .token = &c->token};
     char why[DISK_WHY_BYTES];
     int rc = -1;
 
+    if (c->token_unread[0])
+        tell_unread(c);
     if (!c->has_token)
         return 0;
     if (disk_open(&j.disk, c->data, "", why) < 0) {
@@ -374,6 +409,8 @@ int joining_run(struct config *c)
     }
     if (rc == 0)
         tell_success(&j);
+    else if (c->joins_again && j.code == -ERR_LOGIN)
+        log_give_up("without --join-token the node starts with the certificates that it has.");
     secret_wipe(&j, sizeof(j));
     secret_wipe(&c->token, sizeof(c->token));
     return rc;
