@@ -68,16 +68,58 @@ static int release_signals(const sigset_t *before, int rc, const char *path)
     return rc < 0 ? CLI_ERROR : CLI_OK;
 }
 
-/* Writes a file that belongs to the owner of its folder: root may renew a node's files. */
-static int put(const char *path, const char *name, struct slice bytes)
+/* Only root can keep another's ownership. A group that has rights must be kept, or they would pass
+ * to another group. */
+static int set_rights(const char *path, uid_t owner, gid_t group, mode_t mode)
 {
-    char file[SECRET_PATH_BYTES];
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), rc, error;
+
+    if (fd < 0)
+        return -1;
+    rc = fchown(fd, geteuid() == 0 ? owner : (uid_t)-1, group);
+    if (rc == 0 || (geteuid() != 0 && !(mode & S_IRWXG)))
+        rc = fchmod(fd, mode) < 0 ? -1 : fsync(fd);
+    error = errno;
+    close(fd);
+    errno = error;
+    return rc;
+}
+
+/* Gives `file` the rights of the file `name` in the folder `old`. Without such a file it belongs to
+ * the owner of that folder: root may write a node's files. */
+static int inherit_rights(const char *file, const char *old, const char *name)
+{
+    const char *ending = strrchr(name, '.');
+    mode_t allowed = ending && !strcmp(ending, ".key") ? 0770 : 0777;
+    char before[SECRET_PATH_BYTES];
     struct stat st;
 
-    if (secret_file_path(path, name, file) < 0 || secret_file_write(file, bytes) < 0 ||
-        stat(path, &st) < 0)
+    if (secret_file_path(old, name, before) < 0)
         return -1;
-    return geteuid() == 0 && st.st_uid != 0 ? lchown(file, st.st_uid, st.st_gid) : 0;
+    if (stat(before, &st) == 0)
+        return set_rights(file, st.st_uid, st.st_gid, st.st_mode & allowed);
+    if (geteuid() == 0 && stat(old, &st) == 0 && st.st_uid != 0)
+        return set_rights(file, st.st_uid, st.st_gid, 0600);
+    return 0;
+}
+
+/* Writes a file into `path` that succeeds the one in `old`. It has its rights before it has its
+ * name, because a node may read it at once. */
+static int put(const char *path, const char *old, const char *name, struct slice bytes)
+{
+    char file[SECRET_PATH_BYTES], fresh[SECRET_PATH_BYTES + 8];
+    int error;
+
+    if (secret_file_path(path, name, file) < 0)
+        return -1;
+    snprintf(fresh, sizeof(fresh), "%s.staged", file);
+    if (secret_file_write(fresh, bytes) == 0 && inherit_rights(fresh, old, name) == 0 &&
+        rename(fresh, file) == 0)
+        return secret_file_sync_parent(file);
+    error = errno;
+    unlink(fresh);
+    errno = error;
+    return -1;
 }
 
 int folder_put(const char *path, const char *name, struct slice bytes)
@@ -85,8 +127,8 @@ int folder_put(const char *path, const char *name, struct slice bytes)
     sigset_t before;
 
     hold_signals(&before);
-    return release_signals(&before, secret_file_make_folder(path) < 0 ? -1 : put(path, name, bytes),
-                           path);
+    return release_signals(
+        &before, secret_file_make_folder(path) < 0 ? -1 : put(path, path, name, bytes), path);
 }
 
 /* Removes a folder that holds only files. Keeps errno. */
@@ -95,6 +137,8 @@ static void discard(const char *path)
     int error = errno, fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 
+    if (dir)
+        fchmod(fd, 0700); /* it may have been read-only */
     for (const struct dirent *e; dir && (e = readdir(dir));)
         unlinkat(fd, e->d_name, 0);
     if (dir)
@@ -114,19 +158,15 @@ static bool is_named(const char *name, const struct folder_file *files, size_t n
     return !strcmp(name, ".") || !strcmp(name, "..");
 }
 
-/* Gives the stage the owner and the other files of the old folder, if there is one. */
+/* Gives the stage the other files of the old folder, if there is one. */
 static int inherit(const char *path, const char *stage, const struct folder_file *files, size_t n)
 {
     char to[SECRET_PATH_BYTES];
     DIR *dir = opendir(path);
-    struct stat st;
-    int rc, error;
+    int rc = 0, error;
 
     if (!dir)
         return errno == ENOENT ? 0 : -1;
-    rc = fstat(dirfd(dir), &st);
-    if (rc == 0 && geteuid() == 0 && st.st_uid != 0)
-        rc = lchown(stage, st.st_uid, st.st_gid);
     for (const struct dirent *e; rc == 0 && (e = readdir(dir));) {
         if (is_named(e->d_name, files, n))
             continue;
@@ -186,6 +226,7 @@ static int locate(const char *path, char real[SECRET_PATH_BYTES], char stage[SEC
 static int replace(const char *path, const struct folder_file *files, size_t n_files)
 {
     char real[SECRET_PATH_BYTES], stage[SECRET_PATH_BYTES];
+    struct stat st;
     int rc;
 
     if (locate(path, real, stage) < 0)
@@ -196,8 +237,10 @@ static int replace(const char *path, const struct folder_file *files, size_t n_f
         rc = inherit(real, stage, files, n_files);
     for (size_t i = 0; rc == 0 && i < n_files; i++) {
         if (files[i].bytes.len > 0)
-            rc = put(stage, files[i].name, files[i].bytes);
+            rc = put(stage, real, files[i].name, files[i].bytes);
     }
+    if (rc == 0 && stat(real, &st) == 0)
+        rc = set_rights(stage, st.st_uid, st.st_gid, st.st_mode & 07777);
     if (rc == 0)
         rc = swap(stage, real);
     if (rc == 0)

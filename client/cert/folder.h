@@ -3,6 +3,8 @@
  * The new files are written and synced in a hidden folder beside the old one, and then the two
  * change places in one rename. So a crash or a full disk leaves the old files or the new ones, and
  * never a key with another key's certificate. The caller holds the lock of authority.h.
+ *
+ * What is replaced keeps its owner, group and mode, but a key gives no rights to others.
  */
 #ifndef QUOIT_CLIENT_CERT_FOLDER_H
 #define QUOIT_CLIENT_CERT_FOLDER_H
@@ -14,8 +16,8 @@ struct folder_file {
     struct slice bytes; /* empty: the folder is to have no such file */
 };
 
-/* Files of the old folder that `files` does not name are kept, and so is its owner. CLI_OK, or
- * CLI_ERROR after a message. */
+/* Files of the old folder that `files` does not name are kept. CLI_OK, or CLI_ERROR after a
+ * message. */
 int folder_replace(const char *path, const struct folder_file *files, size_t n_files);
 /* Writes one file of a folder, which it makes if need be. CLI_OK, or CLI_ERROR after a message. */
 int folder_put(const char *path, const char *name, struct slice bytes);

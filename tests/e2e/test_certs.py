@@ -4,6 +4,7 @@
 """
 
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -208,6 +209,26 @@ def renewing_replaces_the_pair_and_keeps_the_record():
     equal(sorted(contents(folder.parent)),
           [f"{folder.name}/{name}" for name in ("ca.crt", "notes", "tls.crt", "tls.key")])
     d.cert("show", folder)
+
+
+def renewing_keeps_owner_group_and_modes():
+    d = Desk()
+    d.cert("init", "n1", "db1")
+    folder = d.certs / "nodes/n1"
+    modes = {".": 0o2750, "ca.crt": 0o644, "tls.crt": 0o640, "tls.key": 0o640}
+    for name, mode in modes.items():
+        for group in (*os.getgroups(), 4242):
+            with contextlib.suppress(OSError):  # only root may give any group
+                os.chown(folder / name, -1, group)
+        (folder / name).chmod(mode)
+
+    def rights():
+        return [(s.st_uid, s.st_gid, s.st_mode) for s in ((folder / n).stat() for n in modes)]
+    before = rights()
+    (folder / "tls.key").chmod(0o644)
+    for args in (["node", "n1"], ["authority", "--next"]):
+        d.cert(*args)
+        equal(rights(), before, f"rights after {args}")
 
 
 def a_full_disk_leaves_the_old_pair():
@@ -472,6 +493,7 @@ TESTS = [init_makes_private_folders_that_others_accept, an_authority_is_never_ov
          revoking_shuts_out_the_keys_that_it_lists, revoking_a_key_that_is_needed_takes_force,
          a_token_that_was_shown_is_not_called_unshown,
          a_new_token_gives_a_revoked_node_a_new_key,
+         renewing_keeps_owner_group_and_modes,
          the_authority_changes_while_the_node_runs]
 
 if __name__ == "__main__":
