@@ -85,6 +85,15 @@ bool certificate_is_from(const struct certificate *c, const struct certificate *
            X509_verify(c->x509, X509_get0_pubkey(issuer->x509)) == 1;
 }
 
+bool certificate_is_from_quoit(const struct certificate *c)
+{
+    char name[sizeof(AUTHORITY_NAME_PREFIX)]; /* the rest is cut off */
+
+    return X509_NAME_get_text_by_NID(X509_get_issuer_name(c->x509), NID_commonName, name,
+                                     sizeof(name)) > 0 &&
+           !strcmp(name, AUTHORITY_NAME_PREFIX);
+}
+
 const char *certificate_kind(const struct certificate *c)
 {
     if (c->who.kind == IDENTITY_NODE)

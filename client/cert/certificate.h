@@ -8,6 +8,8 @@
 #define NAME_ENCODED_BYTES (3u * LIMIT_NAME_BYTES + 1u)
 #define FINGERPRINT_TEXT_BYTES (2u * FINGERPRINT_BYTES + 1u)
 #define HOLDER_TEXT_BYTES (LIMIT_NAME_BYTES + 16u)
+/* The common name of an authority that `quoit cert` makes begins with this. */
+#define AUTHORITY_NAME_PREFIX "quoit authority "
 
 struct certificate {
     struct x509_st *x509;
@@ -34,6 +36,8 @@ bool certificate_pem(const struct certificate *c, struct buf *out);
 void certificate_hosts(const struct certificate *c, struct hosts *ret);
 /* True if `issuer` has signed `c`. */
 bool certificate_is_from(const struct certificate *c, const struct certificate *issuer);
+/* True if its issuer has the name of an authority that `quoit cert` made. */
+bool certificate_is_from_quoit(const struct certificate *c);
 /* "node", "user", "authority" or "other". */
 const char *certificate_kind(const struct certificate *c);
 /* "node n1", "user ann", "authority", "no holder of quoit" */

@@ -43,6 +43,17 @@ void hosts_add_loopback(struct hosts *hosts)
     add(hosts, "::1");
 }
 
+void hosts_drop_loopback(struct hosts *hosts)
+{
+    for (; hosts->n > 1; hosts->n--) {
+        const char *last = hosts->list[hosts->n - 1];
+
+        if (strcmp(last, "localhost") != 0 && strcmp(last, "127.0.0.1") != 0 &&
+            strcmp(last, "::1") != 0)
+            return;
+    }
+}
+
 /* Underscores are no part of host names, but container tools make names with them. */
 static const char *fault_of_name(const char *name)
 {

@@ -18,6 +18,8 @@ struct hosts {
 const char *hosts_add(struct hosts *hosts, const char *text);
 /* Adds localhost, 127.0.0.1 and ::1, which `quoit` dials on the node's own machine. */
 void hosts_add_loopback(struct hosts *hosts);
+/* Takes these three off the end of the list, but leaves its first host. */
+void hosts_drop_loopback(struct hosts *hosts);
 /* Adds an address of 4 or 16 bytes; ignores any other. */
 void hosts_add_address(struct hosts *hosts, struct slice bytes);
 /* Returns the length of the address, 4 or 16; 0 for a name. */

@@ -173,7 +173,11 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
                          w.who.name);
             return CLI_USAGE;
         }
-        hosts_add_loopback(&w.hosts);
+        /* All who trust a company's authority would take the node for their own localhost. */
+        if (certificate_is_from_quoit(a->signer.certificate))
+            hosts_add_loopback(&w.hosts);
+        else if (wish->hosts.n == 0 && last && certificate_is_from_quoit(last))
+            hosts_drop_loopback(&w.hosts);
         w.who.cluster = a->cluster;
     }
     code = limit_expiry(cli, a, &w.who.expires_ms);

@@ -204,7 +204,7 @@ static bool name_authority(X509 *x)
     const ASN1_INTEGER *serial = X509_get0_serialNumber(x);
     char name[32];
 
-    snprintf(name, sizeof(name), "quoit authority %02x%02x%02x%02x", serial->data[1],
+    snprintf(name, sizeof(name), AUTHORITY_NAME_PREFIX "%02x%02x%02x%02x", serial->data[1],
              serial->data[2], serial->data[3], serial->data[4]);
     return add_name(x, "CN", name);
 }

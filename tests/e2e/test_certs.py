@@ -277,6 +277,14 @@ def an_own_intermediate_authority_signs():
     d.cert("authority", "--retire", code=9)  # the root is no old authority
     (d.certs / "nodes/n1/ca.crt").write_text(own.root_pem)
     verifies(d.certs / "nodes/n1", "sslserver")
+    equal(d.made("node", "n1")[0]["hosts"], ["db1"])
+    d.cert("node", "n1", "db1", "localhost")
+    equal(d.made("node", "n1")[0]["hosts"], ["db1", "localhost"])
+    moved = Desk()
+    moved.cert("init", "n1", "db1")
+    for name in ("ca.crt", "ca.key"):
+        shutil.copy(folder / name, moved.certs / "authority")
+    equal(moved.made("node", "n1")[0]["hosts"], ["db1"])
 
 
 # ---- with a cluster ----
