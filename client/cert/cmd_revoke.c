@@ -16,7 +16,7 @@
 #include "client/command/text.h"
 #include "proto/tls/tls_call.h"
 
-/* Time for a node to show its certificate. One that does not is taken to run with its newest. */
+/* Time for a node to show its certificate. */
 #define LOOK_MS 2000u
 
 struct task {
@@ -26,6 +26,7 @@ struct task {
     struct identity holder;
     struct certificates chosen; /* to be revoked, the oldest first */
     struct certificates own;    /* of --tls; empty if it has none */
+    char cluster_id[33];        /* of the cluster that answers */
     bool is_dangerous;
 };
 
@@ -172,38 +173,74 @@ static bool look_at(const struct task *t, const struct quoit_member *m, struct f
     return has_shown;
 }
 
+/* --older is meant to spare the key in use, and the newest may be one that never reached the node.
+ * Without it, the keys of a node that is down or no member are revoked on purpose. */
 static void check_node(struct task *t)
 {
-    const struct certificate *newest = issue_newest(&t->a, &t->holder);
     const struct quoit_status *s = t->cluster.status;
+    bool spares = t->cli->opt.of[OPT_OLDER];
     struct fingerprint key;
 
-    for (size_t i = 0; i < s->n_members; i++) {
-        const struct quoit_member *m = &s->members[i];
+    for (size_t i = 0; i < s->n_members + (spares ? s->n_candidates : 0); i++) {
+        const struct quoit_member *m =
+            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
 
-        if (!cluster_member_is_up(m) || strcmp(m->name, t->holder.name) != 0)
+        if (strcmp(m->name, t->holder.name) != 0 || (!spares && !cluster_member_is_up(m)))
             continue;
-        if (look_at(t, m, &key) ? is_chosen(t, &key) : !newest || is_chosen(t, &newest->who.key))
+        if (!look_at(t, m, &key))
+            warn(t, "the node cannot be asked which key it has. If it is one of these, the node "
+                    "would be cut off from the cluster: a newer one may never have reached it, or "
+                    "be that of an unused token.");
+        else if (is_chosen(t, &key))
             warn(t, "the node is running with one of these keys, and would be cut off from the "
                     "cluster. First copy a renewed folder to it (`quoit cert node`), or take it "
                     "out (`quoit admin drain`).");
     }
 }
 
+/* `chain` is a holder's certificate, and then the authorities above it. */
+static bool leads_to(const struct certificates *chain, const struct certificates *trusted)
+{
+    for (size_t i = 0; i < chain->n; i++) {
+        if (i > 0 && !certificate_is_from(&chain->list[i - 1], &chain->list[i]))
+            return false;
+        for (size_t j = 0; j < trusted->n; j++) {
+            if (certificate_is_from(&chain->list[i], &trusted->list[j]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A user's certificate names no cluster. Only a warning: the nodes may trust more authorities than
+ * this client does. */
+static void check_authority_of_user(const struct task *t, const struct certificates *chain)
+{
+    const char *tls = t->cli->opt.of[OPT_TLS];
+    struct certificates trusted = {0};
+    char file[SECRET_PATH_BYTES];
+
+    if (tls && secret_file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
+        certificates_read(&trusted, file) == CLI_OK && !leads_to(chain, &trusted))
+        report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
+               "cluster. The key stays valid in every other one: check --tls and --endpoints.",
+               file, t->cluster_id);
+    certificates_deinit(&trusted);
+}
+
 /* Otherwise the key would be called revoked, and still work in its own cluster. */
 static int check_cluster_of_node(const struct task *t)
 {
     const uint8_t *asked = t->cluster.status->cluster_id;
-    char its[33], theirs[33];
+    char its[33];
 
     if (t->holder.kind != IDENTITY_NODE || wire_id_is_zero(&t->holder.cluster) ||
         memcmp(t->holder.cluster.b, asked, WIRE_ID_BYTES) == 0)
         return CLI_OK;
     cli_id_hex(t->holder.cluster.b, its);
-    cli_id_hex(asked, theirs);
     report("refused, nothing was changed: the certificate is for cluster %.6s, but the node that "
            "answers belongs to cluster %.6s. Check --dir and --endpoints.",
-           its, theirs);
+           its, t->cluster_id);
     return CLI_SAFETY;
 }
 
@@ -230,8 +267,8 @@ static int print_json(const struct task *t, bool is_done)
 
     for (size_t i = 0; i < t->chosen.n; i++)
         json_array_append_new(list, cert_view_json(&t->chosen.list[i], NULL, NULL));
-    return cli_json_print(t->cli,
-                          json_pack("{s:o, s:b}", "certificates", list, "revoked", (int)is_done));
+    return cli_json_print(t->cli, json_pack("{s:o, s:b, s:s}", "certificates", list, "revoked",
+                                            (int)is_done, "cluster", t->cluster_id));
 }
 
 static void print_chosen(const struct task *t)
@@ -290,8 +327,8 @@ static void print_done(const struct task *t)
 {
     const struct quoit_access *access = &t->cluster.access;
 
-    printf("\nRevoked %zu key%s. Connections that use %s end within a second.\n", t->chosen.n,
-           text_plural(t->chosen.n), t->chosen.n == 1 ? "it" : "them");
+    printf("\nRevoked %zu key%s in cluster %.6s. Connections that use %s end within a second.\n",
+           t->chosen.n, text_plural(t->chosen.n), t->cluster_id, t->chosen.n == 1 ? "it" : "them");
     for (size_t i = 0; t->holder.kind == IDENTITY_USER && i < access->n_users; i++) {
         if (access->users[i].has_password && !strcmp(access->users[i].name, t->holder.name))
             cert_view_say(stdout,
@@ -338,8 +375,12 @@ static int run(struct task *t, struct certificates *of_file)
         code = ask_possible(t->cli, "revokes the keys", "lists them and changes nothing");
     if (code == CLI_OK)
         code = cluster_open(&t->cluster, t->cli, &t->a);
-    if (code == CLI_OK)
-        code = check_cluster_of_node(t);
+    if (code != CLI_OK)
+        return code;
+    cli_id_hex(t->cluster.status->cluster_id, t->cluster_id);
+    if (is_file && t->holder.kind == IDENTITY_USER)
+        check_authority_of_user(t, of_file);
+    code = check_cluster_of_node(t);
     if (code == CLI_OK)
         code = choose(t, is_file ? of_file : &t->a.issued);
     return code == CLI_OK ? revoke_chosen(t) : code;

@@ -3,7 +3,8 @@
  * on this machine.
  *
  * The certificate goes into issued/ when the cluster has the parcel, and before anybody has the
- * token. A parcel whose token was never shown can be opened by nobody, and needs no record.
+ * token. A parcel whose token was never shown can be opened by nobody, and needs no record: if
+ * the token's file cannot be written, parcel and record are taken back.
  */
 #include <errno.h>
 #include <sys/stat.h>
@@ -158,6 +159,17 @@ static int check_file(const struct task *t)
                                 "to standard output");
 }
 
+/* The record stays unless the parcel is gone: a file that failed late may still hold the token. */
+static void take_back(struct task *t)
+{
+    struct quoit_access_change change = {.size = sizeof(change), .name = t->token.name};
+
+    if (cluster_order(&t->cluster, QUOIT_ACCESS_TOKEN_DROP, &change) != CLI_OK)
+        return;
+    issue_unrecord(&t->a, &t->pair);
+    report("node %s has no join token now.", t->token.name);
+}
+
 static int write_file(struct task *t)
 {
     size_t len = strlen(t->text);
@@ -166,6 +178,7 @@ static int write_file(struct task *t)
     if (secret_file_write(t->file, slice_of(t->text, len + 1)) == 0)
         return CLI_OK;
     report("cannot write %s: %s. Mend that, and run the command again.", t->file, strerror(errno));
+    take_back(t);
     return CLI_ERROR;
 }
 

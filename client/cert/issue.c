@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "client/cert/folder.h"
 #include "client/command/text.h"
@@ -13,6 +14,7 @@
 
 #define VALID_MS_MIN 1000u /* a certificate counts in seconds */
 #define VALID_YEARS_MAX 100u
+#define RECORD_NAME_BYTES (NAME_ENCODED_BYTES + 40u) /* with number, kind and ending */
 
 /* ---- the command line --------------------------------------------------------------------- */
 
@@ -111,15 +113,35 @@ const struct certificate *issue_newest(const struct authority *a, const struct i
     return NULL;
 }
 
+/* The name in issued/ of the last record, which is `c`. */
+static void name_record(const struct authority *a, const struct certificate *c,
+                        char ret[RECORD_NAME_BYTES])
+{
+    char name[NAME_ENCODED_BYTES];
+
+    name_encode(c->who.name, name);
+    snprintf(ret, RECORD_NAME_BYTES, "%06lu-%s-%s.crt", a->last_number, certificate_kind(c), name);
+}
+
+void issue_unrecord(const struct authority *a, const struct pair *pair)
+{
+    char folder[SECRET_PATH_BYTES], name[RECORD_NAME_BYTES], file[SECRET_PATH_BYTES];
+
+    name_record(a, &pair->chain.list[0], name);
+    secret_file_path(a->dir, "issued", folder);
+    if (secret_file_path(folder, name, file) == 0)
+        unlink(file);
+}
+
 int issue_record(struct authority *a, const struct pair *pair)
 {
-    char folder[SECRET_PATH_BYTES], name[NAME_ENCODED_BYTES], file[NAME_ENCODED_BYTES + 40];
+    char folder[SECRET_PATH_BYTES], file[RECORD_NAME_BYTES];
     const struct certificate *c = &pair->chain.list[0];
     struct buf pem = {0};
     int code = CLI_ERROR;
 
-    name_encode(c->who.name, name);
-    snprintf(file, sizeof(file), "%06lu-%s-%s.crt", ++a->last_number, certificate_kind(c), name);
+    a->last_number++;
+    name_record(a, c, file);
     secret_file_path(a->dir, "issued", folder);
     if (certificate_pem(c, &pem) && certificates_add(&a->issued, c->x509))
         code = folder_put(folder, file, buf_slice(&pem));

@@ -36,6 +36,8 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
                struct pair *ret);
 /* Adds the pair's certificate to issued/. */
 int issue_record(struct authority *a, const struct pair *pair);
+/* Undoes the last issue_record, for a key that nobody has got. Leaves a->issued as it is. */
+void issue_unrecord(const struct authority *a, const struct pair *pair);
 /* Makes and records a pair, and writes the holder's folder. It is the last of a->issued then. */
 int issue_to_folder(const struct cli *cli, struct authority *a, const struct wish *wish);
 

@@ -129,7 +129,8 @@ static const struct verb verbs[] = {
                  "has made for it; with a FILE, the key of that certificate. Open connections end\n"
                  "within a second. It cannot be undone, but a new certificate can be made.\n"
                  "Only with --force does it revoke the key with which it is logged in, the last\n"
-                 "key of root, or the key with which a member is running.\n" ABOUT_LOGIN,
+                 "key of root, or the key with which a member is running. With --older a member\n"
+                 "that cannot be asked for its key needs --force too.\n" ABOUT_LOGIN,
         .examples = "  quoit cert revoke user ann\n"
                     "  quoit cert revoke node n2 --older   after a renewal: all but the newest\n"
                     "  quoit cert revoke ann.crt --yes\n",

@@ -441,7 +441,28 @@ def revoking_shuts_out_the_keys_that_it_lists():
         has(d.order("revoke", "n1-tls/ca.crt", "--yes", code=1).stderr, "--next")
         d.cert("init", "m1", "db1", "--dir", "other")
         has(d.order("revoke", "other/nodes/m1", "--yes", code=9).stderr, "is for cluster")
+        told = d.order("revoke", "other/users/root", "--yes", "--force")
+        has(" ".join(told.stderr.split()), "may be the wrong cluster")
+        has(told.stdout, f"Revoked 1 key in cluster {d.made('show')[0]['cluster'][:6]}.")
+        equal(d.order("revoke", d.made("user", "eve")[0]["path"], "--yes").stderr, "")
         d.order("revoke", d.made("node", "n2", "db2")[0]["path"], "--yes")
+
+
+def an_unused_token_does_not_cost_a_member_its_key():
+    with Desk() as d:
+        d.first_node()
+        before = contents(d.certs)
+        has(d.order("token", "n2", "127.0.0.1", "--file", "no/n2", code=1).stderr, "cannot write")
+        equal(contents(d.certs), before)
+        d.order("token", "n2", "--drop", code=3)
+
+        d.start("n2", "--join-token", d.token("n2"), *d.listens("n2"))
+        d.sees("n2", "candidates")
+        d.quoit("admin", "add", "n2", "--yes")
+        d.stop("n2")
+        wait_until("n2 is missed", lambda: d.order("token", "n2", code=None).returncode == 0)
+        has(d.order("revoke", "node", "n2", "--older", "-y", code=9).stderr, "cannot be asked")
+        d.order("revoke", "node", "n2", "--older", "-y", "--force")
 
 
 def revoking_a_key_that_is_needed_takes_force():
@@ -502,6 +523,7 @@ TESTS = [init_makes_private_folders_that_others_accept, an_authority_is_never_ov
          a_token_that_was_shown_is_not_called_unshown,
          a_new_token_gives_a_revoked_node_a_new_key,
          renewing_keeps_owner_group_and_modes,
+         an_unused_token_does_not_cost_a_member_its_key,
          the_authority_changes_while_the_node_runs]
 
 if __name__ == "__main__":
