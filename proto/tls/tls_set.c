@@ -158,7 +158,8 @@ static int load_authorities(const struct load *l)
     if (!l->texts->exists[TLS_AUTHORITY])
         return refuse(l, TLS_AUTHORITY,
                       "there is no such file: name a folder that `quoit cert node` or "
-                      "`quoit cert user` has made, or put the authority's certificate there");
+                      "`quoit cert user` has made (quoit-certs/nodes/NAME, "
+                      "quoit-certs/users/NAME), or put the authority's certificate there");
     rc = read_certificates(l, TLS_AUTHORITY, set->authorities);
     for (int i = 0; rc == 0 && i < sk_X509_num(set->authorities); i++) {
         X509 *cert = sk_X509_value(set->authorities, i);
