@@ -243,7 +243,7 @@ static enum tls_fault check_node(const struct check *k, X509 *cert)
     if (d->has_host && !tls_check_host(cert, d->host)) {
         tls_say(k->why,
                 "%s does not name the host %.100s: connect by a host that it names, or make it "
-                "again with `quoit cert node` and this host",
+                "again with `quoit cert node` and all its hosts",
                 k->whose, d->host);
         return TLS_FAULT_HOST;
     }

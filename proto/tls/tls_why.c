@@ -96,7 +96,7 @@ static const char *refusal_text(const struct tls_session *s, int alert)
     case SSL_AD_BAD_CERTIFICATE:
         if (!dials)
             return ": most likely it does not name the host that was dialled; make it again with "
-                   "`quoit cert node` and that host";
+                   "`quoit cert node` and all its hosts";
         break;
     case SSL_AD_CERTIFICATE_UNKNOWN:
         if (!dials)
