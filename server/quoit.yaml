@@ -69,8 +69,8 @@ data: /var/lib/quoit
 #join: [10.0.0.1:7401, 10.0.0.2:7401]
 
 # File with a token of "quoit cert token". It brings the node's name, its certificates (into
-# DATA/tls), the peers to join, and the host to listen on. A used token is ignored; a new one for the
-# same node replaces its certificates. Example:
+# DATA/tls), the peers to join, and the host to listen on. A used token is ignored; a new one for
+# the same node replaces its certificates. Example:
 #join-token: /etc/quoit/join.token
 
 # Number of nodes that hold each key, 1 to 7.

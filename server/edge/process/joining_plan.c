@@ -95,8 +95,8 @@ static int read_token(struct config *c, char why[CONFIG_WHY_BYTES])
     return parse_token(c, &text, why);
 }
 
-/* Like read_token, for a node that can start without one: it asks nobody, and a file that is gone or
- * empty is no fault. True if c->token is set; c->token_unread tells a fault. */
+/* Like read_token, for a node that can start without one: it asks nobody, and a file that is gone
+ * or empty is no fault. True if c->token is set; c->token_unread tells a fault. */
 static bool look_for_token(struct config *c)
 {
     bool is_input = strcmp(c->join_token, "-") == 0, is_found = false;
