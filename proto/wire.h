@@ -100,7 +100,9 @@ struct wire_scan_request {
     uint32_t limit; /* of records in the page; 0: LIMIT_SCAN_PAGE_RECORDS */
     struct range range;
     struct slice after_key, after_sort; /* instead of a cursor, if after_key is not empty */
-    struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
+    /* These two are not sent. */
+    bool is_screened;  /* the partition may hold records that the client must not learn of */
+    struct slice only; /* prefixes (range.h) of the keys that may be given; empty: all */
 };
 
 enum wire_bucket_order {

@@ -28,6 +28,7 @@ BAD_REQUEST, TERM = 2, 41
 # The time within which a change of rights holds. Sanitizers make everything ten times slower.
 HOLDS_S = 10 if os.environ.get("QUOIT_TEST_QUICK") else 1
 CUT_OFF_S = 3
+PAGE_BYTES = 256 << 10
 SCANNED = range(4)  # the partitions in which the keys of scans lie, side by side
 
 
@@ -230,6 +231,8 @@ def fill(c):
                 root.put(scanned_key(ring, prefix + b"%d-" % i), b"hidden", level=3)
             root.put(scanned_key(ring, b"in/%d-hidden" % i, OTHER), b"hidden", level=3,
                      bucket=OTHER)
+        for i in range(3):  # a slot's page ends at each
+            root.put(scanned_key(ring, b"hidden and large %d-" % i), bytes(PAGE_BYTES), level=3)
         root.put(gone := scanned_key(ring, b"hidden and gone"), b"hidden", level=3)
         root.delete(gone, level=3)
     return shown
@@ -334,6 +337,23 @@ def the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key():
                             for to in (b"l", b"n"))
         equal(keys_of([below]), [(shown, b"a")], "keys")
         equal(above, below, "pages of ranges with and without the hidden record")
+
+
+def small_pages_do_not_count_hidden_records():
+    """Else a user could test a guessed key, by a scan between two keys with tokens beside its."""
+    with cluster(1) as c, c.client(0) as root:
+        make_buckets(c)
+        c.add_user("ann", grant(READ, DEFAULT))
+        ring = root.ring()
+        root.put(scanned_key(ring, b"in/"), b"shown")
+        with c.client(0, "ann") as ann:
+            def n_pages():
+                return (len(list(pages_of_all([ann], page_bytes=1))),
+                        len(list(old_scan_pages([ann] * 3, lambda s: {"scan": s}))))
+            before = n_pages()
+            for i in range(20):
+                root.put(scanned_key(ring, b"hidden%d-" % i, OTHER), b"hidden", bucket=OTHER)
+            equal(n_pages(), before, "pages")
 
 
 # ---- what a client may not get, or move
@@ -516,6 +536,7 @@ TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_other
          a_bucket_that_is_made_again_inherits_no_right,
          scans_give_all_permitted_keys_and_tell_of_no_other,
          the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key,
+         small_pages_do_not_count_hidden_records,
          no_answer_contains_a_hash_a_salt_a_lock_or_a_parcel,
          only_a_request_that_is_let_in_moves_the_clock, the_server_says_who_has_changed_the_cluster,
          changes_of_rights_reach_open_connections_of_all_nodes_within_a_second,

@@ -17,6 +17,13 @@ struct access_user {
     size_t n_roles;
 };
 
+/* What a login rests on. */
+struct access_proof {
+    bool is_password;
+    uint8_t hash[ACCESS_SECRET_BYTES]; /* is_password: the user's at that time */
+    struct fingerprint key;            /* of the connection's certificate; zero: it has none */
+};
+
 /* Copies the bytes, which may be empty. 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */
 int access_new(struct slice packed, struct access **ret);
 struct access *access_ref(struct access *a);

@@ -3,7 +3,6 @@
 #include "server/core/access/access_change.h"
 
 #include "proto/level.h"
-#include "server/core/access/access.h"
 #include "server/core/access/access_edit.h"
 
 static bool was_carried_out(const struct wire_access *a, uint64_t id)
@@ -14,8 +13,18 @@ static bool was_carried_out(const struct wire_access *a, uint64_t id)
     return false;
 }
 
-/* Keeps a dismissed administrator from making a change through a node that has not heard of the
- * dismissal yet: the change is made to a ring that has it. */
+static bool proof_holds(const struct access *access, const struct access_user *user,
+                        const struct access_proof *proof)
+{
+    const struct wire_password *password = &user->wire->password;
+
+    return !access_is_revoked(access, &proof->key) &&
+           (!proof->is_password ||
+            (password->cost && memcmp(password->hash, proof->hash, sizeof(proof->hash)) == 0));
+}
+
+/* Keeps a dismissed administrator, or the holder of an old password or key, from making a change
+ * through a node that has not heard of that yet: the change is made to a ring that has it. */
 static int check_asker(struct access_edit *e, const struct access_order *order)
 {
     const struct access_user *user;
@@ -29,9 +38,10 @@ static int check_asker(struct access_edit *e, const struct access_order *order)
     if (rc < 0)
         return rc;
     user = access_find_user(access, order->asker);
-    is_allowed = user && (access_has(user, RIGHT_ADMIN, 0, (struct slice){0}) ||
-                          (order->request.order == ACCESS_USER_PASSWORD &&
-                           slice_equal(order->request.user.name, order->asker)));
+    is_allowed = user && proof_holds(access, user, &order->proof) &&
+                 (access_has(user, RIGHT_ADMIN, 0, (struct slice){0}) ||
+                  (order->request.order == ACCESS_USER_PASSWORD &&
+                   slice_equal(order->request.user.name, order->asker)));
     access_unref(access);
     if (is_allowed)
         return 0;

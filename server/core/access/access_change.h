@@ -11,7 +11,7 @@
 #ifndef QUOIT_CORE_ACCESS_CHANGE_H
 #define QUOIT_CORE_ACCESS_CHANGE_H
 
-#include "proto/wire.h"
+#include "server/core/access/access.h"
 
 /* Bytes of ACCESS_BYTES_MAX that no order which gives something may use: a full value must still
  * take revoked keys. */
@@ -26,6 +26,7 @@ struct access_order {
     /* The user that gives the order; empty: nobody is logged in. The door has checked its rights,
      * but perhaps by an older ring. Not used if is_join. */
     struct slice asker;
+    struct access_proof proof;               /* of the asker */
     uint8_t cursor_key[ACCESS_SECRET_BYTES]; /* random; used if the value has none yet */
 };
 

@@ -93,6 +93,7 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
     op->scan = (struct op_scan){
         .cursor = keep_cursor(w, req, op->bytes->data),
         .range = range_copy(&scan->range, op->bytes->data + STORE_CURSOR_BYTES_MAX),
+        .is_screened = scan->is_screened,
         .only = slice_of(op->bytes->data + only_at, scan->only.len),
         .page_bytes = at_most(scan->page_bytes, LIMIT_SCAN_PAGE_BYTES),
         .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
@@ -114,7 +115,8 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
 
     msg.type = PEER_SCAN;
     msg.u.scan.cursor = op->scan.cursor;
-    msg.u.scan.page_bytes = op->scan.page_bytes;
+    /* A slot counts hidden records too: small pages would let the client count them one by one. */
+    msg.u.scan.page_bytes = op->scan.is_screened ? LIMIT_SCAN_PAGE_BYTES : op->scan.page_bytes;
     msg.u.scan.bucket = op->key.bucket;
     msg.u.scan.is_range = op->scan.is_range;
     msg.u.scan.brief = op->scan.gives != GIVES_VALUES;

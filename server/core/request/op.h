@@ -106,7 +106,8 @@ struct scan_answer {
 struct op_scan {
     struct slice cursor;
     struct range range;
-    struct slice only;          /* as in struct wire_scan_request */
+    bool is_screened; /* these two as in struct wire_scan_request */
+    struct slice only;
     uint32_t page_bytes, limit; /* of the page; never 0 */
     enum wire_gives gives;
     bool is_range; /* the slots leave out what is not wanted */

@@ -168,7 +168,11 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
 /* True if the client's user may not read the key. */
 static bool is_hidden(const struct merger *m, const struct key *key)
 {
-    return m->op->scan.only.len > 0 && !prefixes_have(m->op->scan.only, key->partition);
+    const struct op_scan *scan = &m->op->scan;
+
+    return scan->is_screened &&
+           (key->bucket != m->op->key.bucket ||
+            (scan->only.len > 0 && !prefixes_have(scan->only, key->partition)));
 }
 
 /* Moves all heads past the key of `first`, and returns the record that the page gets, or NULL. */

@@ -121,6 +121,7 @@ static int read_order(struct access_held *h)
     if (rc < 0)
         return rc;
     o->asker = slice_str(h->letter->u.question.asker.user);
+    o->proof = h->letter->u.question.asker.proof;
     o->is_join = req.op == OP_JOIN;
     if (o->is_join) {
         o->request.token.used_by = req.u.join.by;

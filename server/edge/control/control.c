@@ -188,6 +188,10 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     rc = access_shelf_put(&n->access, wire->access); /* before any worker has the ring's epoch */
     if (rc < 0)
         control_die(c, "the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
+    if (!n->tls && wire->access.len > 0 && !(c->decided && ring_wire(c->decided)->access.len > 0))
+        log_warn(&n->log,
+                 "the cluster has users, but this node has no TLS and asks nobody to log in",
+                 "advice=%s", LOG_STR("start it with --tls DIR"));
     if (!first)
         bucket_log_changes(&n->log, ring_wire(c->decided), wire);
     ring_unref(c->ring);

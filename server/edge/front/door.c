@@ -67,7 +67,10 @@ static void door_begin(struct door *d)
     const struct identity *other = d->conn->other;
 
     if (!other) {
-        d->state = DOOR_FREE;
+        bool is_taken = !d->way->node->tls || d->conn->plain_until_ms;
+
+        d->state = is_taken ? DOOR_FREE : DOOR_NOBODY;
+        d->fault = is_taken ? DOOR_NO_FAULT : DOOR_NO_LOGIN;
     } else if (other->kind == IDENTITY_USER) {
         d->state = DOOR_CERTIFICATE;
         snprintf(d->name, sizeof(d->name), "%s", other->name);
@@ -134,6 +137,10 @@ void door_asker(const struct door *d, struct asker *ret)
         address_sockaddr_text(&d->conn->remote, text);
     snprintf(ret->from, sizeof(ret->from), "%.*s", (int)sizeof(ret->from) - 1, text);
     snprintf(ret->user, sizeof(ret->user), "%s", d->seat ? d->name : "");
+    ret->proof = (struct access_proof){.is_password = d->state == DOOR_PASSWORD};
+    memcpy(ret->proof.hash, d->hash, sizeof(d->hash));
+    if (has_certificate(d))
+        ret->proof.key = d->conn->other->key;
 }
 
 /* ---- letting in, and refusing -------------------------------------------------------------- */

@@ -108,6 +108,8 @@ static int narrow_scan(struct door *d, struct wire_request *req, const struct ne
     if (need->scope == NEED_SOME_KEYS && rights_readable(d->user, need, prefixes) < 0)
         return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
     scan->only = buf_slice(prefixes);
+    scan->is_screened =
+        need->scope == NEED_SOME_KEYS && !access_has(d->user, RIGHT_READ, 0, (struct slice){0});
     return 0;
 }
 

@@ -45,6 +45,7 @@ enum socket_kind {
 struct asker {
     char user[LIMIT_NAME_BYTES + 1]; /* "": nobody is logged in */
     char from[64];                   /* numeric host:port */
+    struct access_proof proof;
 };
 
 struct conn_tls;

@@ -19,6 +19,7 @@ static struct {
     struct access *access; /* of the ring */
     struct access_order last;
     const char *asker;
+    struct access_proof proof;
     uint64_t wall_ms;
     char why[ACCESS_WHY_BYTES];
 } rig;
@@ -110,6 +111,7 @@ static int give(struct wire_access_request request, bool is_join)
                                      .request = request,
                                      .is_join = is_join,
                                      .asker = slice_str(rig.asker),
+                                     .proof = rig.proof,
                                      .cursor_key = {1, (uint8_t)rig.last.id}};
     return carry_out(&rig.last);
 }
@@ -284,6 +286,22 @@ static void a_dismissed_administrator_changes_nothing_but_its_own_password(void 
     assert_int_equal(user(ACCESS_USER_DROP, "ann", NULL), CHANGED);
     rig.asker = "ann";
     refused(user(ACCESS_USER_ADD, "ann", "admin"), ERR_DENIED, "user ann");
+}
+
+/* Else a thief who keeps setting the password could undo the administrator's reset. */
+static void an_old_password_or_a_revoked_key_changes_nothing(void **state)
+{
+    assert_int_equal(user(ACCESS_USER_ADD, "ann", "admin"), CHANGED);
+    assert_int_equal(password("ann", 1), CHANGED);
+    rig.asker = "ann";
+    rig.proof = (struct access_proof){.is_password = true, .hash = {1}};
+    assert_int_equal(password("ann", 2), CHANGED);
+    assert_int_equal(carry_out(&rig.last), 0);
+    refused(password("ann", 3), ERR_DENIED, "user ann");
+    rig.asker = "root";
+    rig.proof = (struct access_proof){.key = key_of(7)};
+    assert_int_equal(revoke_key(7, NOW_MS + 1), CHANGED);
+    refused(user(ACCESS_USER_DROP, "ann", NULL), ERR_DENIED, "user root");
 }
 
 /* ---- roles --------------------------------------------------------------------------------- */
@@ -533,6 +551,7 @@ int main(void)
         TEST(a_mistyped_name_is_refused),
         TEST(what_is_built_in_cannot_be_changed_or_shadowed),
         TEST(a_dismissed_administrator_changes_nothing_but_its_own_password),
+        TEST(an_old_password_or_a_revoked_key_changes_nothing),
         TEST(rights_are_added_to_and_taken_from_the_grant_of_their_place),
         TEST(a_revoke_that_would_leave_the_right_in_place_is_refused),
         TEST(a_role_is_dropped_only_when_nobody_has_it),
