@@ -907,7 +907,7 @@ def strangers_at_the_peer_address():
 def hello(node, **fields):
     """Says hello at the peer address; the answer's (error, hello)."""
     known = dict(protocol=2, link=PEER.LINK_WORKER, node_id=os.urandom(16), boot=1, name=b"x",
-                 n_workers=1, software=b"test", level_least=1, level_most=3)
+                 n_workers=1, software=b"test", level_least=1, level_most=4)
     known.update(fields)
     with node.peer() as s:
         s.settimeout(10)
@@ -948,7 +948,7 @@ def hellos_are_checked():
         equal(hello(one, cluster_id=ours)[0], WRONG_CLUSTER, "no member")
         equal(hello(one, cluster_id=ours, node_id=member, protocol=1)[0], UNSUPPORTED)
         equal(hello(one, cluster_id=ours, node_id=member, link=0)[0], UNSUPPORTED)
-        later = dict(cluster_id=ours, node_id=member, level_least=4, level_most=5)
+        later = dict(cluster_id=ours, node_id=member, level_least=5, level_most=6)
         equal(hello(one, boot=identity["boot"], start=start, **later)[0], LEVEL)
         equal(hello(one, boot=identity["boot"] - 1, **later)[0], STALE_BOOT, "looked at first")
         equal(hello(one, cluster_id=ours, node_id=bytes.fromhex(own["node_id"]),
@@ -981,7 +981,7 @@ def a_copy_of_an_earlier_version_says_nothing_about_the_node():
             template = {**member, "cluster_id": b""}
             equal(hello(one, boot=identity["boot"] + 1, **template)[0], UNSUPPORTED)
             equal(software(), before)
-            equal([n.most for n in c.call(upgrade={}).nodes], [3, 3])
+            equal([n.most for n in c.call(upgrade={}).nodes], [4, 4])
             equal(hello(one, boot=identity["boot"] + 1, **member)[0], UNSUPPORTED)
             check(b"earlier" in software(), "the node itself")
         for node in cluster.nodes:
@@ -1056,7 +1056,7 @@ def a_peer_with_fewer_workers_than_before():
                 protocol=2, link=PEER.LINK_WORKER, node_id=bytes.fromhex(identity["node_id"]),
                 cluster_id=bytes.fromhex(identity["cluster_id"]), boot=identity["boot"] + 1,
                 start=1, name=b"n2", n_workers=n_workers, software=b"test",
-                level_least=1, level_most=3)).SerializeToString()))
+                level_least=1, level_most=4)).SerializeToString()))
 
         control = []
         with socket.create_server(("127.0.0.1", cluster.ports[1])) as server:

@@ -64,14 +64,14 @@ SCAN_MUTANTS = [
      "m->page->n >= m->op->scan.limit || ", ""),
     # the cursor
     ("the cursor of a full page skips a record", "server/core",
-     "        if (page_is_full(m))\n            return &m->last;",
-     "        if (page_is_full(m))\n            return &first->place;"),
+     "first->place.key))\n            return &m->last;",
+     "first->place.key))\n            return &first->place;"),
     ("the cursor of a full page repeats a record", "server/core",
-     "        if (page_is_full(m))\n            return &m->last;",
+     "        if (!page_is_full(m))\n            m->last = first->place;",
      "        if (page_is_full(m) && m->page->n > 1) {\n"
      "            m->last.key = &m->page->records[m->page->n - 2].key;\n"
      "            m->last.token = ring_token(m->w->ring, m->last.key);\n        }\n"
-     "        if (page_is_full(m))\n            return &m->last;"),
+     "        if (!page_is_full(m))\n            m->last = first->place;"),
     ("a scan begins anew instead of after a record", "server/core",
      "    if (after.partition.len > 0)\n        return slice_of(to,",
      "    if (false)\n        return slice_of(to,"),

@@ -107,8 +107,8 @@ static void a_right_checksum_excuses_no_wrong_span(void **state)
         assert_int_equal(read_forged(wrong[i], 0), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\0"), 0), 0);
     assert_int_equal(read_forged(BYTES("\2hashhash\0\0"), 0), -ERR_FORMAT);
-    assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\236\0\0"), 414), 0);
-    assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\237\0\0"), 415), -ERR_BAD_REQUEST);
+    assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\276\0\0"), 446), 0);
+    assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\277\0\0"), 447), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\220\0\1"), 400), 0);
     assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\221\0\1"), 401), -ERR_BAD_REQUEST);
 }
