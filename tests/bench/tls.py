@@ -185,7 +185,7 @@ def restart(options: argparse.Namespace) -> None:
 
 def move(options: argparse.Namespace) -> None:
     for has_tls in False, True:
-        with Cluster(options, 3, has_tls, "--replicas", "1", "--map-size", "8GiB") as c:
+        with Cluster(options, 3, has_tls, "--replicas", "1", "--map-size", "64GiB") as c:
             c.fill("--keys", options.move_keys, "--value-size", MOVE_VALUE_BYTES)
             wait_until("what was loaded is on disk", lambda: is_quiet(c), PATIENCE_S)
             c.join(c.add(), 0)
@@ -220,14 +220,16 @@ def main() -> None:
     parser.add_argument("--restarts", default=2, type=int)
     parser.add_argument("--crowd", default=1000, type=int, help="clients of the restarted node")
     parser.add_argument("--rate", default=3000, type=int, help="gets a second of the others")
-    parser.add_argument("--move-keys", default=400000, type=int, help="a quarter of them moves")
+    parser.add_argument("--move-keys", default=1000000, type=int, help="a quarter of them moves")
+    parser.add_argument("--directory", type=Path, help="for the data; default: the build")
     options = parser.parse_args()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     for part in cpu, restart, move:
         if options.only in (None, part.__name__):
             print(f"  {part.__name__}", flush=True)
-            with tempfile.TemporaryDirectory(prefix="quoit-tls-", dir=options.build) as scratch:
+            parent = options.directory or options.build
+            with tempfile.TemporaryDirectory(prefix="quoit-tls-", dir=parent) as scratch:
                 options.scratch = Path(scratch).resolve()
                 options.pb = load_schemas(ROOT / "proto", scratch)
                 part(options)
