@@ -25,7 +25,7 @@ void fingerprint_text(const struct fingerprint *key, char ret[FINGERPRINT_TEXT_B
 
 void name_encode(const char *name, char ret[NAME_ENCODED_BYTES])
 {
-    for (size_t i = 0; name[i] && i < LIMIT_NAME_BYTES; i++) {
+    for (size_t i = 0; i < LIMIT_NAME_BYTES && name[i]; i++) {
         unsigned char c = (unsigned char)name[i];
 
         if (isalnum(c) || strchr("-_@", c) || (c == '.' && i > 0))

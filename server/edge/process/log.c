@@ -257,7 +257,7 @@ void log_text_into(struct slice s, char *out, size_t cap)
 
 struct log_text log_text(struct slice s)
 {
-    struct log_text t;
+    struct log_text t = {0};
 
     log_text_into(s, t.s, sizeof(t.s));
     return t;
@@ -265,7 +265,7 @@ struct log_text log_text(struct slice s)
 
 struct log_sentence log_sentence(const char *text)
 {
-    struct log_sentence t;
+    struct log_sentence t = {0};
 
     log_text_into(slice_str(text), t.s, sizeof(t.s));
     return t;
