@@ -24,7 +24,9 @@ static void again(const struct FUZZ_STRUCT *msg, size_t size)
     }
     /* Defaults may be written out that were not there, and error texts filled in. */
     FUZZ_CHECK(first.len <= 4 * size + 4096);
-    struct slice body = slice_of(first.data + FUZZ_HEADER, first.len - FUZZ_HEADER);
+    struct slice body = {0};
+    if (first.len > 0) /* a value without a header may pack to no bytes, and then data is NULL */
+        body = slice_of(first.data + FUZZ_HEADER, first.len - FUZZ_HEADER);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING + WIRE_ARENA_BUDGET(body.len));
     FUZZ_CHECK(FUZZ_UNPACK(body, &arena, &back) == 0);
     FUZZ_CHECK(FUZZ_PACK(&back, &second) == 0);
