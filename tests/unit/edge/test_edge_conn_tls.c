@@ -4,7 +4,7 @@
 
 #include "proto/err.h"
 #include "proto/frame.h"
-#include "server/edge/loop/conn.h"
+#include "server/edge/loop/conn_impl.h"
 #include "tests/unit/proto/tls_rig.h"
 #include <netinet/in.h>
 #include <poll.h>
@@ -605,6 +605,27 @@ static void half_a_record_has_the_time_limit_of_a_frame(void **state)
     }
 }
 
+/* A turn that began long ago is over, whatever the machine's speed. */
+static void records_that_complete_no_frame_end_a_turn(void **state)
+{
+    struct buf sent = {0};
+    struct end e;
+
+    add_frames(&sent, &(size_t){9}, 1);
+    shake(&e);
+    TALK(&e, e.conn->other);
+    send_bytes(&e, slice_of(sent.data, 1));
+    e.conn->turn_ms = loop_now_ms(&loops[0]);
+    e.conn->turn_ns = 0;
+    conn_tls_received(e.conn, buf_slice(&e.wire_out));
+    e.wire_out.len = 0;
+    assert_true(e.n_frames == 0 && e.conn->holds & HOLD_TURN);
+    send_bytes(&e, slice_of(sent.data + 1, sent.len - 1));
+    assert_echoed(&e, &sent);
+    leave(&e);
+    buf_deinit(&sent);
+}
+
 static void who_reads_no_replies_is_not_read(void **state)
 {
     size_t lens[200];
@@ -768,6 +789,7 @@ int main(void)
         CASE(what_a_hold_leaves_undecrypted_is_counted_and_handled_later),
         CASE(a_goodbye_waits_for_the_frames_before_it),
         CASE(half_a_record_has_the_time_limit_of_a_frame),
+        CASE(records_that_complete_no_frame_end_a_turn),
         CASE(who_reads_no_replies_is_not_read),
         CASE(reads_are_small_while_memory_is_short),
         CASE(a_handshake_has_a_time_limit_and_silence_costs_no_session),
