@@ -159,7 +159,8 @@ struct quoit_join_token {
     bool is_used;
 };
 
-/* Only QUOIT_ACCESS_LIST fills the lists. They are valid until the next call with that order. */
+/* Only QUOIT_ACCESS_LIST fills the lists. They have all changes that were made through this handle,
+ * and are valid until the next call with that order. */
 struct quoit_access {
     size_t size;    /* sizeof(struct quoit_access), set by the program */
     uint64_t epoch; /* of the ring that has the lists, or the change */

@@ -22,6 +22,7 @@ PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-orders-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUTHORITY = Authority(SCRATCH.name)
+NOT_YET = 17
 REFUSED = 34
 PATIENCE_MS = 60000
 GUESSES_MAX = 10
@@ -121,6 +122,15 @@ def changes_are_made_during_a_job_and_reach_a_candidate():
                 equal(len(users(client)), 7, f"users on n{i}")
 
 
+def no_list_is_older_than_what_its_client_knows():
+    with Cluster(1) as c, c.client(0) as root:
+        add_user(root, "ann")
+        root.ring_epoch = c.epoch(0)
+        equal(users(root), ["ann"])
+        root.ring_epoch = c.epoch(0) + 1  # as after a change through a node that is ahead
+        refused(NOT_YET, users, root)
+
+
 def each_change_is_audited_with_its_outcome_and_without_secrets():
     with Cluster(1) as c, c.client(0) as root:
         password = hashed("tulip")
@@ -184,6 +194,7 @@ def a_recovery_from_an_older_ring_brings_no_dropped_user_back():
 
 TESTS = [administrators_and_machines_at_once_are_all_served,
          changes_are_made_during_a_job_and_reach_a_candidate,
+         no_list_is_older_than_what_its_client_knows,
          each_change_is_audited_with_its_outcome_and_without_secrets,
          a_used_token_cannot_fill_the_audit_log,
          a_recovery_from_an_older_ring_brings_no_dropped_user_back]

@@ -8,7 +8,8 @@
  * that a script, or machines that join at once, need not repeat theirs.
  *
  * A LIST does not read the register: it must work while most voters are down. It waits for a ring
- * that is being written here, which may hold a change that another node has just answered.
+ * that is being written here, which may hold a change that another node has just answered. A client
+ * that knows a still newer ring gets NOT_YET, so that no list lacks the client's own change.
  */
 #include "server/edge/control/access_orders.h"
 
@@ -35,8 +36,9 @@ struct access_held {
     struct letter *letter;
     struct arena arena; /* of the request */
     struct access_order order;
-    int error;      /* DONE */
-    uint64_t epoch; /* DONE: of the ring that must be served before the answer */
+    uint64_t client_epoch; /* of the newest ring that the client knows */
+    int error;             /* DONE */
+    uint64_t epoch;        /* DONE: of the ring that must be served before the answer */
     char why[ACCESS_WHY_BYTES];
 };
 
@@ -120,6 +122,7 @@ static int read_order(struct access_held *h)
 
     if (rc < 0)
         return rc;
+    h->client_epoch = req.ring_epoch;
     o->asker = slice_str(h->letter->u.question.asker.user);
     o->proof = h->letter->u.question.asker.proof;
     o->is_join = req.op == OP_JOIN;
@@ -132,6 +135,14 @@ static int read_order(struct access_held *h)
     if (rc == 0)
         rc = secret_random(&o->id, sizeof(o->id));
     return rc < 0 ? rc : secret_random(o->cursor_key, ACCESS_SECRET_BYTES);
+}
+
+static void finish_list(struct control *c, struct access_held *h)
+{
+    uint64_t coming = c->keeper.next.epoch ? c->keeper.next.epoch : c->keeper.now.epoch;
+    bool is_behind = h->client_epoch > coming && h->client_epoch > ring_epoch(c->decided);
+
+    finish(h, is_behind ? -ERR_NOT_YET : 0, NULL, coming);
 }
 
 void access_orders_take(struct access_orders *a, struct control *c, struct letter *letter,
@@ -149,8 +160,10 @@ void access_orders_take(struct access_orders *a, struct control *c, struct lette
     h->letter = letter;
     arena_init(&h->arena, WIRE_ARENA_BUDGET_RING);
     rc = read_order(h);
-    if (rc < 0 || is_list(h))
-        finish(h, rc, NULL, c->keeper.next.epoch ? c->keeper.next.epoch : c->keeper.now.epoch);
+    if (rc < 0)
+        finish(h, rc, NULL, 0);
+    else if (is_list(h))
+        finish_list(c, h);
     while (*end)
         end = &(*end)->next;
     *end = h;
