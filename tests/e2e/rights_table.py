@@ -104,7 +104,10 @@ def with_attempt(root):
 
 
 def with_doubt(root):
-    request, mark = with_attempt(root), now_hlc()
+    """The mark is above the key's last write even within its millisecond, or else the outcome of
+    the first attempt could not be told."""
+    request = with_attempt(root)
+    mark = max(now_hlc(), root.call(get={"key": KEY}).version.hlc + 1)
     request["attempt"].update(mark=mark, doubt_first=mark, doubt_last=mark)
     return request
 
