@@ -178,7 +178,11 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
         return ERR_BAD_REQUEST;
     if (msg->u.purge.step == PURGE_LIST && is_taking_in(w, msg->replica.partition))
         return ERR_NOT_YET;
-    if (msg->u.purge.step == PURGE_FREEZE && !floor_freeze(w, msg->replica.partition))
+    /* A floor that is closed here needs no freeze: the others may take it from us in any
+     * comparison. And its CLOSE would not thaw us. Every round has such a floor after clocks that
+     * were ahead have been set right. */
+    if (msg->u.purge.step == PURGE_FREEZE && !purge_floor_covers(f->closed, msg->u.purge.floor) &&
+        !floor_freeze(w, msg->replica.partition))
         return ERR_NOT_YET;
     return 0;
 }

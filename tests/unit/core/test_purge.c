@@ -578,6 +578,26 @@ static void a_slot_that_has_closed_thaws_at_once(void **state)
     round_deinit(&r);
 }
 
+static void a_floor_that_is_closed_already_freezes_nothing(void **state)
+{
+    struct event e = {.type = EVENT_REMADE, .u.remade.range = {0, UINT64_MAX}};
+    struct round r;
+
+    round_init(&r, 0);
+    round_start(&r);
+    assert_int_equal(round_ask(&r, 1, PURGE_OPEN, round_hlc(&r, AGE_MS)), 0);
+    assert_int_equal(round_ask(&r, 1, PURGE_FREEZE, round_hlc(&r, AGE_MS)), 0);
+    assert_int_equal(round_ask(&r, 1, PURGE_CLOSE, round_hlc(&r, AGE_MS)), 0);
+    cluster_pass(r.c, 100);
+    assert_int_equal(round_ask(&r, 1, PURGE_FREEZE, round_hlc(&r, 2 * AGE_MS)), 0);
+    round_write(&r, 0, 7, AGE_MS - 1000, "v");
+    round_write(&r, 2, 7, AGE_MS - 1000, "v");
+    cluster_step(r.c, round_node(&r, 1), &e);
+    cluster_pass(r.c, FLOOR_FREEZE_MS / 2);
+    assert_int_equal(round_held(&r, 1, 7), VALUE);
+    round_deinit(&r);
+}
+
 /* A purge is in no log, so a crash may undo it. */
 static void a_tombstone_that_came_back_holds_up_no_round(void **state)
 {
@@ -706,6 +726,7 @@ int main(void)
         cmocka_unit_test(what_comes_to_a_frozen_slot_is_dropped),
         cmocka_unit_test(a_frozen_slot_thaws_by_itself),
         cmocka_unit_test(a_slot_that_has_closed_thaws_at_once),
+        cmocka_unit_test(a_floor_that_is_closed_already_freezes_nothing),
         cmocka_unit_test(a_tombstone_that_came_back_holds_up_no_round),
         cmocka_unit_test(a_round_that_waits_does_not_hold_up_another),
         cmocka_unit_test(two_rounds_side_by_side_do_no_harm),
