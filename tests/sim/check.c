@@ -344,8 +344,11 @@ static struct purge_floor closed_at(const struct world *w, uint32_t node, uint32
                               .incarnation =
                                   ring_home(rings_newest(w), partition, node).incarnation};
     struct purge_floor most = {0}, opened, closed;
+    bool has_floors = n->alive; /* a worker reads them from the disk with its first ring */
 
-    if (!n->alive && fact.incarnation && floor_fact_read(n->disk.store, 0, &fact) > 0)
+    for (uint32_t k = 0; has_floors && k < n->n_workers; k++)
+        has_floors = worker_ring(n->workers[k]) != NULL;
+    if (!has_floors && fact.incarnation && floor_fact_read(n->disk.store, 0, &fact) > 0)
         most = fact.closed;
     for (uint32_t k = 0; n->alive && k < n->n_workers; k++) {
         worker_floors(n->workers[k], partition, &opened, &closed);
