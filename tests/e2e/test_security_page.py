@@ -12,6 +12,7 @@ import re
 import shlex
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from doors import enter_namespace
@@ -25,6 +26,7 @@ QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
 PAGE = SOURCE / "docs/security.md"
 SWITCH = "Switching a running cluster to TLS"
 HOSTS = [f"10.0.0.{i}" for i in (1, 2, 3)]
+LINK_GUARD_S = 1  # a node looks at its links' certificates every 250 ms
 
 
 class Reader(Shell):
@@ -64,6 +66,21 @@ class Reader(Shell):
                        lambda: len({self.status(host).get("epoch") for host in HOSTS}) == 1)
         elif command.startswith(("for n in n1", "quoit cert authority --retire", "mkdir bob")):
             self.wait_files_taken()
+        elif command.startswith("quoit --tls bob"):  # the old authority's links are opened anew
+            for host in HOSTS:
+                self.wait_for(f"! quoit --tls old-root whoami -e {host}:7400")
+            self.wait_whole_for(LINK_GUARD_S)
+
+    def wait_whole_for(self, seconds):
+        """Until all nodes have reached all replicas for that long without a failure."""
+        since = [time.monotonic()]
+
+        def has_lasted():
+            if not all(self.succeeds(f"quoit get --direct --consistency all greeting -e {h}:7400")
+                       for h in HOSTS):
+                since[0] = time.monotonic()
+            return time.monotonic() - since[0] > seconds
+        wait_until("the links stay open", has_lasted)
 
     def status(self, host):
         text = self.type(f"quoit admin status -o json -e {host}:7400")[1].read_text()
@@ -96,9 +113,10 @@ def three_machines_are_secured_and_kept_so():
         for heading in blocks(PAGE, "console"):
             if heading == "Changing the authority":
                 reader.output("cp -r quoit-certs/users/root old-root")
+            if heading == "Your own authority":
+                reader.output("cat trust/ca.crt >> old-root/ca.crt")
             if heading != SWITCH:
                 reader.follow(heading)
-        reader.output("cat trust/ca.crt >> old-root/ca.crt")
         for host in HOSTS:
             reader.wait_for(f"quoit admin status --check -q -e {host}:7400")
             reader.wait_for(f"quoit --tls old-root whoami -e {host}:7400; [ $? = 7 ]")
