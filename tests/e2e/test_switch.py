@@ -86,7 +86,7 @@ class Load:
     """Clients of the library. Each writes a new key, and reads it back."""
 
     def __init__(self, c, name, environment=None):
-        self.library = Library(STRONG_CLIENT, DEFAULT_BUCKET,
+        self.program = Library(STRONG_CLIENT, DEFAULT_BUCKET,
                                [(c.host, port) for port in c.clients], environment)
         self.keys = (f"app/{name}/{n}" for n in itertools.count())
         self.written, self.failures = [], []
@@ -99,8 +99,8 @@ class Load:
         while not self.ending.wait(0.01):
             with self.lock:
                 key = next(self.keys)
-            put = self.library.call(ROUTED, "put", key, TIMEOUT_MS, value=key)[0]
-            got, *_, value = self.library.call(ROUTED, "get", key, TIMEOUT_MS)
+            put = self.program.call(ROUTED, "put", key, TIMEOUT_MS, value=key)[0]
+            got, *_, value = self.program.call(ROUTED, "get", key, TIMEOUT_MS)
             if (put, got, value) == ("OK", "OK", key):
                 self.written.append(key.encode())
             else:
@@ -115,7 +115,7 @@ class Load:
         self.ending.set()
         for thread in self.threads:
             thread.join()
-        self.library.close()
+        self.program.close()
         equal(self.failures, [], "failed requests")
         return self.written
 
