@@ -560,41 +560,44 @@ static void a_frozen_slot_thaws_by_itself(void **state)
     round_deinit(&r);
 }
 
-static void a_slot_that_has_closed_thaws_at_once(void **state)
+static void close_slot_1(struct round *r)
+{
+    round_init(r, 0);
+    round_start(r);
+    assert_int_equal(round_ask(r, 1, PURGE_OPEN, round_hlc(r, AGE_MS)), 0);
+    assert_int_equal(round_ask(r, 1, PURGE_FREEZE, round_hlc(r, AGE_MS)), 0);
+    assert_int_equal(round_ask(r, 1, PURGE_CLOSE, round_hlc(r, AGE_MS)), 0);
+}
+
+/* It fetches a record that it lacks, sooner than a freeze would end. */
+static void assert_slot_1_is_thawed(struct round *r)
 {
     struct event e = {.type = EVENT_REMADE, .u.remade.range = {0, UINT64_MAX}};
+
+    round_write(r, 0, 7, AGE_MS - 1000, "v");
+    round_write(r, 2, 7, AGE_MS - 1000, "v");
+    cluster_step(r->c, round_node(r, 1), &e);
+    cluster_pass(r->c, FLOOR_FREEZE_MS / 2);
+    assert_int_equal(round_held(r, 1, 7), VALUE);
+}
+
+static void a_slot_that_has_closed_thaws_at_once(void **state)
+{
     struct round r;
 
-    round_init(&r, 0);
-    round_start(&r);
-    assert_int_equal(round_ask(&r, 1, PURGE_OPEN, round_hlc(&r, AGE_MS)), 0);
-    assert_int_equal(round_ask(&r, 1, PURGE_FREEZE, round_hlc(&r, AGE_MS)), 0);
-    assert_int_equal(round_ask(&r, 1, PURGE_CLOSE, round_hlc(&r, AGE_MS)), 0);
-    round_write(&r, 0, 7, AGE_MS - 1000, "v");
-    round_write(&r, 2, 7, AGE_MS - 1000, "v");
-    cluster_step(r.c, round_node(&r, 1), &e);
-    cluster_pass(r.c, FLOOR_FREEZE_MS / 2);
-    assert_int_equal(round_held(&r, 1, 7), VALUE);
+    close_slot_1(&r);
+    assert_slot_1_is_thawed(&r);
     round_deinit(&r);
 }
 
 static void a_floor_that_is_closed_already_freezes_nothing(void **state)
 {
-    struct event e = {.type = EVENT_REMADE, .u.remade.range = {0, UINT64_MAX}};
     struct round r;
 
-    round_init(&r, 0);
-    round_start(&r);
-    assert_int_equal(round_ask(&r, 1, PURGE_OPEN, round_hlc(&r, AGE_MS)), 0);
-    assert_int_equal(round_ask(&r, 1, PURGE_FREEZE, round_hlc(&r, AGE_MS)), 0);
-    assert_int_equal(round_ask(&r, 1, PURGE_CLOSE, round_hlc(&r, AGE_MS)), 0);
+    close_slot_1(&r);
     cluster_pass(r.c, 100);
     assert_int_equal(round_ask(&r, 1, PURGE_FREEZE, round_hlc(&r, 2 * AGE_MS)), 0);
-    round_write(&r, 0, 7, AGE_MS - 1000, "v");
-    round_write(&r, 2, 7, AGE_MS - 1000, "v");
-    cluster_step(r.c, round_node(&r, 1), &e);
-    cluster_pass(r.c, FLOOR_FREEZE_MS / 2);
-    assert_int_equal(round_held(&r, 1, 7), VALUE);
+    assert_slot_1_is_thawed(&r);
     round_deinit(&r);
 }
 
