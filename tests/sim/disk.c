@@ -138,7 +138,7 @@ static bool is_held_up(struct world *w, struct node *n, uint32_t worker, const s
 {
     uint64_t now_ms = node_mono_ms(w, n);
 
-    if (!op->until_ms || !sim_chance(w, w->healed ? 0 : 2))
+    if (!op->until_ms || !sim_chance(w, w->healed || w->is_calm ? 0 : 2))
         return false;
     sim_push(w, w->now_us + (op->until_ms > now_ms ? op->until_ms - now_ms : 0) * MS + 1,
              (struct item){.type = ITEM_REFUSED,

@@ -307,15 +307,6 @@ static void doubt(struct task *t, uint64_t limit)
         a->doubt_last = a->doubt_first;
 }
 
-/* A purge round ends an old term, also where nothing is wrong. A write at ALL that still waits for
- * its last slot is then known to be on a majority only (docs/strong.md). */
-static bool is_interrupted_by_purge(const struct world *w, const struct task *t,
-                                    const struct wire_error *e)
-{
-    return w->purge_age_ms && t->level == LEVEL_ALL && e->code == ERR_UNKNOWN_OUTCOME &&
-           !e->retryable;
-}
-
 void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)
 {
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
@@ -327,8 +318,6 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *res
         end_task(w, t, "answered");
         return;
     }
-    if (res && is_interrupted_by_purge(w, t, &res->error))
-        t->must_succeed = false;
     if (code == ERR_INTERNAL || code == ERR_BAD_REQUEST || code == ERR_NOT_STRONG ||
         (t->must_succeed && (code != ERR_TERM || !t->attempt.id)))
         sim_fail(w, "call %" PRIu64 " of task %" PRIu64 " fails although nothing is wrong: %s", id,
