@@ -71,9 +71,9 @@ configure() {
     printf '%s\n' "$wanted" >"$mark"
 }
 
-# build DIR [MESON OPTION...]
+# build DIR [MESON OPTION...]: the product and all tests.
 build() {
-    configure "$@" && ninja -C "$ROOT/$1" -j "$JOBS"
+    configure "$@" && ninja -C "$ROOT/$1" -j "$JOBS" all tests
 }
 
 # part NAME COMMAND...: runs it with its output in a log, shows how far it is, prints one line with

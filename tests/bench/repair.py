@@ -188,7 +188,7 @@ class Case:
         self.read_alone()
 
     def tamper(self, how, n):
-        subprocess.run([str(self.c.build / "tests/model/store_tamper"),
+        subprocess.run([str(self.o.tamper or self.c.build / "tests/model/store_tamper"),
                         str(self.c.directory / "n3/store"), how, str(n), "1"], check=True)
 
     def behind_its_back(self, how, n, message):
@@ -243,6 +243,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default=Path("build"))
+    parser.add_argument("--tamper", type=Path, help="store_tamper, if not that of the build")
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--value-size", type=int, default=1000)
     parser.add_argument("--only", choices=CASES)

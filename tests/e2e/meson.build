@@ -5,29 +5,29 @@
 e2e_python = find_program('/usr/bin/python3')
 if is_variable('quoitd') and is_variable('quoit_exe')
   proto_dir = meson.project_source_root() / 'proto'
-  library_exe = executable('library', 'library.c', include_directories: root_inc,
-    link_with: libquoit.get_shared_lib())
-  library_order_exe = executable('library_order', 'library_order.c', include_directories: root_inc,
-    link_with: libquoit.get_shared_lib())
-  library_strong_exe = executable('library_strong', 'library_strong.c',
-    include_directories: root_inc, link_with: libquoit.get_shared_lib())
-  library_doors_exe = executable('library_doors', 'library_doors.c',
-    include_directories: root_inc, link_with: libquoit.get_shared_lib())
-  strong_client = executable('strong_client', '../chaos/strong_client.c',
-    include_directories: root_inc, link_with: libquoit.get_shared_lib())
+  # Programs that use the shared library.
+  programs = {}
+  foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
+      '../chaos/strong_client.c']
+    exe = executable(fs.stem(source), source, link_with: libquoit.get_shared_lib(),
+      kwargs: for_tests)
+    link = custom_target(input: exe, kwargs: as_link)
+    test_targets += link
+    programs += {fs.stem(source): link[0]}
+  endforeach
   # name: number of tests that share its cases and run side by side, arguments. Where there are
   # several, `--suite NAME` means all of them.
   e2e_tests = {
-    'chaos': [4, [quoitd, proto_dir, strong_client]],
+    'chaos': [4, [quoitd, proto_dir, programs['strong_client']]],
     'jobs': [4, [quoitd, quoit_exe, proto_dir]],
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
-    'command': [2, [quoitd, quoit_exe, library_exe]],
-    'queries': [1, [quoitd, quoit_exe, library_order_exe]],
-    'updates': [1, [quoitd, quoit_exe, library_strong_exe]],
-    'library_doors': [1, [quoitd, quoit_exe, proto_dir, library_doors_exe]],
+    'command': [2, [quoitd, quoit_exe, programs['library']]],
+    'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
+    'updates': [1, [quoitd, quoit_exe, programs['library_strong']]],
+    'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
-    'rings': [2, [quoitd, quoit_exe, ring_tamper]],
+    'rings': [2, [quoitd, quoit_exe, ring_tamper[0]]],
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'install': [1, [quoitd, quoit_exe]],
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
@@ -36,7 +36,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'tls': [2, [quoitd, quoit_exe, proto_dir]],
     'rights': [2, [quoitd, quoit_exe, proto_dir]],
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
-    'switch': [1, [quoitd, quoit_exe, proto_dir, strong_client]],
+    'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],
     'many': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],
@@ -50,12 +50,14 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   }
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
   # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=5
-  quoitd_next = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
-    c_args: '-DLEVEL_MAX=5', dependencies: edge_dep, include_directories: root_inc)
+  exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
+    c_args: '-DLEVEL_MAX=5', dependencies: edge_dep, kwargs: for_tests)
+  quoitd_next = custom_target(input: exe, kwargs: as_link)
+  test_targets += quoitd_next
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
     e2e_tests += {
-      'levels': [2, [quoitd, quoitd_next, quoit_exe, meson.project_source_root()]],
+      'levels': [2, [quoitd, quoitd_next[0], quoit_exe, meson.project_source_root()]],
       'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
@@ -72,8 +74,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   endforeach
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: 'e2e', protocol: 'tap', timeout: 900, priority: 1,
-    args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root()],
-    depends: [quoitd, quoit_exe, store_tamper])
+    args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),
+           '--tamper', store_tamper[0]],
+    depends: [quoitd, quoit_exe])
   # Not with a sanitizer either. A suite of its own: it builds each release first, and is not part
   # of scripts/test but of what .ci/run does after it.
   if get_option('b_sanitize') == 'none'

@@ -3,7 +3,7 @@
 foreach name, sources : {'store': 'store_rig.c', 'log': 'log_rig.c', 'fault': 'fault_store.c',
     'disk': ['log_shim.c', 'log_disk.c'], 'tamper': ['fault_tamper.c', 'scrub_rig.c']}
   rigs += {name: declare_dependency(link_whole: static_library('rig_' + name, sources,
-    dependencies: [storage_dep, cmocka_dep], include_directories: root_inc))}
+    dependencies: [storage_dep, cmocka_dep], kwargs: for_tests))}
 endforeach
 store_rig_dep = [rigs['store'], storage_dep]
 log_rig_dep = [rigs['log'], store_rig_dep]
@@ -23,15 +23,20 @@ model_tests = {
 }
 foreach name, deps : model_tests
   exe = executable('test_model_' + name, 'test_' + name + '.c',
-    dependencies: [deps, cmocka_dep], include_directories: root_inc)
-  test('model_' + name, exe, protocol: 'tap', suite: 'model', env: unit_env, timeout: 400)
+    dependencies: [deps, cmocka_dep], kwargs: for_tests)
+  link = custom_target(input: exe, kwargs: as_link)
+  test_targets += link
+  test('model_' + name, env_exe, args: link[0], protocol: 'tap', suite: 'model', env: unit_env,
+    timeout: 400)
 endforeach
 
 # Claim under another rule of zones than its own.
 test_claim_loose = executable('test_model_claim_loose', 'test_claim.c',
   dependencies: [claim_exact_dep, cmocka_dep], c_args: '-DCLAIM_LOOSE',
-  link_args: '-Wl,--wrap=claim_spread', include_directories: root_inc)
-test('model_claim_loose', test_claim_loose, protocol: 'tap', suite: 'model', env: unit_env,
+  link_args: '-Wl,--wrap=claim_spread', kwargs: for_tests)
+link = custom_target(input: test_claim_loose, kwargs: as_link)
+test_targets += link
+test('model_claim_loose', env_exe, args: link[0], protocol: 'tap', suite: 'model', env: unit_env,
   timeout: 400)
 
 # Disks that fail. log_shim stands between these programs and the kernel, so they export symbols.
@@ -64,14 +69,19 @@ fault_tests = {
   'store_kill': ['test_store_kill.c', fault_dep],
 }
 store_tamper = executable('store_tamper', ['store_tamper.c', 'fault_tamper.c'],
-  dependencies: [storage_dep, cmocka_dep, lmdb_dep], include_directories: root_inc)
+  dependencies: [storage_dep, cmocka_dep, lmdb_dep], kwargs: for_tests)
 ring_tamper = executable('ring_tamper', 'ring_tamper.c', dependencies: [core_dep, storage_dep],
-  include_directories: root_inc)
+  kwargs: for_tests)
+store_tamper = custom_target(input: store_tamper, kwargs: as_link)
+ring_tamper = custom_target(input: ring_tamper, kwargs: as_link)
+test_targets += [store_tamper, ring_tamper]
 foreach name, t : fault_tests
   exe = executable('test_' + name, t[0], dependencies: [t[1], cmocka_dep],
-    export_dynamic: true, include_directories: root_inc)
+    export_dynamic: true, kwargs: for_tests)
+  link = custom_target(input: exe, kwargs: as_link)
+  test_targets += link
   # The longest, and it computes all the time: it begins first, and where the cores are busy with
   # something else as well it takes ten minutes.
-  test(name, exe, protocol: 'tap', suite: 'fault', env: unit_env, timeout: 1800,
+  test(name, env_exe, args: link[0], protocol: 'tap', suite: 'fault', env: unit_env, timeout: 1800,
     priority: name == 'log_crash' ? 3 : 0)
 endforeach

@@ -20,7 +20,7 @@ foreach name, r : {
 }
   rigs += {name: declare_dependency(dependencies: [rigs.get(r[1], []), r[2]],
     link_whole: static_library('rig_' + name, r[0], dependencies: [r[2], cmocka_dep],
-      include_directories: root_inc))}
+      kwargs: for_tests))}
 endforeach
 unit_tests = {
   'proto': {
@@ -189,9 +189,11 @@ unit_options = get_option('b_sanitize') == 'none' ? ['optimization=0'] : []
 foreach room, tests : unit_tests
   foreach name, deps : tests
     exe = executable('test_' + name, room / 'test_' + name + '.c',
-      dependencies: [deps, cmocka_dep], include_directories: root_inc,
+      dependencies: [deps, cmocka_dep], kwargs: for_tests,
       override_options: unit_options)
-    test(name, exe, protocol: 'tap', timeout: 400,
+    link = custom_target(input: exe, kwargs: as_link)
+    test_targets += link
+    test(name, env_exe, args: link[0], protocol: 'tap', timeout: 400,
       suite: name in unit_threads ? ['unit', 'threads'] : ['unit'],
       env: name == 'memtable' ? memtable_env : unit_env)
   endforeach
