@@ -22,6 +22,7 @@ PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-orders-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUTHORITY = Authority(SCRATCH.name)
+OVERLOADED = 9
 NOT_YET = 17
 REFUSED = 34
 PATIENCE_MS = 60000
@@ -161,12 +162,13 @@ def a_used_token_cannot_fill_the_audit_log():
         proof = add_token(root, b"n1")
         wait_until("it has joined", lambda: not code_of(
             machine.call, join={"proof": proof, "by": b"x" * 16}))
-        told = [refused(LOGIN, machine.call, join={"proof": proof, "by": b"y" * 16})
-                for _ in range(30)]
+        told = [refused(LOGIN if i < GUESSES_MAX else OVERLOADED, machine.call,
+                        join={"proof": proof, "by": b"y" * 16}) for i in range(30)]
+        machine.call(join={"proof": proof, "by": b"x" * 16})  # a good token is never blocked
         has(told[0], "has been used")
         has(told[-1], "too many")
         c.stop()
-        check(len(c.changes(0)) <= 2 + GUESSES_MAX, f"{len(c.changes(0))} changes are recorded")
+        check(len(c.changes(0)) <= 3 + GUESSES_MAX, f"{len(c.changes(0))} changes are recorded")
 
 
 def a_recovery_from_an_older_ring_brings_no_dropped_user_back():

@@ -25,7 +25,7 @@ from harness import START_S, check, equal, free_port, has, main, wait_until
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-unfriendly-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
-TOO_MANY_CONNECTIONS = 10
+OVERLOADED, TOO_MANY_CONNECTIONS = 9, 10
 GUESSES_MAX = 10
 GETS_IN_S = 30 if os.environ.get("QUOIT_TEST_QUICK") else 4  # less than any time-out of the node
 CONNECTIONS_MAX, FLOOD = 20, 50  # of a small node; connections that are tried on it
@@ -73,7 +73,7 @@ def wrong_passwords_block_their_address_and_nobody_who_is_in():
             sentences.add(refused(LOGIN, c.client, 0, user, password=f"guess {i}", **here))
             inside.get(b"k")
         equal(len(sentences), 1, f"sentences, which must not tell who exists: {sentences}")
-        blocked = {refused(LOGIN, c.client, 0, "ann", password=password, **here)
+        blocked = {refused(OVERLOADED, c.client, 0, "ann", password=password, **here)
                    for password in ("secret", "one more guess")}
         equal(len(blocked), 1, f"sentences, which must not tell the right password: {blocked}")
         has(blocked.pop(), "too many wrong passwords")

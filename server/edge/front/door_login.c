@@ -22,11 +22,12 @@ static int audit_login(const struct door *d, int rc)
     return door_audit_refusal(d, &need, rc);
 }
 
+/* Not ERR_LOGIN: the secret may be right, and the guesses those of a neighbour. */
 static int refuse_blocked(struct door *d)
 {
-    return door_refuse(d, ERR_LOGIN,
-                       "too many wrong passwords or tokens have come from this address, so this "
-                       "one was not looked at: try again in a minute");
+    return door_refuse(d, ERR_OVERLOADED,
+                       "too many wrong passwords or tokens have come from this address or its "
+                       "network: try again in a minute");
 }
 
 /* ---- passwords ----------------------------------------------------------------------------- */
@@ -171,7 +172,8 @@ static bool is_spent(const struct door *d, const struct wire_join_token *token,
 }
 
 /* Whether the token is still unused and in time is for the register to decide. One that seems spent
- * counts as a wrong guess: each try costs a read of the register and an entry in the audit log. */
+ * counts as a wrong guess: each try costs a read of the register and an entry in the audit log. A
+ * good token passes from a blocked address too: its 256 bits cannot be guessed. */
 int door_check_join(struct door *d, const struct wire_join_request *join)
 {
     struct passwords *passwords = d->way->node->passwords;
@@ -182,13 +184,14 @@ int door_check_join(struct door *d, const struct wire_join_request *join)
         return door_refuse(d, ERR_TLS, "a join token is taken over TLS only");
     if (!d->way->access)
         return door_refuse(d, ERR_NOT_READY, "%s", err_text(ERR_NOT_READY));
-    if (passwords_is_blocked(passwords, &d->conn->remote))
-        return refuse_blocked(d);
     if (secret_sha256(slice_of(join->proof, sizeof(join->proof)), lock) < 0)
         return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
     token = find_token(access_wire(d->way->access), lock);
-    if (!token || is_spent(d, token, &join->by))
-        passwords_count_wrong(passwords, &d->conn->remote);
+    if (token && !is_spent(d, token, &join->by))
+        return 0;
+    if (passwords_is_blocked(passwords, &d->conn->remote))
+        return refuse_blocked(d);
+    passwords_count_wrong(passwords, &d->conn->remote);
     if (token)
         return 0;
     return door_refuse(d, ERR_LOGIN,

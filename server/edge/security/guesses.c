@@ -5,13 +5,17 @@
  * guesses counts. Nothing that counts is ever evicted: guesses from many addresses would otherwise
  * unblock one. When all rows of a set are taken, further guesses go to its shared row, which counts
  * against every address of the set. A full table therefore blocks too early, never too late.
+ *
+ * An IPv6 network has a leaky bucket besides: each guess takes NETWORK_GUESS_MS to drain.
  */
 #include "server/edge/security/guesses.h"
 #include <netinet/in.h>
 #include <stddef.h>
 #include <string.h>
 
-struct guesser guesser_of(const struct sockaddr_storage *from)
+#define NETWORK_GUESS_MS (GUESSES_WINDOW_MS / GUESSES_NETWORK_MAX)
+
+struct guesser guesser_address_of(const struct sockaddr_storage *from)
 {
     const struct in6_addr *ip6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
     struct guesser who = {0};
@@ -22,19 +26,36 @@ struct guesser guesser_of(const struct sockaddr_storage *from)
         memcpy(&who.bits, &ip6->s6_addr[12], 4);
     } else if (from->ss_family == AF_INET6) {
         memcpy(&who.bits, ip6->s6_addr, 8);
+        memcpy(&who.host, &ip6->s6_addr[8], 8);
         who.is_ipv6 = true;
     }
     return who;
 }
 
-/* The finaliser of splitmix64. */
-static size_t set_index(const struct guesses *g, struct guesser who)
+struct guesser guesser_of(const struct sockaddr_storage *from)
 {
-    uint64_t z = who.bits ^ g->seed;
+    struct guesser who = guesser_address_of(from);
 
+    who.host = 0;
+    return who;
+}
+
+/* The finaliser of splitmix64. */
+static uint64_t mix(uint64_t z)
+{
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
     z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return (z ^ (z >> 31)) % GUESSES_SETS;
+    return z ^ (z >> 31);
+}
+
+static size_t set_index(const struct guesses *g, struct guesser who)
+{
+    return mix(mix(who.bits ^ g->seed) ^ who.host) % GUESSES_SETS;
+}
+
+static size_t network_index(const struct guesses *g, struct guesser who)
+{
+    return mix(who.bits ^ g->seed) % GUESSES_NETWORKS;
 }
 
 /* Guesses of the row that still count: those with this mark, or all if it is 0. */
@@ -61,7 +82,10 @@ static uint32_t count_against(const struct guesses *g, struct guesser who, uint6
 
 bool guesses_are_used_up(const struct guesses *g, struct guesser who, uint64_t now_ms)
 {
-    return count_against(g, who, 0, now_ms) >= GUESSES_MAX;
+    uint64_t until_ms = who.is_ipv6 ? g->network_until_ms[network_index(g, who)] : 0;
+
+    return until_ms + NETWORK_GUESS_MS > now_ms + GUESSES_WINDOW_MS ||
+           count_against(g, who, 0, now_ms) >= GUESSES_MAX;
 }
 
 bool guesses_have(const struct guesses *g, struct guesser who, uint64_t mark, uint64_t now_ms)
@@ -86,7 +110,10 @@ void guesses_add(struct guesses *g, struct guesser who, uint64_t mark, uint64_t 
 {
     struct guess_row *row = row_take(&g->sets[set_index(g, who)], who, now_ms);
     struct guess *oldest = &row->list[0];
+    uint64_t *until_ms = &g->network_until_ms[network_index(g, who)];
 
+    if (who.is_ipv6)
+        *until_ms = (*until_ms > now_ms ? *until_ms : now_ms) + NETWORK_GUESS_MS;
     for (size_t i = 1; i < GUESSES_MAX; i++)
         if (row->list[i].until_ms < oldest->until_ms)
             oldest = &row->list[i];

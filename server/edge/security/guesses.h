@@ -10,14 +10,18 @@
 /* Wrong guesses of one address in any window: enough for typing errors, useless for a search. */
 #define GUESSES_MAX 10u
 #define GUESSES_WINDOW_MS 60000u
+/* Wrong guesses of one IPv6 network of 64 bits: so many at once, and as many in each window. The
+ * network may be the subnet of a data centre, or one machine that chooses its addresses freely. */
+#define GUESSES_NETWORK_MAX 300u
+/* Counters of networks. Networks that fall on one counter share its limit. */
+#define GUESSES_NETWORKS 4096u
 /* The table has room for 4,096 addresses: about three times the checks of one minute. */
 #define GUESSES_SETS 512u
 #define GUESSES_WAYS 8u
 
-/* What counts as one address: an IPv4 address, or the first 64 bits of an IPv6 address, since one
- * machine commonly has all the rest to itself. */
 struct guesser {
-    uint64_t bits;
+    uint64_t bits; /* an IPv4 address, or the network of an IPv6 address: its first 64 bits */
+    uint64_t host; /* the other 64 bits; 0 from guesser_of */
     bool is_ipv6;
 };
 
@@ -40,15 +44,21 @@ struct guess_set {
 struct guesses {
     uint64_t seed; /* random, so that nobody can choose addresses of one set */
     struct guess_set sets[GUESSES_SETS];
+    uint64_t network_until_ms[GUESSES_NETWORKS]; /* when the network has all its guesses back */
 };
 
+/* Who takes one turn where clients take turns: an IPv4 address, or a whole IPv6 network, since one
+ * machine may have all its addresses. */
 struct guesser guesser_of(const struct sockaddr_storage *from);
+/* Whose guesses are counted: one address. */
+struct guesser guesser_address_of(const struct sockaddr_storage *from);
 
 static inline bool guesser_equal(struct guesser a, struct guesser b)
 {
-    return a.bits == b.bits && a.is_ipv6 == b.is_ipv6;
+    return a.bits == b.bits && a.host == b.host && a.is_ipv6 == b.is_ipv6;
 }
 
+/* True if the address, or its IPv6 network, has reached its limit. */
 bool guesses_are_used_up(const struct guesses *g, struct guesser who, uint64_t now_ms);
 /* True if the guess with this mark, which is not 0, still counts against the address. */
 bool guesses_have(const struct guesses *g, struct guesser who, uint64_t mark, uint64_t now_ms);

@@ -6,8 +6,8 @@
  * wrong one is kept with its address (guesses.h), so a job that repeats one old password uses up
  * one guess a minute and does not lock out its neighbours.
  *
- * Each address has a line of checks, and the lines take turns: one scrypt each. A check is judged
- * only when it is the first of its line. That one rule gives the rest:
+ * Each IPv4 address and each IPv6 network has a line of checks, and the lines take turns: one
+ * scrypt each. A check is judged only when it is the first of its line. That gives the rest:
  *
  *   - Equal checks that wait together cost one scrypt, because the later ones find its result.
  *   - Guesses that are sent in parallel gain nothing: behind the tenth wrong one all are BLOCKED.
@@ -34,6 +34,7 @@ struct job {
     struct list link;
     void (*done)(void *ctx, enum password_verdict verdict);
     void *ctx;
+    struct guesser from;         /* its address */
     struct wire_password stored; /* cost 0: nothing can be right */
     uint64_t user;               /* stands for its name; not 0 */
     uint8_t digest[ACCESS_SECRET_BYTES];
@@ -41,7 +42,7 @@ struct job {
     uint8_t password[];
 };
 
-/* The checks of one address. Exists while it has any. */
+/* The checks of one guesser_of. Exists while it has any. */
 struct line {
     struct list link;
     struct guesser who;
@@ -122,6 +123,7 @@ static struct job *job_new(const struct passwords *p, const struct password_chec
         return NULL;
     job->done = check->done;
     job->ctx = check->ctx;
+    job->from = guesser_address_of(check->from);
     if (fits && check->user)
         job->stored = check->user->wire->password;
     if (fits && check->password.len > 0) {
@@ -168,29 +170,29 @@ static struct kept *kept_find(struct passwords *p, uint64_t user)
 }
 
 /* The verdict on the first job of a line, as far as it needs no scrypt; otherwise LATER. */
-static enum password_verdict recall(struct passwords *p, struct guesser who, const struct job *job)
+static enum password_verdict recall(struct passwords *p, const struct job *job)
 {
     struct kept *kept = kept_find(p, job->user);
     uint64_t now_ms = passwords_now_ms();
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
-    if (guesses_are_used_up(&p->guesses, who, now_ms))
+    if (guesses_are_used_up(&p->guesses, job->from, now_ms))
         return PASSWORD_BLOCKED;
     if (secret_equal(kept->digest, job->digest, sizeof(job->digest))) {
         kept->used = ++p->n_uses;
         return PASSWORD_RIGHT;
     }
-    return guesses_have(&p->guesses, who, mark_of(job->digest), now_ms) ? PASSWORD_WRONG
+    return guesses_have(&p->guesses, job->from, mark_of(job->digest), now_ms) ? PASSWORD_WRONG
                                                                         : PASSWORD_LATER;
 }
 
-static void learn(struct passwords *p, struct guesser who, const struct job *job,
+static void learn(struct passwords *p, const struct job *job,
                   enum password_verdict verdict)
 {
     p->counts.hashes++;
     if (verdict == PASSWORD_WRONG)
-        guesses_add(&p->guesses, who, mark_of(job->digest), passwords_now_ms());
+        guesses_add(&p->guesses, job->from, mark_of(job->digest), passwords_now_ms());
     if (verdict == PASSWORD_RIGHT) {
         struct kept *kept = kept_find(p, job->user);
 
@@ -229,7 +231,7 @@ static void line_take_turn(struct passwords *p, struct line *line)
 
     for (uint32_t n = line->n_jobs; n > 0; n--) {
         const struct job *job = list_entry(line->jobs.next, struct job, link);
-        enum password_verdict verdict = recall(p, line->who, job);
+        enum password_verdict verdict = recall(p, job);
 
         if (verdict == PASSWORD_LATER && has_hashed)
             break;
@@ -237,7 +239,7 @@ static void line_take_turn(struct passwords *p, struct line *line)
             pthread_mutex_unlock(&p->lock);
             verdict = job_hash(job);
             pthread_mutex_lock(&p->lock);
-            learn(p, line->who, job, verdict);
+            learn(p, job, verdict);
             has_hashed = true;
         }
         bool is_last = line->n_jobs == 1;
@@ -287,7 +289,7 @@ static enum password_verdict admit_first(struct passwords *p, struct guesser who
     if (!p->has_thread || p->n_lines >= PASSWORDS_ADDRESSES_MAX)
         return PASSWORD_BUSY;
     struct line *line = calloc(1, sizeof(*line));
-    enum password_verdict verdict = line ? recall(p, who, job) : PASSWORD_BUSY;
+    enum password_verdict verdict = line ? recall(p, job) : PASSWORD_BUSY;
 
     if (verdict != PASSWORD_LATER) {
         free(line);
@@ -309,7 +311,7 @@ static enum password_verdict admit(struct passwords *p, struct guesser who, stru
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
-    if (guesses_are_used_up(&p->guesses, who, passwords_now_ms()))
+    if (guesses_are_used_up(&p->guesses, job->from, passwords_now_ms()))
         return PASSWORD_BLOCKED;
     if (!line)
         verdict = admit_first(p, who, job, &line);
@@ -342,7 +344,7 @@ enum password_verdict passwords_check(struct passwords *p, const struct password
 bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    bool is_blocked = guesses_are_used_up(&p->guesses, guesser_of(from), passwords_now_ms());
+    bool is_blocked = guesses_are_used_up(&p->guesses, guesser_address_of(from), passwords_now_ms());
     pthread_mutex_unlock(&p->lock);
     return is_blocked;
 }
@@ -350,7 +352,7 @@ bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *fr
 void passwords_count_wrong(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    guesses_add(&p->guesses, guesser_of(from), 0, passwords_now_ms());
+    guesses_add(&p->guesses, guesser_address_of(from), 0, passwords_now_ms());
     pthread_mutex_unlock(&p->lock);
 }
 

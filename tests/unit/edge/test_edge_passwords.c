@@ -27,7 +27,7 @@ static struct guesser who_is(const char *host)
 
 /* ---- guesses ------------------------------------------------------------------------------- */
 
-static void an_address_is_an_ipv4_address_or_an_ipv6_network(void **state)
+static void turns_go_by_ipv4_address_or_ipv6_network(void **state)
 {
     assert_true(guesser_equal(who_is("192.0.2.1"), who_is("::ffff:192.0.2.1")));
     assert_false(guesser_equal(who_is("192.0.2.1"), who_is("192.0.2.2")));
@@ -54,6 +54,23 @@ static void each_guess_counts_for_a_minute(void **state)
     assert_false(guesses_are_used_up(g, who, GUESSES_WINDOW_MS));
     guesses_add(g, who, 0, GUESSES_WINDOW_MS); /* one more, not ten */
     assert_true(guesses_are_used_up(g, who, GUESSES_WINDOW_MS));
+    free(g);
+}
+
+static void an_ipv6_network_has_a_limit_far_above_that_of_its_addresses(void **state)
+{
+    struct guesses *g = calloc(1, sizeof(*g));
+    struct guesser who = who_is("2001:db8::");
+
+    assert_non_null(g);
+    for (who.host = 0; who.host < GUESSES_NETWORK_MAX; who.host++) {
+        assert_false(guesses_are_used_up(g, who, 1));
+        guesses_add(g, who, 0, 1);
+    }
+    assert_true(guesses_are_used_up(g, who, 1));
+    assert_false(guesses_are_used_up(g, who_is("2001:db8:0:1::"), 1));
+    assert_true(guesses_are_used_up(g, who, GUESSES_WINDOW_MS / GUESSES_NETWORK_MAX));
+    assert_false(guesses_are_used_up(g, who, 1 + GUESSES_WINDOW_MS / GUESSES_NETWORK_MAX));
     free(g);
 }
 
@@ -275,6 +292,20 @@ static void guesses_in_parallel_are_ten_and_a_remembered_one_waits_its_turn(void
     assert_int_equal(begin(r, &r->ann, "right", "192.0.2.2"), PASSWORD_RIGHT);
 }
 
+static void wrong_passwords_do_not_block_the_neighbours_in_an_ipv6_network(void **state)
+{
+    struct rig *r = *state;
+
+    hold(r);
+    for (unsigned i = 0; i <= GUESSES_MAX; i++)
+        assert_int_equal(begin(r, &r->ann, numbered("guess", i).s, "2001:db8::1"), PASSWORD_LATER);
+    assert_int_equal(begin(r, &r->ann, "right", "2001:db8::2"), PASSWORD_LATER);
+    let_go(r, GUESSES_MAX + 2);
+    assert_int_equal(r->last, PASSWORD_RIGHT);
+    assert_int_equal(begin(r, &r->ann, "right", "2001:db8::1"), PASSWORD_BLOCKED);
+    assert_int_equal(ask(r, &r->ann, "right", "2001:db8::3"), PASSWORD_RIGHT);
+}
+
 static void one_wrong_password_over_and_over_locks_nobody_out(void **state)
 {
     struct rig *r = *state;
@@ -345,14 +376,16 @@ static void a_stop_answers_all_that_wait(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_address_is_an_ipv4_address_or_an_ipv6_network),
+        cmocka_unit_test(turns_go_by_ipv4_address_or_ipv6_network),
         cmocka_unit_test(each_guess_counts_for_a_minute),
+        cmocka_unit_test(an_ipv6_network_has_a_limit_far_above_that_of_its_addresses),
         cmocka_unit_test(a_full_table_unblocks_nobody_and_still_counts),
         RIG_TEST(a_right_password_is_remembered_until_it_is_changed),
         RIG_TEST(who_has_no_password_costs_a_hash_and_is_wrong),
         RIG_TEST(a_thousand_clients_of_one_user_cost_one_hash),
         RIG_TEST(a_hundred_users_of_one_address_all_get_in),
         RIG_TEST(guesses_in_parallel_are_ten_and_a_remembered_one_waits_its_turn),
+        RIG_TEST(wrong_passwords_do_not_block_the_neighbours_in_an_ipv6_network),
         RIG_TEST(one_wrong_password_over_and_over_locks_nobody_out),
         RIG_TEST(one_address_cannot_fill_the_queue),
         RIG_TEST(a_full_queue_tells_nothing_of_a_remembered_password),
