@@ -182,6 +182,7 @@ int wire_access_pack(const struct wire_access *access, struct buf *out)
     pb = write_list(access, &arena);
     if (pb) {
         pb->cursor_key = secret_or_none(access->cursor_key);
+        pb->is_excerpt = access->is_excerpt;
         pb->n_changes = access->n_changes;
         pb->n_change_ids = access->n_change_ids;
         pb->change_ids = (uint64_t *)access->change_ids;
@@ -417,6 +418,7 @@ int wire_access_unpack(struct slice bytes, struct arena *arena, struct wire_acce
         (pb->cursor_key.len > 0 &&
          !pb_read_exactly(pb->cursor_key, ACCESS_SECRET_BYTES, access.cursor_key)))
         return -ERR_BAD_REQUEST;
+    access.is_excerpt = pb->is_excerpt;
     access.n_changes = pb->n_changes;
     access.change_ids = pb->change_ids;
     access.n_change_ids = pb->n_change_ids;

@@ -88,6 +88,7 @@ struct wire_access {
     uint64_t n_changes;         /* since the cluster was formed */
     const uint64_t *change_ids; /* of the last changes, oldest first */
     size_t n_change_ids;
+    bool is_excerpt; /* see server/core/access/excerpt.h */
 };
 
 enum wire_access_order {

@@ -7,6 +7,7 @@ after a recovery, and what the audit log says of them.
 import hashlib
 import json
 import secrets
+import shutil
 import signal
 import subprocess
 import sys
@@ -23,7 +24,7 @@ SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-orders-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUTHORITY = Authority(SCRATCH.name)
 OVERLOADED = 9
-NOT_YET = 17
+NOT_YET, NOT_READY = 17, 19
 REFUSED = 34
 PATIENCE_MS = 60000
 GUESSES_MAX = 10
@@ -103,11 +104,10 @@ def administrators_and_machines_at_once_are_all_served():
             equal([b.call(**op).parcel for op, _ in won], [parcel for _, parcel in won], "again")
 
 
-def changes_are_made_during_a_job_and_reach_a_candidate():
+def changes_are_made_during_a_job_and_reach_a_new_member():
     with Cluster(3) as c, c.client(0) as root, c.client(1) as other:
-        new = c.candidate()
+        c.candidate()
         add_user(root, "ann", roles=["admin"])
-        wait_until("the candidate knows ann", lambda: c.lets_in(new, "ann"))
         with c.client(0, "ann") as ann:
             plan = {"changes": [{"kind": "CHANGE_ADD", "node": b"n3"}], "by": b"somebody@else"}
             ann.call(plan={**plan, "commit_epoch": ann.call(plan=plan).epoch})
@@ -171,6 +171,34 @@ def a_used_token_cannot_fill_the_audit_log():
         check(len(c.changes(0)) <= 3 + GUESSES_MAX, f"{len(c.changes(0))} changes are recorded")
 
 
+def a_node_knows_the_users_only_as_a_member():
+    def has_on_disk(i, text):
+        return any(text in path.read_bytes() for path in c.data(i).rglob("*") if path.is_file())
+
+    def change(*words):
+        done = c.quoit(0, "admin", *words, "--yes")
+        equal(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    with TlsNodes(PROGRAMS, SCRATCH.name, PB, 1, authority=AUTHORITY,
+                  more=["--replicas", "1"]) as c:
+        c.add_user("annabelle", grant(READ), password="secret")
+        new = c.add()
+        for _ in range(2):  # the second time with the key of a node that has left
+            c.join(new, 0)
+            c.wait_candidates(["n1"], [0])
+            check(has_on_disk(0, b"annabelle") and not has_on_disk(new, b"annabelle"), "on disk")
+            refused(NOT_READY, c.client, new, "annabelle", password="secret")
+            with c.client(new, "annabelle") as ann:
+                refused(NOT_READY, ann.get, b"k")
+            change("add", "n1", "weight", "n0", "100")  # so that few slots move
+            c.all_reach(c.epoch(0))
+            c.client(new, "annabelle", password="secret").close()
+            change("drain", "n1")
+            equal(c.processes[new].wait(START_S), 0)
+            shutil.rmtree(c.data(new))
+
+
 def a_recovery_from_an_older_ring_brings_no_dropped_user_back():
     def recover(i):
         c.stop([i])
@@ -195,10 +223,11 @@ def a_recovery_from_an_older_ring_brings_no_dropped_user_back():
 
 
 TESTS = [administrators_and_machines_at_once_are_all_served,
-         changes_are_made_during_a_job_and_reach_a_candidate,
+         changes_are_made_during_a_job_and_reach_a_new_member,
          no_list_is_older_than_what_its_client_knows,
          each_change_is_audited_with_its_outcome_and_without_secrets,
          a_used_token_cannot_fill_the_audit_log,
+         a_node_knows_the_users_only_as_a_member,
          a_recovery_from_an_older_ring_brings_no_dropped_user_back]
 
 if __name__ == "__main__":

@@ -214,7 +214,8 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (caller->state == CALLER_GOSSIP)
         dispatch_message(caller->control, conn, caller->node, &msg);
     else if (msg.type == PEER_RING_ASK) /* perhaps a removed member that does not know yet */
-        dispatch_message(caller->control, conn, DIRECTORY_NONE, &msg);
+        membership_driver_recv_ring_ask(&caller->control->membership, conn, DIRECTORY_NONE,
+                                        &caller->node_id, &msg);
     if (caller->state == CALLER_STRANGER && msg.type != PEER_GOSSIP)
         conn_finish(conn); /* it has its answer; gossip is no question */
     return CONN_NEXT;

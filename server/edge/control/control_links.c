@@ -67,6 +67,7 @@ static void report_up(struct control_links *l, struct control_peer *p,
 {
     if (!p->name[0]) /* its profile may come later */
         set_name(p, hello->name);
+    p->is_candidate = hello->candidate && ring_member_of(l->control->ring, &p->id) < 0;
     l->hooks->on_up(l->control, p, hello);
 }
 
@@ -419,6 +420,7 @@ void control_links_set_ring(struct control_links *l)
         if (!p)
             continue;
         set_name(p, m->name);
+        p->is_candidate = false;
         if (address_parse(m->peer_address, 0, &p->ring_address) < 0) /* peers.c logs it */
             p->ring_address = (struct address){0};
     }

@@ -30,6 +30,7 @@ struct control_peer {
     char name[LIMIT_NAME_BYTES + 1]; /* for the log; "": not known yet */
     enum wire_member_state state;    /* as membership reported last */
     bool usurped;                    /* another cluster answered on the last link that we dialled */
+    bool is_candidate;               /* by its last hello, and no ring of ours has named it since */
 
     /* Private to control_links.c. */
     struct address ring_address;

@@ -13,7 +13,8 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         membership_driver_recv_gossip(&c->membership, node, msg);
         break;
     case PEER_RING_ASK:
-        membership_driver_recv_ring_ask(&c->membership, conn, node, msg);
+        if (from)
+            membership_driver_recv_ring_ask(&c->membership, conn, node, &from->id, msg);
         break;
     case PEER_RING_REPLY:
         membership_driver_recv_ring(&c->membership, node, msg->u.ring_reply);

@@ -15,6 +15,7 @@
 #include "server/edge/control/form_driver_impl.h"
 
 #include "proto/err.h"
+#include "server/core/access/excerpt.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/loop/loop_resolve.h"
 
@@ -388,9 +389,13 @@ void form_driver_recv(struct form_driver *f, struct caller *caller, const struct
         struct wire_member self;
         struct wire_form answer;
         struct wire_peer out = {.type = PEER_FORM, .u.form = &answer};
+        struct buf excerpt = {0};
+        struct wire_ring ring;
         control_self(c, &self);
-        if (form_answer(ring_wire(c->decided), &self, msg, &answer))
+        if (excerpt_for(ring_wire(c->decided), &caller->node_id, false, &excerpt, &ring) == 0 &&
+            form_answer(&ring, &self, msg, &answer))
             control_send(&caller->conn, &out);
+        buf_deinit(&excerpt);
         return;
     }
     size_t from = f->core ? sender_of(f, caller, msg) : 0;

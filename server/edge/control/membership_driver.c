@@ -218,13 +218,13 @@ void membership_driver_recv_gossip(struct membership_driver *d, uint32_t node,
 }
 
 void membership_driver_recv_ring_ask(struct membership_driver *d, struct conn *conn, uint32_t node,
-                                     const struct wire_peer *msg)
+                                     const struct wire_id *from, const struct wire_peer *msg)
 {
     struct membership_event event = {.type = MEMBERSHIP_RING_ASKED,
                                      .u.asked = {.node = node, .ring_epoch = msg->ring_epoch}};
 
-    d->request =
-        (struct ring_request){.conn = conn, .epoch = msg->ring_epoch, .hash = msg->u.ring_ask_hash};
+    d->request = (struct ring_request){
+        .conn = conn, .from = *from, .epoch = msg->ring_epoch, .hash = msg->u.ring_ask_hash};
     feed(d, &event);
     d->request.conn = NULL;
 }

@@ -53,7 +53,7 @@ void membership_driver_link_down(struct control *c, const struct control_peer *p
 void membership_driver_recv_gossip(struct membership_driver *d, uint32_t node,
                                    const struct wire_peer *msg);
 void membership_driver_recv_ring_ask(struct membership_driver *d, struct conn *conn, uint32_t node,
-                                     const struct wire_peer *msg);
+                                     const struct wire_id *from, const struct wire_peer *msg);
 void membership_driver_recv_ring(struct membership_driver *d, uint32_t node,
                                  const struct wire_ring *ring);
 void membership_driver_recv_ring_patch(struct membership_driver *d, uint32_t node,

@@ -20,6 +20,7 @@
 #include "server/edge/control/ring_keeper.h"
 
 #include "proto/err.h"
+#include "server/core/access/excerpt.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
@@ -157,6 +158,20 @@ static bool is_news(const struct ring_keeper *k, const struct control *c, uint64
     return epoch > k->now.epoch && epoch > k->next.epoch && epoch > served_epoch(c);
 }
 
+/* A member of a version without excerpts sends the whole ring to a candidate too. It keeps only the
+ * excerpt, or it would refuse those of the other members. */
+static int pack_own(const struct control *c, const struct wire_ring *ring, struct buf *out)
+{
+    struct wire_ring own = *ring;
+    struct buf excerpt = {0};
+    int r = c->serving ? 0 : excerpt_for(ring, &c->node->disk.node_id, false, &excerpt, &own);
+
+    if (r == 0)
+        r = wire_ring_pack(&own, out);
+    buf_deinit(&excerpt);
+    return r;
+}
+
 int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire_ring *ring)
 {
     struct kept_ring *to = k->now.epoch || k->resting ? &k->next : &k->now;
@@ -166,7 +181,7 @@ int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire
     if (!is_news(k, c, ring->epoch))
         return 0;
     buf_init(&bytes);
-    r = wire_ring_pack(ring, &bytes);
+    r = pack_own(c, ring, &bytes);
     if (r < 0) {
         buf_deinit(&bytes);
         return r;

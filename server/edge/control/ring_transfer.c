@@ -1,6 +1,7 @@
 /* ring_transfer: see ring_transfer.h. Patches are made from the rings in ring_shelf.c. */
 #include "server/edge/control/ring_transfer.h"
 
+#include "server/core/access/excerpt.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/control.h"
 
@@ -79,13 +80,26 @@ static bool reply_with_patch(struct control *c, const struct ring_request *reque
     return r == 0;
 }
 
+/* A node that has a ring, and is no candidate, is a member or has been one. */
+static bool was_member(const struct control *c, const struct ring_request *request)
+{
+    uint32_t node = directory_find(c->node->directory, &request->from);
+    const struct control_peer *p = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
+
+    return request->epoch > 0 && !(p && p->is_candidate);
+}
+
 void ring_transfer_reply(struct control *c, const struct ring_request *request, int error)
 {
-    struct wire_peer msg = {.type = PEER_RING_REPLY,
-                            .ring_epoch = ring_epoch(c->decided),
-                            .error = error,
-                            .u.ring_reply = error ? NULL : ring_wire(c->decided)};
+    struct wire_peer msg = {.type = PEER_RING_REPLY, .ring_epoch = ring_epoch(c->decided)};
+    struct buf excerpt = {0};
+    struct wire_ring ring;
 
-    if (error || !reply_with_patch(c, request))
+    msg.error = error ? error
+                      : -excerpt_for(ring_wire(c->decided), &request->from, was_member(c, request),
+                                     &excerpt, &ring);
+    msg.u.ring_reply = msg.error ? NULL : &ring;
+    if (msg.error || excerpt.len > 0 || !reply_with_patch(c, request))
         control_links_reply(request->conn, &msg);
+    buf_deinit(&excerpt);
 }

@@ -14,7 +14,8 @@ struct control;
 
 /* A node's request for our ring. */
 struct ring_request {
-    struct conn *conn;    /* the reply goes here */
+    struct conn *conn; /* the reply goes here */
+    struct wire_id from;
     uint64_t epoch, hash; /* of the ring that the node has; hash 0: it wants no patch */
 };
 
@@ -27,7 +28,8 @@ void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring);
 void ring_transfer_announce(struct control *c);
 /* Asks a node for its ring. whole: a patch is not accepted. */
 void ring_transfer_ask(struct control *c, uint32_t node, bool whole);
-/* Replies with a patch, with the whole ring, or with `error` if that is not 0. */
+/* Replies with a patch, with the ring, or with `error` if that is not 0. A node that the ring does
+ * not name is not told the users: see server/core/access/excerpt.h. */
 void ring_transfer_reply(struct control *c, const struct ring_request *request, int error);
 
 #endif

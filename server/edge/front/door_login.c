@@ -22,6 +22,11 @@ static int audit_login(const struct door *d, int rc)
     return door_audit_refusal(d, &need, rc);
 }
 
+static bool knows_users(const struct door *d)
+{
+    return d->way->access && !access_wire(d->way->access)->is_excerpt;
+}
+
 /* Not ERR_LOGIN: the secret may be right, and the guesses those of a neighbour. */
 static int refuse_blocked(struct door *d)
 {
@@ -119,8 +124,8 @@ static int begin_login(struct door *d, const struct wire_request *req, uint64_t 
         return audit_login(d, door_enter(d));
     door_leave(d, DOOR_NOBODY, DOOR_NO_LOGIN);
     d->name[0] = 0;
-    if (!d->way->access || door_is_behind(req, ring)) {
-        int error = d->way->access ? ERR_NOT_YET : ERR_NOT_READY;
+    if (!knows_users(d) || door_is_behind(req, ring)) {
+        int error = knows_users(d) ? ERR_NOT_YET : ERR_NOT_READY;
 
         return door_refuse(d, error, "%s", err_text(error));
     }
@@ -182,7 +187,7 @@ int door_check_join(struct door *d, const struct wire_join_request *join)
 
     if (!d->conn->other)
         return door_refuse(d, ERR_TLS, "a join token is taken over TLS only");
-    if (!d->way->access)
+    if (!knows_users(d))
         return door_refuse(d, ERR_NOT_READY, "%s", err_text(ERR_NOT_READY));
     if (secret_sha256(slice_of(join->proof, sizeof(join->proof)), lock) < 0)
         return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));

@@ -189,6 +189,9 @@ static enum guard_answer decide(struct guard *g, struct guard_check **check)
         return refuse(g, GUARD_DENIED,
                       "the certificate of %s was revoked: `quoit cert user NAME` makes a new one",
                       shown->name[0] ? shown->name : "this client");
+    if (access_wire(g->access)->is_excerpt &&
+        (g->req->name || (shown->kind == IDENTITY_USER && strcmp(shown->name, ACCESS_ROOT) != 0)))
+        return refuse(g, GUARD_BUSY, "the node knows only root until it is added to the cluster");
     enum guard_answer answer = g->req->name ? by_password(g, check) : by_certificate(g);
 
     if (answer != GUARD_OK)

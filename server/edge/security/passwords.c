@@ -184,11 +184,10 @@ static enum password_verdict recall(struct passwords *p, const struct job *job)
         return PASSWORD_RIGHT;
     }
     return guesses_have(&p->guesses, job->from, mark_of(job->digest), now_ms) ? PASSWORD_WRONG
-                                                                        : PASSWORD_LATER;
+                                                                              : PASSWORD_LATER;
 }
 
-static void learn(struct passwords *p, const struct job *job,
-                  enum password_verdict verdict)
+static void learn(struct passwords *p, const struct job *job, enum password_verdict verdict)
 {
     p->counts.hashes++;
     if (verdict == PASSWORD_WRONG)
@@ -344,7 +343,8 @@ enum password_verdict passwords_check(struct passwords *p, const struct password
 bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    bool is_blocked = guesses_are_used_up(&p->guesses, guesser_address_of(from), passwords_now_ms());
+    bool is_blocked =
+        guesses_are_used_up(&p->guesses, guesser_address_of(from), passwords_now_ms());
     pthread_mutex_unlock(&p->lock);
     return is_blocked;
 }

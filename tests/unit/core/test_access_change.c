@@ -5,6 +5,7 @@
 #include "proto/level.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_change.h"
+#include "server/core/access/excerpt.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 
@@ -543,6 +544,45 @@ static void a_ring_that_lacks_a_change_may_not_follow(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static void only_a_member_gets_the_users_and_none_takes_an_excerpt(void **state)
+{
+    const struct wire_user ann = {.name = slice_str("ann")};
+    const struct wire_revoked key = {.key.b = {7}, .name = slice_str("user bob")};
+    const struct wire_id other = {{2}};
+    struct buf room = {0}, more = {0};
+    struct wire_ring told, again;
+    struct wire_access seen;
+
+    assert_int_equal(excerpt_for(&rig.ring, &other, false, &room, &told), 0);
+    assert_int_equal(told.access.len, 0); /* any level can hold this */
+    preset(&(struct wire_access){.cursor_key = {1},
+                                 .users = &ann,
+                                 .n_users = 1,
+                                 .revoked = &key,
+                                 .n_revoked = 1,
+                                 .n_changes = 2});
+    assert_int_equal(excerpt_for(&rig.ring, &rig.member.id, true, &room, &told), 0);
+    assert_true(slice_equal(told.access, rig.ring.access));
+
+    assert_int_equal(excerpt_for(&rig.ring, &other, false, &room, &told), 0);
+    assert_int_equal(wire_access_unpack(told.access, &rig.arena, &seen), 0);
+    assert_true(seen.is_excerpt && seen.n_users == 0 && access_secret_is_zero(seen.cursor_key));
+    assert_int_equal(seen.n_revoked, 1);
+    assert_true(fingerprint_equal(&seen.revoked[0].key, &key.key) && !seen.revoked[0].name.len);
+    assert_non_null(next_fault(&rig.ring, told));
+    assert_null(next_fault(&told, told));
+    assert_null(next_fault(&told, rig.ring));
+    assert_int_equal(excerpt_for(&told, &rig.member.id, false, &more, &again), -ERR_NOT_YET);
+    assert_int_equal(excerpt_for(&told, &other, true, &more, &again), -ERR_NOT_YET);
+
+    assert_int_equal(excerpt_for(&rig.ring, &other, true, &more, &again), 0);
+    assert_int_equal(wire_access_unpack(again.access, &rig.arena, &seen), 0);
+    assert_int_equal(seen.n_users, 0);
+    assert_null(next_fault(&rig.ring, again)); /* a former member learns that it was removed */
+    buf_deinit(&room);
+    buf_deinit(&more);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -567,6 +607,7 @@ int main(void)
         TEST(a_list_has_the_built_in_roles_and_no_secret),
         TEST(a_ring_with_users_needs_level_4_and_a_value_that_can_be_read),
         TEST(a_ring_that_lacks_a_change_may_not_follow),
+        TEST(only_a_member_gets_the_users_and_none_takes_an_excerpt),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
