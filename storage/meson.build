@@ -19,12 +19,18 @@ storage_sources = files(
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
-  'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_others.c',
+  'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_layout.c',
+  'lmdb/store_lmdb_others.c',
   'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',
   'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c', 'lmdb/store_lmdb_walk.c',
   'log/clean_mark.c', 'log/log.c', 'log/log_direct.c', 'log/log_keeper.c', 'log/log_list.c',
   'log/log_replay.c', 'log/log_segment.c', 'log/log_writer.c',
   'model/store_mem.c', 'model/store_mem_scan.c')
+# Previews of 1.0 call themselves 0.9.90. A node checks the library that it has loaded, too.
+if lmdb_dep.version().version_compare('>= 0.9.90')
+  warning('quoit is made for LMDB 0.9 and not tested with ' + lmdb_dep.version() +
+    ', which cannot open data files of 0.9: see docs/platforms.md')
+endif
 storage_lib = static_library('storage', storage_sources,
   dependencies: [storage_pure_dep, lmdb_dep, threads_dep], include_directories: root_inc)
 storage_dep = declare_dependency(link_with: storage_lib,

@@ -371,7 +371,10 @@ static int start(struct store_log *s, const struct store_log_options *o, char *w
         r = apply_start(s);
     if (r < 0)
         log_stop(s->log);
-    return r < 0 ? explain(why, r, s->dir, "cannot start its threads") : 0;
+    return r < 0
+               ? explain(why, r, s->dir,
+                         "cannot start its threads (check the limit of tasks: TasksMax, ulimit -u)")
+               : 0;
 }
 
 static void warn_of_disk(struct store_log *s)
@@ -379,6 +382,8 @@ static void warn_of_disk(struct store_log *s)
     char why[FS_KIND_WHY_BYTES];
 
     if (s->config.warn && lmdb_env_warning(&s->env, why))
+        s->config.warn(s->config.ctx, why);
+    if (s->config.warn && lmdb_layout_warning(why))
         s->config.warn(s->config.ctx, why);
 }
 

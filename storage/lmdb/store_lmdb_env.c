@@ -176,6 +176,18 @@ static int explain_map(char *why, const char *dir, uint64_t map_bytes)
     return -ERR_NO_MEMORY;
 }
 
+/* LMDB 0.9 and 1.0 take each other's files for no files of LMDB at all. */
+static int explain_other_lmdb(char *why, const char *dir, int rc)
+{
+    snprintf(
+        why, STORE_WHY_BYTES,
+        "store %.150s: cannot open: %s. This node runs with %.40s, and 0.9 and 1.0 cannot read "
+        "each other's files. If LMDB was not changed, the data file is damaged; restore it or "
+        "let the node be replaced",
+        dir, mdb_strerror(rc), mdb_version(NULL, NULL, NULL));
+    return -ERR_CORRUPT;
+}
+
 static int environment_open(struct lmdb_env *e, const struct store_lmdb_options *o, char *why)
 {
     unsigned flags = MDB_NOTLS | MDB_NORDAHEAD;
@@ -194,6 +206,8 @@ static int environment_open(struct lmdb_env *e, const struct store_lmdb_options 
     rc = mdb_env_open(e->env, o->dir, flags, 0600);
     if (rc == ENOMEM)
         return explain_map(why, o->dir, e->map_bytes);
+    if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH)
+        return explain_other_lmdb(why, o->dir, rc);
     if (rc != 0)
         return explain_disk(why, o->dir, "cannot open", rc);
     lmdb_env_guard_faults(e); /* until opened */

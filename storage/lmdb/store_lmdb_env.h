@@ -9,6 +9,7 @@
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
  *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
+ *   store_lmdb_layout.c what sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact) and "zones" (number -> summary,
@@ -79,6 +80,8 @@ void lmdb_env_guard_faults(struct lmdb_env *e);
 
 /* As fs_kind_warning. */
 bool lmdb_env_warning(struct lmdb_env *e, char why[FS_KIND_WHY_BYTES]);
+/* True, with a sentence, if the store does without something because of the version of LMDB. */
+bool lmdb_layout_warning(char why[FS_KIND_WHY_BYTES]);
 
 /* Stores how tokens are computed from keys. One thread; calls after the first are ignored. */
 void lmdb_env_know_tokens(struct lmdb_env *e, const struct token_space *space);
@@ -260,7 +263,8 @@ int lmdb_txn_zone_put(struct lmdb_txn *t, uint32_t number, struct slice bytes);
 /* ret->data NULL when there is none. */
 int lmdb_txn_zone_get(struct lmdb_txn *t, uint32_t number, struct slice *ret);
 /* Punches holes for about `bytes` of unused pages, which frees them on the file system. Call
- * between transactions. Returns the bytes freed; 0 also if the file system has no holes. */
+ * between transactions. Returns the bytes freed; 0 also if the file system has no holes, or the
+ * layout of LMDB's pages is not known. */
 uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t bytes);
 
 /* Maps an LMDB code to the transaction's result: an enum commit_result, or a negative error with a

@@ -20,8 +20,6 @@
 /* Largest and smallest run of pages to allocate. The size is halved when no such run is left. */
 #define RUN_BYTES_MAX (1u << 20)
 #define RUN_BYTES_MIN (64u << 10)
-/* A page begins with its number, 8 bytes of the machine's order; its content is behind a header. */
-#define PAGE_HEADER_BYTES 16u
 
 struct holes {
     struct lmdb_txn txn;
@@ -34,7 +32,7 @@ struct holes {
 static int take_run(struct holes *h, size_t bytes, uint64_t *ret_offset)
 {
     char name[32];
-    MDB_val k = {.mv_data = name}, v = {.mv_size = bytes - PAGE_HEADER_BYTES};
+    MDB_val k = {.mv_data = name}, v = {.mv_size = bytes - LMDB_PAGE_HEADER_BYTES};
     uint64_t page;
     int rc;
 
@@ -42,7 +40,8 @@ static int take_run(struct holes *h, size_t bytes, uint64_t *ret_offset)
     rc = mdb_put(h->txn.txn, h->txn.e->meta, &k, &v, MDB_RESERVE);
     if (rc != 0)
         return rc;
-    memcpy(&page, (const uint8_t *)v.mv_data - PAGE_HEADER_BYTES, sizeof(page));
+    if (!lmdb_value_pages(&v, h->page_bytes, true, &page))
+        return MDB_INCOMPATIBLE;
     *ret_offset = page * h->page_bytes;
     return *ret_offset + bytes > h->end ? MDB_MAP_FULL
                                         : 0; /* beyond: it would make the file grow */
@@ -75,8 +74,8 @@ uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t bytes)
     MDB_envinfo info;
     MDB_stat st;
 
-    if (mdb_env_get_fd(e->env, &h.fd) != 0 || mdb_env_info(e->env, &info) != 0 ||
-        mdb_env_stat(e->env, &st) != 0)
+    if (!lmdb_layout_is_known() || mdb_env_get_fd(e->env, &h.fd) != 0 ||
+        mdb_env_info(e->env, &info) != 0 || mdb_env_stat(e->env, &st) != 0)
         return 0;
     h.page_bytes = st.ms_psize;
     h.end = (info.me_last_pgno + 1) * st.ms_psize;

@@ -46,4 +46,14 @@ void lmdb_note_file(struct lmdb_env *e);
 int lmdb_readers_init(struct lmdb_env *e);
 void lmdb_readers_deinit(struct lmdb_env *e);
 
+/* ---- store_lmdb_layout.c ---- */
+
+#define LMDB_PAGE_HEADER_BYTES 16u
+
+/* False: nothing may be read from a page but what LMDB hands out. */
+bool lmdb_layout_is_known(void);
+/* For a value on pages of its own: true if their header fits it; then sets the number of the first
+ * page. is_new: the present transaction has put the value. The layout must be known. */
+bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint64_t *ret_first);
+
 #endif

@@ -34,14 +34,10 @@
 
 /* Most damaged entries in a row that the look-ahead passes to find an intact one: a few pages. */
 #define SIFT_RUN_MAX 1024u
-/* LMDB's layout, the same in all its 64-bit data files: the header before a key in a leaf page, the
- * page number that stands in for an overflow value, and the header of an overflow page. */
+/* The layout of LMDB 0.9 (store_lmdb_layout.c): the header before a key in a leaf page, and the
+ * page number that stands in for an overflow value. */
 #define NODE_HEADER_BYTES 8u
 #define PAGE_NUMBER_BYTES 8u
-#define PAGE_HEADER_BYTES 16u
-#define PAGE_FLAGS_AT 10u
-#define PAGE_FLAG_OVERFLOW 0x04u
-#define PAGE_COUNT_AT 12u
 
 static void sift_init(struct lmdb_sift *w, struct store_range range, struct slice after)
 {
@@ -310,19 +306,6 @@ static int look_aside(MDB_cursor *cursor, MDB_cursor_op there, MDB_cursor_op bac
     return rc;
 }
 
-/* For a value that does not follow its key: true if it has the right number of overflow pages. */
-static bool is_on_own_pages(const MDB_val *value, size_t page_bytes)
-{
-    const uint8_t *page = (const uint8_t *)value->mv_data - PAGE_HEADER_BYTES;
-    uint16_t flags;
-    uint32_t n;
-
-    memcpy(&flags, page + PAGE_FLAGS_AT, sizeof(flags));
-    memcpy(&n, page + PAGE_COUNT_AT, sizeof(n));
-    return flags == PAGE_FLAG_OVERFLOW &&
-           n == (PAGE_HEADER_BYTES + value->mv_size + page_bytes - 1) / page_bytes;
-}
-
 /* *ret: whether the current entry can be deleted safely. LMDB closes the gap by the length in the
  * entry's header, and frees the overflow pages that the header names. So a damaged entry must lie
  * within its page and overlap no other, and its overflow pages must be valid. */
@@ -331,6 +314,7 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     struct spot s = {.clear = true};
     MDB_val k, v;
     MDB_stat st;
+    uint64_t page;
     int rc = mdb_stat(t->txn, t->e->kv, &st);
 
     if (rc == 0)
@@ -340,7 +324,7 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     s.page_bytes = (ptrdiff_t)st.ms_psize;
     s.start = (const uint8_t *)k.mv_data - NODE_HEADER_BYTES;
     s.end = (const uint8_t *)k.mv_data + k.mv_size;
-    *ret = v.mv_data == s.end || is_on_own_pages(&v, st.ms_psize);
+    *ret = v.mv_data == s.end || lmdb_value_pages(&v, st.ms_psize, false, &page);
     s.end += v.mv_data == s.end ? v.mv_size : PAGE_NUMBER_BYTES;
     rc = look_aside(t->kv, MDB_NEXT, MDB_PREV, &s);
     if (rc == 0)
@@ -355,7 +339,8 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
 
 int lmdb_txn_remove(struct lmdb_txn *t, bool *ret_removed)
 {
-    int rc = is_sound(t, ret_removed);
+    *ret_removed = false;
+    int rc = lmdb_layout_is_known() ? is_sound(t, ret_removed) : 0;
 
     return rc == 0 && *ret_removed ? lmdb_txn_delete(t) : rc;
 }

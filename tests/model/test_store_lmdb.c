@@ -379,6 +379,82 @@ static void a_fault_of_the_program_itself_still_kills_it(void **state)
     rig_dir_remove(dir);
 }
 
+/* ---- versions of LMDB ---------------------------------------------------------------------- */
+
+static int version[3] = {0, 9, 24};
+
+/* Takes the place of the library's function. */
+char *mdb_version(int *major, int *minor, int *patch)
+{
+    static char text[] = "LMDB of the test";
+
+    if (major) {
+        *major = version[0];
+        *minor = version[1];
+        *patch = version[2];
+    }
+    return text;
+}
+
+static void commit_value(struct lmdb_env *e, const char *key, size_t len)
+{
+    MDB_val k = lmdb_val(slice_str(key)), v = {.mv_size = len};
+    MDB_txn *txn;
+
+    assert_int_equal(mdb_txn_begin(e->env, NULL, 0, &txn), 0);
+    assert_int_equal(mdb_put(txn, e->kv, &k, &v, MDB_RESERVE), 0);
+    memset(v.mv_data, 'v', len);
+    assert_int_equal(mdb_txn_commit(txn), 0);
+}
+
+static bool removes_first(struct lmdb_env *e)
+{
+    struct lmdb_txn t;
+    bool is_removed;
+    MDB_val k, v;
+
+    assert_int_equal(lmdb_txn_begin(e, &t), 0);
+    assert_int_equal(mdb_cursor_get(t.kv, &k, &v, MDB_FIRST), 0);
+    assert_int_equal(lmdb_txn_remove(&t, &is_removed), 0);
+    lmdb_txn_abort(&t);
+    return is_removed;
+}
+
+static void pages_are_punched_and_read_only_under_a_version_that_is_known(void **state)
+{
+    static const int versions[][4] = {{1, 0, 0, false}, {0, 9, 90, false}, {0, 9, 35, true}};
+    char dir[64], why[STORE_WHY_BYTES];
+    struct lmdb_env e = {.dir = dir, .n_queues = 1};
+
+    rig_dir_make(dir);
+    assert_int_equal(lmdb_env_open(&e, &(struct store_lmdb_options){dir, RIG_MAP_BYTES}, why), 0);
+    commit_value(&e, "first", 3u << 20);
+    for (int i = 0; i < 4; i++) /* its pages are free after some more commits */
+        commit_value(&e, "first", 1);
+    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+        memcpy(version, versions[i], sizeof(version));
+        assert_int_equal(lmdb_give_back(&e, 1) > 0, versions[i][3]);
+        assert_int_equal(removes_first(&e), versions[i][3]);
+        assert_int_equal(lmdb_layout_warning(why), !versions[i][3]);
+    }
+    lmdb_env_close(&e);
+    rig_dir_remove(dir);
+}
+
+/* LMDB 1.0 has the number of a transaction where 0.9 has the number of the page. */
+static void a_page_header_of_another_layout_is_not_believed(void **state)
+{
+    struct {
+        uint64_t page, txn;
+        uint16_t unused, flags;
+        uint32_t n_pages;
+    } header = {.page = 700, .txn = 5, .flags = 0x04, .n_pages = 16};
+    MDB_val value = {.mv_size = 16 * 4096 - LMDB_PAGE_HEADER_BYTES, .mv_data = &header + 1};
+    uint64_t page;
+
+    assert_false(lmdb_value_pages(&value, 4096, true, &page));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +469,8 @@ int main(void)
         cmocka_unit_test(a_mark_that_cannot_be_made_is_told),
         cmocka_unit_test(a_directory_that_is_not_there_is_a_sentence),
         cmocka_unit_test(a_fault_of_the_program_itself_still_kills_it),
+        cmocka_unit_test(pages_are_punched_and_read_only_under_a_version_that_is_known),
+        cmocka_unit_test(a_page_header_of_another_layout_is_not_believed),
     };
 
     /* Syncs fail here because we say so. */
