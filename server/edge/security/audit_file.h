@@ -10,7 +10,7 @@ struct audit_file {
     bool is_torn;     /* it ends in half a line */
 };
 
-/* These two return 0 or a negative errno. A new file has mode 0600. */
+/* These two return 0 or a negative errno. A new file has mode 0600. "-" is standard output. */
 int audit_file_open(struct audit_file *f, const char *path);
 /* Appends a line to the file that has the path now, which after a rotation is a new one. */
 int audit_file_append(struct audit_file *f, struct slice line, bool syncs);

@@ -2,13 +2,16 @@
 #include "server/edge/security/audit.h"
 
 #include "proto/err.h"
+#include "server/edge/security/audit_file.h"
 #include "server/edge/security/audit_quota.h"
 #include "tests/unit/test.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
 #include <poll.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -225,6 +228,52 @@ static void a_file_that_was_rotated_away_is_made_again(void **state)
     assert_int_equal(n_times(text_of_file(r, r->path), "\"who\":\"bob\""), 1);
 }
 
+/* Appends the line up to n times while standard output is fd. Returns the first error. */
+static int append_to_output(const char *path, int fd, unsigned n)
+{
+    int saved = dup(STDOUT_FILENO), rc;
+    struct audit_file f;
+
+    fflush(stdout);
+    dup2(fd, STDOUT_FILENO);
+    rc = audit_file_open(&f, path);
+    while (rc == 0 && n-- > 0)
+        rc = audit_file_append(&f, slice_str("entry\n"), true);
+    audit_file_close(&f);
+    dup2(saved, STDOUT_FILENO);
+    close(saved);
+    return rc;
+}
+
+static void standard_output_may_be_a_socket_whose_reader_is_not_waited_for(void **state)
+{
+    static const char *const names[] = {"-", "/dev/stdout", "/proc/self/fd/1"};
+    struct rig *r = *state;
+    int journal[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, journal), 0);
+    assert_int_equal(fcntl(journal[0], F_SETFL, O_NONBLOCK), 0);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        assert_int_equal(append_to_output(names[i], journal[1], 2), 0);
+        assert_string_equal(text_of_fd(r, journal[0]), "entry\nentry\n");
+    }
+    assert_int_equal(append_to_output("-", journal[1], UINT32_MAX), -EAGAIN);
+    close(journal[0]);
+    close(journal[1]);
+}
+
+/* As after `quoitd --audit-log /dev/stdout >file 2>&1`. */
+static void the_log_does_not_write_over_entries_in_the_same_file(void **state)
+{
+    struct rig *r = *state;
+    int fd = open(r->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    assert_int_equal(append_to_output("/dev/stdout", fd, 1), 0);
+    assert_int_equal(write(fd, "log\n", 4), 4);
+    close(fd);
+    assert_string_equal(text_of_file(r, r->path), "entry\nlog\n");
+}
+
 static void a_file_that_cannot_be_opened_is_a_sentence(void **state)
 {
     struct rig *r = *state;
@@ -301,6 +350,8 @@ int main(void)
         RIG_TEST(an_entry_is_one_line_of_the_log_whatever_its_level),
         RIG_TEST(a_file_is_private_and_has_json_whatever_the_bytes),
         RIG_TEST(a_file_that_was_rotated_away_is_made_again),
+        RIG_TEST(standard_output_may_be_a_socket_whose_reader_is_not_waited_for),
+        RIG_TEST(the_log_does_not_write_over_entries_in_the_same_file),
         RIG_TEST(a_file_that_cannot_be_opened_is_a_sentence),
         RIG_TEST(a_full_disk_is_told_once_and_loses_nothing),
         RIG_TEST(what_is_left_out_is_counted),
