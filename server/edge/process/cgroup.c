@@ -10,6 +10,10 @@
  *   time of processors per period cpu.max: "200000     cpu.cfs_quota_us: 200000, or -1
  *                                   100000", "max ..." cpu.cfs_period_us: 100000
  *   memory                        memory.max           memory.limit_in_bytes
+ *                                 memory.high          memory.stat: hierarchical_memory_limit
+ *
+ * Above memory.high the kernel stalls the process until it has reclaimed the excess. memory.stat
+ * also shows the limits of groups above the mount.
  *
  * A mount may show only a subtree; mountinfo names the group at its top. In a container the
  * process's own group may lie outside the mount; its limits are then those of the top.
@@ -199,12 +203,28 @@ static void read_cpu(const char *folder, bool v2, struct cgroup_limits *ret)
         take_time(n[0], period[0], ret);
 }
 
+static void read_inherited_memory(const char *folder, struct cgroup_limits *ret)
+{
+    FILE *f = open_at(folder, "memory.stat");
+    char name[64], bytes[32];
+
+    while (f && fscanf(f, "%63s %31s", name, bytes) == 2)
+        if (strcmp(name, "hierarchical_memory_limit") == 0)
+            take_least(&ret->memory_bytes, strtoull(bytes, NULL, 10));
+    if (f)
+        fclose(f);
+}
+
 static void read_memory(const char *folder, bool v2, struct cgroup_limits *ret)
 {
     uint64_t n[2];
 
     if (read_numbers(folder, v2 ? "memory.max" : "memory.limit_in_bytes", n) == 1)
         take_least(&ret->memory_bytes, n[0]);
+    if (v2 && read_numbers(folder, "memory.high", n) == 1)
+        take_least(&ret->memory_bytes, n[0]);
+    if (!v2)
+        read_inherited_memory(folder, ret);
 }
 
 /* Up the tree, from the own group to the top. */

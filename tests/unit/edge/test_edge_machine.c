@@ -116,6 +116,26 @@ static void version_1_has_a_tree_for_each_controller(void **state)
     expect(500, 3 * GIB);
 }
 
+static void the_limit_above_which_a_process_is_stalled_counts(void **state)
+{
+    file("proc/self/cgroup", "0::/quoit\n");
+    file("proc/self/mountinfo", V2_MOUNT);
+    file("sys/fs/cgroup/quoit/memory.max", "2147483648\n");
+    file("sys/fs/cgroup/quoit/memory.high", "max\n");
+    expect(UINT64_MAX, 2 * GIB);
+    file("sys/fs/cgroup/quoit/memory.high", "1073741824\n");
+    expect(UINT64_MAX, GIB);
+}
+
+static void version_1_shows_the_limit_of_a_group_above_the_mount(void **state)
+{
+    file("proc/self/cgroup", "4:memory:/task/quoit\n");
+    file("proc/self/mountinfo", "36 32 0:33 /task/quoit /memory ro - cgroup cgroup rw,memory\n");
+    file("memory/memory.limit_in_bytes", "9223372036854771712\n");
+    file("memory/memory.stat", "cache 4096\nhierarchical_memory_limit 1073741824\ntotal_rss 1\n");
+    expect(UINT64_MAX, GIB);
+}
+
 static void nonsense_is_no_limit(void **state)
 {
     file("proc/self/cgroup", "nonsense\n0:\n0::/\n");
@@ -167,6 +187,8 @@ int main(void)
         IN_ROOT(the_tightest_limit_up_the_tree_counts),
         IN_ROOT(limits_of_a_container_stand_where_its_groups_are_mounted),
         IN_ROOT(version_1_has_a_tree_for_each_controller),
+        IN_ROOT(the_limit_above_which_a_process_is_stalled_counts),
+        IN_ROOT(version_1_shows_the_limit_of_a_group_above_the_mount),
         IN_ROOT(nonsense_is_no_limit),
         IN_ROOT(a_process_has_the_processors_that_mask_and_group_allow),
     };
