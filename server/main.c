@@ -1,6 +1,8 @@
 /* quoitd: one node. Reads the configuration, sets up the process and calls node_run (start.c). */
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
+#include "server/edge/process/owner.h"
+#include "server/edge/process/signals.h"
 #include "server/edge/recover.h"
 #include "server/edge/start.h"
 #include <fcntl.h>
@@ -66,16 +68,21 @@ int main(int argc, char **argv)
     char why[CONFIG_WHY_BYTES];
 
     fill_standard_descriptors();
+    signals_block();
     if (argc > 1 && strcmp(argv[1], "recover") == 0)
         return recover_run(argc, argv);
     int rc = config_load(&config, argc, argv, why);
     if (rc < 0) {
         fprintf(stderr, "quoitd: %s\n", why);
-        return 2;
+        owner_tell_foreign_file(&config);
+        return config_exit_status(rc);
     }
     if (rc == CONFIG_DONE)
         return 0;
     set_up_heap();
     set_up_process();
-    return joining_run(&config) < 0 ? 1 : node_run(&config);
+    int status = joining_run(&config) < 0 ? 1 : node_run(&config);
+    if (status != 0)
+        owner_tell_foreign_file(&config);
+    return status;
 }

@@ -15,14 +15,13 @@
 #include "server/edge/process/disk.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
+#include "server/edge/process/owner.h"
 #include "storage/bytes.h"
 #include "storage/engine/store_log.h"
 #include <inttypes.h>
 #include <pthread.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -199,19 +198,14 @@ static int recover(struct store *s, struct waiter *w, const struct disk *d, bool
  * afterwards. */
 static bool is_anothers(const char *data, char why[DISK_WHY_BYTES])
 {
-    char path[CONFIG_PATH_BYTES + sizeof("/quoit.json")], user[32];
-    const struct passwd *entry;
-    struct stat st;
+    char user[OWNER_NAME_BYTES];
 
-    snprintf(path, sizeof(path), "%s/quoit.json", data);
-    if (geteuid() != 0 || stat(path, &st) != 0 || st.st_uid == 0)
+    if (!owner_is_another(data, user))
         return false;
-    entry = getpwuid(st.st_uid);
-    snprintf(user, sizeof(user), "%u", st.st_uid);
     snprintf(why, DISK_WHY_BYTES,
              "%.200s belongs to user %.40s, who could not start the node again if root wrote "
              "there: run this command as that user",
-             data, entry ? entry->pw_name : user);
+             data, user);
     return true;
 }
 
@@ -282,7 +276,7 @@ int recover_run(int argc, char **argv)
     rc = config_load(&config, n, argv, why);
     if (rc < 0) {
         fprintf(stderr, "quoitd recover: %s\n", why);
-        return 2;
+        return config_exit_status(rc);
     }
     return rc == CONFIG_DONE ? 0 : run(&config, yes);
 }

@@ -9,7 +9,7 @@
  *   5. the stored ring; without one, control/form_driver.c forms or joins a cluster
  *   6. the directory's mark, if an earlier version wrote the directory
  *
- * A failure is a sentence on stderr and status 1, or 2 if the certificates cannot be used.
+ * A failure is a sentence on stderr and status 1, or 2 if the certificates are wrong.
  * Once threads may be running, a failure ends the process at once: nothing has been acknowledged
  * yet, and the kernel frees everything.
  */
@@ -19,6 +19,7 @@
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"
+#include "server/edge/process/owner.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
 #include "server/edge/worker/worker_loop.h"
@@ -302,7 +303,8 @@ static int start_workers(struct node *n, struct listener_fds fds[LIMIT_WORKERS_M
         loop_wake(&n->workers[i]->loop); /* for notifications that were dropped until now */
     for (uint32_t i = 0; i < n->n_workers; i++)
         if (worker_loop_start(n->workers[i]) < 0)
-            log_die("cannot start a thread.");
+            log_die("cannot start a thread. Raise the limit of tasks (systemd: TasksMax; "
+                    "containers: --pids-limit; ulimit -u), or give fewer --workers.");
     return 0;
 }
 
@@ -379,8 +381,13 @@ static int start_mark(struct node *n)
 static int take_disk(struct node *n)
 {
     const struct config *k = &n->config;
-    char why[DISK_WHY_BYTES];
+    char why[DISK_WHY_BYTES], user[OWNER_NAME_BYTES];
 
+    if (owner_is_another(k->data, user))
+        log_warn(&n->log,
+                 "root runs the node of another user, who cannot start it again until the data and "
+                 "log directories are given back with chown -R",
+                 "user=%s data=%s", LOG_STR(user), LOG_STR(k->data));
     /* With TLS the name is the certificate's, which must not rename another node's directory. */
     if (disk_open(&n->disk, k->data, n->tls ? "" : k->name, why) < 0)
         return log_give_up("%s", why);
@@ -391,12 +398,16 @@ static int take_disk(struct node *n)
     return 0;
 }
 
-/* 0 or -1. */
+/* 0, or the exit status. */
 static int take_certificates(struct node *n)
 {
     char why[CONFIG_WHY_BYTES];
+    int rc = config_open_tls(&n->config, &n->tls, why);
 
-    return config_open_tls(&n->config, &n->tls, why) < 0 ? log_give_up("%s", why) : 0;
+    if (rc == 0)
+        return 0;
+    log_give_up("%s", why);
+    return config_exit_status(rc);
 }
 
 /* Checks the certificate against the name that other nodes know. A ring that cannot be read is
@@ -553,22 +564,21 @@ static struct daemon *daemon_new(const struct config *config)
 int node_run(const struct config *config)
 {
     struct daemon *d = daemon_new(config);
-    int status = 1;
 
     if (!d) {
         log_give_up("out of memory");
         return 1;
     }
-    if (take_certificates(&d->node) < 0) {
-        status = 2;
-    } else if (check_file_size() < 0 || take_disk(&d->node) < 0) {
+    int status = take_certificates(&d->node);
+    if (status == 0 && (check_file_size() < 0 || take_disk(&d->node) < 0))
         status = 1;
-    } else if (start(d) < 0) {
+    if (status == 0 && start(d) < 0) {
+        owner_tell_foreign_file(config);
         _exit(1); /* threads may run */
-    } else {
+    }
+    if (status == 0) {
         loop_run(&d->control.loop);
         finish(d);
-        status = 0;
     }
     tls_files_close(d->node.tls);
     free(d);

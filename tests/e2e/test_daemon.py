@@ -26,7 +26,7 @@ import time
 from pathlib import Path
 
 from client import Client, QuoitError, frame, load_schemas
-from harness import (START_S, check, equal, flip_where, free_ports, has, main, n_accepted,
+from harness import (START_S, Skip, check, equal, flip_where, free_ports, has, main, n_accepted,
                      wait_until)
 from processes import suspend
 
@@ -398,6 +398,36 @@ def a_suspect_store_is_served_only_on_demand():
         node.stop()
 
 
+def files_of_root_are_named():
+    if os.geteuid() != 0:
+        raise Skip("it needs root")
+    nobody = {"user": 65534, "group": 65534, "extra_groups": []}
+    with tempfile.TemporaryDirectory(prefix="quoit-owner-") as scratch:
+        home = Path(scratch)
+        os.chown(home, 65534, 65534)
+        data, log = home / "data", home / "log"
+        program = shutil.copy(QUOITD, home)  # that user may not get into the build directory
+
+        def start(**how):
+            return Node("--log-dir", log, data=data, executable=program, **how)
+        with start(**nobody) as node:
+            node.stop()
+        with start() as node:
+            node.stop()
+            has(node.log(), "root runs the node of another user")
+        segment = max(log.iterdir())
+        os.chown(segment, 0, 0)
+        for left in (data, segment):
+            with start(wait=None, **nobody) as node:
+                status, said = node.ends()
+            equal(status, 1)
+            check(re.search(f"{left}\\S* belongs to user root", said), said)
+            has(said, f"chown -R nobody {data} {log}")
+            subprocess.run(["chown", "-R", "65534", left], check=True)
+        with start(**nobody) as node:
+            node.stop()
+
+
 # ---- signals ---------------------------------------------------------------------------------
 
 def signals_stop_it_cleanly():
@@ -410,6 +440,21 @@ def signals_stop_it_cleanly():
                 node.stop(number)
                 check(time.monotonic() - began < 30, "it did not wait for idle connections")
             has(node.log(), 'msg="quoitd: stopped"')
+
+
+def signals_for_reopening_files_end_no_node():
+    with Node(wait="starting") as node:  # the first may come before the loop runs
+        for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2):
+            node.process.send_signal(number)
+            wait_until("a line in the log", lambda: node.process.poll() is not None or
+                       re.search(f"a signal is ignored.* signal={number:d}$", node.log(), re.M))
+        node.wait_line("serving")
+        with node.client() as c:
+            c.put(b"k", b"v")
+        node.process.terminate()
+        wait_until("the end", lambda: node.process.send_signal(signal.SIGHUP) or
+                   node.process.poll() is not None)
+        equal(node.process.returncode, 0, "exit status")
 
 
 def a_stopping_node_refuses_until_it_says_goodbye():
@@ -1270,7 +1315,8 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          files_that_may_not_be_large_are_a_sentence, a_map_that_does_not_fit_is_a_sentence,
          a_directory_that_is_moved_away_is_missed,
          the_log_may_have_a_directory_of_its_own,
-         a_suspect_store_is_served_only_on_demand, signals_stop_it_cleanly,
+         a_suspect_store_is_served_only_on_demand, files_of_root_are_named,
+         signals_stop_it_cleanly, signals_for_reopening_files_end_no_node,
          a_stopping_node_refuses_until_it_says_goodbye, stopping_while_waiting_to_form,
          three_nodes_form_one_cluster, many_workers_have_few_links,
          a_node_that_hangs_is_taken_for_down_and_not_waited_for, addresses_may_be_names,

@@ -27,6 +27,7 @@
 #include "server/edge/control/bucket_log.h"
 #include "server/edge/control/dispatch.h"
 #include "server/edge/loop/loop_resolve.h"
+#include "server/edge/process/signals.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -344,6 +345,13 @@ static void on_signal(uv_signal_t *handle, int signum)
     control_stop(c);
 }
 
+static void on_other_signal(uv_poll_t *poll, int status, int events)
+{
+    struct control *c = poll->data;
+
+    signals_tell(c->signals_fd, &c->node->log);
+}
+
 /* ---- how the parts report upward ------------------------------------------------------------ */
 
 static void on_ring_durable(struct control *c, const struct wire_ring *ring, bool ours)
@@ -414,10 +422,14 @@ int control_start(struct control *c, const struct listener_fds *peers)
     rc = listener_start(&c->listener, l, peers, caller_accept, c);
     if (rc < 0)
         return rc;
+    c->signals_fd = signals_open();
+    if (c->signals_fd < 0 || uv_poll_init(&l->uv, &c->signals, c->signals_fd) < 0)
+        return -ERR_IO;
     uv_signal_init(&l->uv, &c->term);
     uv_signal_init(&l->uv, &c->interrupt);
     uv_timer_init(&l->uv, &c->stop_timer);
-    c->term.data = c->interrupt.data = c->stop_timer.data = c;
+    c->term.data = c->interrupt.data = c->stop_timer.data = c->signals.data = c;
+    uv_poll_start(&c->signals, UV_READABLE, on_other_signal);
     uv_signal_start(&c->term, on_signal, SIGTERM);
     uv_signal_start(&c->interrupt, on_signal, SIGINT);
     load_start(&c->load, c);
@@ -434,6 +446,7 @@ int control_init(struct control *c)
                                  .frame_ms = n->config.frame_ms,
                                  .stall_ms = n->config.stall_ms,
                                  .memory_bytes = node_loop_bytes(n)};
+    c->signals_fd = -1;
     list_init(&c->questions);
     connect_parts(c);
     return loop_init(&c->loop, n->n_workers, &hooks, &limits, &n->log);
@@ -453,5 +466,7 @@ void control_deinit(struct control *c)
     letters_free(&c->questions);
     ring_unref(c->ring);
     ring_unref(c->decided);
+    if (c->signals_fd >= 0)
+        close(c->signals_fd);
     loop_deinit(&c->loop);
 }

@@ -51,6 +51,8 @@ struct control {
     struct ring *decided;  /* the ring as decided, which other nodes are sent */
     bool serving;          /* the ring names this node */
     uv_signal_t term, interrupt;
+    int signals_fd; /* of those that end no node (signals.h); -1: not open */
+    uv_poll_t signals;
     uv_timer_t stop_timer;
     uint64_t n_refused, refused_told_ms; /* connections at the peer address beyond the limit */
     uint32_t n_idle; /* workers that have finished the present step of stopping */

@@ -78,7 +78,9 @@ static const struct argp_option options[] = {
     {"insecure", KEY_INSECURE, NULL, 0,
      "Allow non-loopback addresses, although connections are not encrypted or authenticated", 3},
     {"audit-log", KEY_AUDIT_LOG, "FILE", 0,
-     "File to which logins, refusals and changes are appended [in the node's log]", 3},
+     "File to which logins, refusals and changes are appended; - is standard output [in the "
+     "node's log]",
+     3},
     {"max-user-connections", KEY_MAX_USER_CONNECTIONS, "N", 0,
      "Connections to this node of a user that has no limit of its own [seven eighths of all]", 3},
     {NULL, 0, NULL, 0, "Cluster (used only while the data directory is empty)", 4},
@@ -158,8 +160,9 @@ static const char doc[] =
     "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
     "(16384), cut-off-time (1m).\n\n"
-    "SIGTERM finishes the requests in flight and exits 0. The log goes to stderr.\n"
-    "Exit: 0 stopped, 1 cannot run, 2 wrong usage or configuration.";
+    "SIGTERM finishes the requests in flight and exits 0. SIGHUP, SIGUSR1 and SIGUSR2 are "
+    "ignored. The log goes to stderr.\n"
+    "Exit: 0 stopped, 1 cannot run (now), 2 wrong usage or configuration.";
 
 const char *config_key_name(enum config_key key)
 {

@@ -69,7 +69,7 @@ enum config_outcome {
     CONFIG_DONE = 1, /* --version or --check-config has printed its result; exit 0 */
 };
 
-/* Defaults, then the file, then the command line. CONFIG_GO, CONFIG_DONE, or -ERR_CONFIG with a
+/* Defaults, then the file, then the command line. CONFIG_GO, CONFIG_DONE, or negative with a
  * sentence in why. --help and --usage print and end the process with status 0. */
 int config_load(struct config *c, int argc, char **argv, char why[CONFIG_WHY_BYTES]);
 
@@ -144,5 +144,8 @@ int config_check(struct config *c, char why[CONFIG_WHY_BYTES]);
 /* Reads the folder of --tls, and checks it against the other options. The caller closes *ret, which
  * is NULL without --tls. 0, or negative with a sentence. */
 int config_open_tls(const struct config *c, struct tls_files **ret, char why[CONFIG_WHY_BYTES]);
+/* The exit status for an error of config_load or config_open_tls: 1 if it may pass by itself, else
+ * 2, after which a service manager does not start the node again. */
+int config_exit_status(int error);
 
 #endif

@@ -1,9 +1,34 @@
 /* config_check: constraints between options. Resolves the listen addresses, because any that is not
- * loopback needs --tls or --insecure. */
+ * loopback needs --tls or --insecure.
+ *
+ * Some checks also depend on the machine: its resolver, its clock, its mounts. After a power cut
+ * these may come up later than the node. Such a failure is -ERR_NOT_YET, so that the service
+ * manager tries again. */
 #include "proto/err.h"
+#include "proto/tls/secret_file.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
+
+int config_exit_status(int error)
+{
+    return error == -ERR_NOT_YET || error == -ERR_NO_MEMORY ? 1 : 2;
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char file[SECRET_PATH_BYTES];
+
+    return secret_file_path(dir, name, file) == 0 && access(file, F_OK) == 0;
+}
+
+/* The error for something that the configuration names and the machine lacks. At a first start that
+ * is most likely a typing error; if the node has run before, the machine is not ready. */
+static int missing(const struct config *c)
+{
+    return !c->check_config && has_file(c->data, "quoit.json") ? -ERR_NOT_YET : -ERR_CONFIG;
+}
 
 /* Drops the non-loopback addresses of a name that has both kinds. */
 static void keep_loopback(struct address_answers *at)
@@ -16,15 +41,24 @@ static void keep_loopback(struct address_answers *at)
     at->n = n;
 }
 
-static int check_listen(const struct address *a, struct address_answers *ret, const char *option,
-                        bool may_be_open, char why[CONFIG_WHY_BYTES])
+static int check_listen(const struct config *c, const struct address *a,
+                        struct address_answers *ret, const char *option, char why[CONFIG_WHY_BYTES])
 {
+    bool may_be_open = c->insecure || c->tls[0];
     char text[ADDRESS_TEXT_BYTES];
+    int rc = address_resolve(a, ret);
 
     address_text(a, text);
-    if (address_resolve(a, ret) < 0) {
+    if (rc == -ERR_NOT_YET) {
+        snprintf(why, CONFIG_WHY_BYTES,
+                 "--%s %.200s: the name cannot be looked up now. Start again when the resolver "
+                 "answers, or put the name into /etc/hosts",
+                 option, text);
+        return rc;
+    }
+    if (rc < 0) {
         snprintf(why, CONFIG_WHY_BYTES, "--%s %.200s: there is no such host", option, text);
-        return -ERR_CONFIG;
+        return missing(c);
     }
     if (!address_is_loopback(&ret->list[0]) && !may_be_open) {
         snprintf(why, CONFIG_WHY_BYTES,
@@ -105,15 +139,14 @@ static void follow_listen(struct config *c)
 
 static int check_listens(struct config *c, char why[CONFIG_WHY_BYTES])
 {
-    bool may_be_open = c->insecure || c->tls[0];
-    int rc = check_listen(&c->listen, &c->listen_at, "listen", may_be_open, why);
+    int rc = check_listen(c, &c->listen, &c->listen_at, "listen", why);
 
     if (rc < 0)
         return rc;
     follow_listen(c);
-    rc = check_listen(&c->peer_listen, &c->peer_listen_at, "peer-listen", may_be_open, why);
+    rc = check_listen(c, &c->peer_listen, &c->peer_listen_at, "peer-listen", why);
     if (rc == 0 && c->http_listen.host[0])
-        rc = check_listen(&c->http_listen, &c->http_listen_at, "http-listen", may_be_open, why);
+        rc = check_listen(c, &c->http_listen, &c->http_listen_at, "http-listen", why);
     return rc;
 }
 
@@ -150,7 +183,7 @@ int config_open_tls(const struct config *c, struct tls_files **ret, char why[CON
     int rc = tls_files_open(c->tls, TLS_OF_NODE, &tls, what);
     if (rc < 0) {
         snprintf(why, CONFIG_WHY_BYTES, "--tls: %s", what);
-        return rc;
+        return has_file(c->tls, TLS_FILE_KEY) ? rc : missing(c);
     }
     tls_files_state(tls, &state);
     if (c->name[0] && strcmp(c->name, state.self.name) != 0) {

@@ -153,12 +153,15 @@ static bool write_new(struct disk *d, const char *text)
 /* Replaces quoit.json by text, atomically and durably. */
 static int replace_file(struct disk *d, const char *text, char why[DISK_WHY_BYTES])
 {
-    if (write_new(d, text) && renameat(d->dir_fd, DISK_FILE_NEW, d->dir_fd, DISK_FILE) == 0 &&
+    bool is_written = write_new(d, text);
+
+    if (is_written && renameat(d->dir_fd, DISK_FILE_NEW, d->dir_fd, DISK_FILE) == 0 &&
         fsync(d->dir_fd) == 0) {
         write_new(d, text); /* reserves space for the next write; may fail harmlessly */
         return 0;
     }
-    say(why, "cannot write %s/" DISK_FILE ": %s", d->dir, strerror(errno));
+    say(why, "cannot write %s/%s: %s", d->dir, is_written ? DISK_FILE : DISK_FILE_NEW,
+        strerror(errno));
     return -ERR_IO;
 }
 

@@ -48,7 +48,10 @@ int address_resolve(const struct address *a, struct address_answers *ret)
         return 0;
     }
     snprintf(port, sizeof(port), "%u", a->port);
-    if (getaddrinfo(a->host, port, &hints, &list) != 0)
+    int rc = getaddrinfo(a->host, port, &hints, &list);
+    if (rc == EAI_AGAIN || rc == EAI_FAIL || rc == EAI_MEMORY || rc == EAI_SYSTEM)
+        return -ERR_NOT_YET;
+    if (rc != 0)
         return -ERR_UNREACHABLE;
     for (struct addrinfo *at = list; at && ret->n < ADDRESS_ANSWERS_MAX; at = at->ai_next)
         if (!answers_have(ret, at)) /* /etc/hosts may name it twice */

@@ -16,7 +16,8 @@ struct address_answers {
     struct sockaddr_storage list[ADDRESS_ANSWERS_MAX];
 };
 
-/* Numeric, or looked up by the system's resolver (blocks). 0 or -ERR_UNREACHABLE. */
+/* Numeric, or looked up by the system's resolver (blocks). 0; -ERR_UNREACHABLE: there is no such
+ * host; -ERR_NOT_YET: the resolver has failed. */
 int address_resolve(const struct address *a, struct address_answers *ret);
 bool address_all_loopback(const struct address_answers *answers);
 bool address_any_wildcard(const struct address_answers *answers);

@@ -3,6 +3,8 @@
 
 #include "proto/err.h"
 #include "server/edge/process/config.h"
+#include <fcntl.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -617,6 +619,49 @@ static void names_are_plain_and_short(void **state)
     assert_int_equal(load("--data", "d", "--name", "a\nb", NULL), -ERR_CONFIG);
 }
 
+static int resolver_error = EAI_NONAME;
+
+/* Takes the place of the system's resolver. */
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *req,
+                struct addrinfo **pai)
+{
+    return resolver_error;
+}
+
+static int status_with(const char *data, const char *option, const char *value)
+{
+    int rc = load("--data", data, option, value, "--check-config", NULL);
+
+    assert_true(rc < 0);
+    assert_int_equal(config_exit_status(rc), resolver_error == EAI_NONAME ? 2 : 1);
+    rc = load("--data", data, option, value, NULL);
+    if (rc == CONFIG_GO)
+        rc = config_open_tls(&c, &(struct tls_files *){NULL}, why);
+    assert_true(rc < 0);
+    return config_exit_status(rc);
+}
+
+static void what_the_machine_may_yet_bring_is_no_error_of_the_configuration(void **state)
+{
+    char dir[] = "/tmp/quoit-conf-XXXXXX", file[64];
+
+    assert_non_null(mkdtemp(dir));
+    resolver_error = EAI_AGAIN;
+    assert_int_equal(status_with(dir, "--listen", "db:7400"), 1);
+    assert_non_null(strstr(why, "cannot be looked up now"));
+    resolver_error = EAI_NONAME;
+    assert_int_equal(status_with(dir, "--listen", "db:7400"), 2);
+    assert_int_equal(status_with(dir, "--tls", dir), 2);
+
+    snprintf(file, sizeof(file), "%s/quoit.json", dir); /* the node has run before */
+    close(open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    assert_int_equal(status_with(dir, "--peer-listen", "db:7401"), 1);
+    assert_int_equal(status_with(dir, "--tls", dir), 1);
+    assert_int_equal(status_with(dir, "--workers", "many"), 2);
+    unlink(file);
+    rmdir(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -652,6 +697,7 @@ int main(void)
         cmocka_unit_test(plain_text_is_taken_with_tls_and_for_thirty_days_at_most),
         cmocka_unit_test(abbreviations_of_the_first_release_keep_their_meaning),
         cmocka_unit_test(a_wildcard_address_needs_one_to_tell),
+        cmocka_unit_test(what_the_machine_may_yet_bring_is_no_error_of_the_configuration),
         cmocka_unit_test(lists_of_peers_are_checked),
         cmocka_unit_test(sizes_carry_their_unit),
         cmocka_unit_test(durations_carry_their_unit),

@@ -1,0 +1,22 @@
+/* signals: SIGHUP, SIGUSR1 and SIGUSR2, which end no node.
+ *
+ * People and logrotate send them to make a daemon reopen its files, and by default they end a
+ * process. A node has nothing to do for them: it notices changed certificates and a rotated audit
+ * log by itself. It logs a line that says so.
+ *
+ * The signals are blocked for the whole life of the process, and read from a descriptor. A handler
+ * of libuv would leave the start and the stop uncovered, which may take many seconds.
+ */
+#ifndef QUOIT_EDGE_SIGNALS_H
+#define QUOIT_EDGE_SIGNALS_H
+
+#include "server/edge/process/log.h"
+
+/* Call before any thread is started. */
+void signals_block(void);
+/* A descriptor that is readable while such a signal is pending; -1: there is none to be had. */
+int signals_open(void);
+/* Logs the pending signals. Does not block. */
+void signals_tell(int fd, struct logger *log);
+
+#endif
