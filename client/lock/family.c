@@ -65,20 +65,39 @@ static void list_descendants(struct buf *out)
     closedir(proc);
 }
 
-void family_signal(pid_t child, int number)
+void family_signal(pid_t child, int number, bool spares_group)
 {
     struct buf pids = {0};
 
     /* List first: what a process starts to clean up after the signal must not get it. */
     list_descendants(&pids);
-    if (child > 0)
+    if (child > 0 && !(spares_group && getpgid(child) == getpgrp()))
         kill(child, number);
     for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
         pid_t pid;
 
         memcpy(&pid, pids.data + at, sizeof(pid));
-        if (pid != child)
+        if (pid != child && !(spares_group && getpgid(pid) == getpgrp()))
             kill(pid, number);
     }
     buf_deinit(&pids);
+}
+
+bool family_was_spared(pid_t pid, int number)
+{
+    static const char name[] = "ShdPnd:"; /* the pending signals, in hexadecimal; bit 0 is HUP */
+    unsigned long long pending = ~0ull;
+    char path[32], line[128];
+    FILE *status;
+
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    status = proc_is_ours() ? fopen(path, "re") : NULL;
+    if (!status)
+        return false;
+    while (fgets(line, sizeof(line), status)) {
+        if (!strncmp(line, name, strlen(name)))
+            pending = strtoull(line + strlen(name), NULL, 16);
+    }
+    fclose(status);
+    return !(pending & (1ull << (number - 1) | 1ull << (SIGKILL - 1)));
 }

@@ -20,6 +20,8 @@
 #define EXIT_CANNOT_RUN 126
 #define EXIT_NO_COMMAND 127
 #define KILL_AGAIN_MS 50 /* for processes that were started while the others were killed */
+/* quoit passes a signal to the group on within this time. A later order is another signal. */
+#define SAME_SIGNAL_MS 2000
 
 struct order {
     uint64_t signal; /* to pass on; 0: the order has moments */
@@ -28,8 +30,12 @@ struct order {
 };
 
 struct watch {
-    int socket, children, timer;
+    int socket, signals, timer;
     pid_t command; /* 0 once it has ended */
+    pid_t witness;
+    uint64_t got_ms[NSIG]; /* when the keeper itself got each signal; 0 once quoit has told of it */
+    bool got_term;         /* the keeper itself, at any time */
+    bool is_ending;        /* a signal ends the command, so its descendants are waited for */
     struct lease_moments moments;
     struct keeper_end end;
 };
@@ -40,6 +46,18 @@ struct heritage {
     char *const *argv;
     sigset_t mask;
 };
+
+void keeper_passed_signals(sigset_t *ret)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+    struct sigaction old;
+
+    sigemptyset(ret);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (sigaction(numbers[i], NULL, &old) == 0 && old.sa_handler != SIG_IGN)
+            sigaddset(ret, numbers[i]);
+    }
+}
 
 /* ---- in the command's process -------------------------------------------------------------- */
 
@@ -72,22 +90,63 @@ static _Noreturn void become_command(const struct heritage *h, const struct quoi
 
 /* ---- in the keeper's process --------------------------------------------------------------- */
 
+static bool asks_to_end(int number)
+{
+    return number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM;
+}
+
+/* quoit does not tell of these: they come from a key of the terminal. */
+static bool is_typed(const struct signalfd_siginfo *info)
+{
+    return info->ssi_code == SI_KERNEL && info->ssi_signo != SIGHUP;
+}
+
+static void note_signals(struct watch *w)
+{
+    struct signalfd_siginfo info;
+
+    while (read(w->signals, &info, sizeof(info)) > 0) {
+        w->is_ending |= asks_to_end((int)info.ssi_signo);
+        w->got_term |= info.ssi_signo == SIGTERM;
+        if (!is_typed(&info))
+            w->got_ms[info.ssi_signo] = lease_now_ms();
+    }
+}
+
 /* Collects the processes that have ended. False if no child is left. */
 static bool reap(struct watch *w)
 {
-    struct signalfd_siginfo info;
     int status;
     pid_t pid;
 
-    while (read(w->children, &info, sizeof(info)) > 0)
-        ;
+    note_signals(w);
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
         if (pid != w->command)
             continue;
         w->command = 0;
         w->end.exit_code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+        note_signals(w); /* the signal to the group that has ended it */
+        w->is_ending |= WIFSIGNALED(status);
+        if (w->is_ending && !w->end.was_stopped)
+            family_signal(0, SIGTERM, w->got_term && family_was_spared(w->witness, SIGTERM));
     }
     return pid == 0;
+}
+
+/* To the command or, once that has ended, to the descendants that are waited for. */
+static void pass_on(struct watch *w, int number)
+{
+    bool group_has_it;
+
+    note_signals(w);
+    group_has_it = w->got_ms[number] > 0 && lease_now_ms() - w->got_ms[number] < SAME_SIGNAL_MS &&
+                   family_was_spared(w->witness, number);
+    w->got_ms[number] = 0;
+    w->is_ending |= asks_to_end(number);
+    if (w->command > 0 && !(group_has_it && getpgid(w->command) == getpgrp()))
+        kill(w->command, number);
+    else if (w->command == 0 && !group_has_it)
+        family_signal(0, number, false);
 }
 
 static void take_order(struct watch *w)
@@ -98,8 +157,7 @@ static void take_order(struct watch *w)
         w->moments = (struct lease_moments){0};
         w->socket = -1;
     } else if (order.signal != 0) {
-        if (w->command > 0)
-            kill(w->command, (int)order.signal);
+        pass_on(w, (int)order.signal);
     } else if (!w->end.was_stopped || order.moments.kill_ms < w->moments.kill_ms) {
         w->moments = order.moments;
     }
@@ -112,17 +170,17 @@ static uint64_t enforce(struct watch *w)
 
     if (now_ms >= w->moments.kill_ms) {
         w->end.was_stopped = true;
-        family_signal(w->command, SIGKILL);
+        family_signal(w->command, SIGKILL, false);
         return now_ms + KILL_AGAIN_MS;
     }
     if (now_ms >= w->moments.stop_ms && !w->end.was_stopped) {
         w->end.was_stopped = true;
-        family_signal(w->command, SIGTERM);
+        family_signal(w->command, SIGTERM, false);
     }
     return w->end.was_stopped ? w->moments.kill_ms : w->moments.stop_ms;
 }
 
-/* Until the command has ended; if it was stopped, until all its descendants have. */
+/* Until the command has ended; if it was stopped or a signal has ended it, until all its descendants have. */
 static void watch(struct watch *w)
 {
     for (;;) {
@@ -130,10 +188,10 @@ static void watch(struct watch *w)
         struct itimerspec next = {.it_value = {.tv_sec = (time_t)(next_ms / 1000),
                                                .tv_nsec = (long)(next_ms % 1000 * 1000000)}};
         struct pollfd fds[] = {{.fd = w->socket, .events = POLLIN},
-                               {.fd = w->children, .events = POLLIN},
+                               {.fd = w->signals, .events = POLLIN},
                                {.fd = w->timer, .events = POLLIN}};
 
-        if (!reap(w) || (w->command == 0 && !w->end.was_stopped))
+        if (!reap(w) || (w->command == 0 && !w->end.was_stopped && !w->is_ending))
             return;
         timerfd_settime(w->timer, TFD_TIMER_ABSTIME, &next, NULL);
         if (poll(fds, 3, -1) > 0 && fds[0].revents)
@@ -143,31 +201,32 @@ static void watch(struct watch *w)
 
 static bool prepare(struct watch *w)
 {
-    sigset_t child;
+    sigset_t watched;
 
-    sigemptyset(&child);
-    sigaddset(&child, SIGCHLD);
-    w->children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    keeper_passed_signals(&watched);
+    sigaddset(&watched, SIGCHLD);
+    w->signals = signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
     w->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     prctl(PR_SET_NAME, "lock-keeper");
-    return w->children >= 0 && w->timer >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+    return w->signals >= 0 && w->timer >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
-/* A Ctrl-C just before the fork has reached only quoit and the keeper. */
-static void pass_missed_signals(pid_t command)
+/* A signal to the group just before the fork has reached only quoit and the keeper. quoit tells of
+ * it, unless it is a Ctrl-C. */
+static void pass_missed_signals(struct watch *w)
 {
-    sigset_t pending;
+    struct signalfd_siginfo info;
 
-    sigpending(&pending);
-    if (sigismember(&pending, SIGINT) == 1)
-        kill(command, SIGINT);
-    if (sigismember(&pending, SIGQUIT) == 1)
-        kill(command, SIGQUIT);
+    while (read(w->signals, &info, sizeof(info)) > 0) {
+        w->is_ending |= asks_to_end((int)info.ssi_signo);
+        if (is_typed(&info))
+            kill(w->command, (int)info.ssi_signo);
+    }
 }
 
-static _Noreturn void keep(int socket, const struct heritage *h)
+static _Noreturn void keep(int socket, pid_t witness, const struct heritage *h)
 {
-    struct watch w = {.socket = socket, .end.exit_code = EXIT_CANNOT_RUN};
+    struct watch w = {.socket = socket, .witness = witness, .end.exit_code = EXIT_CANNOT_RUN};
     pid_t self = getpid();
     struct order first;
 
@@ -180,7 +239,7 @@ static _Noreturn void keep(int socket, const struct heritage *h)
         if (w.command == 0)
             become_command(h, &first.version, self);
         if (w.command > 0) {
-            pass_missed_signals(w.command);
+            pass_missed_signals(&w);
             watch(&w);
         } else {
             report("lock %s: cannot start %s: %s", h->name, h->argv[0], strerror(errno));
@@ -192,31 +251,64 @@ static _Noreturn void keep(int socket, const struct heritage *h)
 
 /* ---- in the process of quoit --------------------------------------------------------------- */
 
+/* The witness does nothing, so the signals that it is sent stay pending. It is forked before the
+ * keeper: whoever goes through the processes by id, up or down, reaches it before the last of the
+ * other two. -1 if there is none; every signal is passed on then. */
+static pid_t fork_witness(const int ends[2])
+{
+    pid_t parent = getpid(), pid = fork();
+
+    if (pid > 0)
+        setpgid(pid, pid);
+    if (pid != 0)
+        return pid;
+    close(ends[0]);
+    close(ends[1]);
+    prctl(PR_SET_NAME, "lock-keeper");
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
+        pause();
+    _exit(0);
+}
+
+static void wait_for(pid_t child)
+{
+    while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
+        ;
+}
+
+static void end_witness(pid_t witness)
+{
+    if (witness > 0 && kill(witness, SIGKILL) == 0)
+        wait_for(witness);
+}
+
 int keeper_init(struct keeper *k, const char *name, char *const *argv)
 {
     struct heritage h = {.name = name, .argv = argv};
     int ends[2], reason;
     sigset_t all;
-    pid_t pid;
+    pid_t pid, witness;
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, a child leaves no exit code */
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, &h.mask);
+    witness = fork_witness(ends);
     pid = fork();
     reason = errno;
     if (pid == 0) {
         close(ends[0]);
-        keep(ends[1], &h);
+        keep(ends[1], witness, &h);
     }
     sigprocmask(SIG_SETMASK, &h.mask, NULL);
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
+        end_witness(witness);
         return -reason;
     }
-    *k = (struct keeper){.pid = pid, .socket = ends[0]};
+    *k = (struct keeper){.pid = pid, .witness = witness, .socket = ends[0]};
     return 0;
 }
 
@@ -225,8 +317,8 @@ void keeper_deinit(struct keeper *k)
     if (k->pid == 0)
         return;
     close(k->socket);
-    while (waitpid(k->pid, NULL, 0) < 0 && errno == EINTR)
-        ;
+    wait_for(k->pid);
+    end_witness(k->witness);
     *k = (struct keeper){.socket = -1};
 }
 

@@ -37,6 +37,15 @@ ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}, "Q
 HOLD = ["sh", "-c", "echo $$; exec cat"]
 # Ignores TERM, like the orphan that it leaves in a session of its own. Prints both ids.
 STUBBORN = ["sh", "-c", "trap '' TERM; (setsid sleep 600 & echo $!); echo $$; exec sleep 600"]
+# Prints the id of its parent, then the number of each signal, until its standard input ends.
+TELLER = [sys.executable, "-Sc", """import os, signal as s
+told = {s.SIGHUP, s.SIGINT, s.SIGQUIT, s.SIGTERM, s.SIGUSR1, s.SIGUSR2}
+s.pthread_sigmask(s.SIG_BLOCK, told)
+os.write(1, b"%d\\n" % os.getppid())
+import select
+while not select.select([0], [], [], 0)[0]:
+    if got := s.sigtimedwait(told, 0.02):
+        os.write(1, b"%d\\n" % got.si_signo)"""]
 
 
 def command(to, *args):
@@ -58,9 +67,9 @@ def told(to, *args, **how):
 
 
 @contextmanager
-def started(to, *args):
+def started(to, *args, **how):
     with subprocess.Popen(command(to, *args), env=ENV, text=True, stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, **how) as p:
         try:
             yield p
         finally:
@@ -348,6 +357,72 @@ def the_command_has_the_terminal(c):
     quoit(c, "get", "tty", ok=NOT_FOUND)
 
 
+def tells(p, *numbers):
+    equal([int(line_of(p.stdout)) for _ in numbers], list(numbers), "signals")
+
+
+@on(1)
+def a_lock_is_held_until_the_steps_of_a_signalled_script_have_gone(c):
+    dies, exits = '"$@"; true', """exec 3<&0; trap 'exit 7' TERM; "$@" <&3 & wait"""
+    for script, whom, number, code in [
+            (dies, "quoit", signal.SIGTERM, 143), (dies, "quoit", signal.SIGHUP, 129),
+            (dies, "quoit", signal.SIGUSR1, 138), (dies, "script", signal.SIGKILL, 137),
+            (dies, "group", signal.SIGTERM, 143), (exits, "quoit", signal.SIGTERM, 7),
+            (exits, "group", signal.SIGTERM, 7)]:
+        with started(c, "lock", "steps", "--", "sh", "-c", script, "sh", *TELLER,
+                     start_new_session=True) as p:
+            shell = int(line_of(p.stdout))
+            os.kill({"quoit": p.pid, "group": -p.pid, "script": shell}[whom], number)
+            tells(p, signal.SIGTERM)
+            wait_until("the script has ended", lambda: not runs(shell))
+            quoit(c, "lock", "steps", "--no-wait", "--", "true", ok=CONFLICT)
+            p.send_signal(signal.SIGUSR2)
+            tells(p, signal.SIGUSR2)
+            p.stdin.close()
+            ends(p, code)
+        quoit(c, "get", "steps", ok=NOT_FOUND)
+
+
+@on(1)
+def a_command_that_ends_by_itself_leaves_its_children_alone(c):
+    script = 'exec 3<&0; trap "exit 0" USR1; "$@" <&3 & wait'
+    with started(c, "lock", "alone", "--", "sh", "-c", script, "sh", *TELLER) as p:
+        line_of(p.stdout)
+        p.send_signal(signal.SIGUSR1)
+        equal(p.wait(START_S), OK)
+        quoit(c, "get", "alone", ok=NOT_FOUND)
+        p.stdin.close()
+        equal(p.stdout.read(), "")
+
+
+@on(1)
+def a_signal_reaches_the_command_once(c):
+    """USR2 follows each signal through quoit, so it shows that no second one is on its way."""
+    def then_nothing(*numbers):
+        tells(p, *numbers)
+        p.send_signal(signal.SIGUSR2)
+        tells(p, signal.SIGUSR2)
+
+    for before in [], ["setsid"]:
+        with started(c, "lock", "once", "--", *before, *TELLER, start_new_session=True) as p:
+            line_of(p.stdout)
+            then_nothing()
+            for number in signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGUSR1:
+                p.send_signal(signal.SIGSTOP)  # two signals that are pending would count as one
+                os.killpg(p.pid, number)
+                tells(p, *[] if before else [number])
+                p.send_signal(signal.SIGCONT)
+                then_nothing(*[number] if before else [])
+                p.send_signal(number)
+                then_nothing(number)
+            named = Path(f"/proc/{p.pid}/task/{p.pid}/children").read_text().split()
+            for pid in *named, p.pid:  # as `kill $(pidof quoit)` does
+                os.kill(int(pid), signal.SIGTERM)
+            then_nothing(signal.SIGTERM)
+            p.stdin.close()
+            ends(p, OK)
+
+
 def lease_is_renewed(c):
     """The command lasts longer than one lease, and then still finds the key."""
     p = quoit(c, "lock", "renewed", "--ttl", "6s", "--", "sh", "-c", 'sleep 6; "$@"', "sh",
@@ -568,7 +643,9 @@ def main():
              bench_adds_and_compares, holders_of_a_lock_take_turns_with_growing_tokens,
              a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
              the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,
-             an_unknown_outcome_is_told_as_such,
+             a_lock_is_held_until_the_steps_of_a_signalled_script_have_gone,
+             a_command_that_ends_by_itself_leaves_its_children_alone,
+             a_signal_reaches_the_command_once, an_unknown_outcome_is_told_as_such,
              an_interrupted_write_says_that_its_outcome_is_unknown,
              a_lock_whose_answer_is_lost_is_read, a_lock_is_lost_when_no_node_answers,
              a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced,
