@@ -8,6 +8,8 @@
 
 #include "proto/err.h"
 
+#define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
+
 /* ---- numbers ----------------------------------------------------------------------------- */
 
 struct unit {
@@ -285,15 +287,58 @@ bool text_is_utf8(struct slice bytes)
 
 /* ---- for people -------------------------------------------------------------------------- */
 
-/* Length of the first character; 0 if it is not valid UTF-8 or is a control character. */
+/* The code point of a well-formed sequence of n bytes. */
+static uint32_t code_point(const uint8_t *bytes, size_t n)
+{
+    uint32_t code = n > 1 ? bytes[0] & (0x7fu >> n) : bytes[0];
+
+    for (size_t i = 1; i < n; i++)
+        code = code << 6 | (bytes[i] & 0x3fu);
+    return code;
+}
+
+/* Controls, separators of lines, and Unicode 15's Default_Ignorable_Code_Point, without the
+ * joiners. */
+bool text_is_unseen(uint32_t code)
+{
+    static const uint32_t ranges[][2] = {
+        {0x00, 0x1f},       {0x7f, 0x9f},       {0xad, 0xad},      {0x34f, 0x34f},
+        {0x61c, 0x61c},     {0x115f, 0x1160},   {0x17b4, 0x17b5},  {0x200b, 0x200b},
+        {0x200e, 0x200f},   {0x2028, 0x202e},   {0x2060, 0x206f},  {0x3164, 0x3164},
+        {0xfeff, 0xfeff},   {0xffa0, 0xffa0},   {0xfff0, 0xfffb},  {0x1bca0, 0x1bca3},
+        {0x1d173, 0x1d17a}, {0xe0000, 0xe00ff}, {0xe01f0, 0xe0fff}};
+
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]) && code >= ranges[i][0]; i++) {
+        if (code <= ranges[i][1])
+            return true;
+    }
+    return false;
+}
+
+/* Joiners and variation selectors are invisible too, but emoji and several scripts need them. */
+static bool is_joiner(uint32_t code)
+{
+    return code == 0x200c || code == 0x200d || (code >= 0x180b && code <= 0x180f) ||
+           (code >= 0xfe00 && code <= 0xfe0f) || (code >= 0xe0100 && code <= 0xe01ef);
+}
+
+/* Length of the first character; 0 if it is not valid UTF-8 or cannot be seen. A character beyond
+ * ASCII includes the joiners behind it. */
 static size_t plain_length(struct slice s)
 {
     size_t n = utf8_length(s);
 
-    if (n == 1)
-        return s.data[0] >= 0x20 && s.data[0] != 0x7f;
-    /* C1 controls are two bytes c2 80 .. c2 9f */
-    return n > 1 && s.data[0] == 0xc2 && s.data[1] < 0xa0 ? 0 : n;
+    if (n == 0 || text_is_unseen(code_point(s.data, n)) ||
+        (n > 1 && is_joiner(code_point(s.data, n))))
+        return 0;
+    for (int i = 0; i < JOINERS_MAX && n > 1 && n < s.len; i++) {
+        size_t next = utf8_length(slice_of(s.data + n, s.len - n));
+
+        if (next == 0 || !is_joiner(code_point(s.data + n, next)))
+            break;
+        n += next;
+    }
+    return n;
 }
 
 /* How many bytes at the front can be shown as they are, line ends included. */
@@ -314,9 +359,24 @@ static size_t plain_lines(struct slice s)
     return at;
 }
 
+/* Writes the escape of the first byte or, in JSON, character. Returns the number of its bytes. */
+static size_t show_escape(struct slice s, bool is_json, char ret[16])
+{
+    size_t n = is_json ? utf8_length(s) : 0;
+    uint32_t code = n > 0 ? code_point(s.data, n) : s.data[0];
+
+    if (!is_json)
+        snprintf(ret, 16, "\\x%02x", code);
+    else if (code < 0x10000)
+        snprintf(ret, 16, "\\u%04x", code);
+    else /* a pair of surrogates */
+        snprintf(ret, 16, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10 & 0x7ff), 0xdc00 + (code & 0x3ff));
+    return n > 0 ? n : 1;
+}
+
 static int show_lines(struct slice bytes, bool is_json, struct buf *out)
 {
-    char code[8];
+    char code[16];
     size_t n;
     int r = 0;
 
@@ -324,9 +384,7 @@ static int show_lines(struct slice bytes, bool is_json, struct buf *out)
         n = plain_lines(bytes);
         r = buf_append(out, bytes.data, n);
         if (r == 0 && n < bytes.len) {
-            /* The second byte of a C1 control is its code point. */
-            n += is_json && bytes.data[n] == 0xc2 && n + 1 < bytes.len;
-            snprintf(code, sizeof(code), "\\%s%02x", is_json ? "u00" : "x", bytes.data[n++]);
+            n += show_escape(slice_of(bytes.data + n, bytes.len - n), is_json, code);
             r = buf_append_slice(out, slice_str(code));
         }
         bytes.data += n;

@@ -31,13 +31,15 @@ int text_base64_decode(struct slice text, struct buf *out);
 /* Well-formed UTF-8 as JSON may carry it: no surrogates, nothing overlong, <= U+10FFFF. */
 bool text_is_utf8(struct slice bytes);
 
+/* True for a character that a terminal obeys, does not show, or lets reorder its neighbours. */
+bool text_is_unseen(uint32_t code);
 /* For messages and terminals: keeps printable UTF-8 and writes other bytes as \xHH. A longer result
  * is cut to size - 1 bytes and ends in "...". */
 void text_show(struct slice bytes, char *ret, size_t size);
 /* Like text_show, but never cuts, and keeps newlines, TABs and the CR of a line end. 0 or
  * -ERR_NO_MEMORY. */
 int text_show_lines(struct slice bytes, struct buf *out);
-/* Like text_show_lines, for JSON, which stays JSON: DEL and the C1 controls are written \u00HH. */
+/* Like text_show_lines, for JSON, which stays JSON: such characters are written \uHHHH. */
 int text_show_json(struct slice json, struct buf *out);
 
 /* "12.4 MiB", "8 MiB", "612 bytes" */

@@ -34,7 +34,7 @@ size_t wide_decode(struct slice bytes, wchar_t *ret)
         c &= 0x7f >> n;
     for (size_t i = 1; i < n; i++)
         c = c << 6 | (bytes.data[i] & 0x3f);
-    if (c >= 0x80 && c < 0xa0)
+    if (c >= 0x80 && text_is_unseen((uint32_t)c))
         return 1;
     *ret = c;
     return n;

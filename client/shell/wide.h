@@ -2,7 +2,8 @@
  *
  * Text is UTF-8, whatever the locale says. A byte that is no part of a character becomes one of the
  * code points U+DC00 to U+DCFF, which UTF-8 cannot hold. So do the byte 0 and the bytes of C1
- * controls, which libedit would take for keys.
+ * controls, which libedit would take for keys, and those of invisible characters, which it would
+ * hand to the terminal.
  */
 #ifndef QUOIT_CLIENT_WIDE_H
 #define QUOIT_CLIENT_WIDE_H

@@ -295,6 +295,35 @@ static void test_json_on_a_terminal_stays_json(void **state)
     buf_deinit(&b);
 }
 
+static void test_what_hides_or_reorders_is_shown(void **state)
+{
+    static const char json[] = "\"\\u202e\\udb40\\udc41\\u200d\"";
+    struct buf b = {0};
+
+    (void)state;
+    /* NOLINTBEGIN(misc-misleading-bidirectional) */
+    check_lines("x\xe2\x80\xaegpj", "x\\xe2\\x80\\xaegpj"); /* right-to-left override */
+    check_lines("\xe2\x81\xa7\xd8\x9c", "\\xe2\\x81\\xa7\\xd8\\x9c");
+    text_show_json(slice_str("\"\xe2\x80\xae\xf3\xa0\x81\x81\xe2\x80\x8d\""), &b);
+    /* NOLINTEND(misc-misleading-bidirectional) */
+    assert_true(slice_equal(buf_slice(&b), slice_str(json)));
+    buf_deinit(&b);
+    check_lines("\ufeffk\u200bk\u00ad", "\\xef\\xbb\\xbfk\\xe2\\x80\\x8bk\\xc2\\xad");
+    check_lines("\u2028\u3164", "\\xe2\\x80\\xa8\\xe3\\x85\\xa4");
+    check_lines("k\u200dk\ufe0f", "k\\xe2\\x80\\x8dk\\xef\\xb8\\x8f");
+    check_lines("\u00e9\ufe00\ufe01\ufe02", "\u00e9\ufe00\ufe01\\xef\\xb8\\x82");
+}
+
+static void test_scripts_and_emoji_keep_their_joiners(void **state)
+{
+    static const char *const texts[] = {"\u0645\u06cc\u200c\u0631\u0648\u0645", "\u05e9\u05dc",
+                                        "\u2764\ufe0f\u200d\U0001f525", "e\u0301\u00a0\u2027"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        check_lines(texts[i], texts[i]);
+}
+
 static void test_hex(void **state)
 {
     (void)state;
@@ -594,6 +623,8 @@ int main(void)
         cmocka_unit_test(test_nothing_a_terminal_obeys_is_shown),
         cmocka_unit_test(test_a_terminal_gets_the_lines_of_a_value_and_obeys_nothing),
         cmocka_unit_test(test_json_on_a_terminal_stays_json),
+        cmocka_unit_test(test_what_hides_or_reorders_is_shown),
+        cmocka_unit_test(test_scripts_and_emoji_keep_their_joiners),
         cmocka_unit_test(test_hex),
         cmocka_unit_test(test_base64_knows_the_vectors_of_rfc_4648_and_refuses_the_rest),
         cmocka_unit_test(test_utf8_is_what_json_may_carry),
