@@ -14,6 +14,7 @@
 #include "client/command/login.h"
 #include "client/command/text.h"
 #include "proto/bucket.h"
+#include "proto/limits.h"
 
 #define COLUMNS 80
 
@@ -175,6 +176,29 @@ int cli_bucket_name(const struct cli *cli, const char *name)
                         name);
 }
 
+struct quoit_buckets cli_buckets(struct quoit *q)
+{
+    struct quoit_options options = {.timeout_ms = CLI_HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets list = {.size = sizeof(list)};
+
+    if (quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &list, &options, NULL) < 0)
+        list.n_buckets = 0;
+    return list;
+}
+
+const char *cli_bucket_meant(struct quoit *q, const char *name)
+{
+    struct quoit_buckets list = cli_buckets(q);
+    const char *names[LIMIT_BUCKETS_MAX + 1];
+    size_t n = 0;
+
+    for (size_t i = 0; i < list.n_buckets && n < LIMIT_BUCKETS_MAX + 1; i++) {
+        if (strcmp(list.buckets[i].name, name) != 0) /* it may have been made just now */
+            names[n++] = list.buckets[i].name;
+    }
+    return opt_suggest(name, names, n);
+}
+
 static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
@@ -186,7 +210,7 @@ static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
     snprintf(what, sizeof(what), "%s: looking up bucket %s", cli->verb->name, name);
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
         return report_result(cli, what, slice_of(NULL, 0), &r);
-    report_no_bucket(cli, name);
+    report_no_bucket(cli, name, cli_bucket_meant(q, name));
     return CLI_ERROR; /* exit 3 would say that the key is missing */
 }
 

@@ -42,6 +42,7 @@ enum cli_output {
 
 #define CLI_CHANGE_ARGS_MAX 259 /* arguments of an admin verb; a plan names 256 nodes at most */
 #define CLI_SHOWN_KEY_BYTES 320
+#define CLI_HINT_TIMEOUT_MS 500u /* of a request that only serves a hint; a person waits for it */
 #define CLI_SEE_RIGHTS "`quoit whoami` shows your rights."
 
 struct verb;
@@ -130,6 +131,9 @@ int cmd_persist(struct cli *cli);
 int cmd_lock(struct cli *cli);
 /* Get, put or del of the keys that are arguments, or of the lines of standard input. */
 int cmd_many(struct cli *cli, bool from_input);
+/* Tells of the records with sort keys that a get, ttl or del has passed over. The arguments are the
+ * keys, and are known to be valid. */
+void hint_sort_keys(const struct cli *cli, struct quoit *q);
 int cmd_scan(struct cli *cli);
 int cmd_ls(struct cli *cli);
 int cmd_count(struct cli *cli);
@@ -166,8 +170,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *result);
 /* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
-/* Says that no bucket has the name, and what to do. */
-void report_no_bucket(const struct cli *cli, const char *name);
+/* Says that no bucket has the name, and what to do. `meant` is a similar name, or NULL. */
+void report_no_bucket(const struct cli *cli, const char *name, const char *meant);
 /* Says that `what` needs a strong bucket, and how to get one. */
 void report_not_strong(const struct cli *cli, const char *what);
 /* The sentence of a refusal says what to do. This adds what only the command knows: which variable
@@ -185,6 +189,11 @@ int cli_setup(struct cli *cli);
 int cli_connect(struct cli *cli, struct quoit **ret);
 /* Checks the spelling of a bucket's name. CLI_OK, or CLI_USAGE after a message. */
 int cli_bucket_name(const struct cli *cli, const char *name);
+/* The buckets, for a hint: none if the cluster does not tell them in time. They and the result of
+ * cli_bucket_meant last until the handle's next request. */
+struct quoit_buckets cli_buckets(struct quoit *q);
+/* The bucket of which `name` may be a misspelling, or NULL. */
+const char *cli_bucket_meant(struct quoit *q, const char *name);
 /* Like cli_connect, for verbs that work on keys: also finds the id of --bucket. */
 int cli_connect_bucket(struct cli *cli, struct quoit **ret);
 /* Parses a numeric option in [min, max]; leaves *ret as it is if the option is not given. CLI_OK or

@@ -28,8 +28,10 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     char text[300];
 
     if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
-        report("%s: there is no such bucket; `quoit admin bucket list` shows the buckets.",
-               t->what);
+        const char *meant = t->name ? cli_bucket_meant(t->q, t->name) : NULL;
+
+        report("%s: there is no such bucket; %s%s%s`quoit admin bucket list` shows the buckets.",
+               t->what, meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "");
         return CLI_NOT_FOUND;
     }
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {

@@ -7,11 +7,12 @@
 #include "client/command/condition.h"
 #include "client/command/kv_view.h"
 #include "client/command/life.h"
+#include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text.h"
 #include "client/command/update.h"
 
-#define HINT_TIMEOUT_MS 500u
+#define HINT_KEYS_MAX 16 /* each costs a request, and more keys are not typed by hand */
 
 /* Of the handle's last result. */
 static struct quoit_expiry expiry_of(const struct quoit *q)
@@ -60,8 +61,8 @@ static int print_ttl(struct cli *cli, struct slice key, const struct quoit_resul
     return CLI_OK;
 }
 
-/* True if a record of the key has a sort key; false also if that is not known in time. */
-static bool has_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
+/* 1 if a record of the key has a sort key, 0 if none has, -1 if that is not known in time. */
+static int has_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
 {
     struct quoit_query query = {.size = sizeof(query),
                                 .key = key.data,
@@ -70,32 +71,51 @@ static bool has_sort_keys(const struct cli *cli, struct quoit *q, struct slice k
                                 .from_len = 1,
                                 .keys_only = true,
                                 .limit = 1,
-                                .deadline_ms = HINT_TIMEOUT_MS};
+                                .deadline_ms = CLI_HINT_TIMEOUT_MS};
     struct quoit_options options = {
-        .timeout_ms = HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
+        .timeout_ms = CLI_HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
     struct quoit_iter *it = NULL;
     struct quoit_record record;
-    bool found = quoit_iter_new(q, &query, &options, &it) == 0 && quoit_iter_next(it, &record) == 0;
+    int r = quoit_iter_new(q, &query, &options, &it);
 
+    if (r == 0)
+        r = quoit_iter_next(it, &record);
     quoit_iter_free(it);
-    return found;
+    return r == 0 ? 1 : r == QUOIT_END ? 0 : -1;
 }
 
-/* Tells a person of the records that a get or del without --sort has passed over. It costs a
- * request, so scripts are not told. */
-static void hint_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
+static void report_sort_keys(const struct cli *cli, const char *key)
 {
     const char *const *of = cli->opt.of;
     const char *bucket = of[OPT_BUCKET];
     bool is_del = cli->verb->run == cmd_del;
 
-    if (!cli->err_tty || cli->quiet || cli_is_json(cli) || of[OPT_SORT] ||
-        !has_sort_keys(cli, q, key))
-        return;
     report("the key %s records with sort keys:\n`quoit %s %s%s%s%s%s%s` %s them.",
            is_del ? "still has" : "has", is_del ? "del" : "scan", bucket ? "-b " : "",
-           bucket ? bucket : "", bucket ? " " : "", of[OPT_HEX] ? "--hex " : "", cli->opt.args[1],
+           bucket ? bucket : "", bucket ? " " : "", of[OPT_HEX] ? "--hex " : "", key,
            is_del ? " --all" : "", is_del ? "deletes" : "shows");
+}
+
+/* A miss has a message and an exit code of its own, so only a person gets this hint for it. */
+void hint_sort_keys(const struct cli *cli, struct quoit *q)
+{
+    struct buf key = {0};
+    int has = 0;
+
+    if (cli->quiet || cli_is_json(cli) || cli->opt.of[OPT_SORT] ||
+        (!cli->err_tty && cli->verb->run != cmd_del))
+        return;
+    /* A scan that is denied would stand in the audit log. */
+    if (!cli->err_tty && login_reach(cli, q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL)
+        return;
+    for (int i = 1; i < cli->opt.n_args && i <= HINT_KEYS_MAX && has >= 0; i++) {
+        key.len = 0;
+        cli_key(cli, cli->opt.args[i], &key);
+        has = has_sort_keys(cli, q, buf_slice(&key));
+        if (has > 0)
+            report_sort_keys(cli, cli->opt.args[i]);
+    }
+    buf_deinit(&key);
 }
 
 /* For get and ttl, which differ only in what they print. */
@@ -122,8 +142,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
         else
             report("%s %s: not found", cli->verb->name, shown);
     }
-    if (cli->verb->run == cmd_get)
-        hint_sort_keys(cli, q, key);
+    hint_sort_keys(cli, q);
     return CLI_NOT_FOUND;
 }
 
@@ -190,7 +209,7 @@ static int del(struct cli *cli, struct quoit *q, struct slice key)
     if (r.code < 0)
         return report_result(cli, "del", key, &r);
     code = print_written(cli, q, "del", key, &r);
-    hint_sort_keys(cli, q, key);
+    hint_sort_keys(cli, q);
     return code;
 }
 

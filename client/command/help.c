@@ -137,7 +137,8 @@ void help_shell_words(void)
            "  use BUCKET     Work in this bucket from now on.\n"
            "  clear          Clear the screen.\n"
            "  exit, quit     Leave the shell; so does Ctrl-D.\n\n"
-           "Tab completes verbs and options. Ctrl-C ends a verb, or clears the line.\n"
+           "Tab completes verbs, options and buckets. Ctrl-C ends a verb or clears the line.\n"
+           "JSON needs no quotes around it: put user:1 {\"name\": \"Ada\"}\n"
            "Quote with '...' or \"...\"; outside '...', \\xNN \\n \\t \\r \\\\ are escapes.\n");
 }
 
@@ -160,6 +161,9 @@ int help_main(const char *topic)
     } else if (!strcmp(topic, "shell")) {
         fputs(shell_about, stdout);
         help_shell_words();
+    } else if (verb_suggest(topic)) {
+        report("no help on %s (did you mean %s?)", topic, verb_suggest(topic));
+        return CLI_USAGE;
     } else {
         report("no help on %s; there are the verbs, exit-codes, environment, login and shell",
                topic);

@@ -1,6 +1,7 @@
 /* opt: see opt.h. */
 #include "client/command/opt.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,9 +115,14 @@ const struct opt *opt_find(enum opt_id id)
 
 /* ---- did you mean ------------------------------------------------------------------------ */
 
-#define WORD_MAX 32
+#define WORD_MAX 64 /* bytes of the longest name of a bucket, user or role */
 
-/* Edits (insert, drop, replace, swap neighbours) between two short words. */
+static bool is_same(char a, char b)
+{
+    return tolower((unsigned char)a) == tolower((unsigned char)b);
+}
+
+/* Edits (insert, drop, replace, swap neighbours) between two short words, whatever their case. */
 static size_t edits(const char *a, const char *b)
 {
     size_t d[WORD_MAX + 1][WORD_MAX + 1], n = strlen(a), m = strlen(b), i, j, best;
@@ -129,12 +135,12 @@ static size_t edits(const char *a, const char *b)
         d[0][j] = j;
     for (i = 1; i <= n; i++) {
         for (j = 1; j <= m; j++) {
-            best = d[i - 1][j - 1] + (a[i - 1] != b[j - 1]);
+            best = d[i - 1][j - 1] + !is_same(a[i - 1], b[j - 1]);
             if (d[i - 1][j] + 1 < best)
                 best = d[i - 1][j] + 1;
             if (d[i][j - 1] + 1 < best)
                 best = d[i][j - 1] + 1;
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] &&
+            if (i > 1 && j > 1 && is_same(a[i - 1], b[j - 2]) && is_same(a[i - 2], b[j - 1]) &&
                 d[i - 2][j - 2] + 1 < best)
                 best = d[i - 2][j - 2] + 1;
             d[i][j] = best;

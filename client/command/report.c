@@ -170,8 +170,15 @@ static bool needs_strong(const struct cli *cli)
     return condition_option(&cli->opt) != NULL;
 }
 
-void report_no_bucket(const struct cli *cli, const char *name)
+void report_no_bucket(const struct cli *cli, const char *name, const char *meant)
 {
+    if (meant) {
+        report("%s: there is no bucket %s%s; did you mean %s? `quoit admin bucket list` shows the "
+               "buckets.",
+               cli->verb->name, name,
+               cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "", meant);
+        return;
+    }
     report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
            "`quoit admin bucket create %s%s` makes this one.",
            cli->verb->name, name, cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "",

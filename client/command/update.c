@@ -211,6 +211,8 @@ int update_run(struct cli *cli, const char *what, struct quoit_update *update)
     o.key = buf_slice(&key);
     if (code == CLI_OK)
         code = send_update(&o, q);
+    if (code == CLI_OK && update->kind == QUOIT_UPDATE_DEL)
+        hint_sort_keys(cli, q);
     quoit_free(q);
     buf_deinit(&key);
     buf_deinit(&if_value);

@@ -2,6 +2,7 @@
 #include "client/command/verbs.h"
 
 #include <string.h>
+#include <strings.h>
 
 const struct verb *verb_at(size_t index)
 {
@@ -56,6 +57,7 @@ const char *verb_hint(const char *word)
         {"mset", "`quoit put -` reads many keys and values from standard input."},
         {"bucket", buckets},
         {"buckets", buckets},
+        {"select", buckets},
         {"admin buckets", buckets},
         {"user", users},
         {"users", users},
@@ -80,7 +82,7 @@ const char *verb_hint(const char *word)
     };
 
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {
-        if (!strcmp(hints[i].word, word))
+        if (!strcasecmp(hints[i].word, word))
             return hints[i].hint;
     }
     return NULL;

@@ -125,6 +125,8 @@ int cmd_many(struct cli *cli, bool from_input)
     if (code == CLI_OK) {
         interrupt_catch();
         code = from_input ? run_input(cli, b) : run_arguments(cli, b);
+        if (code == CLI_OK && !from_input && outcomes.op == MANY_DEL)
+            hint_sort_keys(cli, b->q);
         quoit_free(b->q);
     }
     outcomes_deinit(&outcomes);

@@ -41,6 +41,19 @@ static void offer(struct offers *o, const char *word, size_t len)
         c->common_len = common;
 }
 
+static void want_bucket(struct offers *o)
+{
+    o->ret->wants_bucket = o->typed.len < sizeof(o->ret->typed);
+    if (o->ret->wants_bucket)
+        memcpy(o->ret->typed, o->typed.data, o->typed.len);
+}
+
+void complete_add_bucket(struct completion *c, const char *name)
+{
+    offer(&(struct offers){.typed = slice_of(c->typed, c->typed_len), .ret = c}, name,
+          strlen(name));
+}
+
 /* Offers the lower-case words that begin the items of "a|b|c", or of "[ID] [watch|limit N]". */
 static void offer_items(struct offers *o, const char *items)
 {
@@ -91,8 +104,19 @@ static void offer_values(struct offers *o, const struct opt *option, const struc
 {
     if (option->id == OPT_OUTPUT)
         offer_items(o, !verb ? "raw|json|jsonl|table" : verb->outputs ? verb->outputs : "");
+    else if (option->id == OPT_BUCKET)
+        want_bucket(o);
     else if (option->arg && strchr(option->arg, '|'))
         offer_items(o, option->arg);
+}
+
+/* True behind `use`, and behind the actions of `admin bucket` on a bucket that exists. */
+static bool needs_bucket(const struct context *c, const struct verb *verb)
+{
+    if (c->n_args == 1)
+        return !strcmp(c->args[0], "use");
+    return c->n_args == 3 && verb && !strcmp(verb->name, "admin bucket") &&
+           strcmp(c->args[2], "create") != 0 && strcmp(c->args[2], "list") != 0;
 }
 
 static void offer_arguments(struct offers *o, const struct context *c)
@@ -104,6 +128,8 @@ static void offer_arguments(struct offers *o, const struct context *c)
     if (n_args == 0) {
         offer_verbs(o, NULL);
         offer_items(o, is_help ? "exit-codes|environment|login|shell" : "help|use|clear|exit|quit");
+    } else if (needs_bucket(c, verb)) {
+        want_bucket(o);
     } else if (!verb && n_args == 1) {
         offer_verbs(o, c->args[is_help]);
     } else if (verb && (c->n_args == first ||
@@ -183,6 +209,7 @@ void complete(struct slice text, struct completion *ret)
 
     *ret = (struct completion){.is_quoted = outcome == WORDS_OPEN};
     if (outcome == WORDS_OK && !in_comment) {
+        line_lower_verb(&w);
         if (w.n > 0 && w.end == text.len)
             o.typed = w.of[--w.n];
         for (size_t i = words_pasted(&w); i < w.n; i++)

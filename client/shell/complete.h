@@ -2,10 +2,12 @@
 #ifndef QUOIT_CLIENT_COMPLETE_H
 #define QUOIT_CLIENT_COMPLETE_H
 
+#include "proto/limits.h"
 #include "proto/slice.h"
 
-#define COMPLETE_WORDS_MAX 64u
-#define COMPLETE_WORD_BYTES_MAX 32u /* with the 0 at its end */
+/* The names of buckets are the most, and the longest. */
+#define COMPLETE_WORDS_MAX (LIMIT_BUCKETS_MAX + 1u)
+#define COMPLETE_WORD_BYTES_MAX (LIMIT_NAME_BYTES + 1u) /* with the 0 at its end */
 
 struct completion {
     char words[COMPLETE_WORDS_MAX][COMPLETE_WORD_BYTES_MAX];
@@ -13,9 +15,12 @@ struct completion {
     size_t typed_len;  /* bytes of each word that stand before the cursor already */
     size_t common_len; /* bytes with which all words begin */
     bool is_quoted;    /* the cursor is in quotes or behind a backslash: a TAB is data there */
+    bool wants_bucket; /* the caller adds the names of the buckets */
+    char typed[COMPLETE_WORD_BYTES_MAX]; /* the typed part of that name */
 };
 
 /* `text` is the line up to the cursor. */
 void complete(struct slice text, struct completion *ret);
+void complete_add_bucket(struct completion *c, const char *name);
 
 #endif

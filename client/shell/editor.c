@@ -23,6 +23,7 @@ struct editor {
     EditLine *el;
     HistoryW *recalled;
     struct input *input;
+    struct cli *start;
     struct termios before;
     size_t cut_in; /* bytes to take until the line that may be cut has begun; 0: there is none */
     /* Of the line that is being read: */
@@ -128,6 +129,19 @@ static void read_typed_ahead(struct editor *e)
 
 /* ---- Tab ----------------------------------------------------------------------------------- */
 
+static void add_buckets(struct editor *e, struct completion *c)
+{
+    struct quoit_buckets list;
+    struct quoit *q = NULL;
+
+    if (cli_connect(e->start, &q) != CLI_OK)
+        return;
+    list = cli_buckets(q);
+    for (size_t i = 0; i < list.n_buckets; i++)
+        complete_add_bucket(c, list.buckets[i].name);
+    quoit_free(q);
+}
+
 static void complete_at_cursor(struct editor *e, struct completion *ret)
 {
     const LineInfoW *line = el_wline(e->el);
@@ -138,6 +152,8 @@ static void complete_at_cursor(struct editor *e, struct completion *ret)
         wide_to_bytes(line->buffer, (size_t)(line->cursor - line->buffer), &text) == 0)
         complete(buf_slice(&text), ret);
     buf_deinit(&text);
+    if (ret->wants_bucket)
+        add_buckets(e, ret);
 }
 
 static void list_words(const struct completion *c)
@@ -194,14 +210,14 @@ static void configure(struct editor *e)
     el_set(e->el, EL_PROMPT, prompt_of);
     el_wset(e->el, EL_GETCFN, read_key);
     el_wset(e->el, EL_HIST, history_w, e->recalled);
-    el_wset(e->el, EL_ADDFN, L"quoit-complete", L"Complete a verb or an option", on_tab);
+    el_wset(e->el, EL_ADDFN, L"quoit-complete", L"Complete a verb, an option or a bucket", on_tab);
     for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
         el_set(e->el, EL_BIND, keys[i][0], keys[i][1], NULL);
     el_source(e->el, NULL); /* ~/.editrc; `bind -v` in it resets all keys */
     el_set(e->el, EL_BIND, "^I", "quoit-complete", NULL);
 }
 
-struct editor *editor_new(struct input *input)
+struct editor *editor_new(struct input *input, struct cli *start)
 {
     struct editor *e = calloc(1, sizeof(*e));
 
@@ -210,6 +226,7 @@ struct editor *editor_new(struct input *input)
         return NULL;
     }
     e->input = input;
+    e->start = start;
     e->prompt = "";
     set_utf8(true);
     e->recalled = history_winit();

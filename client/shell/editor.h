@@ -14,10 +14,12 @@ enum editor_outcome {
     EDITOR_KILLED   /* a signal asks the shell to end */
 };
 
+struct cli;
 struct editor;
 
-struct editor *editor_new(struct input *input); /* NULL: out of memory */
-void editor_free(struct editor *e);             /* restores the terminal */
+/* Tab asks the cluster of `start` for the names of buckets. NULL: out of memory. */
+struct editor *editor_new(struct input *input, struct cli *start);
+void editor_free(struct editor *e); /* restores the terminal */
 
 /* Appends a line to `text`, without its newline. `text` has the earlier lines of the same command,
  * if any. `ret_signal` is set for EDITOR_KILLED. */

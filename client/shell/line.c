@@ -1,6 +1,7 @@
 /* line: see line.h. Options and arguments point into the words, which know their lengths. */
 #include "client/shell/line.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "client/command/text.h"
@@ -38,6 +39,25 @@ const struct verb *line_find_verb(const char *const *args, int n_args, int *ret_
     *ret_n = 2;
     snprintf(joined, sizeof(joined), "%s %s", args[0], args[1]);
     return verb_find(joined);
+}
+
+static void lower(struct words *w, size_t index)
+{
+    if (index >= w->n || words_text(w, index)[0] == '-')
+        return;
+    for (uint8_t *at = w->bytes.data + (w->of[index].data - w->bytes.data); *at; at++)
+        *at = (uint8_t)tolower(*at);
+}
+
+void line_lower_verb(struct words *words)
+{
+    size_t at = words_pasted(words);
+
+    lower(words, at);
+    if (words_is(words, at, "help"))
+        lower(words, ++at);
+    if (at < words->n && verb_is_group(words_text(words, at)))
+        lower(words, at + 1);
 }
 
 static bool is_typed(const struct line *l, enum opt_id id)

@@ -26,6 +26,8 @@ struct line {
 int line_parse(const struct words *words, const struct opt_values *start, struct line *ret);
 void line_deinit(struct line *l);
 
+/* Turns the verb into lower case, as the shells of other stores take `GET k`. */
+void line_lower_verb(struct words *words);
 /* The verb with which the arguments begin, or NULL. `ret_n` gets the number of its words. */
 const struct verb *line_find_verb(const char *const *args, int n_args, int *ret_n);
 

@@ -115,10 +115,14 @@ static bool is_own_word(const struct words *w, size_t index)
            words_is(w, index, "quit");
 }
 
-static void run_words(struct shell *s, struct slice text, const struct words *w)
+static void run_words(struct shell *s, struct slice text, struct words *w)
 {
     size_t first = words_pasted(w);
 
+    line_lower_verb(w);
+    if (w->drops_inner_quotes && !s->start->quiet)
+        report("the quotes inside a word are dropped, as in a Unix shell. For quotes that are "
+               "data write \\\" and \\', or put the word in quotes of the other kind");
     if (words_is(w, first, "help") && (w->n == first + 1 || is_own_word(w, first + 1))) {
         if (w->n == first + 1)
             help_main(NULL);
@@ -155,7 +159,7 @@ static void show_prompt(const struct shell *s, char *ret, size_t size)
              bucket ? bucket : "default");
 }
 
-/* Reads lines until no quote is open. `w` has their words if the outcome is EDITOR_LINE. */
+/* Reads lines until no quote or JSON is open. `w` has their words if the outcome is EDITOR_LINE. */
 static enum editor_outcome read_command(struct shell *s, struct buf *text, struct words *w)
 {
     char prompt[256];
@@ -176,7 +180,8 @@ static enum editor_outcome read_command(struct shell *s, struct buf *text, struc
                 return is_cut ? EDITOR_CUT : EDITOR_LINE;
         }
         if (begin == 0 && w->open != '\\' && input_ahead(&s->input).len == 0)
-            report("the quote %c is still open: close it, or drop the line with Ctrl-C", w->open);
+            report("the %s is still open: close it with %c, or drop the line with Ctrl-C",
+                   strchr("]}", w->open) ? "JSON" : "quote", w->open);
         snprintf(prompt, sizeof(prompt), "%c> ", w->open);
         if (buf_append(text, "\n", 1) < 0)
             return EDITOR_END;
@@ -196,7 +201,7 @@ static void run_command(struct shell *s)
         putchar('\n');
         s->is_done = outcome == EDITOR_END;
         if (s->is_done && w.open)
-            report("the last line was not run: its %c was still open", w.open);
+            report("the last line was not run: its closing %c was missing", w.open);
     } else {
         if (!is_private(buf_slice(&text)) && text.len <= WORDS_LINE_BYTES_MAX)
             editor_remember(s->editor, buf_slice(&text));
@@ -259,7 +264,7 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
         report("cannot start the shell: %s", strerror(-r));
         return CLI_ERROR;
     }
-    s.editor = editor_new(&s.input);
+    s.editor = editor_new(&s.input, start);
     if (!s.editor) {
         report("cannot start the shell: out of memory");
         input_deinit(&s.input);

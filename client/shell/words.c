@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 struct splitter {
     struct slice text;
@@ -86,16 +87,86 @@ static void read_quoted(struct splitter *s, int quote)
     s->words->open = (char)quote;
 }
 
+/* Only the value of a put waits for more lines of JSON. Elsewhere a lone bracket is a usual bound
+ * or prefix: `scan k --to {`. */
+static bool may_go_on(const struct words *w)
+{
+    size_t verb = words_pasted(w);
+
+    return w->n > verb + 1 &&
+           (!strcasecmp(words_text(w, verb), "put") || !strcasecmp(words_text(w, verb), "set"));
+}
+
+/* The length of the JSON object or array that makes up the rest of the word, or 0. Only its
+ * brackets, strings and alphabet are looked at: JSON with a comma too many is kept as typed too. */
+static size_t json_length(struct splitter *s)
+{
+    bool in_string = false;
+    size_t n = 0, depth = 0;
+    int c = peek(s, 0);
+
+    if (c != '{' && c != '[')
+        return 0;
+    while ((c = peek(s, n++)) >= 0) {
+        if (c == '"')
+            in_string = !in_string;
+        else if (in_string)
+            n += c == '\\';
+        else if (c == '{' || c == '[')
+            depth++;
+        else if ((c == '}' || c == ']') && --depth == 0)
+            return peek(s, n) < 0 || is_blank(peek(s, n)) ? n : 0;
+        else if (c == 0 || !(is_blank(c) || strchr("]},:0123456789+-.E truefalsenull", c)))
+            return 0;
+    }
+    if (!may_go_on(s->words))
+        return 0;
+    s->words->open = peek(s, 0) == '{' ? '}' : ']';
+    return s->text.len - s->at;
+}
+
+static void read_json(struct splitter *s)
+{
+    for (size_t n = json_length(s); n > 0; n--)
+        add(s, s->text.data[s->at++]);
+}
+
+static bool is_plain(int c)
+{
+    return c >= 0 && !is_blank(c) && c != '\'' && c != '"' && c != '\\';
+}
+
+/* Reads a quoted part of the word that begins at `begin` of the bytes. */
+static void read_part(struct splitter *s, int quote, size_t begin, bool follows_plain)
+{
+    struct words *w = s->words;
+    const uint8_t *word = w->bytes.data + begin;
+    bool is_option_value = w->bytes.len > begin && word[0] == '-';
+    int depth = 0;
+
+    read_quoted(s, quote);
+    if (!is_plain(peek(s, 0)) && (!follows_plain || is_option_value))
+        return;
+    w->drops_inner_quotes = true;
+    for (size_t i = 0; i < w->bytes.len - begin; i++)
+        depth += (word[i] == '{' || word[i] == '[') - (word[i] == '}' || word[i] == ']');
+    if (depth > 0)
+        refuse(w, "the line was not run: the quotes between the brackets would be lost. Put the "
+                  "whole word in '...', or write \\\" and \\' for quotes that are data");
+}
+
 static void read_word(struct splitter *s)
 {
     struct words *w = s->words;
     size_t begin = w->bytes.len;
+    bool is_option = peek(s, 0) == '-', follows_plain = false;
     int c;
 
-    while ((c = peek(s, 0)) >= 0 && !is_blank(c)) {
+    read_json(s);
+    for (; (c = peek(s, 0)) >= 0 && !is_blank(c); follows_plain = is_plain(c)) {
         s->at++;
         if (c == '\'' || c == '"')
-            read_quoted(s, c);
+            read_part(s, c, begin, follows_plain);
         else if (c == '\\')
             read_escape(s, false);
         else if (c == '|' || c == '<' || c == '>')
@@ -105,6 +176,10 @@ static void read_word(struct splitter *s)
             refuse(w, "a line has one command, and no ; or &. Quote them where they are data");
         else
             add(s, c);
+        if (c == '=' && is_option) {
+            is_option = false;
+            read_json(s);
+        }
     }
     w->of[w->n++] = slice_of(w->bytes.data + begin, w->bytes.len - begin);
     w->end = s->at;

@@ -4,9 +4,13 @@
  *   '...'          every byte stands for itself
  *   "..."          the escapes \xNN \n \t \r \\ \" \' are read
  *   outside        the same escapes; a backslash also takes the meaning from a blank or punctuation
+ *   {...} [...]    JSON is one word, and every byte stands for itself; also behind --option=
  *   # ...          a comment, if the # begins a word
  *
  * Nothing is expanded: $, * and ~ are data. A word may hold any byte, also 0.
+ *
+ * Quotes in the middle of a word are dropped as in a Unix shell, but may have been meant as data:
+ * between brackets, as in {'a':'b'}, they are refused, and elsewhere they are told.
  */
 #ifndef QUOIT_CLIENT_WORDS_H
 #define QUOIT_CLIENT_WORDS_H
@@ -17,7 +21,7 @@
 
 enum words_outcome {
     WORDS_OK,
-    WORDS_OPEN,   /* a quote is open, or a backslash ends the text: it goes on in the next line */
+    WORDS_OPEN,   /* a quote or JSON is open, or a backslash ends the text: a line follows */
     WORDS_REFUSED /* `why` has a sentence */
 };
 
@@ -25,7 +29,8 @@ struct words {
     struct slice *of; /* each is followed by a 0 that is not counted */
     size_t n;
     size_t end; /* offset in the text behind the last word */
-    char open;  /* of WORDS_OPEN: the quote, or the backslash */
+    char open;  /* of WORDS_OPEN: the quote or bracket that is missing, or the backslash */
+    bool drops_inner_quotes;
     char why[200];
     struct buf bytes;
 };

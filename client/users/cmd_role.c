@@ -67,7 +67,7 @@ static int find_bucket(struct order *o, struct typed_grant *t)
         return code;
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
         return report_change(o->cli, o->what, &r);
-    report_no_bucket(o->cli, t->bucket);
+    report_no_bucket(o->cli, t->bucket, cli_bucket_meant(o->q, t->bucket));
     return CLI_NOT_FOUND;
 }
 

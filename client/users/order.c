@@ -146,9 +146,27 @@ int order_give(struct order *o, enum quoit_access_order order)
     return code == CLI_OK && send_order(o, order, &r) < 0 ? report_failure(o, &r) : code;
 }
 
-static int report_missing(const struct order *o, const char *missing)
+/* The user or role of the list that may have been meant; NULL also if the name is right. */
+static const char *name_meant(const struct order *o)
 {
-    report("%s: %s, so nothing was changed; see `quoit admin %s list`.", o->what, missing, o->kind);
+    bool is_user = !strcmp(o->kind, "user");
+    const char *meant = NULL;
+
+    for (size_t i = 0; i < (is_user ? o->list.n_users : o->list.n_roles); i++) {
+        const char *names[] = {is_user ? o->list.users[i].name : o->list.roles[i].name, meant};
+
+        if (!strcmp(names[0], o->change.name))
+            return NULL;
+        meant = opt_suggest(o->change.name, names, meant ? 2 : 1);
+    }
+    return meant;
+}
+
+/* `meant` may be NULL. */
+static int report_missing(const struct order *o, const char *missing, const char *meant)
+{
+    report("%s: %s%s%s%s, so nothing was changed; see `quoit admin %s list`.", o->what, missing,
+           meant ? " (did you mean " : "", meant ? meant : "", meant ? "?)" : "", o->kind);
     return CLI_NOT_FOUND;
 }
 
@@ -161,7 +179,7 @@ int order_take(struct order *o, enum quoit_access_order order, const char *missi
 
     if (e < 0)
         return report_failure(o, &r);
-    return missing && o->epoch == o->list.epoch ? report_missing(o, missing) : CLI_OK;
+    return missing && o->epoch == o->list.epoch ? report_missing(o, missing, NULL) : CLI_OK;
 }
 
 int order_drop(struct order *o, enum quoit_access_order order, const char *loss)
@@ -171,7 +189,7 @@ int order_drop(struct order *o, enum quoit_access_order order, const char *loss)
 
     snprintf(missing, sizeof(missing), "there is no such %s", o->kind);
     if (!loss)
-        return report_missing(o, missing);
+        return report_missing(o, missing, name_meant(o));
     order_say(o, "%s", loss);
     if (o->cli->opt.of[OPT_DRY_RUN])
         return order_end(o, NULL);

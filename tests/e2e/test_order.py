@@ -323,9 +323,13 @@ def a_person_is_told_of_records_with_sort_keys(c, _):
         code, seen = at_a_terminal(c, verb, "sorted", *b)
         equal(code, wanted)
         has(seen, hint)
-        for args in "sorted -q", "sorted -o json", "sorted --sort x", "sorted none", "plain":
+        for args in "sorted -q", "sorted -o json", "sorted --sort x", "plain":
             check(b"sort keys" not in at_a_terminal(c, verb, *args.split(), *b)[1], (verb, args))
-        check("sort keys" not in quoit(c, verb, "sorted", *b, ok=wanted).said, "in a script")
+    check("sort keys" not in quoit(c, "get", "sorted", *b, ok=NOT_FOUND).said, "in a script")
+    for keys in ["sorted"], ["plain", "sorted"]:
+        said = quoit(c, "del", *keys, *b).said
+        has(said, "`quoit del -b hint sorted --all` deletes")
+        check("plain" not in said, said)
 
 
 def a_bound_that_is_too_long_is_named(c, _):

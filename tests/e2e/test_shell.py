@@ -222,6 +222,33 @@ def tab_completes(c):
         t.type("get k -c \t")
         t.until(rb"one quorum all\s+\S+> get k -c ")
         has(t.enter("q\t"), "not found")
+        has(t.enter("admin bucket show defa\t"), "BUCKET")
+        equal(t.enter("USE defa\t"), "")
+
+
+def json_is_stored_as_typed(c):
+    values = ['{"name": "Ada\\n", "says": "<it\'s>"}', '[\n "a",\n {"b": 1}\n]']
+    with shell(c) as t:
+        for i, value in enumerate(values):
+            t.enter(f"SET json{i} " + value.replace("\n", "\r"))
+        has(t.enter("put json2 {'a':1}"), "would be lost")
+        has(t.enter("put json3 it's Bob's"), "are dropped")
+    equal([stored(c, f"json{i}") for i in range(3)], [*map(str.encode, values), None])
+
+
+def a_mistyped_name_is_told_the_right_one(c):
+    for line in "bucket create chat", "user add annie", "role add readers":
+        equal(c.quoit(0, "admin", *line.split()).returncode, 0)
+    for line, code, meant in [
+            ("get -b chta k", 1, "chat"), ("put -b CHAT k v", 1, "chat"), ("GET k", 2, "get"),
+            ("admin bucket show chta", 3, "chat"), ("help gte", 2, "get"),
+            ("admin role grant readers read -b chta", 3, "chat"),
+            ("admin user drop anie --yes", 3, "annie"),
+            ("admin role drop raeders --yes", 3, "readers")]:
+        p = c.quoit(0, *line.split())
+        equal((p.returncode, "create" in p.stderr), (code, False), line)
+        has(" ".join(p.stderr.split()), f"did you mean {meant}?")
+    has(" ".join(c.quoit(0, "get", "-b", "other", "k").stderr.split()), "bucket create other")
 
 
 def the_file_has_no_values_and_the_arrow_keys_have_all(c):
@@ -271,7 +298,8 @@ TESTS = [without_a_terminal_it_is_the_help_on_stderr, verbs_run_and_mistakes_cos
          typed_bytes_arrive_in_any_locale_and_terminal, a_paste_is_run_line_by_line,
          a_line_that_the_terminal_has_cut_is_not_run, a_verb_asks_the_person_and_not_the_paste,
          ctrl_c_ends_the_verb_or_the_line_and_not_the_shell, every_way_out_restores_the_terminal,
-         ctrl_z_gives_the_terminal_back_until_fg, tab_completes,
+         ctrl_z_gives_the_terminal_back_until_fg, tab_completes, json_is_stored_as_typed,
+         a_mistyped_name_is_told_the_right_one,
          the_file_has_no_values_and_the_arrow_keys_have_all,
          the_environment_moves_the_file_or_does_without,
          the_daemon_and_the_library_do_without_libedit]

@@ -61,6 +61,11 @@ const struct verb *verb_find(const char *name)
     return NULL;
 }
 
+bool verb_is_group(const char *word)
+{
+    return !strcmp(word, "admin");
+}
+
 static const struct opt_values no_options;
 
 /* `wanted` has the arguments, then the options; `~` marks one that counts as the environment's. Or
@@ -72,6 +77,7 @@ static void expect(const struct opt_values *start, const char *text, const char 
     struct line l;
 
     assert_int_equal(words_split(slice_str(text), &w), WORDS_OK);
+    line_lower_verb(&w);
     if (line_parse(&w, start, &l) < 0) {
         test_note(told, sizeof(told), "!%.*s", (int)strlen(wanted) - 1, l.why);
     } else {
@@ -220,6 +226,10 @@ static void expect_offers(const char *text, const char *wanted)
     struct completion c;
 
     complete(slice_str(text), &c);
+    if (c.wants_bucket) {
+        complete_add_bucket(&c, "chat");
+        complete_add_bucket(&c, "Orders-of-the-year-2026-from-all-shops");
+    }
     if (c.n_words > 0)
         test_note(told, sizeof(told), "[%.*s]", (int)(c.common_len - c.typed_len),
                   c.words[0] + c.typed_len);
@@ -256,9 +266,25 @@ static void tab_offers_the_options_of_the_verb_and_their_values(void **state)
     expect_offers("get -o t", "");
     expect_offers("-o t", "[able] table");
     expect_offers("import f --format=c", "[sv] csv");
-    expect_offers("get -b ", "");
     expect_offers("get -- --h", "");
     expect_offers("get --=", "");
+}
+
+static void tab_offers_buckets_where_one_is_named(void **state)
+{
+    expect_offers("use ch", "[at] chat");
+    expect_offers("get k --bucket=ch", "[at] chat");
+    expect_offers("GET -b Orders-of-the-year-2026-from-all-",
+                  "[shops] Orders-of-the-year-2026-from-all-shops");
+    expect_offers("use chat ", "");
+    expect_offers("get ch", "");
+}
+
+static void only_the_verb_is_taken_in_any_case(void **state)
+{
+    expect(&no_options, "GET Key", "get Key");
+    expect(&no_options, "quoit Admin USER Ann", "admin user Ann");
+    expect(&no_options, "HELP ADMIN JOB", "help admin job");
 }
 
 int main(void)
@@ -272,6 +298,8 @@ int main(void)
         cmocka_unit_test(only_lines_without_a_place_for_a_secret_are_kept),
         cmocka_unit_test(tab_offers_verbs_and_their_fixed_words),
         cmocka_unit_test(tab_offers_the_options_of_the_verb_and_their_values),
+        cmocka_unit_test(tab_offers_buckets_where_one_is_named),
+        cmocka_unit_test(only_the_verb_is_taken_in_any_case),
     };
 
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {

@@ -67,6 +67,51 @@ static void escapes_are_read_except_in_single_quotes(void **state)
     expect_refused(slice_str("\"a\\.b\""), "a backslash begins");
 }
 
+static void json_is_one_word_as_typed(void **state)
+{
+    expect("put k {\"a\":\"b\"}", "[put][k][{\"a\":\"b\"}]");
+    expect("{\"a\": [1.5e-3, true, null]} -q", "[{\"a\": [1.5e-3, true, null]}][-q]");
+    expect("[\"it's <#> ; ]\\\" \\u00e9\\n\\\\\"]", "[[\"it's <#> ; ]\\\" \\u00e9\\n\\\\\"]]");
+    expect("--if-value={\"a\": \"=\"} k", "[--if-value={\"a\": \"=\"}][k]");
+    expect_open("put k {", '}');
+    expect_open("quoit SET k [{\"a\": 1},\n\"]\\", ']');
+    expect("put k {\n \"a\": 1\n} # c", "[put][k][{%0a \"a\": 1%0a}]");
+}
+
+static void other_words_with_brackets_are_read_as_any(void **state)
+{
+    expect("{\\\"a\\\":1} {a}:\"b c\" [::1]:7400 {a}\\x00",
+           "[{\"a\":1}][{a}:b c][[::1]:7400][{a}%00]");
+    expect("scan k --from [ --to {", "[scan][k][--from][[][--to][{]");
+    expect("put [ 1", "[put][[][1]");
+}
+
+static bool drops_inner_quotes(const char *text)
+{
+    struct words w;
+    bool drops;
+
+    assert_int_equal(words_split(slice_str(text), &w), WORDS_OK);
+    drops = w.drops_inner_quotes;
+    words_deinit(&w);
+    return drops;
+}
+
+static void quotes_that_may_be_data_are_refused_or_told(void **state)
+{
+    static const char *const refused[] = {"{'a':'b'}",   "{name:\"Ada\"}", "\"{\"a\":1}\"",
+                                          "x=[\"a\"]",   "{\"a\":1}x",     "--value={'a':1}",
+                                          "{\"a\": Ada}"};
+
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+        expect_refused(slice_str(refused[i]), "would be lost");
+    assert_true(drops_inner_quotes("it's Bob's"));
+    assert_true(drops_inner_quotes("name=\"Ada\""));
+    assert_true(drops_inner_quotes("\"a\",\"b\""));
+    assert_false(
+        drops_inner_quotes("'{\"a\":\"it'\\''s\"}' \"a b\" --value='[a b' -b'c' 'a'\\x00"));
+}
+
 static void a_comment_begins_only_where_a_word_would(void **state)
 {
     struct words w;
@@ -114,7 +159,7 @@ static void a_line_beyond_the_limit_is_refused(void **state)
 
 static void any_text_fits_the_memory_taken_for_it(void **state)
 {
-    static const char letters[] = "a0x '\"\\#\n|";
+    static const char letters[] = "a0x '\"\\#\n|{}-=";
     struct test_random r = {22};
 
     for (int round = 0; round < 20000; round++) {
@@ -138,6 +183,9 @@ static void characters_are_decoded_and_other_bytes_are_marked(void **state)
 
     assert_memory_equal(text, wanted, sizeof(wanted));
     free(text);
+    text = wide_from_bytes(slice_str("\u200b"));
+    assert_int_equal(text[0], WIDE_BYTE + 0xe2);
+    free(text);
     assert_true(wide_is_partial(slice_str("")));
     assert_true(wide_is_partial(slice_str("\xe2\x82")));
     assert_false(wide_is_partial(slice_str("\xe2\x82\xac")));
@@ -147,8 +195,8 @@ static void characters_are_decoded_and_other_bytes_are_marked(void **state)
 
 static void any_bytes_come_back_from_wide_characters(void **state)
 {
-    static const uint8_t letters[] = {0,    'a',  0x80, 0x90, 0xb0, 0xbf, 0xc0,
-                                      0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xff};
+    static const uint8_t letters[] = {0,    'a',  0x80, 0x90, 0xb0, 0xbf, 0xc0, 0xc2,
+                                      0xe0, 0xed, 0xef, 0xe2, 0xf0, 0xf4, 0xff};
     struct test_random r = {22};
 
     for (int round = 0; round < 20000; round++) {
@@ -171,6 +219,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blanks_separate_and_quotes_join),
         cmocka_unit_test(escapes_are_read_except_in_single_quotes),
+        cmocka_unit_test(json_is_one_word_as_typed),
+        cmocka_unit_test(other_words_with_brackets_are_read_as_any),
+        cmocka_unit_test(quotes_that_may_be_data_are_refused_or_told),
         cmocka_unit_test(a_comment_begins_only_where_a_word_would),
         cmocka_unit_test(pipes_and_lists_of_commands_are_refused_unless_quoted),
         cmocka_unit_test(an_open_text_goes_on_in_the_next_line),
