@@ -48,7 +48,7 @@ cli_lib = static_library('quoitcli', [
     'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/condition.c',
     'command/histogram.c',
     'command/job_view.c', 'command/kv_view.c', 'command/life.c', 'command/lines.c',
-    'command/login.c', 'command/password.c',
+    'command/login.c', 'command/magic.c', 'command/password.c',
     'command/opt.c', 'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
@@ -59,7 +59,8 @@ zlib_dep = dependency('zlib')
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
-    'import/sender.c', 'import/source.c', 'import/summary.c', 'import/unpack.c'],
+    'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
+    'import/summary.c', 'import/unpack.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)

@@ -19,6 +19,7 @@
 #define EXPORT_WINDOW 16u
 #define EXPORT_AHEAD_BYTES (1u << 20)
 #define EXPORT_ERRORS_SHOWN 3u
+#define EXPORT_NAMES_BYTES 240u /* of the list of other buckets: three lines */
 /* The export gives up after this many partitions fail in a row, rather than wait for the time-out
  * of each remaining one. */
 #define EXPORT_FAILURES_MAX (2 * EXPORT_WINDOW)
@@ -233,6 +234,29 @@ static int export_all(struct export *ex)
     return finish(ex);
 }
 
+/* Also with -q: an export for which no bucket was named would pass for a backup of all. */
+static void report_other_buckets(const struct export *ex)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct buf names = {0};
+    struct quoit_result r;
+    char shown[EXPORT_NAMES_BYTES];
+
+    if (quoit_buckets(ex->q, QUOIT_BUCKET_LIST, NULL, &told, &options, &r) < 0 ||
+        told.n_buckets < 2)
+        return;
+    for (size_t i = 1; i < told.n_buckets; i++) { /* by id, so default is the first */
+        buf_append_slice(&names, slice_str(i > 1 ? ", " : ""));
+        buf_append_slice(&names, slice_str(told.buckets[i].name));
+    }
+    text_show(buf_slice(&names), shown, sizeof(shown));
+    buf_deinit(&names);
+    report("export: this has only the bucket default, and not %s. Export each bucket with --bucket "
+           "NAME; with --bucket default this is not said.",
+           shown);
+}
+
 int cmd_export(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
@@ -256,6 +280,10 @@ int cmd_export(struct cli *cli)
         progress_init(&ex.progress, cli, "export");
         ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
         code = export_all(&ex);
+        if ((code == CLI_OK || code == CLI_PARTIAL) && !cli->opt.of[OPT_BUCKET]) {
+            fflush(stdout); /* the records come before what is said about them */
+            report_other_buckets(&ex);
+        }
     }
     quoit_free(ex.q); /* runs the callbacks of what is under way */
     for (i = 0; i < EXPORT_WINDOW; i++) {

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/command/magic.h"
 #include "client/command/text.h"
 #include "proto/err.h"
 
@@ -29,7 +30,9 @@ bool line_misleads(struct slice line)
         if (line.len >= strlen(marks[i]) && !memcmp(line.data, marks[i], strlen(marks[i])))
             return true;
     }
-    return false;
+    if (line.len >= 4 && !memcmp(line.data + 1, "\x2a\x4d\x18", 3))
+        return true; /* a skippable frame of zstd */
+    return magic_of(line) != NULL;
 }
 
 static int unescape_part(struct slice part, struct buf *scratch, size_t *ret_at)

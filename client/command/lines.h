@@ -26,8 +26,8 @@ int line_write_json(const struct line_record *record, struct buf *out);
 /* Like line_write_json, without the member for the value. */
 int line_write_json_keys(const struct line_record *record, struct buf *out);
 
-/* True if a file that begins with this line would look compressed, or as if it had a byte order
- * mark. The writer then puts an empty line first, which is not a record. */
+/* True if a file that begins with this line would look compressed, like an archive, or as if it
+ * had a byte order mark. The writer then puts an empty line first, which is not a record. */
 bool line_misleads(struct slice line);
 
 /* Parses a raw line, given without its newline. The record's bytes are in `scratch` (emptied first)

@@ -338,7 +338,8 @@ static const struct verb verbs[] = {
             "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
             "         may be quoted. In csv and tsv a backslash is data\n"
             "*.json   objects with members key and value, or those named by --key and\n"
-            "         --value; one per line (*.jsonl), in any other layout, or in an array\n"
+            "         --value; one per line (*.jsonl), in any other layout, or in an array,\n"
+            "         also inside an object. Exports of etcd and Consul are decoded\n"
             "@FILE    read as an export whatever its name, unless --format, --key or a\n"
             "         similar option is given\n"
             "Other names, and standard input, are read as an export (`quoit export`): one\n"
@@ -348,17 +349,21 @@ static const struct verb verbs[] = {
             "A file with no readable record is refused. Otherwise bad lines are listed on\n"
             "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
             "import stops and names the line to go on from. Of several lines with the same\n"
-            "key, the last wins. Run an interrupted import again; that overwrites what\n"
-            "others have written to the same keys since, as may the retry of a lost request.\n"
-            "Only JSON records have sort keys, in the member sort_key; --key ignores it.\n"
+            "key and sort key, the last wins, and the import says how many it replaced.\n"
+            "Run an interrupted import again; that overwrites what others have written to\n"
+            "the same keys since, locks and counters too, as may the retry of a lost request.\n"
+            "--sort names the column or member that is the sort key; without --key it is\n"
+            "the one named sort_key. Columns and members that are not stored are named.\n"
             "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
-            "deleted. Other records get --ttl, or else the time to live of the bucket.",
+            "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
+            "the time to live of the bucket.",
         .examples = "  quoit import people.csv --key email --dry-run\n"
+                    "  quoit import prices.csv --key symbol --sort date --value price\n"
                     "  quoit import backup.tsv.gz\n"
                     "  quoit export | quoit -e other:7400 import -\n"
                     "  quoit import --format json -o json - < people\n",
         .outputs = "json|jsonl|raw",
-        .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
+        .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
                            OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL,
                            OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
@@ -379,7 +384,8 @@ static const struct verb verbs[] = {
                  "order. -o json prints the same as -o jsonl: one object per line.\n"
                  "Only --jsonl keeps sort keys, and the moments at which records expire. Without\n"
                  "it, records that have a sort key are left out, and the exit code is 10. One\n"
-                 "export has one bucket: the default one, unless --bucket names another.",
+                 "export has one bucket: the default one, unless --bucket names another. Without\n"
+                 "--bucket it names the buckets that it leaves out.",
         .examples = "  quoit export > backup.tsv\n"
                     "  quoit export -b orders --jsonl > orders.jsonl\n"
                     "  quoit export --jsonl | jq .key\n",
@@ -387,7 +393,8 @@ static const struct verb verbs[] = {
         .options = OPTIONS(OPT_JSONL, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
                           OPT_DIRECT, OPT_QUIET, OPT_END),
-        .exits = "0 all printed, 10 incomplete; if nothing could be read:\n"
+        .exits = "0 all printed, 10 incomplete, 1 the output took no more (a full disk, or\n"
+                 "      a reader like `head` that has ended); if nothing could be read:\n"
                  "      5 no node reachable, 6 timed out, 8 no quorum",
         .see_also = "quoit import",
         .min_args = 0,

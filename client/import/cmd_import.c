@@ -28,6 +28,7 @@
 #define IMPORT_ERRORS_MAX 10000u
 #define IMPORT_SHOWN 10u /* records that --dry-run prints */
 #define IMPORT_SHOWN_BYTES 60u
+#define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
 
 struct import {
     struct cli *cli;
@@ -44,6 +45,9 @@ struct import {
     struct mistakes mistakes;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
     struct sender sender;
+    struct repeats repeats;
+    bool is_strong;     /* the bucket's kind */
+    uint64_t n_skipped; /* expired records that were not put into it */
     uint64_t n_tried,
         n_tried_expired; /* records that --dry-run has seen; those that have expired */
     uint64_t start_ns;
@@ -139,11 +143,24 @@ static int read_all(struct import *im)
 
 /* ---- records ------------------------------------------------------------------------------- */
 
+static bool has_expired(const struct line_record *r)
+{
+    struct timespec now;
+
+    return r->expires_ms && timespec_get(&now, TIME_UTC) &&
+           r->expires_ms <= (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     struct import *im = ctx;
 
-    sender_add(&im->sender, line, r, source);
+    if (im->is_strong && has_expired(r)) {
+        im->n_skipped++; /* it would delete its key, which may be the lock of a later holder */
+    } else {
+        repeats_add(&im->repeats, line, r);
+        sender_add(&im->sender, line, r, source);
+    }
     return goes_on(im);
 }
 
@@ -198,7 +215,8 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
         why = quoit_error_text(QUOIT_ERR_VALUE_TOO_LARGE);
     if (why)
         return on_mistake(ctx, line, why, source);
-    im->n_tried_expired += r->expires_ms && r->expires_ms / 1000 < (uint64_t)time(NULL);
+    repeats_add(&im->repeats, line, r);
+    im->n_tried_expired += has_expired(r);
     if (im->n_tried++ < IMPORT_SHOWN)
         show_record(im, r);
     return goes_on(im);
@@ -233,12 +251,19 @@ static bool each_line_has_cr(const struct import *im)
     return each;
 }
 
+static bool look_needs_more(const struct import *im, struct json_end *first)
+{
+    if (im->text.len >= LOOK_BYTES)
+        return look_is_within_first(&im->wish, buf_slice(&im->text), first);
+    return im->is_file || !look_is_enough(&im->wish, buf_slice(&im->text));
+}
+
 static int read_beginning(struct import *im)
 {
+    struct json_end first = {0};
     int code = CLI_OK;
 
-    while (!im->is_end && im->text.len < LOOK_BYTES &&
-           (im->is_file || !look_is_enough(&im->wish, buf_slice(&im->text)))) {
+    while (!im->is_end && look_needs_more(im, &first)) {
         if (!read_more(im, &code))
             return code;
         im->wish.is_utf16 = im->source.is_utf16;
@@ -272,7 +297,11 @@ static int run(struct import *im)
                            .mistake = on_mistake,
                            .heading = im->mistakes.rejects ? on_heading : NULL,
                            .ctx = im};
-    struct summary summary = {.cli = im->cli, .sender = &im->sender, .mistakes = &im->mistakes};
+    struct summary summary = {.cli = im->cli,
+                              .sender = &im->sender,
+                              .mistakes = &im->mistakes,
+                              .repeats = &im->repeats,
+                              .remarks = &im->reader.remarks};
     int code, said;
 
     interrupt_catch();
@@ -290,6 +319,8 @@ static int run(struct import *im)
     code = read_all(im);
     summary.seconds = (double)(clock_ns() - im->start_ns) / 1e9;
     summary.line = im->reader.line;
+    summary.n_skipped = im->n_skipped;
+    summary.has_columns = im->look.format.kind != FORMAT_EXPORT;
     summary.is_by_lines = !im->source.unpack && !im->source.decodes &&
                           (im->look.format.kind == FORMAT_EXPORT ||
                            (im->look.format.kind == FORMAT_JSON && !im->look.format.is_document));
@@ -334,6 +365,7 @@ static int take_wish(struct import *im)
     const char *format = opt->of[OPT_FORMAT], *separator = opt->of[OPT_SEPARATOR];
 
     im->wish.columns = (struct columns_wish){.key = opt->of[OPT_KEY],
+                                             .sort = opt->of[OPT_SORT],
                                              .value = opt->of[OPT_VALUE],
                                              .no_header = opt->of[OPT_NO_HEADER] != NULL};
     if (opt->of[OPT_JSONL])
@@ -411,6 +443,46 @@ static int greet(struct import *im)
     return CLI_DENIED;
 }
 
+/* False only if the bucket is known to have no record. */
+static bool may_have_records(const struct import *im)
+{
+    struct quoit_query query = {
+        .size = sizeof(query), .keys_only = true, .limit = 1, .deadline_ms = IMPORT_PEEK_MS};
+    struct quoit_options options = {.bucket = im->cli->bucket};
+    struct quoit_record record;
+    struct quoit_iter *it = NULL;
+    bool may = login_reach(im->cli, im->sender.q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL ||
+               quoit_iter_new(im->sender.q, &query, &options, &it) < 0 ||
+               quoit_iter_next(it, &record) != QUOIT_END;
+
+    quoit_iter_free(it);
+    return may;
+}
+
+/* Finds the kind of the bucket, and warns of what an import does to a strong one. */
+static int look_at_bucket(struct import *im)
+{
+    struct quoit_bucket bucket = {.name = im->cli->opt.of[OPT_BUCKET]};
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result r;
+
+    if (!bucket.name || !strcmp(bucket.name, "default"))
+        return CLI_OK;
+    if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &options, &r) < 0)
+        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
+    for (size_t i = 0; i < told.n_buckets; i++) {
+        if (told.buckets[i].id == im->cli->bucket)
+            im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
+    }
+    if (im->is_strong && !im->cli->quiet && may_have_records(im))
+        report(
+            "import: the strong bucket %s may be in use. An import puts without conditions, so it "
+            "may overwrite locks that are held, and set counters back.",
+            bucket.name);
+    return CLI_OK;
+}
+
 static int run_with_rejects(struct import *im)
 {
     int code = open_rejects(im);
@@ -430,6 +502,8 @@ static int connect_and_run(struct import *im)
     im->sender.bucket = im->cli->bucket;
     im->sender.life = im->cli->life;
     code = greet(im);
+    if (code == CLI_OK)
+        code = look_at_bucket(im);
     if (code == CLI_OK)
         code = run_with_rejects(im);
     quoit_free(im->sender.q);
@@ -459,7 +533,7 @@ int cmd_import(struct cli *cli)
     if (code == CLI_OK)
         code = open_input(&im, cli->opt.args[1]);
     if (code == CLI_OK &&
-        (mistakes_init(&im.mistakes, max_errors) < 0 ||
+        (mistakes_init(&im.mistakes, max_errors) < 0 || repeats_init(&im.repeats) < 0 ||
          sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.mistakes) < 0)) {
         report("import: out of memory");
         code = CLI_ERROR;
@@ -475,6 +549,7 @@ int cmd_import(struct cli *cli)
     source_deinit(&im.source);
     buf_deinit(&im.text);
     sender_deinit(&im.sender);
+    repeats_deinit(&im.repeats);
     mistakes_deinit(&im.mistakes);
     return code;
 }

@@ -21,9 +21,10 @@ struct rows {
     bool is_all;
 };
 
-static void rows_begin(struct rows *rows, struct slice text, bool is_all, char separator)
+static void rows_begin(struct rows *rows, struct slice text, bool is_all, const struct columns *c)
 {
-    csv_init(&rows->csv, separator, LOOK_ROW_BYTES);
+    csv_init(&rows->csv, c->separator, LOOK_ROW_BYTES);
+    rows->csv.skips_blanks = c->skips_blanks;
     rows->rest = text;
     rows->is_all = is_all;
 }
@@ -105,14 +106,14 @@ struct shape {
     size_t n_rows;  /* rows with n_cells cells */
 };
 
-static struct shape shape_of(struct slice text, bool is_all, char separator,
+static struct shape shape_of(struct slice text, bool is_all, const struct columns *c,
                              const struct columns_wish *wish)
 {
     size_t counts[LOOK_CELLS + 1] = {0}, n;
     struct shape shape = {0};
     struct rows rows;
 
-    rows_begin(&rows, text, is_all, separator);
+    rows_begin(&rows, text, is_all, c);
     for (size_t i = 0; i < LOOK_ROWS && rows_next(&rows); i++) {
         n = csv_n_cells(&rows.csv);
         n = n > LOOK_CELLS ? LOOK_CELLS : n;
@@ -156,7 +157,7 @@ static int find_separator(struct columns *c, const struct columns_wish *wish, st
     if (c->separator)
         return 0;
     for (size_t i = 0; i < sizeof(candidates); i++) {
-        shape = shape_of(text, is_all, candidates[i], wish);
+        shape = shape_of(text, is_all, &(struct columns){.separator = candidates[i]}, wish);
         if (shape.n_cells == 0)
             continue;
         if (!c->separator || is_better(&shape, &best)) {
@@ -252,6 +253,8 @@ static int take_header(struct columns *c, const struct csv *row, const struct co
 
     if (r == 0)
         r = one_column(row, wish->key ? wish->key : "key", &c->key, why, size);
+    if (r == 0 && (wish->sort || (!wish->key && find_cell(row, "sort_key", &c->sort) > 0)))
+        r = one_column(row, wish->sort ? wish->sort : "sort_key", &c->sort, why, size);
     c->value = COLUMNS_ROW;
     if (r == 0 && value)
         r = one_column(row, value, &c->value, why, size);
@@ -275,7 +278,8 @@ static int take_numbers(struct columns *c, const struct csv *row, const struct c
     size_t n = csv_n_cells(row);
 
     if ((n == 2 || (wish->key && wish->value)) && column_number(wish->key, 1, n, &c->key) == 0 &&
-        column_number(wish->value, 2, n, &c->value) == 0)
+        column_number(wish->value, 2, n, &c->value) == 0 &&
+        (!wish->sort || column_number(wish->sort, 0, n, &c->sort) == 0))
         return 0;
     snprintf(why, size,
              "it has %zu columns and no header: give their numbers, as in --key 1 "
@@ -347,20 +351,21 @@ static int refuse_separator(char separator, char *why, size_t size)
     return -ERR_BAD_REQUEST;
 }
 
-/* Finds the header row, or else the row of the first record. */
+/* Finds the header row, or else the row of the first record. Clears skips_blanks unless that row has
+ * a blank behind each separator. */
 static int find_first(struct columns *c, const struct columns_wish *wish, struct slice text,
                       bool is_all, char *why, size_t size)
 {
-    struct shape shape = shape_of(text, is_all, c->separator, wish);
-    uint64_t n_said = said_separator(text) != '\0';
+    struct shape shape = shape_of(text, is_all, c, wish);
     size_t n_titles = 0;
     struct rows rows;
     bool is_found = false, has_text = false;
     int r = 0;
 
-    rows_begin(&rows, text, is_all, c->separator);
+    c->has_sep_line = said_separator(text) != '\0';
+    rows_begin(&rows, text, is_all, c);
     for (; r == 0 && rows_next(&rows); c->n_skip++) {
-        if (c->n_skip < n_said || is_blank(&rows.csv))
+        if ((c->n_skip == 0 && c->has_sep_line) || is_blank(&rows.csv))
             continue;
         has_text = true;
         if (shape.has_header && is_header(&rows.csv, wish)) {
@@ -377,6 +382,8 @@ static int find_first(struct columns *c, const struct columns_wish *wish, struct
         r = take_first_row(c, &rows.csv, wish, is_all && shape.n_rows == 1, why, size);
         break;
     }
+    if (!is_found || rows.csv.n_padded == 0 || rows.csv.n_padded + 1 < n_filled(&rows.csv))
+        c->skips_blanks = false;
     csv_deinit(&rows.csv);
     return r == 0 && has_text && !is_found ? refuse_separator(c->separator, why, size) : r;
 }
@@ -386,11 +393,24 @@ int columns_find(struct columns *c, const struct columns_wish *wish, struct slic
 {
     int r;
 
-    *c = (struct columns){.value = 1};
+    *c = (struct columns){.sort = COLUMNS_NONE, .value = 1};
     if (text.len == 0)
         return 0; /* an empty file has no records, and needs no columns */
     r = find_separator(c, wish, text, is_all, why, size);
-    return r < 0 ? r : find_first(c, wish, text, is_all, why, size);
+    if (r < 0)
+        return r;
+    if (!wish->separator) {
+        struct columns padded = *c;
+
+        padded.skips_blanks = true;
+        r = find_first(&padded, wish, text, is_all, why, size);
+        if (padded.skips_blanks) {
+            *c = padded;
+            return r;
+        }
+        columns_deinit(&padded);
+    }
+    return find_first(c, wish, text, is_all, why, size);
 }
 
 void columns_deinit(struct columns *c)
@@ -403,6 +423,12 @@ void columns_deinit(struct columns *c)
 
 /* ---- records ------------------------------------------------------------------------------- */
 
+/* The cells that a short row lacks are empty. */
+static struct slice cell_at(const struct csv *row, size_t i)
+{
+    return i < csv_n_cells(row) ? csv_cell(row, i) : slice_str("");
+}
+
 /* Cells stay text: what looks like a number may be a postcode. */
 static int row_as_json(const struct columns *c, const struct csv *row, struct buf *scratch,
                        const char **ret_why)
@@ -413,7 +439,7 @@ static int row_as_json(const struct columns *c, const struct csv *row, struct bu
     int r;
 
     for (size_t i = 0; object && i < c->n_columns; i++) {
-        cell = csv_cell(row, i);
+        cell = cell_at(row, i);
         if (!*c->names[i] && cell.len == 0)
             continue; /* a separator at the end of each line */
         if (!*c->names[i] && json_object_get(object, "")) {
@@ -432,33 +458,106 @@ static int row_as_json(const struct columns *c, const struct csv *row, struct bu
     return r;
 }
 
-int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct line_record *ret, const char **ret_why)
+/* The last column that is stored. */
+static size_t last_stored(const struct columns *c)
 {
-    size_t n = csv_n_cells(row);
+    size_t last = c->value == COLUMNS_ROW ? c->n_columns - 1 : c->value;
+
+    if (c->sort != COLUMNS_NONE && c->sort > last)
+        last = c->sort;
+    return c->key > last ? c->key : last;
+}
+
+/* True for the header of a second file that was appended. */
+static bool is_header_again(const struct columns *c, const struct csv *row)
+{
+    for (size_t i = 0; i < c->n_columns; i++) {
+        if (!slice_equal(trimmed(cell_at(row, i)), slice_str(c->names[i])))
+            return false;
+    }
+    return c->n_columns > 0;
+}
+
+/* Why the row gives no record, or NULL. A row may leave out its last cells if the header tells how
+ * many there are. But a single cell is rather a footer, or a piece of the row above. */
+static const char *fault_of(const struct columns *c, const struct csv *row)
+{
+    size_t n = csv_n_cells(row), last = last_stored(c);
+
+    if (row->stray <= last)
+        return "text behind a closing quote: put the cell in quotes, and double those in it";
+    if (n <= last && (n == 1 || c->n_columns == 0))
+        return "too few cells";
+    if (n <= last && row->lacks_end)
+        return "too few cells, and no newline at its end: cut off?";
+    for (size_t i = c->n_columns; c->n_columns > 0 && i < n; i++) {
+        if (csv_cell(row, i).len > 0)
+            return "more cells than the header has: a separator without quotes?";
+    }
+    if (!text_is_utf8(buf_slice(&row->text)))
+        return "not UTF-8: --encoding names what it is, as in windows-1252";
+    if (is_header_again(c, row))
+        return "the header again";
+    return cell_at(row, c->key).len == 0 ? "no key" : NULL;
+}
+
+/* True if a row over several lines has as many separators as one row on each line would have. So
+ * it is when two quotes in one column were meant as characters. */
+static bool looks_like_rows(const struct csv *row)
+{
+    uint64_t n_more = row->last_line - row->row_line, n_separators = 0;
+
+    for (size_t i = 0; n_more > 0 && i < row->text.len; i++)
+        n_separators += row->text.data[i] == (uint8_t)row->separator;
+    return n_separators > 0 && n_separators == n_more * (csv_n_cells(row) - 1);
+}
+
+/* Columns that have a name are told of before the import begins. */
+static void remark_left_out(const struct columns *c, const struct csv *row, struct remarks *remarks)
+{
+    bool any = false;
+    char name[32];
+
+    for (size_t i = 0; c->value != COLUMNS_ROW && i < csv_n_cells(row); i++) {
+        if (i == c->key || i == c->sort || i == c->value || csv_cell(row, i).len == 0 ||
+            (i < c->n_columns && *c->names[i]))
+            continue;
+        snprintf(name, sizeof(name), "column %zu", i + 1);
+        remarks_name(remarks, REMARK_LEFT_OUT, slice_str(name));
+        any = true;
+    }
+    if (any)
+        remarks_add(remarks, REMARK_LEFT_OUT);
+}
+
+static void remark_on(const struct columns *c, const struct csv *row, const struct line_record *r,
+                      struct remarks *remarks)
+{
+    if (csv_n_cells(row) <= last_stored(c))
+        remarks_add(remarks, REMARK_SHORT);
+    if (looks_like_rows(row))
+        remarks_add(remarks, REMARK_SWALLOWED);
+    if (trimmed(r->key).len < r->key.len || trimmed(r->sort_key).len < r->sort_key.len)
+        remarks_add(remarks, REMARK_BLANK);
+    remark_left_out(c, row, remarks);
+}
+
+int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
+                   struct remarks *remarks, struct line_record *ret, const char **ret_why)
+{
     int r = 0;
 
     if (is_blank(row))
         return 1;
-    *ret_why = NULL;
-    if (c->key >= n || (c->value != COLUMNS_ROW && c->value >= n))
-        *ret_why = "too few cells";
-    else if (c->n_columns > 0 && n < c->n_columns && c->value == COLUMNS_ROW)
-        *ret_why = "fewer cells than the header has";
-    for (size_t i = c->n_columns; !*ret_why && c->n_columns > 0 && i < n; i++) {
-        if (csv_cell(row, i).len > 0)
-            *ret_why = "more cells than the header has: a separator without quotes?";
-    }
-    if (!*ret_why && !text_is_utf8(buf_slice(&row->text)))
-        *ret_why = "not UTF-8: --encoding names what it is, as in windows-1252";
-    if (!*ret_why && csv_cell(row, c->key).len == 0)
-        *ret_why = "no key";
+    *ret_why = fault_of(c, row);
     if (*ret_why)
         return -ERR_BAD_REQUEST;
     scratch->len = 0;
-    *ret = (struct line_record){.key = csv_cell(row, c->key)};
+    *ret = (struct line_record){.key = csv_cell(row, c->key), .sort_key = cell_at(row, c->sort)};
     if (c->value == COLUMNS_ROW)
         r = row_as_json(c, row, scratch, ret_why);
-    ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : csv_cell(row, c->value);
+    ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : cell_at(row, c->value);
+    if (r == 0)
+        remark_on(c, row, ret, remarks);
     return r;
 }

@@ -1,7 +1,7 @@
-/* columns: which cells of a row are the key and the value. Pure.
+/* columns: which cells of a row are the key, the sort key and the value. Pure.
  *
- * The separator and the header are detected from the first rows. Columns named key and value need
- * no option. Otherwise the user must name the columns: a wrong guess would store records under keys
+ * The separator and the header are detected from the first rows. Columns named key, sort_key and
+ * value need no option. Otherwise the user must name the columns: a wrong guess would store records under keys
  * that nobody finds.
  */
 #ifndef QUOIT_CLIENT_COLUMNS_H
@@ -9,22 +9,26 @@
 
 #include "client/command/lines.h"
 #include "client/import/csv.h"
+#include "client/import/remarks.h"
 
 /* The options from the command line. The strings must outlive the struct columns made from them. */
 struct columns_wish {
-    const char *key, *value; /* column name, or number if there is no header; NULL: not given */
+    const char *key, *sort, *value; /* column name, or number without a header; NULL: not given */
     bool no_header;
     char separator; /* '\0': detect it */
 };
 
-#define COLUMNS_ROW SIZE_MAX /* as `value`: store the whole row as a JSON object */
+#define COLUMNS_ROW SIZE_MAX  /* as `value`: store the whole row as a JSON object */
+#define COLUMNS_NONE SIZE_MAX /* as `sort`: records have no sort key */
 
 struct columns {
     char separator;
-    uint64_t n_skip;  /* rows before the records: titles and the header */
-    size_t n_columns; /* of the header, or 0 */
-    char **names;     /* from the header */
-    size_t key, value;
+    bool skips_blanks; /* the first row has a blank behind each separator */
+    bool has_sep_line; /* the first line names the separator */
+    uint64_t n_skip;   /* rows before the records: titles and the header */
+    size_t n_columns;  /* of the header, or 0 */
+    char **names;      /* from the header */
+    size_t key, sort, value;
 };
 
 /* Finds separator, header and columns. `text` is the start of the file, or all of it (is_all). 0;
@@ -37,6 +41,6 @@ void columns_deinit(struct columns *c);
  * gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until the
  * next call. */
 int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct line_record *ret, const char **ret_why);
+                   struct remarks *remarks, struct line_record *ret, const char **ret_why);
 
 #endif

@@ -52,13 +52,14 @@ static int end_row(struct csv *c)
 
     c->state = CSV_ROW;
     c->row_is_done = true;
+    c->last_line = c->line + c->lacks_end;
     return r < 0 ? r : 1;
 }
 
 /* Handles one byte that may be a quote, a separator or a line end. 1: the row is complete. */
 static int take_byte(struct csv *c, uint8_t byte)
 {
-    bool quoted = c->state == CSV_QUOTED;
+    bool quoted = c->state == CSV_QUOTED, closed = c->state == CSV_QUOTE || c->state == CSV_CLOSED;
 
     if (byte == '"' && (c->state == CSV_CELL || c->state == CSV_QUOTE)) {
         if (c->state == CSV_QUOTE && buf_append(&c->text, "\"", 1) < 0)
@@ -76,6 +77,16 @@ static int take_byte(struct csv *c, uint8_t byte)
         c->state = CSV_CELL;
         return end_cell(c);
     }
+    if (byte == ' ' && c->state == CSV_CELL && c->skips_blanks && csv_n_cells(c) > 0) {
+        c->n_padded += c->n_padded + 1 == csv_n_cells(c);
+        return 0;
+    }
+    if (closed && (byte == ' ' || byte == '\t')) {
+        c->state = CSV_CLOSED;
+        return 0;
+    }
+    if (closed && c->stray == SIZE_MAX)
+        c->stray = csv_n_cells(c);
     if (!quoted)
         c->state = CSV_PLAIN;
     return buf_append(&c->text, &byte, 1);
@@ -107,6 +118,8 @@ static void begin_row(struct csv *c)
 {
     c->text.len = c->ends.len = 0;
     c->row_is_done = false;
+    c->stray = SIZE_MAX;
+    c->n_padded = 0;
     c->row_line = c->line + 1;
     c->state = CSV_CELL;
 }
@@ -144,5 +157,6 @@ int csv_end(struct csv *c)
 {
     if (c->state == CSV_ROW)
         return 0;
+    c->lacks_end = true;
     return c->state == CSV_QUOTED ? -ERR_BAD_REQUEST : end_row(c);
 }

@@ -4,8 +4,9 @@
  *   a,"x, ""y""",3        cells a | x, "y" | 3
  *
  * A cell that begins with a quote runs to the closing quote, across separators and line ends; a
- * quote inside it is doubled. As in spreadsheets, a quote elsewhere is an ordinary character, and
- * so is text after the closing quote. Rows end with LF, CR LF or CR.
+ * quote inside it is doubled. As in spreadsheets, a quote elsewhere is an ordinary character.
+ * Blanks behind the closing quote are dropped. Other text there is *stray*: the cell's first quote
+ * was probably meant as a character, and may have swallowed rows. Rows end with LF, CR LF or CR.
  */
 #ifndef QUOIT_CLIENT_CSV_H
 #define QUOIT_CLIENT_CSV_H
@@ -15,20 +16,26 @@
 enum csv_state {
     CSV_ROW,    /* between rows */
     CSV_CELL,   /* at the beginning of a cell */
-    CSV_PLAIN,  /* in an unquoted cell, or after the closing quote */
+    CSV_PLAIN,  /* in an unquoted cell, or in stray text */
     CSV_QUOTED, /* between quotes */
-    CSV_QUOTE   /* after a quote in a quoted cell: the closing one, or the first of two */
+    CSV_QUOTE,  /* after a quote in a quoted cell: the closing one, or the first of two */
+    CSV_CLOSED  /* in blanks after the closing quote */
 };
 
 struct csv {
     char separator;
     size_t row_bytes_max;
+    bool skips_blanks; /* blanks behind a separator are no part of the cell; set after csv_init */
     enum csv_state state;
     bool after_cr;
     uint64_t line, row_line; /* lines read; the line where the row begins, from 1 */
     struct buf text;         /* of all cells of the row */
     struct buf ends;         /* one size_t per cell: its end offset in `text` */
     bool row_is_done;
+    uint64_t last_line; /* the line where the row ends */
+    bool lacks_end;     /* the input ended before the row's line end */
+    size_t stray;       /* the row's first cell with stray text; SIZE_MAX: none */
+    size_t n_padded; /* separators in a row, from the first on, behind which blanks were skipped */
 };
 
 void csv_init(struct csv *c, char separator, size_t row_bytes_max);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/command/magic.h"
 #include "client/command/text.h"
 #include "client/import/json_text.h"
 #include "client/quoit.h"
@@ -128,25 +129,12 @@ static bool is_document(struct slice text)
 
 const char *format_binary(struct slice text)
 {
-    static const struct {
-        const char *first;
-        size_t len;
-        const char *what;
-    } kinds[] = {
-        {"PK\3\4", 4, "a ZIP archive or a workbook: save it as CSV"},
-        {"\xd0\xcf\x11\xe0", 4, "an old workbook: save it as CSV"},
-        {"\xfd"
-         "7zXZ",
-         5, "packed by xz: `xz -dc FILE | quoit import -`"},
-        {"BZh", 3, "packed by bzip2: `bzip2 -dc FILE | quoit import -`"},
-        {"%PDF", 4, "a PDF"},
-        {"SQLite format 3", 15, "an SQLite database: export its table as CSV"},
-    };
+    const char *what = magic_of(text);
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        if (text.len >= kinds[i].len && !memcmp(text.data, kinds[i].first, kinds[i].len))
-            return kinds[i].what;
-    }
+    if (what)
+        return what;
+    if (text.len >= 4 && !memcmp(text.data, "%PDF", 4))
+        return "a PDF";
     return text.len > 0 && memchr(text.data, '\0', text.len) ? "no text: it has NUL bytes" : NULL;
 }
 
@@ -176,7 +164,8 @@ static int refuse_encoding(struct slice text, char *why, size_t size)
 
 static bool names_columns(const struct columns_wish *columns)
 {
-    return columns->key || columns->value || columns->no_header || columns->separator;
+    return columns->key || columns->sort || columns->value || columns->no_header ||
+           columns->separator;
 }
 
 enum format_kind format_kind_of(const struct format_wish *wish, struct slice text)
@@ -201,7 +190,8 @@ static void find_json(struct format *f, const struct format_wish *wish, struct s
 
     f->is_document = f->kind == FORMAT_JSON && is_document(text);
     f->may_be_exported = is_guessed && !f->is_document && !names_columns(&wish->columns);
-    f->names = (struct json_names){.key = wish->columns.key, .value = wish->columns.value};
+    f->names = (struct json_names){
+        .key = wish->columns.key, .sort = wish->columns.sort, .value = wish->columns.value};
     f->kind = FORMAT_JSON;
 }
 

@@ -18,6 +18,8 @@
 #include "client/import/columns.h"
 #include "client/import/json_record.h"
 
+#define FORMAT_ARRAY_BYTES 100u
+
 enum format_kind {
     FORMAT_UNKNOWN,
     FORMAT_EXPORT,
@@ -29,9 +31,11 @@ enum format_kind {
 
 struct format {
     enum format_kind kind;
-    bool cr_ends_lines;     /* export: lines end with CR LF, so the CR is not data */
-    bool is_document;       /* json: objects span lines, or are in an array */
-    bool may_be_exported;   /* json: lines of an export may be mixed in */
+    bool cr_ends_lines;   /* export: lines end with CR LF, so the CR is not data */
+    bool is_document;     /* json: objects span lines, or are in an array */
+    bool may_be_exported; /* json: lines of an export may be mixed in */
+    /* json: the records are in this member of an outer object; with its quotes. "": they are not */
+    char array[FORMAT_ARRAY_BYTES];
     struct columns columns; /* csv, tsv */
     struct json_names names;
 };

@@ -56,7 +56,7 @@ static bool take(struct slice *rest, char c)
     return true;
 }
 
-static bool take_value(struct slice *rest, struct slice *ret)
+bool json_take_value(struct slice *rest, struct slice *ret)
 {
     struct json_end end = {0};
     size_t len;
@@ -70,9 +70,17 @@ static bool take_value(struct slice *rest, struct slice *ret)
     return true;
 }
 
-bool json_next_member(struct slice *rest, struct slice *ret_name, struct slice *ret_value)
+bool json_next_name(struct slice *rest, struct slice *ret_name)
 {
     if (!take(rest, '{') && !take(rest, ','))
         return false;
-    return take_value(rest, ret_name) && take(rest, ':') && take_value(rest, ret_value);
+    if (!json_take_value(rest, ret_name) || !take(rest, ':'))
+        return false;
+    *rest = json_skip_blanks(*rest);
+    return rest->len > 0;
+}
+
+bool json_next_member(struct slice *rest, struct slice *ret_name, struct slice *ret_value)
+{
+    return json_next_name(rest, ret_name) && json_take_value(rest, ret_value);
 }

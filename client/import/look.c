@@ -29,6 +29,7 @@ __attribute__((format(printf, 2, 3))) static void note(struct look *l, const cha
 struct trial {
     uint64_t n_good, n_bad, first_bad;
     char why[100], members[200];                /* of the first unreadable record */
+    char first_members[200];                    /* of the first record, readable or not */
     bool is_header, is_quoted, has_tab, has_cr; /* seen in the records read */
 };
 
@@ -55,6 +56,8 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *r, str
     struct trial *t = ctx;
 
     (void)line;
+    if (t->n_good + t->n_bad == 0)
+        json_member_names(source, t->first_members, sizeof(t->first_members));
     if (t->n_good++ == 0)
         t->is_header = equals(r->key, "key") && equals(r->value, "value");
     t->is_quoted = t->is_quoted || is_quoted(r->key) || is_quoted(r->value);
@@ -67,6 +70,8 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
 {
     struct trial *t = ctx;
 
+    if (t->n_good + t->n_bad == 0)
+        json_member_names(source, t->first_members, sizeof(t->first_members));
     if (t->n_bad++ == 0) {
         t->first_bad = line;
         snprintf(t->why, sizeof(t->why), "%s", why);
@@ -81,9 +86,78 @@ static void try_it(struct trial *t, const struct format *format, struct slice te
     struct reader_to to = {.record = on_record, .mistake = on_mistake, .ctx = t};
     struct reader reader;
 
+    *t = (struct trial){0};
     reader_init(&reader, format, &to);
     reader_take(&reader, text, is_all);
     reader_deinit(&reader);
+}
+
+/* ---- JSON of other programs ---------------------------------------------------------------- */
+
+/* Tries JSON, also as the export of the store whose members it has. */
+static void try_json(struct trial *t, struct format *f, struct slice text, bool is_all)
+{
+    struct trial decoded;
+
+    f->names.origin = JSON_ORIGIN_NONE;
+    try_it(t, f, text, is_all);
+    if (!f->names.key && !f->names.sort && !f->names.value)
+        f->names.origin = json_origin_of(t->first_members);
+    if (f->names.origin == JSON_ORIGIN_NONE)
+        return;
+    try_it(&decoded, f, text, is_all);
+    /* Others, too, have members key, flags and value. */
+    if (f->names.origin == JSON_ORIGIN_CONSUL && (!f->is_document || decoded.n_bad > t->n_bad))
+        f->names.origin = JSON_ORIGIN_NONE;
+    else
+        *t = decoded;
+}
+
+/* The arrays of objects among the members of the first object. */
+struct arrays {
+    size_t n_readable;                 /* those that give records */
+    char names[2][FORMAT_ARRAY_BYTES]; /* the first of them, for people; if none, any array */
+    struct format format;              /* that reads names[0] */
+    struct trial trial;                /* of names[0] */
+};
+
+static void find_arrays(struct arrays *a, const struct format *format, struct slice text)
+{
+    struct slice name, value;
+
+    while (a->n_readable < 2 && json_next_name(&text, &name)) {
+        struct format f = {.kind = FORMAT_JSON, .is_document = true, .names = format->names};
+        struct trial t;
+
+        if (!json_take_value(&text, &value)) {
+            value = text;
+            text.len = 0;
+        }
+        if (value.data[0] != '[' || name.len >= sizeof(f.array))
+            continue;
+        try_json(&t, &f, slice_of(value.data, value.len < LOOK_BYTES ? value.len : LOOK_BYTES),
+                 false);
+        if (t.n_good == 0 && (!*t.first_members || *a->names[0]))
+            continue;
+        text_show(name, a->names[a->n_readable], sizeof(a->names[0]));
+        if (a->n_readable == 0) {
+            memcpy(f.array, name.data, name.len);
+            a->format = f;
+            a->trial = t;
+        }
+        a->n_readable += t.n_good > 0;
+    }
+}
+
+bool look_is_within_first(const struct format_wish *wish, struct slice text, struct json_end *end)
+{
+    struct slice first = json_skip_blanks(text);
+
+    if (first.len == 0 || first.data[0] != '{' || text.len > READER_RECORD_BYTES_MAX)
+        return false;
+    if (end->at == 0 && format_kind_of(wish, text) != FORMAT_JSON)
+        return false;
+    return json_end_of(end, first) == 0;
 }
 
 /* ---- a stream ------------------------------------------------------------------------------ */
@@ -184,11 +258,12 @@ static void note_export(struct look *l, const struct trial *t, bool had_mark, bo
 static void note_columns(struct look *l, const struct trial *t, bool no_header)
 {
     const struct columns *c = &l->format.columns;
+    bool has_sort = c->sort != COLUMNS_NONE && c->n_columns > 0;
     struct buf names = {0};
     char shown[200];
 
     for (size_t i = 0; c->value != COLUMNS_ROW && i < c->n_columns; i++) {
-        if (i == c->key || i == c->value || !*c->names[i])
+        if (i == c->key || i == c->sort || i == c->value || !*c->names[i])
             continue;
         if (names.len > 0)
             buf_append(&names, ", ", 2);
@@ -196,10 +271,13 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
     }
     if (names.len > 0) {
         text_show(buf_slice(&names), shown, sizeof(shown));
-        note(l, "only the columns %s and %s are stored, and not %s", c->names[c->key],
-             c->names[c->value], shown);
+        note(l, "only the columns %s%s%s and %s are stored, and not %s", c->names[c->key],
+             has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value], shown);
     }
     buf_deinit(&names);
+    if (c->skips_blanks)
+        note(l, "it has a blank behind each separator, so such blanks are no part of the cells; "
+                "with --separator they are");
     if (c->n_columns == 0 && t->n_good > 1 && !no_header)
         note(l,
              "it seems to have no header, so its first row is stored like the others; if that is "
@@ -212,9 +290,24 @@ static void note_members(struct look *l, struct slice text)
     if (memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
         note(l, "with --key the member expires_ms sets no moment of expiry; without --key, as in "
                 "an export, it does");
-    if (memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
+    if (!l->format.names.sort && memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
         note(l, "with --key the member sort_key is no sort key, so records of one key replace each "
-                "other; without --key, as in an export, it is");
+                "other; with --sort sort_key, or without --key, it is");
+}
+
+static void note_json(struct look *l, const struct arrays *a, struct slice text)
+{
+    enum json_origin origin = l->format.names.origin;
+
+    if (*l->format.array)
+        note(l, "its records are read from the array %s", a->names[0]);
+    if (origin != JSON_ORIGIN_NONE)
+        note(l,
+             "it is read as an export of %s are decoded from base64; with --value value they are "
+             "not",
+             origin == JSON_ORIGIN_ETCD ? "etcd, so keys and values" : "Consul, so values");
+    if (l->format.names.key && text.len > 0)
+        note_members(l, text);
 }
 
 /* Whether to refuse a file whose trial found only mistakes. Piped input, and a long file with one
@@ -231,20 +324,48 @@ static bool is_refused(const struct look *l, const struct format_wish *wish, con
     return wish->file || (!is_export && (l->format.kind != FORMAT_JSON || *t->members));
 }
 
-static int refuse(struct look *l, const struct trial *t, bool by_at)
+static int refuse_arrays(struct look *l, const struct arrays *a)
 {
-    if (*t->members)
+    if (a->n_readable > 1)
         snprintf(l->why, sizeof(l->why),
-                 "which member is the key? The first object has %s. Name it with --key, and with "
-                 "--value the one to store; without --value the object is stored",
-                 t->members);
+                 "the arrays %s and %s both have records. Pick one with `jq -c '.[%s][]'`, and "
+                 "import that",
+                 a->names[0], a->names[1], a->names[0]);
     else
         snprintf(l->why, sizeof(l->why),
-                 "none of its records can be read (line %" PRIu64
-                 ": %s). %s--format says what it is: "
-                 "export, csv, tsv or json",
-                 t->first_bad, t->why,
-                 by_at ? "@ before its name means an export: leave it out, or " : "");
+                 "its records are in the array %s inside an object: import it with --format json",
+                 a->names[0]);
+    return -1;
+}
+
+static int ask_for_key(struct look *l, const struct trial *t, const struct arrays *a)
+{
+    char within[400] = "";
+
+    if (*a->names[0])
+        snprintf(within, sizeof(within), "; those in its array %s have %s", a->names[0],
+                 a->trial.first_members);
+    if (l->format.names.key)
+        snprintf(
+            l->why, sizeof(l->why),
+            "no member is named %.100s. The first object has %s%s. --key a.b names a member of "
+            "a member; an array that lies deeper is taken out by `jq -c '.a.b[]'`",
+            l->format.names.key, t->members, within);
+    else
+        snprintf(l->why, sizeof(l->why),
+                 "which member is the key? The first object has %s%s. Name it with --key, and with "
+                 "--value the one to store; without --value the object is stored",
+                 t->members, within);
+    return -1;
+}
+
+static int refuse(struct look *l, const struct trial *t, bool by_at)
+{
+    snprintf(l->why, sizeof(l->why),
+             "none of its records can be read (line %" PRIu64 ": %s). %s--format says what it is: "
+             "export, csv, tsv or json",
+             t->first_bad, t->why,
+             by_at ? "@ before its name means an export: leave it out, or " : "");
     return -1;
 }
 
@@ -253,7 +374,8 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
 {
     bool by_at = is_export_by_at(wish, text);
     const char *binary;
-    struct trial t = {0};
+    struct arrays arrays = {0};
+    struct trial t;
     int r;
 
     *l = (struct look){.n_bad = 1};
@@ -262,7 +384,21 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         snprintf(l->why, sizeof(l->why), "out of memory");
     if (r < 0)
         return -1;
-    try_it(&t, &l->format, text, is_all);
+    if (l->format.kind == FORMAT_JSON)
+        try_json(&t, &l->format, text, is_all);
+    else
+        try_it(&t, &l->format, text, is_all);
+    if (l->format.kind == FORMAT_JSON && t.n_good == 0)
+        find_arrays(&arrays, &l->format, text);
+    if (arrays.n_readable == 1 && format_kind_of(wish, text) == FORMAT_JSON) {
+        l->format = arrays.format;
+        t = arrays.trial;
+    } else if (arrays.n_readable > 0 && (t.n_bad == 0 || is_refused(l, wish, &t, is_all))) {
+        return refuse_arrays(l, &arrays);
+    } else if (t.n_bad > 0 && *arrays.names[0] && text.len > READER_RECORD_BYTES_MAX) {
+        t = arrays.trial; /* the outer object is too long to be a record */
+        arrays.names[0][0] = '\0';
+    }
     l->n_bad = t.n_bad;
     binary = t.n_bad > t.n_good && (t.n_good == 0 || (wish->file && !wish->at_file))
                  ? format_binary(text)
@@ -272,13 +408,13 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         return -1;
     }
     if (is_refused(l, wish, &t, is_all))
-        return refuse(l, &t, by_at);
+        return *t.members ? ask_for_key(l, &t, &arrays) : refuse(l, &t, by_at);
     if (l->format.kind == FORMAT_EXPORT)
         note_export(l, &t, had_mark, by_at);
     else if (l->format.kind != FORMAT_JSON)
         note_columns(l, &t, wish->columns.no_header);
-    else if (l->format.names.key && text.len > 0)
-        note_members(l, text);
+    else
+        note_json(l, &arrays, text);
     return 0;
 }
 

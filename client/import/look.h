@@ -8,6 +8,7 @@
 #define QUOIT_CLIENT_LOOK_H
 
 #include "client/import/format.h"
+#include "client/import/json_text.h"
 
 #define LOOK_BYTES (1u << 20) /* bytes at the start of a file that are checked */
 #define LOOK_NOTES_MAX 6u
@@ -16,7 +17,7 @@ struct look {
     struct format format;
     uint64_t n_notes;
     char notes[LOOK_NOTES_MAX][300];
-    char why[600];  /* why the file is refused */
+    char why[900];  /* why the file is refused */
     uint64_t n_bad; /* unreadable records at the start; at least 1 if refused */
 };
 
@@ -24,6 +25,10 @@ struct look {
  * not depend on how the stream is cut into pieces. Tables, and lines that end with CR LF, need a
  * few more lines. */
 bool look_is_enough(const struct format_wish *wish, struct slice text);
+
+/* True while the first object of a JSON file is incomplete, and may still be a record. Only all of it
+ * shows whether it is one, or holds the records in an array. *end starts as zeros, and is kept. */
+bool look_is_within_first(const struct format_wish *wish, struct slice text, struct json_end *end);
 
 /* had_mark: a byte order mark was dropped. 0, or -1: the file is refused and nothing may be
  * stored. */

@@ -1,6 +1,9 @@
 /* reader: see reader.h. */
 #include "client/import/reader.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "client/import/json_text.h"
 #include "proto/err.h"
 
@@ -8,6 +11,7 @@ void reader_init(struct reader *r, const struct format *format, const struct rea
 {
     *r = (struct reader){.format = format, .to = *to};
     csv_init(&r->csv, format->columns.separator, READER_RECORD_BYTES_MAX);
+    r->csv.skips_blanks = format->columns.skips_blanks;
 }
 
 void reader_deinit(struct reader *r)
@@ -47,7 +51,8 @@ static bool take_json(struct reader *r, uint64_t line, struct slice text, struct
         text.len--;
     if (text.len == 0)
         return true;
-    if (json_record(text, &r->format->names, &r->scratch, &record, &why) < 0)
+    r->remarks.line = line;
+    if (json_record(text, &r->format->names, &r->scratch, &r->remarks, &record, &why) < 0)
         return mistake(r, line, why, source);
     return r->to.record(r->to.ctx, line, &record, source);
 }
@@ -144,7 +149,7 @@ static struct slice skip_between(struct reader *r, struct slice text)
     while (rest.len > 0) {
         uint8_t c = rest.data[0];
 
-        if (!(r->between ? c == ',' || c == ']' : c == '['))
+        if (!(r->between ? c == ',' || c == ']' : c == '[' && !*r->format->array))
             break;
         r->between = c != ']';
         rest = json_skip_blanks(rest_of(rest, 1));
@@ -153,10 +158,37 @@ static struct slice skip_between(struct reader *r, struct slice text)
     return rest;
 }
 
+/* One step in the object around the array: its end, a member beside the array, or the array's name
+ * and bracket. Returns the bytes that it took; 0: the text is incomplete. */
+static size_t take_outer(struct reader *r, struct slice text)
+{
+    struct slice rest = text, name;
+    size_t len = 1;
+
+    if (r->within && text.data[0] == '}') {
+        r->within = false;
+        return 1;
+    }
+    if (!json_next_name(&rest, &name))
+        return 0;
+    r->between = rest.data[0] == '[' && slice_equal(name, slice_str(r->format->array));
+    if (!r->between) {
+        len = json_end_of(&r->end, rest);
+        if (len == 0)
+            return 0;
+        r->end = (struct json_end){0};
+        r->remarks.line = r->line + 1 + n_lines(slice_of(text.data, text.len - rest.len));
+        remarks_add(&r->remarks, REMARK_OUTER);
+        remarks_name(&r->remarks, REMARK_OUTER, name);
+    }
+    r->within = true;
+    return text.len - rest.len + len;
+}
+
 static size_t take_document(struct reader *r, struct slice text, bool is_end)
 {
     struct slice rest = text, object;
-    bool goes_on = true;
+    bool goes_on = true, is_outer;
     size_t len;
 
     while (goes_on) {
@@ -164,27 +196,54 @@ static size_t take_document(struct reader *r, struct slice text, bool is_end)
             rest = skip_between(r, rest);
         if (rest.len == 0)
             break;
-        if (r->end.at == 0 && rest.data[0] != '{' && !r->between) {
+        if (r->end.at == 0 && rest.data[0] != '{' && !r->between && !r->within) {
             lose(r, r->line + 1, "not JSON");
             return text.len;
         }
-        len = json_end_of(&r->end, rest);
+        is_outer = *r->format->array && !r->between;
+        len = is_outer ? take_outer(r, rest) : json_end_of(&r->end, rest);
         if (len == 0)
             break;
         r->end = (struct json_end){0};
         object = slice_of(rest.data, len);
-        goes_on = take_json(r, r->line + 1, object, object);
+        goes_on = is_outer || take_json(r, r->line + 1, object, object);
         r->line += n_lines(object);
         rest = rest_of(rest, len);
     }
     if (rest.len > READER_RECORD_BYTES_MAX)
         lose(r, r->line + 1, "longer than any record");
-    else if (goes_on && is_end && (rest.len > 0 || r->between))
+    else if (goes_on && is_end && (rest.len > 0 || r->between || r->within))
         lose(r, r->line + 1, "the file ends within it: cut off?");
     return text.len - rest.len;
 }
 
 /* ---- rows of cells ------------------------------------------------------------------------- */
+
+/* A row whose quoted cell runs over several lines and ends in stray text. Whether these lines were
+ * meant as rows cannot be told, so none is stored. */
+static bool refuse_lines(struct reader *r, struct slice source)
+{
+    char why[120];
+
+    snprintf(why, sizeof(why),
+             "a quote that is not closed? Lines %" PRIu64 " to %" PRIu64 " are not stored",
+             r->csv.row_line, r->csv.last_line);
+    return mistake(r, r->csv.row_line, why, source);
+}
+
+/* A row before the first record. */
+static void take_heading(struct reader *r, struct slice source)
+{
+    const struct columns *c = &r->format->columns;
+    bool is_header = c->n_columns > 0 && r->n_rows == c->n_skip;
+
+    if (r->to.heading)
+        r->to.heading(r->to.ctx, source);
+    if (is_header || csv_is_blank(&r->csv) || (r->n_rows == 1 && c->has_sep_line))
+        return;
+    remarks_add(&r->remarks, REMARK_TITLE);
+    remarks_name(&r->remarks, REMARK_TITLE, csv_cell(&r->csv, 0));
+}
 
 static bool take_row(struct reader *r)
 {
@@ -197,12 +256,15 @@ static bool take_row(struct reader *r)
         buf_append(&r->row, "\n", 1);
     source = buf_slice(&r->row);
     r->row.len = 0; /* its bytes stay until the next row */
-    if (r->n_rows++ < r->format->columns.n_skip) {
-        if (r->to.heading)
-            r->to.heading(r->to.ctx, source);
+    r->n_rows++;
+    r->remarks.line = r->csv.row_line;
+    if (r->csv.stray != SIZE_MAX && r->csv.last_line > r->csv.row_line)
+        return refuse_lines(r, source);
+    if (r->n_rows <= r->format->columns.n_skip) {
+        take_heading(r, source);
         return true;
     }
-    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &record, &why);
+    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->remarks, &record, &why);
     if (code < 0)
         return mistake(r, r->csv.row_line, why, source);
     return code == 1 || r->to.record(r->to.ctx, r->csv.row_line, &record, source);

@@ -33,11 +33,13 @@ struct reader {
     bool skipping;       /* dropping the rest of a line that is too long */
     bool lost;           /* the rest of the input cannot be read */
     bool between;        /* json: within an array */
-    struct json_end end; /* json: search for the end of the current object */
+    bool within;         /* json: within the object around the array */
+    struct json_end end; /* json: search for the end of the current value */
     struct csv csv;
     uint64_t n_rows;
     struct buf row; /* csv: source text of the current row */
     struct buf scratch;
+    struct remarks remarks;
 };
 
 void reader_init(struct reader *r, const struct format *format, const struct reader_to *to);

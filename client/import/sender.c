@@ -6,6 +6,7 @@
 #include "client/command/cli.h"
 #include "client/command/progress.h"
 #include "client/command/text.h"
+#include "client/import/repeats.h"
 #include "proto/err.h"
 
 #define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */
@@ -57,20 +58,6 @@ void sender_deinit(struct sender *s)
 }
 
 /* ---- which record waits for which ---------------------------------------------------------- */
-
-/* FNV-1a over key and sort key. Equal hashes of different keys only cost a wait. */
-static uint64_t hash_key(const struct line_record *r)
-{
-    uint64_t h = 0xcbf29ce484222325ull;
-    size_t i;
-
-    for (i = 0; i < r->key.len; i++)
-        h = (h ^ r->key.data[i]) * 0x100000001b3ull;
-    h = (h ^ r->key.len) * 0x100000001b3ull;
-    for (i = 0; i < r->sort_key.len; i++)
-        h = (h ^ r->sort_key.data[i]) * 0x100000001b3ull;
-    return h ^ h >> 32;
-}
 
 static struct flight **bucket_of(struct sender *s, uint64_t hash)
 {
@@ -375,7 +362,7 @@ static bool has_room(struct sender *s, uint64_t hash)
 void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
                 struct slice source)
 {
-    uint64_t hash = hash_key(record);
+    uint64_t hash = repeats_hash(record); /* equal hashes of different keys only cost a wait */
     struct flight *f, *first;
 
     while (!has_room(s, hash))

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "client/command/magic.h"
 #include "proto/err.h"
 
 /* Compression and encoding are detected once this many bytes, a line or the whole file are read. */
@@ -66,17 +67,18 @@ static bool ends_in(const char *name, const char *ending)
     return n > m && strcasecmp(name + n - m, ending) == 0;
 }
 
-/* Tries to decompress the start: data that only begins like a compressed file soon fails. */
-static int can_be_unpacked(struct buf raw, enum packing kind)
+/* Tries to decompress the start: data that only begins like a compressed file has no valid header.
+ * A file that is damaged further on is packed all the same. */
+static bool is_packed(struct slice in)
 {
-    struct unpack *u = unpack_new(kind);
-    struct slice in = buf_slice(&raw);
+    enum packing kind = unpack_kind(in);
+    struct unpack *u = kind == PACKING_NONE ? NULL : unpack_new(kind);
     struct buf out = {0};
-    int r = u ? unpack_some(u, &in, &out) : -ERR_NO_MEMORY;
+    bool is = u ? unpack_some(u, &in, &out) != -ERR_BAD_REQUEST : kind != PACKING_NONE;
 
     buf_deinit(&out);
     unpack_free(u);
-    return r;
+    return is;
 }
 
 static int look_at_packing(struct source *s)
@@ -87,7 +89,7 @@ static int look_at_packing(struct source *s)
     s->packing_known = true;
     if (kind == PACKING_NONE && named && s->raw.len > 0)
         return cannot(s, "its name says that it is packed, and it is not");
-    if (kind == PACKING_NONE || (!named && can_be_unpacked(s->raw, kind) == -ERR_CORRUPT))
+    if (kind == PACKING_NONE || (!named && !is_packed(buf_slice(&s->raw))))
         return 0;
     s->unpack = unpack_new(kind);
     return s->unpack ? 0 : cannot(s, "out of memory");
@@ -102,7 +104,7 @@ static int make_plain(struct source *s)
         r = buf_append_slice(&s->plain, in);
     else if (in.len > 0 || s->unpack_more)
         r = unpack_some(s->unpack, &in, &s->plain);
-    if (r == -ERR_CORRUPT)
+    if (r == -ERR_CORRUPT || r == -ERR_BAD_REQUEST)
         return cannot(s, "it is damaged, and cannot be unpacked further");
     if (r < 0)
         return cannot(s, "out of memory");
@@ -112,6 +114,20 @@ static int make_plain(struct source *s)
     if (s->plain_end && s->unpack && !unpack_is_whole(s->unpack))
         return cannot(s, "it ends in the middle of its packed data: cut off?");
     return 0;
+}
+
+/* Refuses a file whose unpacked start is that of an archive, or of another packing. */
+static int look_at_magic(struct source *s)
+{
+    struct slice first = buf_slice(&s->plain);
+    const char *what = s->as_it_is ? magic_of_tar(first) : magic_of(first);
+
+    if (s->unpack && !s->as_it_is && is_packed(first))
+        what = "packed twice: unpack it once";
+    if (!what)
+        return 0;
+    snprintf(s->why, sizeof(s->why), "it is %s", what);
+    return -1;
 }
 
 /* ---- encodings ----------------------------------------------------------------------------- */
@@ -245,7 +261,7 @@ int source_read(struct source *s, struct buf *out)
         return -1;
     if (!s->encoding_known && !is_enough(&s->plain, s->plain_end))
         return 1;
-    if (!s->encoding_known && look_at_encoding(s) < 0)
+    if (!s->encoding_known && (look_at_magic(s) < 0 || look_at_encoding(s) < 0))
         return -1;
     if (make_text(s, out) < 0)
         return -1;

@@ -4,7 +4,7 @@
  *
  * The first bytes select the steps, but only if the step then works: an export whose first key
  * happens to begin like a compressed file is still text. Data passes through in pieces and is read
- * only once, so the input may be a pipe.
+ * only once, so the input may be a pipe. Archives and other packings (magic.h) are refused.
  */
 #ifndef QUOIT_CLIENT_SOURCE_H
 #define QUOIT_CLIENT_SOURCE_H
@@ -19,7 +19,7 @@ struct source {
     int fd;
     const char *name;     /* of the file; NULL: standard input */
     const char *encoding; /* iconv name; NULL: UTF-8, unless a byte order mark says otherwise */
-    bool as_it_is;        /* a byte order mark is data */
+    bool as_it_is;        /* a byte order mark is data, and so is the signature of another file */
     struct buf raw, plain;
     uint64_t bytes_read; /* of the file */
     bool raw_end, plain_end;

@@ -73,6 +73,11 @@ static void report_lives(const struct summary *s)
     if (s->sender->n_expired > 0 && !s->cli->quiet)
         report("import: %s record%s had expired already; such a record deletes its key.", count,
                text_plural(s->sender->n_expired));
+    text_show_count(s->n_skipped, count, sizeof(count));
+    if (s->n_skipped > 0 && !s->cli->quiet)
+        report("import: %s record%s skipped: expired already, by this machine's clock. In a strong "
+               "bucket such a record leaves its key as it is.",
+               count, text_plural(s->n_skipped));
     text_show_count(s->sender->n_bucket_ttl, count, sizeof(count));
     if (s->sender->n_bucket_ttl > 0)
         report(
@@ -81,14 +86,75 @@ static void report_lives(const struct summary *s)
             count, text_plural(s->sender->n_bucket_ttl));
 }
 
+/* Told with -q too: a wrong key column would pass for a complete import. */
+static void report_repeats(const struct summary *s, uint64_t n_records, bool is_trial)
+{
+    const struct repeats *r = s->repeats;
+    char count[32], line[32], rest[32], remain[80] = "";
+
+    if (r->n == 0)
+        return;
+    text_show_count(r->n, count, sizeof(count));
+    text_show_count(r->first_line, line, sizeof(line));
+    text_show_count(n_records - r->n, rest, sizeof(rest));
+    if (!r->has_forgotten && n_records > r->n &&
+        (is_trial || (mistakes_all(s->mistakes) + s->sender->n_left == 0 && !interrupted())))
+        snprintf(remain, sizeof(remain), ", which leaves %s record%s", rest,
+                 text_plural(n_records - r->n));
+    report(
+        "import: %s%s %s the same key as an earlier one and %s it%s. The first is in line %s, key "
+        "%s.%s",
+        r->has_forgotten ? "at least " : "", count, r->n == 1 ? "row has" : "rows have",
+        is_trial ? "would replace" : "replaced", remain, line, r->first_key,
+        s->has_columns ? " To keep all rows, name a --key that is unique, or with --sort the "
+                         "column that tells the rows of a key apart."
+                       : "");
+}
+
+static void report_remarks(const struct summary *s)
+{
+    static const struct {
+        const char *what, *noun, *advice;
+    } texts[REMARK_KINDS] = {
+        [REMARK_TITLE] = {"taken for a title, and not stored: ", "row", ""},
+        [REMARK_OUTER] = {"beside the array, and not stored: ", "member", ""},
+        [REMARK_LEFT_OUT] = {"not stored: ", "record", ""},
+        [REMARK_SHORT] = {"fewer cells than the header has", "row",
+                          " The last ones are taken as empty."},
+        [REMARK_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
+                              " They are stored in that cell. If they are rows, a quote is not "
+                              "closed."},
+        [REMARK_BLANK] = {"a key or sort key begins or ends with a blank", "row",
+                          " The blank is a part of it."},
+        [REMARK_NO_VALUE] = {"no value, or null in place of base64", "record",
+                             " The value is taken as empty."},
+    };
+    char count[32], line[32];
+
+    for (size_t i = 0; i < REMARK_KINDS && !s->cli->quiet; i++) {
+        const struct remark *r = &s->remarks->of[i];
+
+        text_show_count(r->n, count, sizeof(count));
+        text_show_count(r->first_line, line, sizeof(line));
+        if (r->n > 0)
+            report("import: %s%s (%s %s%s, %sin line %s).%s", texts[i].what, r->names, count,
+                   texts[i].noun, text_plural(r->n), r->n > 1 ? "the first " : "", line,
+                   texts[i].advice);
+    }
+}
+
 static int summary_json(const struct summary *s)
 {
     json_t *o = json_object();
 
     json_object_set_new(o, "records", json_integer((json_int_t)s->sender->stored));
     json_object_set_new(o, "bytes", json_integer((json_int_t)s->sender->stored_bytes));
-    if (s->sender->n_expired > 0)
-        cli_json_int(o, "records_expired", s->sender->n_expired);
+    if (s->sender->n_expired + s->n_skipped > 0)
+        cli_json_int(o, "records_expired", s->sender->n_expired + s->n_skipped);
+    if (s->n_skipped > 0)
+        cli_json_int(o, "records_skipped", s->n_skipped);
+    if (s->repeats->n > 0)
+        cli_json_int(o, "records_replaced", s->repeats->n);
     if (s->sender->n_bucket_ttl > 0)
         cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
     json_object_set_new(o, "seconds", json_real(s->seconds));
@@ -141,6 +207,8 @@ int summary_print(const struct summary *s)
         summary_json(s);
     if (!s->cli->quiet)
         summary_line(s);
+    report_repeats(s, s->sender->stored, false);
+    report_remarks(s);
     report_lives(s);
     if (mistakes_all(s->mistakes) > 0) {
         report_mistakes(s);
@@ -176,8 +244,9 @@ static void report_trial_lives(const struct summary *s, uint64_t n_expired)
 
     text_show_count(n_expired, count, sizeof(count));
     if (n_expired > 0)
-        report("import: %s record%s expired already; such a record deletes its key.", count,
-               n_expired == 1 ? " has" : "s have");
+        report("import: %s record%s expired already; such a record deletes its key, but a strong "
+               "bucket skips it.",
+               count, n_expired == 1 ? " has" : "s have");
     if (s->cli->opt.of[OPT_BUCKET] && !s->cli->quiet)
         report(
             "import: a dry run asks no node, so the bucket and its time to live were not checked.");
@@ -192,6 +261,8 @@ int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_
     if (!s->cli->quiet || s->mistakes->n_refused > 0)
         report("import: %s record%s can be stored, %s cannot; nothing was stored", records,
                text_plural(n_records), refused);
+    report_repeats(s, n_records, true);
+    report_remarks(s);
     report_trial_lives(s, n_expired);
     if (s->mistakes->n_refused > 0) {
         mistakes_print(s->mistakes);

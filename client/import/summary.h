@@ -3,12 +3,18 @@
 #define QUOIT_CLIENT_SUMMARY_H
 
 #include "client/command/cli.h"
+#include "client/import/remarks.h"
+#include "client/import/repeats.h"
 #include "client/import/sender.h"
 
 struct summary {
     const struct cli *cli;
     const struct sender *sender;
     const struct mistakes *mistakes;
+    const struct repeats *repeats;
+    const struct remarks *remarks;
+    uint64_t n_skipped; /* expired records that were not put into a strong bucket */
+    bool has_columns;   /* the format has columns or members that --sort can name */
     double seconds;
     uint64_t line;    /* the last line that was read */
     bool is_by_lines; /* the file can be cut at any line */

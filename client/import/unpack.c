@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include "proto/err.h"
 
 #define UNPACK_BYTES (256u << 10) /* most output of one call */
 #define GZ_WINDOW_BITS (15 + 16)  /* zlib: the largest window, and a gzip header */
+#define GZ_HEADER_BYTES 10u
 
 struct unpack {
     enum packing kind;
@@ -23,6 +25,8 @@ enum packing unpack_kind(struct slice first)
         return PACKING_GZ;
     if (first.len >= 4 && memcmp(first.data, "\x28\xb5\x2f\xfd", 4) == 0)
         return PACKING_ZST;
+    if (first.len >= 4 && first.data[0] >> 4 == 5 && memcmp(first.data + 1, "\x2a\x4d\x18", 3) == 0)
+        return PACKING_ZST; /* a skippable frame, as pzstd writes first */
     return PACKING_NONE;
 }
 
@@ -39,6 +43,9 @@ struct unpack *unpack_new(enum packing kind)
         free(u);
         return NULL;
     }
+    if (kind == PACKING_ZST) /* `zstd --long` makes windows above the default limit */
+        ZSTD_DCtx_setParameter(u->zst, ZSTD_d_windowLogMax,
+                               ZSTD_dParam_getBounds(ZSTD_d_windowLogMax).upperBound);
     return u;
 }
 
@@ -81,7 +88,7 @@ static int some_gz(struct unpack *u, struct slice *in, struct buf *out)
     if (r == Z_MEM_ERROR)
         return -ERR_NO_MEMORY;
     if (r != Z_OK && r != Z_STREAM_END && r != Z_BUF_ERROR)
-        return -ERR_CORRUPT;
+        return u->gz.total_in <= GZ_HEADER_BYTES ? -ERR_BAD_REQUEST : -ERR_CORRUPT;
     u->whole = r == Z_STREAM_END;
     return in->len > 0 || u->gz.avail_out == 0;
 }
@@ -95,6 +102,11 @@ static int some_zst(struct unpack *u, struct slice *in, struct buf *out)
     if (u->whole && in->len == 0)
         return 0; /* it would begin another part, which is not there */
     r = ZSTD_decompressStream(u->zst, &to, &from);
+    if (ZSTD_getErrorCode(r) == ZSTD_error_memory_allocation)
+        return -ERR_NO_MEMORY;
+    if (ZSTD_getErrorCode(r) == ZSTD_error_frameParameter_unsupported ||
+        ZSTD_getErrorCode(r) == ZSTD_error_frameParameter_windowTooLarge)
+        return -ERR_BAD_REQUEST;
     if (ZSTD_isError(r))
         return -ERR_CORRUPT;
     *in = slice_of(in->data + from.pos, in->len - from.pos);

@@ -65,6 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wish.file = names[data[0] % 4];
     wish.columns.key = data[0] & 4 ? "a" : NULL;
     wish.columns.value = data[0] & 8 ? "b.c" : NULL;
+    wish.columns.sort = data[0] & 32 ? "b.d" : NULL;
     wish.columns.no_header = data[0] & 16;
     text = slice_of(data + 2, size - 2);
     if (look_at(&look, &wish, text, true, false) == 0) {

@@ -5,15 +5,20 @@
 #include "client/import/look.h"
 #include "client/import/reader.h"
 
-static char said[4096]; /* "key=value " for records, "LINE: why " for mistakes */
+static char
+    said[4096]; /* "key=value " or "key/sort=value " for records, "LINE: why " for mistakes */
+static struct remarks remarks; /* of the last reading */
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     (void)ctx;
     (void)line;
     (void)source;
-    test_note(said, sizeof(said), "%.*s=%.*s ", (int)r->key.len, (const char *)r->key.data,
-              (int)r->value.len, (const char *)r->value.data);
+    test_note(said, sizeof(said), "%.*s", (int)r->key.len, (const char *)r->key.data);
+    if (r->sort_key.len > 0)
+        test_note(said, sizeof(said), "/%.*s", (int)r->sort_key.len,
+                  (const char *)r->sort_key.data);
+    test_note(said, sizeof(said), "=%.*s ", (int)r->value.len, (const char *)r->value.data);
     return true;
 }
 
@@ -38,6 +43,7 @@ static void read_in_pieces(const struct format *format, struct slice text, size_
         end = end + piece < text.len ? end + piece : text.len;
         at += reader_take(&reader, slice_of(text.data + at, end - at), end == text.len);
     } while (end < text.len);
+    remarks = reader.remarks;
     reader_deinit(&reader);
 }
 
@@ -65,6 +71,15 @@ static void check(const struct format_wish *wish, const char *text, const char *
         }
     }
     look_deinit(&l);
+}
+
+/* The last check has made this remark, and no other. */
+static void check_remark(enum remark_kind kind, uint64_t n, uint64_t line, const char *names)
+{
+    for (size_t i = 0; i < REMARK_KINDS; i++)
+        assert_int_equal(remarks.of[i].n, i == kind ? n : 0);
+    assert_int_equal(remarks.of[kind].first_line, line);
+    assert_string_equal(remarks.of[kind].names, names);
 }
 
 /* ---- exports -------------------------------------------------------------------------------- */
@@ -275,6 +290,82 @@ static void test_no_column_is_lost_for_its_name(void **state)
     check(&file, "id,tel,tel\n1,2,3\n", "1=1 ");
 }
 
+static void test_a_sort_key_comes_from_a_column(void **state)
+{
+    struct format_wish file = {.file = "x.csv"};
+
+    (void)state;
+    check(&file, "key,sort_key,value\na,1,x\na,2,y\na,,z\n", "a/1=x a/2=y a=z ");
+    file.columns = (struct columns_wish){.key = "key", .value = "value"};
+    check(&file, "key,sort_key,value\na,1,x\n", "a=x ");
+    file.columns = (struct columns_wish){.key = "id", .sort = "day"};
+    check(&file, "id,day\na,1\n", "a/1={\"id\":\"a\",\"day\":\"1\"} ");
+    check(&file, "id,date\na,1\n", "refused: no column is named day. Its columns are id, date");
+    file.columns = (struct columns_wish){.key = "1", .sort = "3", .value = "2", .no_header = true};
+    check(&file, "a,x,1\nb,y\n", "a/1=x 2: too few cells ");
+}
+
+static void test_a_stray_quote_swallows_no_row_silently(void **state)
+{
+    const struct format_wish file = {.file = "x.csv"};
+
+    (void)state;
+    check(&file, "key,value\na,\"1\nb,2\nc,a \"3\" b\nd,4\n",
+          "2: a quote that is not closed? Lines 2 to 4 are not stored d=4 ");
+    check(&file, "key,value\r\nd,4\r\na,\"1\r\nb,\"2\"",
+          "d=4 3: a quote that is not closed? Lines 3 to 4 are not stored ");
+    check(&file, "key,value\na,\"1\" 2\nb,\"2\" \n",
+          "2: text behind a closing quote: put the cell in quotes, and double those in it b=2 ");
+    check(&file, "key,value,unused\na,1,\"x\" y\n", "a=1 ");
+    check(&file, "key,value\na,\"1\nb,2\nc,3\"\n", "a=1\nb,2\nc,3 "); /* valid, and suspect */
+    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check(&file, "key,value\na,\"two\nlines\"\n", "a=two\nlines ");
+    check_remark(REMARK_SWALLOWED, 0, 0, "");
+}
+
+static void test_blanks_behind_separators_are_dropped_if_the_header_has_them(void **state)
+{
+    struct format_wish file = {.file = "x.csv"};
+
+    (void)state;
+    check(&file, "value, key\n1, a\n2,  \" b, c\"\n", "a=1  b, c=2 ");
+    check(&file, "\"value\", \"key\"\n\"1\", \"a\"\n", "a=1 ");
+    check(&file, "value,key\n 1, a\n2,b \n", " a= 1 b =2 ");
+    check_remark(REMARK_BLANK, 2, 2, "");
+    check(&file, "id,value, key\n0, 1,a\n", "a= 1 ");
+    file.columns.separator = ',';
+    check(&file, "value, key\n1, a\n", " a=1 ");
+}
+
+static void test_a_row_may_leave_out_its_last_cells(void **state)
+{
+    struct format_wish file = {.file = "x.csv", .columns = {.key = "a"}};
+
+    (void)state;
+    check(&file, "a,b,c\n1,2\n(1 row)\n3,4",
+          "1={\"a\":\"1\",\"b\":\"2\",\"c\":\"\"} 3: too few cells "
+          "4: too few cells, and no newline at its end: cut off? ");
+    check_remark(REMARK_SHORT, 1, 2, "");
+    file.columns.value = "c";
+    check(&file, "a,b,c\n1,2\n", "1= ");
+    file.columns.key = "c";
+    check(&file, "a,b,c\n1,2\n4,5,6\n", "2: no key 6=6 ");
+}
+
+static void test_rows_and_cells_that_are_not_stored_are_named(void **state)
+{
+    const struct format_wish file = {.file = "x.csv"};
+
+    (void)state;
+    check(&file, "sep=,\nReport\n\nof May,\nkey,value\na,1\n", "a=1 ");
+    check_remark(REMARK_TITLE, 2, 2, "Report, of May");
+    check(&file, "a,1\nb,2,5\nc,3,5\n", "a=1 b=2 c=3 ");
+    check_remark(REMARK_LEFT_OUT, 2, 2, "column 3");
+    check(&file, "key,value,\na,1,\nb,2,5\n", "a=1 b=2 ");
+    check_remark(REMARK_LEFT_OUT, 1, 3, "column 3");
+    check(&file, "key,value\na,1\nkey,value\nb,2\n", "a=1 3: the header again b=2 ");
+}
+
 /* ---- JSON ----------------------------------------------------------------------------------- */
 
 static void test_json_comes_in_lines_arrays_and_over_lines(void **state)
@@ -339,6 +430,100 @@ static void test_any_member_is_the_key(void **state)
           "object or an array)");
 }
 
+static void test_members_that_are_not_stored_are_named(void **state)
+{
+    struct format_wish file = {.file = "x.jsonl"};
+    const char *items = "{\"Item\":{\"id\":{\"S\":\"a\"},\"at\":{\"N\":1},\"v\":2,\"w\":3}}\n";
+
+    (void)state;
+    check(&file,
+          "{\"key_b64\":\"YQ==\",\"sort_key\":\"s\",\"value\":1,\"expires_ms\":null}\n"
+          "{\"key\":\"b\",\"value\":2,\"values\":3}\n{\"key\":\"c\",\"value\":3,\"ttl\":1,"
+          "\"values\":3}",
+          "a/s=1 b=2 c=3 ");
+    check_remark(REMARK_LEFT_OUT, 2, 2, "values, ttl");
+    file.columns =
+        (struct columns_wish){.key = "Item.id.S", .sort = "Item.at.N", .value = "Item.v"};
+    check(&file, items, "a/1=2 ");
+    check_remark(REMARK_LEFT_OUT, 1, 1, "Item.w");
+    file.columns.value = "Item";
+    check(&file, items, "a/1={\"id\":{\"S\":\"a\"},\"at\":{\"N\":1},\"v\":2,\"w\":3} ");
+    check_remark(REMARK_LEFT_OUT, 0, 0, "");
+    file.columns.sort = "at";
+    check(&file, items, "refused: none of its records can be read (line 1: it lacks the member of");
+}
+
+static void test_a_long_list_of_names_says_that_it_is_cut(void **state)
+{
+    struct remarks many = {0};
+    char name[8];
+
+    (void)state;
+    for (int i = 100; i < 200; i++) {
+        snprintf(name, sizeof(name), "m%d", i);
+        remarks_name(&many, REMARK_LEFT_OUT, slice_str(name));
+    }
+    assert_string_equal(strrchr(many.of[REMARK_LEFT_OUT].names, 'm'), "m131, ...");
+}
+
+static void test_records_are_found_in_an_array_inside_an_object(void **state)
+{
+    struct format_wish file = {.file = "x.json", .columns = {.key = "id", .value = "v"}};
+    const char *page =
+        "{\"links\":[{\"rel\":1}],\n\"rows\": [{\"id\":1,\"v\":2},\n{\"v\":4}],\"n\":2}";
+
+    (void)state;
+    check(&file, page, "1=2 3: no such key ");
+    check_remark(REMARK_OUTER, 2, 1, "\"links\", \"n\"");
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n{\"r\":[]}\n{\"r\":[{\"id\":3,\"v\":4}]}\n",
+          "1=2 3=4 ");
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]", "1=2 1: the file ends within it: cut off? ");
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}],\"id\":3,\"v\":4}", "3=4 "); /* itself a record */
+    check(&file, "{\"a\":[{\"id\":1,\"v\":2}],\"b\":[{\"id\":3,\"v\":4}]}",
+          "refused: the arrays \"a\" and \"b\" both have records. Pick one with `jq");
+    check(&file, "{\"a\":{\"b\":[{\"id\":1,\"v\":2}]}}", "refused: no member is named id.");
+    file.file = "x.jsonl";
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n", "refused: its records are in the array \"r\"");
+    file = (struct format_wish){.file = "x.json"};
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}",
+          "refused: which member is the key? The first object has r; those in its array \"r\" have "
+          "id, v.");
+}
+
+static void test_the_first_object_is_read_to_its_end_before_it_is_judged(void **state)
+{
+    const struct format_wish file = {.file = "x.json"}, lines = {.file = "x.jsonl"};
+    const char *text = "{\"r\":[{\"id\":1}],\"id\":3}";
+    struct json_end end = {0};
+
+    (void)state;
+    assert_false(look_is_within_first(&lines, slice_of(text, 16), &end));
+    assert_true(look_is_within_first(&file, slice_of(text, 16), &end));
+    assert_false(look_is_within_first(&file, slice_str(text), &end));
+}
+
+static void test_exports_of_consul_and_etcd_are_decoded(void **state)
+{
+    struct format_wish file = {.file = "x.json"};
+    const struct format_wish pipe = {0};
+    const char *consul = "[{\"key\":\"a\",\"flags\":0,\"value\":\"b24=\"},{\"key\":\"b/"
+                         "\",\"flags\":0,\"value\":\"\"}]";
+
+    (void)state;
+    check(&file, consul, "a=on b/= ");
+    check_remark(REMARK_LEFT_OUT, 2, 1, "flags");
+    check(&file, "[{\"key\":\"a\",\"flags\":0,\"value\":\"no base64!\"}]", "a=no base64! ");
+    check(&pipe,
+          "{\"header\":{},\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2},"
+          "{\"key\":\"Yg==\",\"create_revision\":3,\"mod_revision\":3,\"value\":\"b24=\"}]}\n",
+          "a= b=on ");
+    check(&pipe, "{\"key_b64\":\"YQ==\",\"value_b64\":null}\n{\"key_b64\":null,\"value\":1}\n",
+          "a= 2: no key ");
+    check_remark(REMARK_NO_VALUE, 1, 1, "");
+    file.columns.value = "value";
+    check(&file, consul, "a=b24= b/= ");
+}
+
 /* ---- what is said --------------------------------------------------------------------------- */
 
 static void check_notes(const struct format_wish *wish, const char *text, const char *expected)
@@ -371,6 +556,8 @@ static void test_what_could_mean_something_else_is_told(void **state)
     check_notes(&csv, "key,value,age\na,1,2\n",
                 "only the columns key and value are stored, and not age");
     check_notes(&csv, "key,value\na,1\n", "");
+    check_notes(&csv, "key,sort_key,value\na,1,2\n", "");
+    check_notes(&csv, "key, value\na, 1\n", "such blanks are no part of the cells");
     check_notes(&csv, "country,2023\nFR,68\n", "if that is a header, name columns of it");
 }
 
@@ -407,10 +594,20 @@ int main(void)
         cmocka_unit_test(test_the_last_line_before_an_open_quote_is_known),
         cmocka_unit_test(test_a_separator_that_separates_nothing_is_refused),
         cmocka_unit_test(test_no_column_is_lost_for_its_name),
+        cmocka_unit_test(test_a_sort_key_comes_from_a_column),
+        cmocka_unit_test(test_a_stray_quote_swallows_no_row_silently),
+        cmocka_unit_test(test_blanks_behind_separators_are_dropped_if_the_header_has_them),
+        cmocka_unit_test(test_a_row_may_leave_out_its_last_cells),
+        cmocka_unit_test(test_rows_and_cells_that_are_not_stored_are_named),
         cmocka_unit_test(test_json_comes_in_lines_arrays_and_over_lines),
         cmocka_unit_test(test_a_damaged_line_of_json_lines_costs_one_record),
         cmocka_unit_test(test_json_values_keep_their_text),
         cmocka_unit_test(test_any_member_is_the_key),
+        cmocka_unit_test(test_members_that_are_not_stored_are_named),
+        cmocka_unit_test(test_a_long_list_of_names_says_that_it_is_cut),
+        cmocka_unit_test(test_records_are_found_in_an_array_inside_an_object),
+        cmocka_unit_test(test_the_first_object_is_read_to_its_end_before_it_is_judged),
+        cmocka_unit_test(test_exports_of_consul_and_etcd_are_decoded),
         cmocka_unit_test(test_what_could_mean_something_else_is_told),
         cmocka_unit_test(test_binary_files_are_refused),
     };

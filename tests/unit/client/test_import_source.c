@@ -5,6 +5,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
+#include "client/command/lines.h"
 #include "client/import/source.h"
 
 /* What comes out, or why nothing does. */
@@ -109,6 +110,56 @@ static void test_damage_is_told(void **state)
                         "it is damaged, and cannot be unpacked further");
 }
 
+static void test_damage_behind_a_valid_header_is_not_read_as_text(void **state)
+{
+    uint8_t bytes[100];
+    struct slice whole = gz("a\t1\n", bytes, sizeof(bytes));
+
+    (void)state;
+    bytes[whole.len - 6] ^= 0xff; /* the checksum */
+    assert_string_equal(read_file(whole, NULL, NULL),
+                        "it is damaged, and cannot be unpacked further");
+}
+
+static void test_zstd_may_begin_with_a_skippable_frame_or_have_a_long_window(void **state)
+{
+    /* A skippable frame of two bytes; a frame with a window of 2^28 bytes and one raw block. */
+    static const char bytes[] = "\x50\x2a\x4d\x18\2\0\0\0\t\n"
+                                "\x28\xb5\x2f\xfd\0\x90\x21\0\0a\t1\n";
+    struct slice both = slice_of(bytes, sizeof(bytes) - 1);
+
+    (void)state;
+    assert_string_equal(read_file(both, NULL, NULL), "a\t1\n");
+    assert_string_equal(read_file(slice_of(bytes + 10, both.len - 10), "x.zst", NULL), "a\t1\n");
+    assert_true(line_misleads(both));
+}
+
+static void test_archives_and_other_packings_are_refused(void **state)
+{
+    static const char xz[] = "\3757zXZ\0\t1\n";
+    uint8_t tar[1024] = "a", once[100], twice[200];
+    size_t n = ZSTD_compress(once, sizeof(once), "c\t3\n", 4, 3);
+
+    (void)state;
+    memcpy(tar + 148, "000541", 7); /* 'a' and eight blanks */
+    memcpy(tar + 512, "a\t1\nb\t2\n", 9);
+    assert_non_null(
+        strstr(read_file(slice_of(tar, sizeof(tar)), NULL, NULL), "it is a tar archive"));
+    assert_non_null(
+        strstr(read_file(slice_of(twice, ZSTD_compress(twice, sizeof(twice), tar, sizeof(tar), 3)),
+                         NULL, NULL),
+               "it is a tar archive"));
+    tar[0] = 'b';
+    assert_string_equal(read_file(slice_of(tar, sizeof(tar)), NULL, NULL), "b");
+    assert_non_null(strstr(read_file(slice_of(xz, sizeof(xz) - 1), NULL, NULL), "`xz -dc`"));
+    assert_non_null(strstr(read_file(slice_str("BZh91AY&SY\t1\n"), NULL, NULL), "`bzip2 -dc`"));
+    assert_string_equal(read_file(slice_str("BZh\t1\n"), NULL, NULL), "BZh\t1\n");
+    assert_true(line_misleads(slice_str("PK\3\4\t1\n"))); /* so an export never begins like one */
+    n = ZSTD_compress(twice, sizeof(twice), once, n, 3);
+    assert_string_equal(read_file(slice_of(twice, n), NULL, NULL),
+                        "it is packed twice: unpack it once");
+}
+
 static void test_characters_become_utf8(void **state)
 {
     (void)state;
@@ -148,6 +199,9 @@ int main(void)
         cmocka_unit_test(test_much_comes_out_of_little),
         cmocka_unit_test(test_a_packed_file_may_end_with_a_piece),
         cmocka_unit_test(test_damage_is_told),
+        cmocka_unit_test(test_damage_behind_a_valid_header_is_not_read_as_text),
+        cmocka_unit_test(test_zstd_may_begin_with_a_skippable_frame_or_have_a_long_window),
+        cmocka_unit_test(test_archives_and_other_packings_are_refused),
         cmocka_unit_test(test_characters_become_utf8),
         cmocka_unit_test(test_an_export_that_begins_like_something_else_is_as_it_is),
     };

@@ -10,6 +10,8 @@
 
 static struct cli cli = {.quiet = true};
 static struct mistakes mistakes;
+static struct repeats repeats;
+static struct remarks remarks;
 static struct histogram latency;
 static struct sender sender = {.latency = &latency, .stored = 1};
 static char said[4000]; /* words, with one space between them */
@@ -38,6 +40,8 @@ static int print(struct summary s, bool is_trial)
     s.cli = &cli;
     s.sender = &sender;
     s.mistakes = &mistakes;
+    s.repeats = &repeats;
+    s.remarks = &remarks;
     s.seconds = 1;
     memset(raw, 0, sizeof(raw));
     stderr = fmemopen(raw, sizeof(raw) - 1, "w");
@@ -91,6 +95,80 @@ static void test_rejects_are_imported_if_they_are_all_that_is_missing(void **sta
     end();
 }
 
+static void add_key(uint64_t line, const char *key, const char *sort_key)
+{
+    repeats_add(&repeats, line,
+                &(struct line_record){.key = slice_str(key), .sort_key = slice_str(sort_key)});
+}
+
+static void test_rows_that_replace_others_are_counted_with_the_cure(void **state)
+{
+    struct summary s = {.has_columns = true};
+
+    (void)state;
+    begin();
+    assert_int_equal(repeats_init(&repeats), 0);
+    add_key(1, "ab", "");
+    add_key(2, "a", "b");
+    add_key(3, "a", "c");
+    print(s, false);
+    assert_string_equal(said, "");
+    add_key(4, "a", "b");
+    add_key(5, "ab", "");
+    sender.stored = 5;
+    assert_int_equal(print(s, false), CLI_OK);
+    check_said("2 rows have the same key as an earlier one and replaced it, which leaves 3 "
+               "records. The first is in line 4, key a.",
+               true);
+    check_said("--sort", true);
+    print(s, true);
+    check_said("would replace it", true);
+    sender.stored = 1;
+    repeats_deinit(&repeats);
+    repeats.n = 0;
+    end();
+}
+
+static void add_numbers(uint32_t from, uint32_t to)
+{
+    for (uint32_t i = from; i < to; i++)
+        repeats_add(&repeats, 1, &(struct line_record){.key = slice_of(&i, sizeof(i))});
+}
+
+static void test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound(void **state)
+{
+    (void)state;
+    begin();
+    assert_int_equal(repeats_init(&repeats), 0);
+    add_numbers(0, REPEATS_EXACT_KEYS);
+    add_numbers(0, 1000);
+    assert_int_equal(repeats.n, 1000);
+    assert_false(repeats.has_forgotten);
+    add_numbers(REPEATS_EXACT_KEYS, REPEATS_SLOTS);
+    assert_int_equal(repeats.n, 1000);
+    add_numbers(0, 1000);
+    assert_in_range(repeats.n, 1500, 2000);
+    print((struct summary){0}, false);
+    check_said("at least", true);
+    repeats_deinit(&repeats);
+    repeats.n = 0;
+    end();
+}
+
+static void test_remarks_are_told_with_their_names_and_first_line(void **state)
+{
+    (void)state;
+    begin();
+    remarks.line = 7;
+    remarks_add(&remarks, REMARK_LEFT_OUT);
+    remarks_name(&remarks, REMARK_LEFT_OUT, slice_str("flags\x1b"));
+    cli.quiet = false;
+    assert_int_equal(print((struct summary){0}, true), CLI_OK);
+    cli.quiet = true;
+    check_said("not stored: flags\\x1b (1 record, in line 7).", true);
+    end();
+}
+
 static void test_a_trial_says_how_far_it_came(void **state)
 {
     struct summary s = {.line = 7, .had_enough = true};
@@ -115,6 +193,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rejects_are_imported_if_they_are_all_that_is_missing),
+        cmocka_unit_test(test_rows_that_replace_others_are_counted_with_the_cure),
+        cmocka_unit_test(test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound),
+        cmocka_unit_test(test_remarks_are_told_with_their_names_and_first_line),
         cmocka_unit_test(test_a_trial_says_how_far_it_came),
     };
 
