@@ -88,7 +88,7 @@ const char *cert_view_address(const struct certificate *node, unsigned port,
     const char *host;
 
     certificate_hosts(node, &hosts);
-    host = hosts.n > 0 ? hosts.list[0] : "HOST";
+    host = hosts.n > 0 && !host_is_wildcard(hosts.list[0]) ? hosts.list[0] : "HOST";
     snprintf(text, sizeof(text), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
     return cert_view_word(text, ret);
 }

@@ -7,6 +7,12 @@
 #include "client/cert/folder.h"
 #include "client/cert/issue.h"
 #include "proto/tls/tls_files.h"
+#include "proto/wire.h"
+
+static bool expires_soon(const struct certificate *c)
+{
+    return c->who.expires_ms < certificate_now_ms() + LOAD_EXPIRES_MS;
+}
 
 static void show_one(const struct cli *cli, const struct certificate *c, const char *file,
                      json_t *list)
@@ -25,7 +31,8 @@ static void show_one(const struct cli *cli, const struct certificate *c, const c
     else if (c->begins_ms > now_ms)
         cert_view_say(stdout, "%s: NOT YET VALID; from %s until %s", holder, begins, until);
     else
-        cert_view_say(stdout, "%s: valid until %s", holder, until);
+        cert_view_say(stdout, "%s: valid until %s%s", holder, until,
+                      expires_soon(c) ? "; EXPIRES SOON" : "");
     cert_view_details(c, file, NULL);
 }
 
@@ -77,13 +84,15 @@ static int show_holder(const struct cli *cli, const char *dir, json_t *list)
 
 static const char *note_on(const struct authority *a, const struct certificate *c)
 {
+    const char *soon = expires_soon(c) ? "EXPIRES SOON" : "";
+
     if (c->who.expires_ms <= certificate_now_ms())
         return "EXPIRED";
     for (size_t i = a->trusted.n; i > 0 && !c->is_authority; i--) {
         if (certificate_is_from(c, &a->trusted.list[i - 1]))
-            return "";
+            return soon;
     }
-    return c->is_authority ? "" : "AUTHORITY RETIRED";
+    return c->is_authority ? soon : "AUTHORITY RETIRED";
 }
 
 static void list_one(const struct cli *cli, const struct authority *a, const struct certificate *c,

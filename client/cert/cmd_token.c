@@ -101,6 +101,11 @@ static int fill_token(struct task *t)
     struct hosts hosts;
 
     certificate_hosts(&t->pair.chain.list[0], &hosts);
+    if (host_is_wildcard(hosts.list[0]))
+        return report_usage(t->cli,
+                            "the new node listens on the first HOST, so that cannot be the "
+                            "wildcard %s: give the machine's own name or address before it",
+                            hosts.list[0]);
     t->token.cluster = t->a.cluster;
     t->token.made_ms = certificate_now_ms();
     snprintf(t->token.name, sizeof(t->token.name), "%s", t->wish.who.name);

@@ -54,6 +54,17 @@ void hosts_drop_loopback(struct hosts *hosts)
     }
 }
 
+bool host_is_wildcard(const char *host)
+{
+    return host[0] == '*';
+}
+
+/* OpenSSL lets no other form match any host. */
+static bool is_sound_wildcard(const char *name)
+{
+    return strncmp(name, "*.", 2) == 0 && strchr(name + 2, '.') && !strchr(name, '_');
+}
+
 /* Underscores are no part of host names, but container tools make names with them. */
 static const char *fault_of_name(const char *name)
 {
@@ -64,7 +75,16 @@ static const char *fault_of_name(const char *name)
     if (port && port[1] && !port[1 + strspn(port + 1, "0123456789")] &&
         (port == strchr(name, ':') || port[-1] == ']'))
         return "a certificate names a host without a port, and holds for all its ports";
-    for (const char *label = name;; label++) {
+    if (strchr(name, ':') && strchr(name, '%'))
+        return "a certificate names an IPv6 address without its zone: leave out % and the rest";
+    for (const char *at = name; *at; at++)
+        if (!isascii((unsigned char)*at))
+            return "a certificate has such a name in its ASCII form, with xn--, which `idn2 NAME` "
+                   "prints";
+    if (strchr(name, '*') && !is_sound_wildcard(name))
+        return "clients take a wildcard only in the form *.example.com: as the whole first label, "
+               "before two or more labels without '_'";
+    for (const char *label = name + (host_is_wildcard(name) ? 2 : 0);; label++) {
         size_t len = strspn(label, "abcdefghijklmnopqrstuvwxyz0123456789-_");
         bool is_last = !label[len];
 
@@ -90,6 +110,8 @@ const char *hosts_add(struct hosts *hosts, const char *text)
         text++;
         len -= 2;
     }
+    if (len > 1 && text[len - 1] == '.') /* DNS's mark of a whole name: certificates have none */
+        len--;
     if (len >= HOST_BYTES)
         return "a DNS name has 253 characters at most";
     for (size_t i = 0; i < len; i++)

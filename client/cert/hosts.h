@@ -22,6 +22,8 @@ void hosts_add_loopback(struct hosts *hosts);
 void hosts_drop_loopback(struct hosts *hosts);
 /* Adds an address of 4 or 16 bytes; ignores any other. */
 void hosts_add_address(struct hosts *hosts, struct slice bytes);
+/* True for *.example.com, which stands for many hosts and cannot be dialled. */
+bool host_is_wildcard(const char *host);
 /* Returns the length of the address, 4 or 16; 0 for a name. */
 size_t host_address(const char *host, uint8_t ret[16]);
 

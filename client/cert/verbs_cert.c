@@ -14,7 +14,8 @@
 #define ABOUT_HOSTS                                                                                \
     "A HOST is a DNS name or an IP address, without a port: give all by which the\n"               \
     "node is dialled. localhost, 127.0.0.1 and ::1 are added, unless the authority\n"              \
-    "is one that you have brought."
+    "is one that you have brought. A wildcard such as '*.db.example.com' stands for\n"             \
+    "the names with one label in place of the *."
 #define ABOUT_CLUSTER                                                                              \
     "For a cluster that runs already, give its whole id with --cluster. `quoit admin\n"            \
     "status` shows only the beginning; with -o json, \"cluster\" has all 32 digits."

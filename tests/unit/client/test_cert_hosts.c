@@ -5,10 +5,15 @@
 
 static void names_and_addresses_get_one_spelling(void **state)
 {
-    static const char *const cases[][2] = {
-        {"10.0.0.1", "10.0.0.1"},   {"DB-1.Example.com", "db-1.example.com"},
-        {"[FD00:0::1]", "fd00::1"}, {"fd00::7400", "fd00::7400"},
-        {"shop_db_1", "shop_db_1"}, {"1.example", "1.example"}};
+    static const char *const cases[][2] = {{"10.0.0.1", "10.0.0.1"},
+                                           {"DB-1.Example.com", "db-1.example.com"},
+                                           {"[FD00:0::1]", "fd00::1"},
+                                           {"fd00::7400", "fd00::7400"},
+                                           {"shop_db_1", "shop_db_1"},
+                                           {"1.example", "1.example"},
+                                           {"*.DB.example", "*.db.example"},
+                                           {"db.example.", "db.example"},
+                                           {"xn--b-eha.example", "xn--b-eha.example"}};
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct hosts hosts = {0};
@@ -31,13 +36,20 @@ static void what_is_no_host_is_told_why(void **state)
                                            {"", "neither"},
                                            {"10.0.0.256", "neither"},
                                            {"10.0.1", "neither"},
-                                           {"*.example.com", "neither"},
+                                           {"*.com", "wildcard"},
+                                           {"*.com.", "wildcard"},
+                                           {"*", "wildcard"},
+                                           {"db*.example.com", "wildcard"},
+                                           {"*.a_b.com", "wildcard"},
+                                           {"*.*.example.com", "neither"},
+                                           {"*.0.0.1", "neither"},
                                            {"a..b", "neither"},
-                                           {"a.", "neither"},
+                                           {"a..", "neither"},
+                                           {".", "neither"},
                                            {"-a", "neither"},
                                            {"a b", "neither"},
-                                           {"fe80::1%eth0", "neither"},
-                                           {"b\xc3\xbc.example", "neither"},
+                                           {"fe80::1%eth0", "zone"},
+                                           {"b\xc3\xbc.example", "xn--"},
                                            {"https://db", "neither"},
                                            {"10.0.0.0/24", "neither"}};
     struct hosts hosts = {0};
