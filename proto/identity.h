@@ -41,7 +41,6 @@ struct identity {
     struct fingerprint key;
     struct fingerprint authority; /* the trusted key in which its chain ends */
     uint64_t expires_ms;          /* since 1970: the earliest end of a certificate in its chain */
-    struct fingerprint serial;    /* SHA-256 of its issuer's fingerprint and its serial number */
 };
 
 /* Room for the longest URI: a node's, with every byte of the name percent-encoded. */

@@ -3,8 +3,11 @@
  * OpenSSL verifies signatures, times and purposes; then come revocation and what the caller demands
  * of the holder. Any certificate in ca.crt ends a chain, self-signed or not.
  *
- * Revocation lists are applied here and not by OpenSSL, which would refuse everybody whose issuer
- * has no list, or an overdue one. Here a list counts if the issuer has signed it, however old.
+ * Revocation lists are applied by tls_set.c and not by OpenSSL, which would refuse everybody whose
+ * issuer has no list, or an overdue one. A list counts however old it is.
+ *
+ * A sentence names the certificate that is at fault: to make the holder's again does not mend an
+ * authority's.
  */
 #include "proto/tls/tls_impl.h"
 
@@ -12,12 +15,17 @@
 
 /* "the certificate of user NAME" */
 #define WHOSE_BYTES (LIMIT_NAME_BYTES + 40u)
+/* Of an authority's name: what leaves room for the advice. */
+#define SUBJECT_BYTES 65u
+#define BLAME_BYTES (WHOSE_BYTES + SUBJECT_BYTES + 24u)
 
 struct check {
     const struct tls_set *set;
     const struct tls_demand *demand;
     struct identity who;
     char whose[WHOSE_BYTES];
+    char blamed[BLAME_BYTES];
+    STACK_OF(X509) * path; /* once it is verified */
     char *why;
     bool has_namesake; /* an authority has the name of an issuer, and has not signed */
 };
@@ -31,6 +39,21 @@ static void name_holder(struct check *k)
     else
         snprintf(k->whose, WHOSE_BYTES, "the certificate of %s %s",
                  k->who.kind == IDENTITY_NODE ? "node" : "user", k->who.name);
+}
+
+/* The words for the certificate at this depth of the path; 0 is the holder's. */
+static const char *blame(struct check *k, const X509 *cert, int depth)
+{
+    const X509_NAME *subject;
+    char name[SUBJECT_BYTES] = "";
+
+    if (depth <= 0 || !cert)
+        return k->whose;
+    subject = X509_get_subject_name(cert);
+    if (X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name)) < 0)
+        X509_NAME_oneline(subject, name, sizeof(name));
+    snprintf(k->blamed, BLAME_BYTES, "the authority \"%s\" of %s", name, k->whose);
+    return k->blamed;
 }
 
 /* ---- the chain ----------------------------------------------------------------------------- */
@@ -60,33 +83,37 @@ static enum tls_fault say_wrong_authority(const struct check *k)
     else
         tls_say(k->why,
                 "%s is not signed by an authority in " TLS_FILE_AUTHORITY ": use the files of one "
-                "authority on both sides, or append the other authority to " TLS_FILE_AUTHORITY,
+                "authority on both sides, append the other authority to " TLS_FILE_AUTHORITY
+                ", or append a missing intermediate one to the holder's " TLS_FILE_CERTIFICATE,
                 k->whose);
     return TLS_FAULT_AUTHORITY;
 }
 
-static enum tls_fault say_wrong_time(const struct check *k, X509_STORE_CTX *ctx)
+static enum tls_fault say_wrong_time(struct check *k, X509_STORE_CTX *ctx)
 {
     const X509 *cert = X509_STORE_CTX_get_current_cert(ctx);
-    const char *part = X509_STORE_CTX_get_error_depth(ctx) > 0 ? "an authority of " : "";
+    const char *blamed = blame(k, cert, X509_STORE_CTX_get_error_depth(ctx));
     char when[TLS_TIME_TEXT_BYTES];
 
     if (X509_STORE_CTX_get_error(ctx) == X509_V_ERR_CERT_HAS_EXPIRED)
         tls_say(k->why,
-                "%s%s expired at %s: replace it with a new one (`quoit cert`), or correct this "
+                "%s expired at %s: replace it with a new one (`quoit cert`), or correct this "
                 "machine's clock",
-                part, k->whose, tls_x509_time_text(X509_get0_notAfter(cert), when));
+                blamed, tls_x509_time_text(X509_get0_notAfter(cert), when));
     else
         tls_say(k->why,
-                "%s%s is not valid before %s: correct the clock of this machine or of the one "
+                "%s is not valid before %s: correct the clock of this machine or of the one "
                 "that made it, or wait",
-                part, k->whose, tls_x509_time_text(X509_get0_notBefore(cert), when));
+                blamed, tls_x509_time_text(X509_get0_notBefore(cert), when));
     return TLS_FAULT_TIME;
 }
 
 static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
 {
-    int error = X509_STORE_CTX_get_error(ctx);
+    int error = X509_STORE_CTX_get_error(ctx), depth = X509_STORE_CTX_get_error_depth(ctx);
+    const char *blamed = blame(k, X509_STORE_CTX_get_current_cert(ctx), depth);
+    const char *cure =
+        depth > 0 ? "use another authority, or have this one made again" : "have it made again";
 
     switch (error) {
     case X509_V_ERR_OUT_OF_MEM:
@@ -106,53 +133,45 @@ static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
     case X509_V_ERR_INVALID_PURPOSE:
         if (k->demand->needs_node && k->who.kind != IDENTITY_NODE)
             return say_no_node(k);
+        tls_say(k->why, "%s may not be used for %s: %s with that extended key usage%s", blamed,
+                k->demand->of_server ? "serverAuth" : "clientAuth", cure,
+                depth > 0 ? "" : ", and the key usage digitalSignature");
+        return TLS_FAULT_OTHER;
+    case X509_V_ERR_PERMITTED_VIOLATION:
+    case X509_V_ERR_EXCLUDED_VIOLATION:
         tls_say(k->why,
-                "%s may not be used for %s: have it made again with that extended key usage",
-                k->whose, k->demand->of_server ? "serverAuth" : "clientAuth");
+                "%s has a name that the name constraints of an authority above it forbid: leave "
+                "out that host, or use an authority that may sign for its hosts and its quoit:// "
+                "URI",
+                blamed);
         return TLS_FAULT_OTHER;
     default:
-        tls_say(k->why, "%s cannot be accepted (%s): have it made again", k->whose,
-                X509_verify_cert_error_string(error));
+        tls_say(k->why, "%s cannot be accepted (%s): %s", blamed,
+                X509_verify_cert_error_string(error), cure);
         return TLS_FAULT_OTHER;
     }
 }
 
-static bool is_revoked(const struct tls_set *set, X509 *cert, const X509 *issuer)
+/* Of a verified chain. Sets k->path, and completes k->who. */
+static enum tls_fault walk_path(struct check *k, X509_STORE_CTX *ctx)
 {
-    for (int i = 0; i < sk_X509_CRL_num(set->crls); i++) {
-        X509_CRL *crl = sk_X509_CRL_value(set->crls, i);
+    STACK_OF(X509) *path = k->path = X509_STORE_CTX_get1_chain(ctx);
+    int last = sk_X509_num(path) - 1, revoked = tls_set_find_revoked(k->set, path);
 
-        if (X509_CRL_get0_by_cert(crl, NULL, cert) == 1 &&
-            X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1)
-            return true;
+    if (!path || tls_x509_fingerprint(sk_X509_value(path, last), &k->who.authority) < 0)
+        return TLS_FAULT_MEMORY;
+    if (revoked >= 0) {
+        tls_say(k->why, "%s is revoked in " TLS_FILE_REVOKED ": its holder needs a %s",
+                blame(k, sk_X509_value(path, revoked), revoked),
+                revoked > 0 ? "certificate from another authority" : "new certificate");
+        return TLS_FAULT_REVOKED;
     }
-    return false;
-}
+    for (int i = 1; i <= last; i++) {
+        uint64_t expires_ms = tls_x509_time_ms(X509_get0_notAfter(sk_X509_value(path, i)));
 
-/* path: verified, from the holder to the authority. Completes k->who. */
-static enum tls_fault walk_path(struct check *k, STACK_OF(X509) * path)
-{
-    int last = sk_X509_num(path) - 1;
-    struct fingerprint issuer;
-
-    for (int i = 0; i < last; i++) {
-        const X509 *above = sk_X509_value(path, i + 1);
-        uint64_t expires_ms = tls_x509_time_ms(X509_get0_notAfter(above));
-
-        if (is_revoked(k->set, sk_X509_value(path, i), above)) {
-            tls_say(k->why,
-                    "%s%s is revoked in " TLS_FILE_REVOKED ": its holder needs a new certificate",
-                    i > 0 ? "an authority of " : "", k->whose);
-            return TLS_FAULT_REVOKED;
-        }
         if (expires_ms < k->who.expires_ms)
             k->who.expires_ms = expires_ms;
     }
-    if (tls_x509_fingerprint(sk_X509_value(path, last), &k->who.authority) < 0 ||
-        tls_x509_fingerprint(sk_X509_value(path, last > 0 ? 1 : 0), &issuer) < 0 ||
-        tls_x509_serial(&issuer, X509_get0_serialNumber(sk_X509_value(path, 0)), &k->who.serial) <
-            0)
-        return TLS_FAULT_MEMORY;
     return TLS_FAULT_NONE;
 }
 
@@ -179,8 +198,10 @@ static enum tls_fault verify(struct check *k, STACK_OF(X509) * chain, STACK_OF(X
         X509_STORE_CTX_set0_trusted_stack(ctx, trusted);
         X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), TLS_SECURITY_LEVEL);
-        fault = X509_verify_cert(ctx) == 1 ? walk_path(k, X509_STORE_CTX_get0_chain(ctx))
-                                           : say_unverified(k, ctx);
+        /* Else name constraints would take a common name with a dot for a host. */
+        X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(ctx),
+                                        X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+        fault = X509_verify_cert(ctx) == 1 ? walk_path(k, ctx) : say_unverified(k, ctx);
     }
     X509_STORE_CTX_free(ctx);
     return fault;
@@ -252,7 +273,7 @@ static enum tls_fault check_node(const struct check *k, X509 *cert)
 
 enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,
-                         char why[TLS_WHY_BYTES])
+                         STACK_OF(X509) * *ret_path, char why[TLS_WHY_BYTES])
 {
     struct check k = {.set = set, .demand = demand, .why = why};
     X509 *cert = sk_X509_value(chain, 0);
@@ -272,5 +293,11 @@ enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
         tls_say(why, "out of memory while a certificate was checked");
     if (!fault)
         *ret = k.who;
+    if (!fault && ret_path) {
+        sk_X509_pop_free(*ret_path, X509_free);
+        *ret_path = k.path;
+    } else {
+        sk_X509_pop_free(k.path, X509_free);
+    }
     return fault;
 }

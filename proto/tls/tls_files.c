@@ -329,15 +329,6 @@ bool tls_files_names_host(struct tls_files *f, const char *host)
     return names;
 }
 
-bool tls_files_trusts(struct tls_files *f, const struct identity *other)
-{
-    struct tls_set *set = tls_files_set(f);
-    bool trusts = tls_set_trusts(set, &other->authority) && !tls_set_revokes(set, &other->serial);
-
-    tls_set_unref(set);
-    return trusts;
-}
-
 /* Appends the certificates, or the key. Leaves room for a closing NUL, so that a caller who adds
  * one moves no key. */
 static int append_pem(STACK_OF(X509) * certs, const EVP_PKEY *key, struct buf *to)
@@ -395,7 +386,8 @@ int tls_files_verify(struct tls_files *f, const struct slice *chain, size_t n, s
     STACK_OF(X509) *certs = sk_X509_new_null();
     struct tls_set *set = tls_files_set(f);
     int rc = certs ? parse_chain(chain, n, certs, why) : -ERR_NO_MEMORY;
-    enum tls_fault fault = rc ? TLS_FAULT_NONE : tls_check(set, certs, &of_any_client, ret, why);
+    enum tls_fault fault =
+        rc ? TLS_FAULT_NONE : tls_check(set, certs, &of_any_client, ret, NULL, why);
 
     if (fault)
         rc = fault == TLS_FAULT_MEMORY ? -ERR_NO_MEMORY : -ERR_TLS;

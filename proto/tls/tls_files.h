@@ -52,14 +52,14 @@ uint64_t tls_files_generation(const struct tls_files *f);
 struct tls_state {
     struct identity self;          /* IDENTITY_NONE: a client without a certificate */
     uint64_t authority_expires_ms; /* of the authority in which its own chain ends */
+    bool ends_with_authority;      /* self.expires_ms is the end of an authority in that chain */
+    bool needs_1_3;                /* this machine's settings of OpenSSL allow no TLS 1.2 */
     bool is_stale;                 /* the files on disk could not be used */
 };
 
 void tls_files_state(struct tls_files *f, struct tls_state *ret);
 /* True if the holder's own certificate names this host, as a dialler would demand. */
 bool tls_files_names_host(struct tls_files *f, const char *host);
-/* False: a certificate that was accepted earlier has since lost its authority, or is in ca.crl. */
-bool tls_files_trusts(struct tls_files *f, const struct identity *other);
 
 /* For another TLS library: appends the files in force, as PEM. 0 or -ERR_NO_MEMORY. */
 int tls_files_pem(struct tls_files *f, struct buf *ret_chain, struct buf *ret_key,

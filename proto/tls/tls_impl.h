@@ -39,10 +39,10 @@ struct tls_set {
     STACK_OF(X509) * chain; /* the holder's certificate first; empty: it has none */
     STACK_OF(X509_CRL) * crls;
     EVP_PKEY *key;
-    X509 *root;         /* the one of `authorities` in which its chain ends, or NULL */
-    struct buf trusted; /* fingerprints of the authorities */
-    struct buf revoked; /* identity.serial of what `crls` list, where the issuer is at hand */
-    bool is_pinned;     /* `trusted` has one key, whose certificate the other side supplies */
+    X509 *root;               /* the one of `authorities` in which its chain ends, or NULL */
+    struct buf trusted;       /* fingerprints of the authorities */
+    STACK_OF(X509) * revoked; /* those of `authorities` that `crls` list, or list an issuer of */
+    bool is_pinned;           /* `trusted` has one key, whose certificate the other side supplies */
     struct tls_state state;
 };
 
@@ -53,7 +53,9 @@ int tls_set_load(const struct tls_texts *texts, enum tls_holder holder, struct t
 int tls_set_pin(const struct fingerprint *authority, struct tls_set **ret);
 void tls_set_unref(struct tls_set *set); /* accepts NULL */
 bool tls_set_trusts(const struct tls_set *set, const struct fingerprint *authority);
-bool tls_set_revokes(const struct tls_set *set, const struct fingerprint *serial);
+/* path: verified, from a holder to its authority, perhaps by an earlier set. Returns the index of a
+ * certificate in it that ca.crl revokes, or -1. */
+int tls_set_find_revoked(const struct tls_set *set, STACK_OF(X509) * path);
 
 /* ---- tls_files.c */
 
@@ -87,10 +89,11 @@ enum tls_fault {
 
 /* True if the certificate names this host, a name of DNS or an IP address. */
 bool tls_check_host(X509 *cert, const char *host);
-/* chain: the holder's certificate first. Sets *ret, or else `why`. */
+/* chain: the holder's certificate first. Sets *ret, or else `why`. Unless ret_path is NULL, success
+ * frees *ret_path and puts there the certificates from the holder's to the trusted authority's. */
 enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,
-                         char why[TLS_WHY_BYTES]);
+                         STACK_OF(X509) * *ret_path, char why[TLS_WHY_BYTES]);
 
 /* ---- tls_session.c */
 
@@ -101,9 +104,10 @@ struct tls_session {
     struct buf *out;     /* during a call: where OpenSSL writes */
     struct tls_demand demand;
     struct identity other;
-    uint32_t n_records; /* written with the present key */
-    uint32_t n_own;     /* messages of TLS itself since the last read began */
-    int error;          /* once it has failed */
+    STACK_OF(X509) * path; /* from the other side's certificate to its authority; NULL: none */
+    uint32_t n_records;    /* written with the present key */
+    uint32_t n_own;        /* messages of TLS itself since the last read began */
+    int error;             /* once it has failed */
     bool has_heard, is_checked, is_done, met_plain;
     char why[TLS_WHY_BYTES];
 };

@@ -24,6 +24,9 @@
 /* For the key exchange; every TLS 1.3 has P-256. Not P-384: some clients propose it first, and a
  * handshake then costs a node five times as much. */
 #define GROUPS "X25519:P-256"
+/* From 3.5 on, OpenSSL can take the costly groups out of its defaults. That keeps those which
+ * resist quantum computers. Earlier versions refuse this list, and get the one above. */
+#define GROUPS_BY_DEFAULT "DEFAULT:-?P-384:-?P-521:-?X448:-?ffdhe2048:-?ffdhe3072"
 /* Size limit of the other side's chain: a dozen certificates with RSA keys of 4096 bits. */
 #define CHAIN_BYTES_MAX (32 << 10)
 /* Records after which TLS 1.3 takes a new key; AES-GCM is good for 2^24.5 (RFC 8446, 5.5). */
@@ -86,8 +89,8 @@ static int on_chain(X509_STORE_CTX *ctx, void *arg)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_session *s = SSL_get_app_data(ssl);
-    enum tls_fault fault =
-        tls_check(s->set, X509_STORE_CTX_get0_untrusted(ctx), &s->demand, &s->other, s->why);
+    enum tls_fault fault = tls_check(s->set, X509_STORE_CTX_get0_untrusted(ctx), &s->demand,
+                                     &s->other, &s->path, s->why);
 
     if (fault == TLS_FAULT_MEMORY)
         s->error = -ERR_NO_MEMORY;
@@ -118,6 +121,25 @@ static int on_client_hello(SSL *ssl, int *ret_alert, void *arg)
     return SSL_CLIENT_HELLO_ERROR;
 }
 
+/* A new context has the machine's settings (openssl.cnf). Stricter ones than ours stay. */
+static bool set_least(struct tls_set *set)
+{
+    set->state.needs_1_3 = SSL_CTX_get_min_proto_version(set->ctx) >= TLS1_3_VERSION;
+    if (SSL_CTX_get_security_level(set->ctx) < TLS_SECURITY_LEVEL)
+        SSL_CTX_set_security_level(set->ctx, TLS_SECURITY_LEVEL);
+    return set->state.needs_1_3 || SSL_CTX_set_min_proto_version(set->ctx, TLS1_2_VERSION);
+}
+
+static bool set_groups(SSL_CTX *ctx)
+{
+    bool is_set;
+
+    ERR_set_mark();
+    is_set = SSL_CTX_set1_groups_list(ctx, GROUPS_BY_DEFAULT);
+    ERR_pop_to_mark();
+    return is_set || SSL_CTX_set1_groups_list(ctx, GROUPS);
+}
+
 int tls_session_prepare(struct tls_set *set)
 {
     SSL_CTX *ctx = set->ctx = SSL_CTX_new(TLS_method());
@@ -128,8 +150,6 @@ int tls_session_prepare(struct tls_set *set)
     BIO_meth_set_read_ex(set->bio, bio_read);
     BIO_meth_set_write_ex(set->bio, bio_write);
     BIO_meth_set_ctrl(set->bio, bio_control);
-    if (SSL_CTX_get_security_level(ctx) < TLS_SECURITY_LEVEL)
-        SSL_CTX_set_security_level(ctx, TLS_SECURITY_LEVEL);
     SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                  SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
@@ -138,9 +158,9 @@ int tls_session_prepare(struct tls_set *set)
     SSL_CTX_set_cert_verify_callback(ctx, on_chain, NULL);
     SSL_CTX_set_info_callback(ctx, on_progress);
     SSL_CTX_set_client_hello_cb(ctx, on_client_hello, NULL);
-    return SSL_CTX_set_num_tickets(ctx, 0) && SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) &&
+    return SSL_CTX_set_num_tickets(ctx, 0) && set_least(set) &&
                    SSL_CTX_set_ciphersuites(ctx, SUITES_1_3) &&
-                   SSL_CTX_set_cipher_list(ctx, SUITES_1_2) && SSL_CTX_set1_groups_list(ctx, GROUPS)
+                   SSL_CTX_set_cipher_list(ctx, SUITES_1_2) && set_groups(ctx)
                ? 0
                : -ERR_NO_MEMORY;
 }
@@ -237,6 +257,7 @@ void tls_session_free(struct tls_session *s)
     if (!s)
         return;
     SSL_free(s->ssl);
+    sk_X509_pop_free(s->path, X509_free);
     tls_set_unref(s->set);
     free(s);
 }
@@ -381,6 +402,17 @@ const struct identity *tls_session_other(const struct tls_session *s)
     static const struct identity nobody;
 
     return s->is_done ? &s->other : &nobody; /* before, it has not proved that it has the key */
+}
+
+bool tls_session_is_trusted(const struct tls_session *s, struct tls_files *f)
+{
+    struct tls_set *set = tls_files_set(f);
+    bool is_trusted = set == s->set || (tls_set_trusts(set, &s->other.authority) &&
+                                        tls_set_find_revoked(set, s->path) < 0);
+
+    tls_set_unref(set);
+    ERR_clear_error();
+    return is_trusted;
 }
 
 const char *tls_session_why(const struct tls_session *s)

@@ -12,6 +12,10 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 
+#define TOO_WEAK                                                                                   \
+    " is too weak, or of a kind that TLS cannot use: have it made again with P-256, or RSA of "    \
+    "2048 bits, and SHA-256"
+
 struct load {
     const struct tls_texts *texts;
     struct tls_set *set;
@@ -32,24 +36,43 @@ static int refuse(const struct load *l, enum tls_file file, const char *sentence
     return -ERR_CONFIG;
 }
 
-/* ---- lists of fingerprints ----------------------------------------------------------------- */
+/* ---- trust --------------------------------------------------------------------------------- */
 
-static bool list_has(const struct buf *list, const struct fingerprint *f)
+bool tls_set_trusts(const struct tls_set *set, const struct fingerprint *authority)
 {
-    for (size_t at = 0; at < list->len; at += FINGERPRINT_BYTES)
-        if (memcmp(list->data + at, f->b, FINGERPRINT_BYTES) == 0)
+    for (size_t at = 0; at < set->trusted.len; at += FINGERPRINT_BYTES)
+        if (memcmp(set->trusted.data + at, authority->b, FINGERPRINT_BYTES) == 0)
             return true;
     return false;
 }
 
-bool tls_set_trusts(const struct tls_set *set, const struct fingerprint *authority)
+/* issuer NULL: it is not at hand, so a list in its name counts without a check of the signature. */
+static bool is_listed(const struct tls_set *set, X509 *cert, const X509 *issuer)
 {
-    return list_has(&set->trusted, authority);
+    for (int i = 0; i < sk_X509_CRL_num(set->crls); i++) {
+        X509_CRL *crl = sk_X509_CRL_value(set->crls, i);
+
+        if (X509_CRL_get0_by_cert(crl, NULL, cert) == 1 &&
+            (!issuer || X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1))
+            return true;
+    }
+    return false;
 }
 
-bool tls_set_revokes(const struct tls_set *set, const struct fingerprint *serial)
+int tls_set_find_revoked(const struct tls_set *set, STACK_OF(X509) * path)
 {
-    return list_has(&set->revoked, serial);
+    int n = sk_X509_num(path);
+
+    for (int i = 0; i < n; i++) {
+        X509 *cert = sk_X509_value(path, i);
+
+        if (i + 1 < n && is_listed(set, cert, sk_X509_value(path, i + 1)))
+            return i;
+        for (int k = 0; k < sk_X509_num(set->revoked); k++)
+            if (X509_cmp(cert, sk_X509_value(set->revoked, k)) == 0)
+                return i;
+    }
+    return -1;
 }
 
 /* ---- PEM ----------------------------------------------------------------------------------- */
@@ -175,38 +198,50 @@ static int load_authorities(const struct load *l)
     return rc;
 }
 
-static int note_revoked(struct tls_set *set, X509_CRL *crl, const X509 *issuer)
+/* NULL: none of the list has signed the certificate. */
+static X509 *find_issuer(STACK_OF(X509) * list, X509 *cert)
 {
-    const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
-    struct fingerprint key, serial;
-    int rc;
+    for (int i = 0; i < sk_X509_num(list); i++) {
+        X509 *issuer = sk_X509_value(list, i);
 
-    if (X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_subject_name(issuer)) != 0 ||
-        X509_CRL_verify(crl, X509_get0_pubkey(issuer)) != 1)
-        return 0;
-    rc = tls_x509_fingerprint(issuer, &key);
-    for (int i = 0; rc == 0 && i < sk_X509_REVOKED_num(entries); i++) {
-        const X509_REVOKED *entry = sk_X509_REVOKED_value(entries, i);
-
-        rc = tls_x509_serial(&key, X509_REVOKED_get0_serialNumber(entry), &serial);
-        if (rc == 0)
-            rc = buf_append(&set->revoked, serial.b, FINGERPRINT_BYTES);
+        if (X509_NAME_cmp(X509_get_issuer_name(cert), X509_get_subject_name(issuer)) == 0 &&
+            X509_verify(cert, X509_get0_pubkey(issuer)) == 1)
+            return issuer;
     }
-    return rc;
+    return NULL;
+}
+
+/* A chain ends at the first authority that ca.crt has, so what lies above that one is looked at
+ * here, as far as ca.crt and tls.crt have it. The count of steps ends a circle of issuers. */
+static bool is_authority_revoked(const struct tls_set *set, X509 *cert)
+{
+    int n_steps = sk_X509_num(set->authorities) + sk_X509_num(set->chain);
+
+    for (; cert && n_steps > 0 && X509_self_signed(cert, 1) != 1; n_steps--) {
+        X509 *issuer = find_issuer(set->authorities, cert);
+
+        if (!issuer)
+            issuer = find_issuer(set->chain, cert);
+        if (is_listed(set, cert, issuer))
+            return true;
+        cert = issuer;
+    }
+    return false;
 }
 
 static int load_revoked(const struct load *l)
 {
     struct tls_set *set = l->set;
-    int rc = is_blank(buf_slice(&l->texts->of[TLS_REVOKED])) ? 0 : read_crls(l);
+    int rc;
 
-    for (int i = 0; i < sk_X509_CRL_num(set->crls); i++) {
-        X509_CRL *crl = sk_X509_CRL_value(set->crls, i);
+    if (is_blank(buf_slice(&l->texts->of[TLS_REVOKED])))
+        return 0;
+    rc = read_crls(l);
+    for (int i = 0; rc == 0 && i < sk_X509_num(set->authorities); i++) {
+        X509 *cert = sk_X509_value(set->authorities, i);
 
-        for (int k = 0; rc == 0 && k < sk_X509_num(set->authorities); k++)
-            rc = note_revoked(set, crl, sk_X509_value(set->authorities, k));
-        for (int k = 1; rc == 0 && k < sk_X509_num(set->chain); k++)
-            rc = note_revoked(set, crl, sk_X509_value(set->chain, k));
+        if (is_authority_revoked(set, cert) && !sk_X509_push(set->revoked, cert))
+            rc = -ERR_NO_MEMORY;
     }
     return rc;
 }
@@ -217,20 +252,19 @@ static int use_pair(const struct load *l)
 {
     const struct tls_set *set = l->set;
     X509 *cert = sk_X509_value(set->chain, 0);
-    bool ok;
 
     if (X509_check_private_key(cert, set->key) != 1)
         return refuse(l, TLS_KEY,
                       "the key does not match the first certificate in " TLS_FILE_CERTIFICATE
                       ": copy both from the same folder");
-    ok = SSL_CTX_use_certificate(set->ctx, cert) == 1 &&
-         SSL_CTX_use_PrivateKey(set->ctx, set->key) == 1;
-    for (int i = 1; ok && i < sk_X509_num(set->chain); i++)
-        ok = SSL_CTX_add1_chain_cert(set->ctx, sk_X509_value(set->chain, i)) == 1;
-    return ok ? 0
-              : refuse(l, TLS_CERTIFICATE,
-                       "a key or signature in it is too weak, or of a kind that TLS cannot use: "
-                       "have it made again with P-256, or RSA of 2048 bits, and SHA-256");
+    if (SSL_CTX_use_certificate(set->ctx, cert) != 1 ||
+        SSL_CTX_use_PrivateKey(set->ctx, set->key) != 1)
+        return refuse(l, TLS_CERTIFICATE, "a key or signature in it" TOO_WEAK);
+    for (int i = 1; i < sk_X509_num(set->chain); i++)
+        if (SSL_CTX_add1_chain_cert(set->ctx, sk_X509_value(set->chain, i)) != 1)
+            return refuse(l, TLS_CERTIFICATE,
+                          "the key or signature of an intermediate authority in it" TOO_WEAK);
+    return 0;
 }
 
 static int load_holder(const struct load *l, enum tls_holder holder)
@@ -278,11 +312,17 @@ static int check_holder(const struct load *l, enum tls_holder holder)
     struct tls_demand demand = {.is_own = true, .needs_node = holder == TLS_OF_NODE};
     struct tls_set *set = l->set;
     char sentence[TLS_WHY_BYTES];
-    enum tls_fault fault = tls_check(set, set->chain, &demand, &set->state.self, sentence);
+    STACK_OF(X509) *path = NULL;
+    enum tls_fault fault = tls_check(set, set->chain, &demand, &set->state.self, &path, sentence);
 
+    for (int i = 1; i < sk_X509_num(path); i++)
+        if (tls_x509_time_ms(X509_get0_notAfter(sk_X509_value(path, i))) ==
+            set->state.self.expires_ms)
+            set->state.ends_with_authority = true;
+    sk_X509_pop_free(path, X509_free);
     demand.of_server = true;
     if (!fault && holder == TLS_OF_NODE)
-        fault = tls_check(set, set->chain, &demand, &set->state.self, sentence);
+        fault = tls_check(set, set->chain, &demand, &set->state.self, NULL, sentence);
     if (fault == TLS_FAULT_MEMORY)
         return -ERR_NO_MEMORY;
     if (fault && holder == TLS_OF_NODE)
@@ -303,7 +343,9 @@ static struct tls_set *set_new(void)
     set->authorities = sk_X509_new_null();
     set->chain = sk_X509_new_null();
     set->crls = sk_X509_CRL_new_null();
-    if (set->authorities && set->chain && set->crls && tls_session_prepare(set) == 0)
+    set->revoked = sk_X509_new_null();
+    if (set->authorities && set->chain && set->crls && set->revoked &&
+        tls_session_prepare(set) == 0)
         return set;
     tls_set_unref(set);
     return NULL;
@@ -355,6 +397,6 @@ void tls_set_unref(struct tls_set *set)
     sk_X509_CRL_pop_free(set->crls, X509_CRL_free);
     EVP_PKEY_free(set->key);
     buf_deinit(&set->trusted);
-    buf_deinit(&set->revoked);
+    sk_X509_free(set->revoked);
     free(set);
 }

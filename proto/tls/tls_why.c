@@ -81,9 +81,9 @@ static const char *refusal_text(const struct tls_session *s, int alert)
     case SSL_AD_UNKNOWN_CA:
         return ": it is not signed by an authority in that side's " TLS_FILE_AUTHORITY
                "; use the files of one authority on both sides, or append this side's authority "
-               "there";
+               "there, or a missing intermediate one to this side's " TLS_FILE_CERTIFICATE;
     case SSL_AD_CERTIFICATE_REVOKED:
-        return ": it is revoked; get a new one";
+        return ": it is revoked, or an authority of it is; get a new one";
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
         if (s->set->state.self.kind != IDENTITY_NODE)
             return ": it is not a node's, and this is the address for nodes; connect to the "
@@ -106,7 +106,8 @@ static const char *refusal_text(const struct tls_session *s, int alert)
     default:
         return NULL;
     }
-    return ": that side's log says why; have the certificate made again";
+    return ": that side's log says why, and whether the certificate or an authority of it must be "
+           "made again";
 }
 
 static void say_alert(struct tls_session *s, int alert)
@@ -123,8 +124,9 @@ static void say_alert(struct tls_session *s, int alert)
         tls_say(s->why, "the other side demands a certificate, as the address for nodes does: "
                         "connect to the client address");
     else if (alert == SSL_AD_PROTOCOL_VERSION)
-        tls_say(s->why, "the other side speaks only a version of TLS older than 1.2: check the "
-                        "address, and any proxy on the way");
+        tls_say(s->why, "the other side takes no version of TLS that this side offers: it speaks "
+                        "only one older than 1.2, or the machines' openssl.cnf disagree "
+                        "(MinProtocol, MaxProtocol); check the address, and any proxy on the way");
     else
         tls_say(s->why,
                 "the other side ended TLS with the alert \"%s\": see its log, and check that the "
@@ -133,12 +135,15 @@ static void say_alert(struct tls_session *s, int alert)
 }
 
 /* NULL: there is no sentence for this reason. */
-static const char *reason_text(int reason)
+static const char *reason_text(const struct tls_session *s, int reason)
 {
     switch (reason) {
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_VERSION_TOO_LOW:
     case SSL_R_UNKNOWN_PROTOCOL:
+        if (s->set->state.needs_1_3)
+            return "the other side offers no TLS 1.3, which this machine's openssl.cnf demands "
+                   "(MinProtocol): update its TLS library, or allow TLS 1.3 there";
         return "the other side offers only a version of TLS older than 1.2: update its TLS "
                "library, or allow TLS 1.3 there";
     case SSL_R_INAPPROPRIATE_FALLBACK:
@@ -177,8 +182,8 @@ void tls_why_explain(struct tls_session *s)
             say_alert(s, reason - SSL_AD_REASON_OFFSET);
             return;
         }
-        if (reason_text(reason)) {
-            tls_say(s->why, "%s", reason_text(reason));
+        if (reason_text(s, reason)) {
+            tls_say(s->why, "%s", reason_text(s, reason));
             return;
         }
         detail = ERR_reason_error_string(error);

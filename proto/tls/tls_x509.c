@@ -50,20 +50,6 @@ int tls_x509_identity(const X509 *cert, struct identity *ret)
     return 0;
 }
 
-int tls_x509_serial(const struct fingerprint *issuer, const ASN1_INTEGER *serial,
-                    struct fingerprint *ret)
-{
-    struct slice number = bytes_of(serial);
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    bool ok = ctx && EVP_DigestInit(ctx, EVP_sha256()) &&
-              EVP_DigestUpdate(ctx, issuer->b, FINGERPRINT_BYTES) &&
-              EVP_DigestUpdate(ctx, number.data, number.len) &&
-              EVP_DigestFinal_ex(ctx, ret->b, NULL);
-
-    EVP_MD_CTX_free(ctx);
-    return ok ? 0 : -ERR_NO_MEMORY;
-}
-
 uint64_t tls_x509_time_ms(const ASN1_TIME *when)
 {
     struct tm tm;

@@ -12,9 +12,6 @@ int tls_x509_fingerprint(const X509 *cert, struct fingerprint *ret);
 /* What the certificate claims; nothing is verified. Sets kind (never NONE), name, cluster, key and
  * its own expires_ms, and zeroes the rest. 0 or -ERR_NO_MEMORY. */
 int tls_x509_identity(const X509 *cert, struct identity *ret);
-/* Computes identity.serial. 0 or -ERR_NO_MEMORY. */
-int tls_x509_serial(const struct fingerprint *issuer, const ASN1_INTEGER *serial,
-                    struct fingerprint *ret);
 /* Milliseconds since 1970; 0 if the time is earlier, or malformed. */
 uint64_t tls_x509_time_ms(const ASN1_TIME *when);
 /* As 2031-05-01T12:00:00Z. Returns ret. */

@@ -9,6 +9,7 @@ import base64
 import contextlib
 import http.client
 import json
+import os
 import re
 import shutil
 import socket
@@ -18,6 +19,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from unittest import mock
 
 from client import Client, load_schemas
 from doors import (ADMIN, DAY_S, DENIED, MONITOR, OUTSIDE, READ, WRITE, Authority, TlsNodes,
@@ -205,6 +207,23 @@ def only_tls_from_1_2_on_is_spoken_and_never_resumed():
         has(p.stdout, "Cipher is (NONE)")
 
 
+def a_machines_least_version_holds_on_all_ports():
+    settings = Path(SCRATCH.name) / "openssl.cnf"
+    settings.write_text("openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\n"
+                        "MinProtocol=TLSv1.3\n")
+    c = Watched()
+    old = context(c.folder(0))
+    old.maximum_version = ssl.TLSVersion.TLSv1_2
+    with mock.patch.dict(os.environ, OPENSSL_CONF=str(settings)), c:
+        says(c.get(path="/healthz"), 200, "ok")
+        for address in c.monitors[0], (c.host, c.clients[0]), (c.host, c.peers[0]):
+            with contextlib.suppress(ssl.SSLError, ConnectionError), old.wrap_socket(
+                    socket.create_connection(address), server_hostname=address[0]):
+                check(False, f"TLS 1.2 is taken at {address}")
+        wait_until("the log says why", lambda: "openssl.cnf demands" in c.log(0))
+        c.stop()
+
+
 def a_key_that_is_slow_to_check_is_not_checked():
     c = shared()
     for exponent, expected in [(65537, 403), (2**80 + 1, None)]:
@@ -277,6 +296,26 @@ def new_files_hold_without_a_restart_and_bad_ones_do_not():
         c.stop()
 
 
+def a_node_is_not_ready_while_its_certificate_has_expired():
+    c = Watched(monitors_at="127.0.0.1")
+
+    def ready():
+        with c.http() as conn:
+            return ask(conn, "/readyz")
+    with c:
+        for life_s in 3, 10, 30:  # a slow machine may miss the first
+            before = c.log(0).count("changed certificates")
+            replace_files(c.certify(0, life_s=life_s), c.folder(0))
+            wait_until("it is looked at", lambda: c.log(0).count("changed certificates") > before)
+            if "are in force" in c.log(0):
+                break
+        wait_until("it is not ready", lambda: "has expired" in ready()[1], START_S + life_s)
+        equal(ready()[0], 503)
+        replace_files(c.certify(0), c.folder(0))
+        wait_until("it is ready", lambda: ready()[0] == 200)
+        c.stop()
+
+
 def problems(c, i):
     return {p["kind"]: p for p in c.status(i).get("problems", [])}
 
@@ -332,9 +371,11 @@ if __name__ == "__main__":
              an_address_that_guesses_is_blocked_and_others_are_not,
              certificates_that_do_not_hold_get_a_sentence,
              only_tls_from_1_2_on_is_spoken_and_never_resumed,
+             a_machines_least_version_holds_on_all_ports,
              a_key_that_is_slow_to_check_is_not_checked,
              a_crowd_of_handshakes_keeps_no_health_check_out, it_stops_while_passwords_wait,
              new_files_hold_without_a_restart_and_bad_ones_do_not,
+             a_node_is_not_ready_while_its_certificate_has_expired,
              an_expiry_is_told_thirty_days_ahead_by_every_member,
              plain_text_is_served_and_counted_until_its_time,
              on_loopback_the_port_stays_plain_and_open]

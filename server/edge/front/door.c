@@ -120,7 +120,7 @@ void door_look(struct door *d)
     d->look = way->look;
     if (has_certificate(d) && access_is_revoked(way->access, &other->key))
         door_leave(d, DOOR_NOBODY, DOOR_REVOKED);
-    else if (has_certificate(d) && !tls_files_trusts(way->node->tls, other))
+    else if (has_certificate(d) && !conn_is_trusted(d->conn, way->node->tls))
         door_leave(d, DOOR_NOBODY, DOOR_DISTRUSTED);
     else if (d->state == DOOR_CERTIFICATE || d->state == DOOR_PASSWORD)
         find_user(d);

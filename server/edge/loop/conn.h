@@ -211,6 +211,9 @@ void conn_close(struct conn *c, int error);
 /* Printable ASCII; valid until on_closed returns. */
 const char *conn_why(const struct conn *c);
 
+/* Of a connection whose other side has shown a certificate: see tls_session_is_trusted. */
+bool conn_is_trusted(const struct conn *c, struct tls_files *files);
+
 /* Of a LETTER_SOCKET. Accepts NULL. */
 void conn_tls_free(struct conn_tls *t);
 

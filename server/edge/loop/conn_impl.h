@@ -106,6 +106,8 @@ void conn_tls_resume(struct conn *c);
 bool conn_tls_seal(struct conn *c);
 /* Call after conn_tls_seal and the write. */
 void conn_tls_sealed(struct loop *l);
+/* Before the socket is closed: tries once to send close_notify. */
+void conn_tls_goodbye(struct conn *c);
 /* Ends c after its session has failed with rc, sending the alert if there is one. */
 void conn_tls_fail(struct conn *c, int rc);
 /* Updates loop.kept_bytes. */

@@ -214,8 +214,10 @@ void conn_close(struct conn *c, int error)
     if (c->error != -ERR_TLS) /* whatever follows that is its consequence */
         c->error = error;
     conn_count_unsent(c);
-    if (c->tls)
+    if (c->tls) {
+        conn_tls_goodbye(c);
         conn_shake_leave(c);
+    }
     if (!uv_is_closing(&c->handle))
         uv_close(&c->handle, on_close);
 }

@@ -51,6 +51,11 @@ void conn_tls_fail(struct conn *c, int rc)
         conn_read_start(c);
 }
 
+bool conn_is_trusted(const struct conn *c, struct tls_files *files)
+{
+    return tls_session_is_trusted(c->tls->session, files);
+}
+
 /* ---- in ------------------------------------------------------------------------------------ */
 
 uv_buf_t conn_tls_room(const struct conn *c)
@@ -177,6 +182,21 @@ bool conn_tls_seal(struct conn *c)
     if (rc < 0)
         conn_close(c, rc);
     return rc == 0 && sealed->len > 0;
+}
+
+/* TLS libraries report a close without it as an error. It says that nothing is missing, so it is
+ * left out when replies are cut off. */
+void conn_tls_goodbye(struct conn *c)
+{
+    struct conn_tls *t = c->tls;
+    uv_buf_t records;
+
+    if (t->stage != STAGE_RECORDS || c->os_error || c->writing || c->out.len > 0)
+        return;
+    tls_session_end(t->session, &t->out);
+    records = uv_buf_init((char *)t->out.data, (unsigned)t->out.len);
+    if (records.len > 0)
+        uv_try_write(&c->stream, &records, 1);
 }
 
 void conn_tls_sealed(struct loop *l)

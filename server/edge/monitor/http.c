@@ -125,6 +125,8 @@ const char *http_not_ready(const struct control *c)
         return "not ready: the node belongs to no ring yet\n";
     if (!c->serving)
         return "not ready: the node waits to be added to its cluster\n";
+    if ((c->load.now.flags & LOAD_EXPIRES) && c->load.now.certificate_left_s == 0)
+        return "not ready: the node's certificate or its authority has expired\n";
     if (c->load.uprooted)
         return "not ready: the data directory is gone from its place, writes are refused\n";
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
@@ -199,6 +201,8 @@ static void seat_end(struct http_seat *seat)
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(seat->conn, MHD_CONNECTION_INFO_CONNECTION_FD);
 
+    if (seat->keys && !seat->answering)
+        https_goodbye(session_of(seat->conn));
     shutdown(info->connect_fd, SHUT_RDWR); /* the library finds it closed */
     seat->ended = true;
     seat_resume(seat);
@@ -467,8 +471,9 @@ static int start_server(struct http *h, struct http_server *server, bool is_secu
         MHD_OPTION_CONNECTION_TIMEOUT, HTTP_TIMEOUT_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         (size_t)HTTP_CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, h,
         MHD_OPTION_NOTIFY_COMPLETED, on_answered, h,
-        is_secure ? MHD_OPTION_HTTPS_PRIORITIES : MHD_OPTION_END, HTTPS_PRIORITIES,
-        MHD_OPTION_HTTPS_CERT_CALLBACK, https_no_certificate(), MHD_OPTION_END);
+        is_secure ? MHD_OPTION_HTTPS_PRIORITIES : MHD_OPTION_END,
+        is_secure ? https_priorities(&h->https) : NULL, MHD_OPTION_HTTPS_CERT_CALLBACK,
+        https_no_certificate(), MHD_OPTION_END);
     info = server->daemon ? MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
     return info ? watch(h, &server->poll, info->epoll_fd) : -ERR_IO;
 }

@@ -23,6 +23,13 @@
 #define HTTPS_RSA_BITS_MAX 8192u
 #define HTTPS_RSA_EXPONENT_BYTES_MAX 8u
 
+/* What tls_session.h allows, in GnuTLS's words. Finite-field groups are left out: a client could
+ * choose one that costs a hundred times more. */
+#define HTTPS_PRIORITIES                                                                           \
+    "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-CIPHER-ALL:"      \
+    "+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:-GROUP-DH-ALL:-SIGN-RSA-SHA1:-SIGN-ECDSA-SHA1:"  \
+    "%NO_TICKETS"
+
 struct https_keys {
     unsigned n_refs;
     gnutls_certificate_credentials_t credentials;
@@ -98,6 +105,14 @@ void https_deinit(struct https *s)
     s->keys = NULL;
 }
 
+const char *https_priorities(const struct https *s)
+{
+    struct tls_state state;
+
+    tls_files_state(s->node->tls, &state);
+    return state.needs_1_3 ? HTTPS_PRIORITIES ":-VERS-TLS1.2" : HTTPS_PRIORITIES;
+}
+
 static bool is_quick_to_check(gnutls_x509_crt_t certificate)
 {
     unsigned bits = 0;
@@ -143,6 +158,11 @@ struct https_keys *https_begin(struct https *s, void *session)
                                        GNUTLS_HOOK_PRE, on_signature);
     s->keys->n_refs++;
     return s->keys;
+}
+
+void https_goodbye(void *session)
+{
+    (void)gnutls_bye(session, GNUTLS_SHUT_WR);
 }
 
 void https_end(struct https_keys *keys)

@@ -5,13 +5,6 @@
 
 #include "server/edge/process/node.h"
 
-/* What tls_session.h allows, in GnuTLS's words. Finite-field groups are left out: a client could
- * choose one that costs a hundred times more. */
-#define HTTPS_PRIORITIES                                                                           \
-    "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-CIPHER-ALL:"      \
-    "+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:-GROUP-DH-ALL:-SIGN-RSA-SHA1:-SIGN-ECDSA-SHA1:"  \
-    "%NO_TICKETS"
-
 /* Certificate and key of one generation of the files; its connections hold references. */
 struct https_keys;
 
@@ -25,12 +18,16 @@ struct https {
 /* 0, or -ERR_CONFIG: the log says why. */
 int https_init(struct https *s, struct node *node);
 void https_deinit(struct https *s);
+/* The versions and ciphers of TLS, for the library's start. Never freed. */
+const char *https_priorities(const struct https *s);
 /* Takes the node's files again if they have changed. */
 void https_look(struct https *s);
 
 /* `session` is a gnutls_session_t. Call https_begin before its handshake, and https_end with the
  * result when its connection has closed. */
 struct https_keys *https_begin(struct https *s, void *session);
+/* Tries once to send close_notify. */
+void https_goodbye(void *session);
 void https_end(struct https_keys *keys); /* accepts NULL */
 /* Checks the client's certificate by the files in force now; IDENTITY_NONE if it has shown none.
  * 0, or an error of tls_files_verify. */

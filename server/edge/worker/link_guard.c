@@ -21,28 +21,29 @@
 
 static const char revoked[] = "the key of its certificate is revoked. If that node is to come "
                               "back, give it a new one: quoit cert node NAME HOST...";
-static const char untrusted[] = "the authority of its certificate is no longer in this node's "
-                                "ca.crt, or ca.crl lists it: give that node a new certificate";
+static const char untrusted[] =
+    "the authority of its certificate is no longer in this node's "
+    "ca.crt, or ca.crl revokes either: give that node a new certificate";
 
 /* Why a certificate that passed its handshake no longer holds; NULL: it does. A node without a ring
  * knows of no revoked keys. */
-static const char *lapse_of(struct node *n, const struct identity *other)
+static const char *lapse_of(struct node *n, const struct conn *conn)
 {
     uint64_t generation;
     struct access *access = access_shelf_take(&n->access, &generation);
-    bool is_revoked = access && access_is_revoked(access, &other->key);
+    bool is_revoked = access && access_is_revoked(access, &conn->other->key);
 
     access_unref(access);
     if (is_revoked)
         return revoked;
-    return tls_files_trusts(n->tls, other) ? NULL : untrusted;
+    return conn_is_trusted(conn, n->tls) ? NULL : untrusted;
 }
 
 /* ---- open links ---------------------------------------------------------------------------- */
 
 void link_guard_look(struct node *n, struct conn *conn)
 {
-    const char *why = conn->other && conn->state == CONN_OPEN ? lapse_of(n, conn->other) : NULL;
+    const char *why = conn->other && conn->state == CONN_OPEN ? lapse_of(n, conn) : NULL;
 
     if (!why)
         return;
@@ -144,7 +145,7 @@ int link_guard_check(struct node *n, const struct belonging_self *self, const st
         enum belonging_proof proof =
             belonging_check_certificate(self, conn->other, msg ? &msg->u.hello : NULL, candidate);
 
-        text = lapse_of(n, conn->other);
+        text = lapse_of(n, conn);
         if (!text && proof != BELONGING_PROVEN) {
             explain(proof, self, conn->other, why);
             return ERR_TLS;

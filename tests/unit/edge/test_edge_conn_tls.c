@@ -588,6 +588,46 @@ static void a_goodbye_waits_for_the_frames_before_it(void **state)
     leave(&e);
 }
 
+static void each_orderly_close_says_goodbye(void **state)
+{
+    enum {
+        IDLE,
+        ASKED,
+        STOPPING,
+        WAYS
+    };
+
+    for (int way = IDLE; way < WAYS; way++) {
+        struct end e;
+
+        shake(&e);
+        send_frame(&e, "one");
+        TALK(&e, got_text(&e, "one"));
+        if (way == IDLE)
+            conn_sweep(e.conn, loop_now_ms(&loops[0]) + loops[0].limits.idle_ms);
+        else if (way == ASKED)
+            tls_session_end(e.session, &e.wire_out);
+        else
+            conn_close(e.conn, -ERR_SHUTTING_DOWN);
+        TALK(&e, e.eof);
+        assert_int_equal(e.rc, -ERR_CLOSED);
+        leave(&e);
+    }
+}
+
+static void a_close_that_drops_replies_says_no_goodbye(void **state)
+{
+    struct end e;
+
+    shake(&e);
+    TALK(&e, e.conn->other);
+    add_frame(conn_out(e.conn), slice_str("lost"));
+    conn_close(e.conn, -ERR_SLOW);
+    TALK(&e, e.eof);
+    assert_int_equal(e.rc, 1);
+    leave(&e);
+}
+
 static void half_a_record_has_the_time_limit_of_a_frame(void **state)
 {
     for (size_t len = 1; len <= TLS_HEADER_BYTES + 1; len++) {
@@ -788,6 +828,8 @@ int main(void)
         CASE(a_move_after_a_hold_takes_a_long_pipeline_along),
         CASE(what_a_hold_leaves_undecrypted_is_counted_and_handled_later),
         CASE(a_goodbye_waits_for_the_frames_before_it),
+        CASE(each_orderly_close_says_goodbye),
+        CASE(a_close_that_drops_replies_says_no_goodbye),
         CASE(half_a_record_has_the_time_limit_of_a_frame),
         CASE(records_that_complete_no_frame_end_a_turn),
         CASE(who_reads_no_replies_is_not_read),

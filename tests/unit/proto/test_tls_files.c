@@ -142,7 +142,37 @@ static void a_node_s_own_certificate_must_pass(void **state)
     assert_refused(rig_folder(rig_node(ca, "n1"), rig_authority()), TLS_OF_NODE,
                    "tls.crt: the certificate is not signed by an authority in ca.crt");
     assert_refused(rig_folder(rig_node(old, "n1"), old), TLS_OF_NODE,
-                   "an authority of the certificate expired");
+                   "the authority \"authority\" of the certificate expired");
+}
+
+static void the_fault_of_an_authority_is_told_as_that(void **state)
+{
+    static const struct {
+        struct rig_spec spec;
+        const char *says;
+    } cases[] = {
+        {{.usage = "serverAuth", .subject = "Web CA"},
+         "the authority \"Web CA\" of the certificate may not be used for clientAuth: use another"},
+        {{.begins_s = 600, .ends_s = 900}, "\"intermediate\" of the certificate is not valid"},
+        {{.rsa_bits = 1024}, "of an intermediate authority in it is too weak"},
+        {{"DNS:a", .subject = "host"}, "the authority \"host\" of the certificate cannot be"},
+        {{.limits = "permitted;DNS:other.example"}, "the name constraints of an authority"}};
+    const struct rig_cert *ca = rig_authority();
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_refused(rig_folder(rig_node(rig_cert(ca, cases[i].spec), "n1"), ca), TLS_OF_NODE,
+                       cases[i].says);
+}
+
+static void name_constraints_do_not_read_the_common_name(void **state)
+{
+    const struct rig_cert *ca =
+        rig_cert(NULL, (struct rig_spec){.limits = "permitted;DNS:example"});
+    const struct rig_spec ann = {"URI:quoit://user/ann", .subject = "ann.smith"};
+    struct tls_files *f = rig_open(rig_folder(rig_node(ca, "n1"), ca), TLS_OF_NODE);
+    struct identity who;
+
+    assert_int_equal(verify(f, rig_cert(ca, ann), &who), 0);
 }
 
 static void each_unusable_file_is_named(void **state)
@@ -254,29 +284,94 @@ static void a_swap_as_kubernetes_makes_it_is_seen(void **state)
     assert_true(holds(f, next));
 }
 
+/* The holder connects to a node with these files. Returns how the node's handshake has ended. */
+static int dial(struct rig_talk *t, const struct rig_cert *holder, const struct rig_cert *trusted,
+                struct tls_files *f)
+{
+    rig_talk_init(t, rig_open(rig_folder(holder, trusted), TLS_OF_CLIENT), &(struct tls_expect){0},
+                  f, false);
+    rig_shake(t);
+    return t->acceptor.rc;
+}
+
+static bool trusts(struct tls_files *f, const struct rig_talk *t)
+{
+    return tls_session_is_trusted(t->acceptor.session, f);
+}
+
 static void trust_ends_with_the_authority_or_a_revocation(void **state)
 {
     const struct rig_cert *one = rig_authority(), *two = rig_authority();
     const struct rig_cert *ann = rig_user(one, "ann"), *bob = rig_user(two, "bob");
     const char *dir = rig_folder(rig_node(one, "n1"), one);
     struct tls_files *f = rig_open(dir, TLS_OF_NODE);
-    struct identity of_ann, of_bob;
+    struct rig_talk of_ann, of_bob;
+    struct identity who;
 
-    assert_int_equal(verify(f, bob, &of_bob), -ERR_TLS);
+    assert_int_equal(verify(f, bob, &who), -ERR_TLS);
     /* these two have the same name and no key identifiers */
     rig_write(dir, "ca.crt", rig_text("%s%s", rig_pem(one), rig_pem(two)));
     rig_write(dir, "ca.crl", rig_crl_pem(two, ann)); /* not two's to revoke */
     assert_look(f, TLS_LOOK_TAKEN, "");
-    assert_int_equal(verify(f, ann, &of_ann), 0);
-    assert_int_equal(verify(f, bob, &of_bob), 0);
-    assert_true(tls_files_trusts(f, &of_ann) && tls_files_trusts(f, &of_bob));
+    assert_int_equal(dial(&of_ann, ann, one, f), 1);
+    assert_int_equal(dial(&of_bob, bob, one, f), 1);
+    assert_true(trusts(f, &of_ann) && trusts(f, &of_bob));
     rig_write(dir, "ca.crl", rig_crl_pem(one, ann));
     assert_look(f, TLS_LOOK_TAKEN, "");
-    assert_true(!tls_files_trusts(f, &of_ann) && tls_files_trusts(f, &of_bob));
-    assert_int_equal(verify(f, ann, &of_ann), -ERR_TLS);
+    assert_true(!trusts(f, &of_ann) && trusts(f, &of_bob));
+    assert_int_equal(verify(f, ann, &who), -ERR_TLS);
     rig_write(dir, "ca.crt", rig_pem(one));
     assert_look(f, TLS_LOOK_TAKEN, "");
-    assert_false(tls_files_trusts(f, &of_bob));
+    assert_false(trusts(f, &of_bob));
+    rig_talk_deinit(&of_ann);
+    rig_talk_deinit(&of_bob);
+}
+
+/* top > upper > lower > root, and the node has an authority of its own. */
+static void any_revoked_link_ends_new_and_open_connections_whatever_ca_crt_has(void **state)
+{
+    const struct rig_cert *own = rig_cert(NULL, (struct rig_spec){.subject = "own"});
+    const struct rig_cert *top = rig_authority(), *upper = rig_cert(top, (struct rig_spec){0});
+    const struct rig_cert *lower = rig_cert(upper, (struct rig_spec){.subject = "lower"});
+    const struct rig_cert *root = rig_user(lower, "root"), *links[] = {root, lower, upper};
+    const char *trusted[] = {rig_pem(top), rig_text("%s%s", rig_pem(top), rig_pem(upper)),
+                             rig_text("%s%s", rig_pem(top), rig_pem(lower)), rig_pem(upper),
+                             rig_pem(lower)}; /* which brings upper along */
+
+    for (size_t i = 0; i < ARRAY_LEN(trusted) * ARRAY_LEN(links); i++) {
+        const struct rig_cert *link = links[i % ARRAY_LEN(links)];
+        const char *dir = rig_folder(rig_node(own, "n1"), NULL);
+        struct rig_talk open, later;
+        struct tls_files *f;
+
+        rig_write(dir, "ca.crt", rig_text("%s%s", rig_pem(own), trusted[i / ARRAY_LEN(links)]));
+        f = rig_open(dir, TLS_OF_NODE);
+        assert_int_equal(dial(&open, root, own, f), 1);
+        rig_write(dir, "ca.crl", rig_crl_pem(link->issuer, rig_user(link->issuer, "other")));
+        assert_look(f, TLS_LOOK_TAKEN, "");
+        assert_true(trusts(f, &open));
+        rig_write(dir, "ca.crl", rig_crl_pem(link->issuer, link));
+        assert_look(f, TLS_LOOK_TAKEN, "");
+        assert_false(trusts(f, &open));
+        assert_int_equal(dial(&later, root, own, f), -ERR_TLS);
+        assert_says(tls_session_why(later.acceptor.session), "is revoked in ca.crl");
+        rig_talk_deinit(&open);
+        rig_talk_deinit(&later);
+    }
+}
+
+static void an_authority_is_revoked_only_by_its_issuer(void **state)
+{
+    const struct rig_cert *top = rig_authority(), *middle = rig_cert(top, (struct rig_spec){0});
+    const char *dir = rig_folder(rig_node(middle, "n1"), NULL);
+
+    rig_write(dir, "ca.crt", rig_text("%s%s", rig_pem(top), rig_pem(middle)));
+    /* a namesake's list; and an old authority may have given its own serial number away */
+    rig_write(dir, "ca.crl",
+              rig_text("%s%s", rig_crl_pem(rig_authority(), middle), rig_crl_pem(top, top)));
+    rig_open(dir, TLS_OF_NODE);
+    rig_write(dir, "ca.crl", rig_crl_pem(top, middle));
+    assert_refused(dir, TLS_OF_NODE, "\"intermediate\" of the certificate is revoked");
 }
 
 static void the_chain_expires_with_its_first_link(void **state)
@@ -291,6 +386,7 @@ static void the_chain_expires_with_its_first_link(void **state)
                      tls_x509_time_ms(X509_get0_notAfter(middle->cert)));
     assert_int_equal(state_of(f).authority_expires_ms,
                      tls_x509_time_ms(X509_get0_notAfter(ca->cert)));
+    assert_true(state_of(f).ends_with_authority);
     assert_int_equal(tls_files_pem(f, &chain, &key, &trusted), 0);
     assert_true(slice_equal(buf_slice(&chain), slice_str(rig_pem(n1))));
     assert_true(slice_equal(buf_slice(&key), slice_str(rig_key_pem(n1, NULL))));
@@ -307,12 +403,16 @@ int main(void)
         cmocka_unit_test(a_malformed_uri_names_nobody),
         cmocka_unit_test(only_one_uri_of_quoit_makes_an_identity),
         cmocka_unit_test(a_node_s_own_certificate_must_pass),
+        cmocka_unit_test(the_fault_of_an_authority_is_told_as_that),
+        cmocka_unit_test(name_constraints_do_not_read_the_common_name),
         cmocka_unit_test(each_unusable_file_is_named),
         cmocka_unit_test(what_is_no_file_is_refused_without_waiting),
         cmocka_unit_test(files_saved_on_windows_and_joined_are_read_whole),
         cmocka_unit_test(a_pair_is_taken_once_both_halves_are_there),
         cmocka_unit_test(a_swap_as_kubernetes_makes_it_is_seen),
         cmocka_unit_test(trust_ends_with_the_authority_or_a_revocation),
+        cmocka_unit_test(any_revoked_link_ends_new_and_open_connections_whatever_ca_crt_has),
+        cmocka_unit_test(an_authority_is_revoked_only_by_its_issuer),
         cmocka_unit_test(the_chain_expires_with_its_first_link),
     };
     return cmocka_run_group_tests(tests, NULL, rig_end);

@@ -195,6 +195,20 @@ static void a_costly_key_exchange_is_not_taken(void **state)
     rig_talk_deinit(&t);
 }
 
+static void the_library_s_best_key_exchange_is_taken(void **state)
+{
+    struct rig_talk t;
+    SSL *ssl;
+
+    rig_talk_init(&t, ann, &any_node, n1, false);
+    assert_connects(&t);
+    ssl = t.acceptor.session->ssl;
+    assert_string_equal(
+        SSL_group_to_name(ssl, (int)SSL_get_negotiated_group(ssl)),
+        OPENSSL_version_major() > 3 || OPENSSL_version_minor() >= 5 ? "X25519MLKEM768" : "x25519");
+    rig_talk_deinit(&t);
+}
+
 static void an_answer_in_plain_text_is_recognised(void **state)
 {
     const struct slice answers[] = {slice_of("\0\0\0\1x", 5), slice_str("HTTP/1.1 400")};
@@ -228,7 +242,7 @@ static void an_own_authority_with_rsa_and_an_intermediate_works(void **state)
     rig_write(dir, TLS_FILE_REVOKED, rig_crl_pem(root, middle));
     assert_int_equal(tls_files_look(dials, why), TLS_LOOK_TAKEN);
     assert_refusals(&(struct refusal){dials, accepts, any_node, false,
-                                      "an authority of the certificate of node n2 is revoked",
+                                      "\"intermediate\" of the certificate of node n2 is revoked",
                                       "it is revoked"},
                     1);
 }
@@ -357,6 +371,7 @@ int main(void)
         cmocka_unit_test(both_sides_say_why_an_acceptor_is_refused),
         cmocka_unit_test(old_versions_and_weak_ciphers_are_refused),
         cmocka_unit_test(a_costly_key_exchange_is_not_taken),
+        cmocka_unit_test(the_library_s_best_key_exchange_is_taken),
         cmocka_unit_test(an_answer_in_plain_text_is_recognised),
         cmocka_unit_test(an_own_authority_with_rsa_and_an_intermediate_works),
         cmocka_unit_test(a_fingerprint_is_trust_enough),

@@ -87,14 +87,17 @@ const struct rig_cert *rig_cert(const struct rig_cert *issuer, struct rig_spec s
     X509_gmtime_adj(X509_getm_notBefore(c->cert), is_timed ? spec.begins_s : -RIG_DAY_S);
     X509_gmtime_adj(X509_getm_notAfter(c->cert), is_timed ? spec.ends_s : 365 * RIG_DAY_S);
     X509_NAME_add_entry_by_txt(X509_get_subject_name(c->cert), "CN", MBSTRING_ASC,
-                               (const unsigned char *)name, -1, -1, 0);
+                               (const unsigned char *)(spec.subject ? spec.subject : name), -1, -1,
+                               0);
     X509_set_issuer_name(c->cert, X509_get_subject_name(issuer ? issuer->cert : c->cert));
     X509_set_pubkey(c->cert, c->key);
     extend(c->cert, NID_basic_constraints, spec.names ? "CA:FALSE" : "critical,CA:TRUE");
-    if (spec.names) {
+    if (spec.names)
         extend(c->cert, NID_subject_alt_name, spec.names);
+    if (spec.names || spec.usage)
         extend(c->cert, NID_ext_key_usage, spec.usage ? spec.usage : "serverAuth,clientAuth");
-    }
+    if (spec.limits)
+        extend(c->cert, NID_name_constraints, spec.limits);
     MUST(X509_sign(c->cert, issuer ? issuer->key : c->key, EVP_sha256()) > 0);
     return c;
 }

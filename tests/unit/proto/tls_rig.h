@@ -18,9 +18,11 @@ struct rig_cert {
 
 struct rig_spec {
     const char *names;     /* alternative names, as openssl.cnf has them; NULL: an authority */
-    const char *usage;     /* NULL: serverAuth and clientAuth */
+    const char *usage;     /* NULL: serverAuth and clientAuth; for an authority, any */
     long begins_s, ends_s; /* from now; both 0: from yesterday, for a year */
     unsigned rsa_bits;     /* 0: P-256 */
+    const char *subject;   /* the common name; NULL: by its place in the chain */
+    const char *limits;    /* name constraints of an authority; NULL: none */
 };
 
 /* What the functions below return lives until rig_end, which also removes the folders. */
