@@ -7,6 +7,7 @@ Prints TAP. `test_pages.py ROOT`.
 
 import os
 import re
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -80,10 +81,19 @@ def every_link_resolves(root):
     return broken_links(root)
 
 
+def every_link_of_the_packaged_pages_resolves(root):
+    with tempfile.TemporaryDirectory() as folder:
+        package = Path(folder).resolve()
+        subprocess.run([sys.executable, root / "scripts/debian/pages.py", root, package],
+                       check=True)
+        return broken_links(package) + readme_leads_to_every_page(package)
+
+
 def main():
     root = Path(sys.argv[1]).resolve()
     tests = [planted_links_are_judged, every_link_resolves, readme_is_short,
-             readme_leads_to_every_page, symptoms_are_the_words_of_status]
+             readme_leads_to_every_page, symptoms_are_the_words_of_status,
+             every_link_of_the_packaged_pages_resolves]
     print(f"1..{len(tests)}")
     failed = False
     for number, test in enumerate(tests, 1):
