@@ -193,7 +193,8 @@ void report_not_strong(const struct cli *cli, const char *what)
     const char *name = is_lock ? "locks" : "NAME";
 
     if (!strcmp(verb, "expire"))
-        in_lww = "\nHere a new time comes with the value: `quoit put --ttl 10m KEY VALUE`.";
+        in_lww = "\nHere a new time comes with the value: `quoit put --ttl 10m KEY VALUE`. That "
+                 "also brings back a key that was deleted meanwhile, as by a logout.";
     if (!strcmp(verb, "persist"))
         in_lww = "\nHere a new time comes with the value: `quoit put --ttl never KEY VALUE`.";
     report("%s: refused, nothing was written: %s%s needs a strong bucket, and the bucket %s is of "

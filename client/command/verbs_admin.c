@@ -64,20 +64,20 @@ static const struct verb verbs[] = {
             "deleted keys.\n"
             "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
             "kind strong takes the requests for a key in turn, and has conditions, counters\n"
-            "and locks; it needs `quoit admin upgrade 3`. A kind cannot be changed.",
+            "and locks. A kind cannot be changed.",
         .examples = "  quoit admin bucket create orders\n"
-                    "  quoit admin bucket create sessions --ttl 30d\n"
+                    "  quoit admin bucket create cache --ttl 30d\n"
                     "  quoit admin bucket create accounts --kind strong\n"
                     "  quoit admin bucket list\n"
-                    "  quoit admin bucket show sessions -o json\n"
-                    "  quoit admin bucket set sessions --ttl never\n"
-                    "  quoit admin bucket drop sessions --yes\n",
+                    "  quoit admin bucket show cache -o json\n"
+                    "  quoit admin bucket set cache --ttl never\n"
+                    "  quoit admin bucket drop cache --yes\n",
         .outputs = "table|json|jsonl",
         .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_YES, OPT_DRY_RUN, OPT_END),
         .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT, OPT_QUIET, OPT_END),
         .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
                  "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
-        .see_also = "quoit put, quoit ttl, quoit admin upgrade",
+        .see_also = "quoit put, quoit ttl",
         .min_args = 0,
         .max_args = 2,
         .run = cmd_admin_bucket,

@@ -19,7 +19,7 @@ static const struct verb verbs[] = {
         .about = "A user logs in with a certificate of its name, or with --user and a password.\n"
                  "It may do what its roles allow, and nothing else. The user root is built in,\n"
                  "has all rights, and logs in by certificate only. Changes need the right admin\n"
-                 "and `quoit admin upgrade 4`, and hold within a second, on open connections too.\n"
+                 "and hold within a second, on open connections too.\n"
                  "A user that has logged in by password may change its own. A password has at\n"
                  "least 8 characters, and never stands on the command line. `limit` is the most\n"
                  "connections to one node, or `default`. `list` also shows revoked keys and open\n"

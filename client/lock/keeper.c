@@ -180,7 +180,7 @@ static uint64_t enforce(struct watch *w)
     return w->end.was_stopped ? w->moments.kill_ms : w->moments.stop_ms;
 }
 
-/* Until the command has ended; if it was stopped or a signal has ended it, until all its descendants have. */
+/* Until the command has ended; after a stop or a signal, until all its descendants have. */
 static void watch(struct watch *w)
 {
     for (;;) {

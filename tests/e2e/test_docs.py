@@ -130,7 +130,8 @@ def the_models_of_data_answer_their_questions(reader):
 
 
 def strong_buckets_compare_count_and_lock(reader):
-    for heading in "Conditions", "Read, change, write", "Counters", "A new time to live", "Locks":
+    for heading in "Conditions", "Read, change, write", "Counters", "A new time to live", \
+            "Sessions", "Locks":
         reader.follow("docs/strong.md", heading)
 
 
