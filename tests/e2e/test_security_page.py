@@ -48,20 +48,14 @@ class Reader(Shell):
         for example in examples(PAGE, heading):
             self.pause_before(example.command)
             self.run(example)
-            if example.command.endswith("&") and "--join-token" not in example.command:
-                self.wait_for("quoit --tls quoit-certs/users/root get --direct a -e 10.0.0.1:7400"
-                              " || [ $? = 3 ]")
 
     def wait_for(self, command):
         wait_until(f"`{command}` succeeds", lambda: self.succeeds(command))
 
     def pause_before(self, command):
         """What a reader is too slow to notice: that a change takes up to a second to arrive."""
-        if command.startswith("quoit admin add"):
-            wait_until("there are two candidates", lambda: ["up", "up"] == [
-                node["state"] for node in self.status(HOSTS[0])["candidates"]])
-        elif command.startswith(("quoit get --consistency", "quoit --tls quoit-certs/users/ann",
-                                 "quoit --tls trust")):
+        if command.startswith(("quoit get --consistency", "quoit --tls quoit-certs/users/ann",
+                               "quoit --tls trust")):
             wait_until("all nodes have one ring",
                        lambda: len({self.status(host).get("epoch") for host in HOSTS}) == 1)
         elif command.startswith(("for n in n1", "quoit cert authority --retire", "mkdir bob")):
@@ -126,18 +120,15 @@ def three_machines_are_secured_and_kept_so():
 
 
 def a_plain_node_is_switched():
-    start, = (e for e in examples(PAGE, SWITCH) if e.command.endswith("&"))
     with new_reader() as reader:
         reader.output("export QUOIT_ENDPOINTS=10.0.0.1:7400")
         reader.output("quoitd --data /tmp/quoit-n1 --name n1 --insecure --listen 10.0.0.1:7400 "
                       "--peer-listen 10.0.0.1:7401 &")
         reader.wait_for("quoit put greeting hello")
         for example in examples(PAGE, SWITCH):
-            if example == start:
+            if example.command.endswith("&"):
                 reader.output("kill $! && wait $!")
             reader.run(example)
-            if example == start:
-                reader.wait_for("quoit get greeting")
 
 
 if __name__ == "__main__":
