@@ -81,6 +81,7 @@ shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 cert_lib = static_library('quoitcert', [
     'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c',
     'cert/cmd_make.c', 'cert/cmd_revoke.c', 'cert/cmd_show.c', 'cert/cmd_token.c', 'cert/folder.c',
+    'cert/cmd_crl.c', 'cert/crl.c',
     'cert/hosts.c', 'cert/issue.c', 'cert/signer.c', 'cert/verbs_cert.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
@@ -95,6 +96,7 @@ quoit_exe = executable('quoit', [
     'command/cmd_bucket.c', 'command/cmd_change.c',
     'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
     'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
+    'command/endpoints.c',
     'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
     'command/update.c',
     'lock/cmd_lock.c', 'lock/family.c', 'lock/keeper.c', 'lock/lease.c',

@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "client/cert/crl.h"
 #include "client/cert/folder.h"
 #include "client/command/cli.h"
 #include "client/command/text.h"
@@ -216,12 +217,28 @@ static int is_visible(const struct dirent *e)
     return e->d_name[0] != '.';
 }
 
-/* Writes ca.crt into each folder below DIR/`below`. */
-static int spread_below(const struct authority *a, const char *below, struct slice pem)
+/* CLI_PARTIAL is no reason to stop. */
+static bool goes_on(int code)
+{
+    return code == CLI_OK || code == CLI_PARTIAL;
+}
+
+static int put(const char *folder, struct folder_file file, int code)
+{
+    if (!strcmp(file.name, TLS_FILE_REVOKED) && crl_is_foreign(folder)) {
+        report("%s keeps a " TLS_FILE_REVOKED " from elsewhere: append the new one to it.", folder);
+        return CLI_PARTIAL;
+    }
+    return folder_put(folder, file.name, file.bytes) == CLI_OK ? code : CLI_ERROR;
+}
+
+/* Writes the file into each folder below DIR/`below`. code: the outcome so far. */
+static int spread_below(const struct authority *a, const char *below, struct folder_file file,
+                        int code)
 {
     char parent[SECRET_PATH_BYTES], folder[SECRET_PATH_BYTES];
     struct dirent **entries = NULL;
-    int code = CLI_OK, n;
+    int n;
 
     secret_file_path(a->dir, below, parent);
     n = scandir(parent, &entries, is_visible, NULL);
@@ -231,25 +248,77 @@ static int spread_below(const struct authority *a, const char *below, struct sli
     }
     for (int i = 0; i < n; i++) {
         secret_file_path(parent, entries[i]->d_name, folder);
-        if (code == CLI_OK && folder_has(folder, TLS_FILE_AUTHORITY))
-            code = folder_put(folder, TLS_FILE_AUTHORITY, pem);
+        if (goes_on(code) && folder_has(folder, TLS_FILE_AUTHORITY))
+            code = put(folder, file, code);
         free(entries[i]);
     }
     free(entries);
     return code;
 }
 
-static int spread(const struct authority *a, struct slice pem)
+static int spread(const struct authority *a, struct folder_file file)
 {
-    int code = spread_below(a, "nodes", pem);
+    return spread_below(a, "users", file, spread_below(a, "nodes", file, CLI_OK));
+}
 
-    return code == CLI_OK ? spread_below(a, "users", pem) : code;
+/* During a change, the old authority lists its own certificates. */
+static int append_old_crl(const struct authority *a, const struct certificates *revoked,
+                          struct buf *out)
+{
+    char file[SECRET_PATH_BYTES];
+    struct signer old;
+    int code;
+
+    if (!folder_has(a->folder, FILE_OLD_KEY))
+        return CLI_OK;
+    secret_file_path(a->folder, FILE_OLD_KEY, file);
+    code = signer_open(&old, file, &a->trusted);
+    if (code == CLI_OK)
+        code = crl_append(&old, revoked, out);
+    signer_close(&old);
+    return code;
+}
+
+int authority_write_crl(const struct authority *a, const struct certificates *revoked)
+{
+    struct buf pem = {0};
+    int code = CLI_ERROR;
+
+    if (buf_append_slice(&pem, slice_str(CRL_HEADING)) < 0)
+        report("out of memory");
+    else
+        code = crl_append(&a->signer, revoked, &pem);
+    if (code == CLI_OK)
+        code = append_old_crl(a, revoked, &pem);
+    if (code == CLI_OK)
+        code = folder_put(a->folder, TLS_FILE_REVOKED, buf_slice(&pem));
+    if (code == CLI_OK)
+        code = spread(a, (struct folder_file){TLS_FILE_REVOKED, buf_slice(&pem)});
+    buf_deinit(&pem);
+    return code;
+}
+
+int authority_copy_crl(const struct authority *a, const char *folder)
+{
+    char file[SECRET_PATH_BYTES];
+    struct buf pem = {0};
+    int code;
+
+    if (!folder_has(a->folder, TLS_FILE_REVOKED) || crl_is_foreign(a->folder) ||
+        crl_is_foreign(folder))
+        return CLI_OK;
+    secret_file_path(a->folder, TLS_FILE_REVOKED, file);
+    code = folder_read(file, &pem);
+    if (code == CLI_OK)
+        code = folder_put(folder, TLS_FILE_REVOKED, buf_slice(&pem));
+    secret_file_forget(&pem);
+    return code;
 }
 
 /* The authority's own folder changes last: after a failure the command can be run again. */
 static int change(struct authority *a, struct slice pem, const struct folder_file *files, size_t n)
 {
-    int code = spread(a, pem);
+    int code = spread(a, (struct folder_file){TLS_FILE_AUTHORITY, pem});
 
     if (code == CLI_OK)
         code = folder_replace(a->folder, files, n);

@@ -3,6 +3,7 @@
  *     authority/ca.crt     the authorities that are trusted: two during a change
  *     authority/ca.key     the key that signs
  *     authority/old.key    during a change: the key that signed before
+ *     authority/ca.crl     the revoked certificates, once `quoit cert crl` has run
  *     authority/cluster    the cluster's id
  *     nodes/NAME/          a folder for `quoitd --tls`
  *     users/NAME/          a folder for `quoit --tls`
@@ -55,6 +56,12 @@ int authority_next(struct authority *a, uint64_t expires_ms);
 /* Of an open authority: drops all that the signer does not depend on. */
 int authority_retire(struct authority *a);
 bool authority_is_changing(const struct authority *a);
+
+/* Of an open authority: writes ca.crl into its own folder, and those of all nodes and users.
+ * CLI_PARTIAL: some have a ca.crl from elsewhere; these are left alone, and have been named. */
+int authority_write_crl(const struct authority *a, const struct certificates *revoked);
+/* Copies that ca.crl into a holder's folder, unless there is none or the folder has another's. */
+int authority_copy_crl(const struct authority *a, const char *folder);
 
 /* Appends the trusted authorities as PEM. */
 int authority_pem(const struct authority *a, struct buf *out);

@@ -54,6 +54,16 @@ bool certificates_add(struct certificates *all, X509 *x509)
     return true;
 }
 
+const struct certificate *certificates_find(const struct certificates *all,
+                                            const struct fingerprint *key)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (fingerprint_equal(&all->list[i].who.key, key))
+            return &all->list[i];
+    }
+    return NULL;
+}
+
 void certificates_deinit(struct certificates *all)
 {
     for (size_t i = 0; i < all->n; i++)

@@ -29,6 +29,9 @@ struct certificates {
 int certificates_read(struct certificates *all, const char *file);
 /* Takes a reference of its own. False: no memory. */
 bool certificates_add(struct certificates *all, struct x509_st *x509);
+/* The first one with this key, or NULL. */
+const struct certificate *certificates_find(const struct certificates *all,
+                                            const struct fingerprint *key);
 void certificates_deinit(struct certificates *all);
 
 /* Appends the PEM text. False: no memory. */

@@ -10,6 +10,7 @@ int cmd_cert_node(struct cli *cli);
 int cmd_cert_user(struct cli *cli);
 int cmd_cert_token(struct cli *cli);
 int cmd_cert_revoke(struct cli *cli);
+int cmd_cert_crl(struct cli *cli);
 int cmd_cert_show(struct cli *cli);
 
 #endif

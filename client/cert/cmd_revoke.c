@@ -43,11 +43,7 @@ static bool is_revoked(const struct task *t, const struct fingerprint *key)
 
 static bool is_chosen(const struct task *t, const struct fingerprint *key)
 {
-    for (size_t i = 0; i < t->chosen.n; i++) {
-        if (fingerprint_equal(&t->chosen.list[i].who.key, key))
-            return true;
-    }
-    return false;
+    return certificates_find(&t->chosen, key) != NULL;
 }
 
 static bool is_in_force(const struct task *t, const struct certificate *c)
@@ -326,6 +322,7 @@ static int give_orders(struct task *t)
 static void print_done(const struct task *t)
 {
     const struct quoit_access *access = &t->cluster.access;
+    char reach[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES];
 
     printf("\nRevoked %zu key%s in cluster %.6s. Connections that use %s end within a second.\n",
            t->chosen.n, text_plural(t->chosen.n), t->cluster_id, t->chosen.n == 1 ? "it" : "them");
@@ -335,6 +332,10 @@ static void print_done(const struct task *t)
                           "%s can still log in by password; `quoit admin user drop` ends that.",
                           t->holder.name);
     }
+    if (authority_state(&t->a) == AUTHORITY_READY)
+        printf("Only this cluster knows that. Next, for clients and for any later cluster:\n"
+               "  quoit cert crl%s%s\n",
+               cert_view_reach(t->cli, reach), cert_view_dir(&t->a, dir));
 }
 
 static int revoke_chosen(struct task *t)

@@ -225,6 +225,8 @@ int issue_to_folder(const struct cli *cli, struct authority *a, const struct wis
         authority_folder_of(a, &wish->who, folder);
         code = folder_replace(folder, files, sizeof(files) / sizeof(files[0]));
     }
+    if (code == CLI_OK)
+        code = authority_copy_crl(a, folder);
     buf_deinit(&authorities);
     pair_deinit(&pair);
     return code;

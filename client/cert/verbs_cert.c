@@ -140,10 +140,30 @@ static const struct verb verbs[] = {
         .exits = "0 done, 1 not confirmed, 3 no such certificate, 5 no node reachable,\n"
                  "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused,\n"
                  "      10 some of the keys were revoked",
-        .see_also = "quoit cert show, quoit admin user",
+        .see_also = "quoit cert crl, quoit cert show, quoit admin user",
         .min_args = 1,
         .max_args = 2,
         .run = cmd_cert_revoke,
+    },
+    {
+        .name = "cert crl",
+        .usage = "",
+        .summary = "Write the revoked keys into ca.crl, for clients.",
+        .about = "Only the cluster knows which keys it has revoked. Without ca.crl a client still\n"
+                 "trusts a revoked node, and a new cluster with the same DIR lets everybody in\n"
+                 "again. This signs the list, and writes it into DIR/authority and the folders of\n"
+                 "all nodes and users. Copy it to them, and run it again after each revoke. The\n"
+                 "list only grows, and holds as long as the authority.\n" ABOUT_LOGIN,
+        .examples = "  quoit cert crl\n"
+                    "  quoit cert crl && scp quoit-certs/authority/ca.crl app1:/etc/app/tls\n",
+        ASKS_CLUSTER,
+        .options = OPTIONS(OPT_DIR, OPT_END),
+        .exits = "0 written, 5 no node reachable, 7 not allowed, 9 refused,\n"
+                 "      10 written, but without some keys, or not into every folder",
+        .see_also = "quoit cert revoke",
+        .min_args = 0,
+        .max_args = 0,
+        .run = cmd_cert_crl,
     },
     {
         .name = "cert show",

@@ -1,6 +1,6 @@
 /* cmd_status: `quoit admin status`: the verdict, a line per member, what is wrong and what to do.
  *
- * All facts come from the answering node; this file only lays them out, in at most 80 columns.
+ * The facts come from the answering node; this file only lays them out, in at most 80 columns.
  * Members that are not up come first. The running job is fetched too, more than once, to get its
  * rate. The JSON names are in client/README.md.
  */
@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "client/command/cli.h"
+#include "client/command/endpoints.h"
 #include "client/command/job.h"
 #include "client/command/status_json.h"
 #include "client/command/text.h"
@@ -548,6 +549,40 @@ static int show(struct cli *cli, struct quoit *q, const struct quoit_status *s)
     return code;
 }
 
+/* Adds the one problem that no node can see: an endpoint of another cluster. */
+static int show_with_endpoints(struct cli *cli, struct quoit *q, const struct quoit_status *s)
+{
+    char endpoint[ADDRESS_TEXT_BYTES], text[ADDRESS_TEXT_BYTES + 128];
+    struct quoit_status more = *s;
+    struct quoit_problem *problems;
+    int code;
+
+    if (!endpoints_find_foreign(cli, s, endpoint))
+        return show(cli, q, s);
+    problems = calloc(s->n_problems + 1, sizeof(*problems));
+    if (!problems) {
+        report("out of memory");
+        return CLI_ERROR;
+    }
+    snprintf(text, sizeof(text),
+             "the endpoint %s is no node of this cluster: a command may read and write there "
+             "instead",
+             endpoint);
+    problems[0] = (struct quoit_problem){
+        .text = text, .advice = "give only nodes of one cluster in --endpoints or QUOIT_ENDPOINTS"};
+    for (size_t i = 0; i < s->n_problems; i++)
+        problems[i + 1] = s->problems[i];
+    more.problems = problems;
+    more.n_problems++;
+    if (s->verdict == QUOIT_HEALTHY) {
+        more.verdict = QUOIT_DEGRADED;
+        more.text = "the endpoints belong to more than one cluster";
+    }
+    code = show(cli, q, &more);
+    free(problems);
+    return code;
+}
+
 /* Returns a status whose buckets have counts, or else `s`. Counting is a request of its own: it
  * waits for every worker of the node, and a status is needed most when one of them hangs. */
 static const struct quoit_status *with_counts(const struct cli *cli, struct quoit *q,
@@ -579,7 +614,7 @@ int cmd_admin_status(struct cli *cli)
     if (quoit_status(q, cli->opt.of[OPT_VNODES] != NULL, &options, &r) < 0)
         code = report_result(cli, "admin status", slice_of(NULL, 0), &r);
     else
-        code = show(cli, q, json ? with_counts(cli, q, r.status) : r.status);
+        code = show_with_endpoints(cli, q, json ? with_counts(cli, q, r.status) : r.status);
     quoit_free(q);
     return code;
 }

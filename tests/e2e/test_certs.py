@@ -448,6 +448,48 @@ def revoking_shuts_out_the_keys_that_it_lists():
         d.order("revoke", d.made("node", "n2", "db2")[0]["path"], "--yes")
 
 
+def a_list_of_revoked_keys_tells_clients_and_a_later_cluster():
+    def listed(code=0):
+        told = json.loads(d.order("crl", "-o", "json", code=code).stdout)
+        return sorted(c["name"] for c in told["certificates"])
+
+    with Desk() as d:
+        d.first_node()
+        equal(listed(), [])
+        d.cert("node", "n2", "127.0.0.1")
+        shutil.copytree(d.certs / "nodes/n2", d.root / "lost")
+        shutil.copytree(d.certs / "users/root", d.root / "old")
+        d.cert("user", "root")
+        has(d.order("revoke", "node", "n2", "-y").stdout, "quoit cert crl")
+        d.order("revoke", "user", "root", "--older", "-y")
+        d.start("n2", "--tls", "lost", *d.listens("n2"))  # alone: a second cluster with that id
+        wait_until("n2 lets in a key that n1 has revoked", lambda: d.is_in("old", "n2"))
+        both = ",".join(d.addresses[name][0] for name in ("n1", "n2"))
+        wait_until("status tells of two clusters", lambda: "more than one cluster" in d.quoit(
+            "admin", "status", "--check", "-e", both, code=None).stdout)
+
+        d.cert("authority", "--next")  # the old authority must sign for its own
+        equal(listed(), ["n2", "root"])
+        has(d.quoit("get", "k", node="n2", code=7).stderr, "revoked in ca.crl")
+        has(d.run("openssl", ["verify", "-x509_strict", "-crl_check", "-CAfile",
+                              d.certs / "authority/ca.crt", "-CRLfile",
+                              d.certs / "authority/ca.crl", "old/tls.crt"], 2).stderr, "revoked")
+
+        d.stop("n1")
+        shutil.rmtree(d.root / "n1")
+        d.cert("node", "n1")
+        d.cert("user", "ann")
+        d.start("n1", "--tls", "quoit-certs/nodes/n1", *d.listens("n1"))
+        d.sees("n1")
+        shutil.copy(d.certs / "authority/ca.crt", d.root / "old")
+        has(d.quoit("whoami", tls="old", code=7).stderr, "revoked")
+        check((d.certs / "users/ann/ca.crl").exists(), "a new folder lacks the list")
+        theirs = Authority(d.root).revocation_list()
+        (d.certs / "users/ann/ca.crl").write_text(theirs)
+        equal(listed(code=10), ["n2", "root"])
+        equal((d.certs / "users/ann/ca.crl").read_text(), theirs)
+
+
 def an_unused_token_does_not_cost_a_member_its_key():
     with Desk() as d:
         d.first_node()
@@ -524,6 +566,7 @@ TESTS = [init_makes_private_folders_that_others_accept, an_authority_is_never_ov
          a_new_token_gives_a_revoked_node_a_new_key,
          renewing_keeps_owner_group_and_modes,
          an_unused_token_does_not_cost_a_member_its_key,
+         a_list_of_revoked_keys_tells_clients_and_a_later_cluster,
          the_authority_changes_while_the_node_runs]
 
 if __name__ == "__main__":
