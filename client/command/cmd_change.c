@@ -203,6 +203,8 @@ static int commit(struct change *c, uint64_t epoch, size_t n_seen)
         cli_json_print(c->cli, plan_json(r.plan, c->asked));
     else if (!c->cli->quiet)
         report_committed(c, r.plan, n_seen);
+    if (detach)
+        job_advise_keys(c->cli, c->asked);
     fflush(stdout);
     return detach ? CLI_OK : job_follow(c->cli, c->q, job);
 }

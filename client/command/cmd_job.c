@@ -410,6 +410,8 @@ static int look(struct cli *cli, struct quoit *q, const struct asked *a)
         return cli_json_print(cli, view_json(&v));
     if (!cli->quiet)
         print_job(&v);
+    if (v.job->state == QUOIT_JOB_DONE)
+        job_advise_keys(cli, v.job->text);
     return CLI_OK;
 }
 

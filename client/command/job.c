@@ -37,6 +37,12 @@ int job_look(struct quoit *q, uint32_t number, struct pace *pace, struct quoit_r
     }
 }
 
+void job_advise_keys(const struct cli *cli, const char *asked)
+{
+    if (cli->opt.of[OPT_TLS] && !cli->quiet)
+        job_print_keys(cli_is_json(cli) ? stderr : stdout, asked);
+}
+
 /* ---- to its end -------------------------------------------------------------------------- */
 
 struct follow {
@@ -76,6 +82,8 @@ static int follow_end(struct follow *f, const struct job_view *v)
                f->number, took, v->job->replaced_by);
     else if (talk && !done)
         printf("Job %u was cancelled after %s. What had moved by then stays.\n", f->number, took);
+    if (done)
+        job_advise_keys(f->cli, v->job->text);
     return done ? CLI_OK : CLI_PARTIAL;
 }
 

@@ -30,8 +30,14 @@ void job_show(const struct job_view *v, char *ret, size_t size);
 /* Lists the nodes that a finished job has drained, which can be switched off. False: there are
  * none. */
 bool job_drained(const struct quoit_job *job, char *ret, size_t size);
+/* Prints how to revoke the keys of the nodes that a job takes away; nothing if there are none.
+ * asked: the job's text. */
+void job_print_keys(FILE *to, const char *asked);
 
 /* ---- job.c */
+
+/* job_print_keys, if the cluster has TLS and --quiet is not given. */
+void job_advise_keys(const struct cli *cli, const char *asked);
 
 /* Fetches the jobs once a second until a rate is known or not worth waiting for. *ret is the last
  * reply. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/command/text.h"
+#include "proto/limits.h"
 
 /* MB/s that a node is assumed to take in, as in plans. A limit up to this rate slows the job. */
 #define JOB_LIMIT_BINDS_MB_S 50
@@ -122,4 +123,84 @@ bool job_drained(const struct quoit_job *job, char *ret, size_t size)
     at += *at == ',' ? 8 : 6;
     text_show(slice_of(at, strcspn(at, ",")), ret, size);
     return true;
+}
+
+/* ---- the keys of nodes that leave ---------------------------------------------------------- */
+
+/* Reads the nodes of a job's text, "add n4, replace n1 by n5 n2 by n6". Begin with only `at`. */
+struct naming {
+    const char *at;
+    struct slice verb, node;
+    bool leaves, joins;
+};
+
+static struct slice next_word(struct naming *n)
+{
+    struct slice word;
+
+    n->at += strspn(n->at, ", ");
+    word = slice_of(n->at, strcspn(n->at, ", "));
+    n->at += word.len;
+    return word;
+}
+
+static bool has_verb(const struct naming *n, const char *verb)
+{
+    return slice_equal(n->verb, slice_str(verb));
+}
+
+static bool next_node(struct naming *n)
+{
+    bool is_successor = n->leaves && has_verb(n, "replace");
+
+    if (is_successor)
+        next_word(n); /* "by" */
+    else if (n->verb.len == 0 || *n->at == ',')
+        n->verb = next_word(n);
+    n->node = next_word(n);
+    n->joins = is_successor || has_verb(n, "add");
+    n->leaves = !n->joins && !has_verb(n, "weight");
+    return n->node.len > 0;
+}
+
+static bool joins(const char *asked, struct slice node)
+{
+    for (struct naming n = {.at = asked}; next_node(&n);)
+        if (n.joins && slice_equal(n.node, node))
+            return true;
+    return false;
+}
+
+/* As a word for the shell; a name has no quotes. Certificates do not know a node by its id. */
+static void show_node(struct slice node, char *ret, size_t size)
+{
+    char name[LIMIT_NAME_BYTES + 1];
+
+    text_show(node, name, sizeof(name));
+    if (node.len == 32 && strspn(name, "0123456789abcdefABCDEF") == node.len)
+        snprintf(ret, size, "NAME");
+    else
+        snprintf(ret, size, strpbrk(name, "!#$&()*;<>?[]`{|}~") ? "'%s'" : "%s", name);
+}
+
+void job_print_keys(FILE *to, const char *asked)
+{
+    char name[LIMIT_NAME_BYTES + 3];
+    size_t n_told = 0;
+
+    for (struct naming n = {.at = asked}; next_node(&n);) {
+        bool has_namesake = joins(asked, n.node);
+
+        if (!n.leaves)
+            continue;
+        if (n_told++ == 0)
+            fputs("A node that leaves keeps its key to the whole cluster. Once it has left:\n", to);
+        show_node(n.node, name, sizeof(name));
+        if (has_namesake)
+            fprintf(
+                to,
+                "  quoit cert node %s    # and copy it over, unless the new node has a new key\n",
+                name);
+        fprintf(to, "  quoit cert revoke node %s%s\n", name, has_namesake ? " --older" : "");
+    }
 }

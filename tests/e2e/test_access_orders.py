@@ -194,7 +194,7 @@ def a_node_knows_the_users_only_as_a_member():
             change("add", "n1", "weight", "n0", "100")  # so that few slots move
             c.all_reach(c.epoch(0))
             c.client(new, "annabelle", password="secret").close()
-            change("drain", "n1")
+            has(change("drain", "n1"), "quoit cert revoke node n1\n")
             equal(c.processes[new].wait(START_S), 0)
             shutil.rmtree(c.data(new))
 

@@ -91,12 +91,38 @@ static void who_was_drained_can_be_switched_off(void **state)
     assert_false(job_drained(&job, drained, sizeof(drained)));
 }
 
+/* The lines after the first. */
+static void assert_advice(const char *asked, const char *commands)
+{
+    char text[512] = "";
+    FILE *to = fmemopen(text, sizeof(text), "w");
+
+    assert_non_null(to);
+    job_print_keys(to, asked);
+    fclose(to);
+    assert_string_equal(*text ? strchr(text, '\n') + 1 : text, commands);
+}
+
+static void the_key_of_each_node_that_leaves_is_to_be_revoked(void **state)
+{
+    assert_advice("balance", "");
+    assert_advice("add n4 n5, weight n1 to 2", "");
+    assert_advice("add n4, drain n1 a*, remove 000102030405060708090a0b0c0d0e0f",
+                  "  quoit cert revoke node n1\n  quoit cert revoke node 'a*'\n"
+                  "  quoit cert revoke node NAME\n");
+    assert_advice("replace n1 by n5 n3 by n3, add n6",
+                  "  quoit cert revoke node n1\n"
+                  "  quoit cert node n3    # and copy it over, unless the new node has a new key\n"
+                  "  quoit cert revoke node n3 --older\n");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_takes_as_long_as_the_rate_says),
         cmocka_unit_test(before_there_is_a_rate_the_limit_tells),
         cmocka_unit_test(who_was_drained_can_be_switched_off),
+        cmocka_unit_test(the_key_of_each_node_that_leaves_is_to_be_revoked),
         cmocka_unit_test(it_takes_no_time_while_nothing_goes_on),
     };
     return cmocka_run_group_tests_name("client_job", tests, NULL, NULL);
