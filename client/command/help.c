@@ -8,7 +8,8 @@
 
 static const char exit_codes[] =
     "  0  done\n"
-    "  1  error; for a write: nothing was written\n"
+    "  1  error; for a write: nothing was written. Also: the output took no more,\n"
+    "     as when it is piped into `head`\n"
     "  2  wrong command line; nothing was done\n"
     "  3  not found\n"
     "  4  a condition does not hold, or a lock is held; nothing was written\n"

@@ -180,9 +180,12 @@ void report_no_bucket(const struct cli *cli, const char *name, const char *meant
         return;
     }
     report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
-           "`quoit admin bucket create %s%s` makes this one.",
+           "`quoit admin bucket create %s%s` makes this one%s.",
            cli->verb->name, name, cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "",
-           name, needs_strong(cli) ? " --kind strong" : "");
+           name, needs_strong(cli) ? " --kind strong" : "",
+           needs_strong(cli) ? ""
+                             : ", of the kind lww. For locks, counters and conditions add --kind "
+                               "strong: the kind cannot be changed later");
 }
 
 void report_not_strong(const struct cli *cli, const char *what)

@@ -324,13 +324,13 @@ static int run(struct import *im)
     summary.is_by_lines = !im->source.unpack && !im->source.decodes &&
                           (im->look.format.kind == FORMAT_EXPORT ||
                            (im->look.format.kind == FORMAT_JSON && !im->look.format.is_document));
-    summary.is_lost = im->reader.lost;
+    summary.is_lost = im->reader.lost || code != CLI_OK;
     summary.had_enough = had_enough(im);
     summary.rejects_how = format_how(&im->look.format, &im->wish);
     summary.is_decoded = im->source.decodes && im->source.encoding;
     said = is_trial(im) ? summary_print_trial(&summary, im->n_tried, im->n_tried_expired)
                         : summary_print(&summary);
-    return code == CLI_OK ? said : code;
+    return code == CLI_OK || im->sender.stored > 0 ? said : code;
 }
 
 /* ---- set-up ------------------------------------------------------------------------------ */

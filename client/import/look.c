@@ -324,6 +324,16 @@ static bool is_refused(const struct look *l, const struct format_wish *wish, con
     return wish->file || (!is_export && (l->format.kind != FORMAT_JSON || *t->members));
 }
 
+/* True if so few lines can be read that those may be chance. A pipe may begin with some bad lines. */
+static bool may_be_binary(const struct format_wish *wish, const struct trial *t)
+{
+    if (t->n_bad <= t->n_good)
+        return false;
+    if (t->n_good == 0 || (wish->file && !wish->at_file))
+        return true;
+    return !wish->file && wish->kind == FORMAT_UNKNOWN && t->n_bad >= LOOK_LINES;
+}
+
 static int refuse_arrays(struct look *l, const struct arrays *a)
 {
     if (a->n_readable > 1)
@@ -400,9 +410,7 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         arrays.names[0][0] = '\0';
     }
     l->n_bad = t.n_bad;
-    binary = t.n_bad > t.n_good && (t.n_good == 0 || (wish->file && !wish->at_file))
-                 ? format_binary(text)
-                 : NULL;
+    binary = may_be_binary(wish, &t) ? format_binary(text) : NULL;
     if (binary) {
         snprintf(l->why, sizeof(l->why), "it is %s", binary);
         return -1;

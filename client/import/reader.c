@@ -162,13 +162,15 @@ static struct slice skip_between(struct reader *r, struct slice text)
  * and bracket. Returns the bytes that it took; 0: the text is incomplete. */
 static size_t take_outer(struct reader *r, struct slice text)
 {
-    struct slice rest = text, name;
+    struct slice rest = text, next = json_skip_blanks(rest_of(text, 1)), name;
     size_t len = 1;
 
     if (r->within && text.data[0] == '}') {
         r->within = false;
         return 1;
     }
+    if (text.data[0] == ',' && next.len > 0 && next.data[0] == '}')
+        return 1; /* a last comma, as in the array */
     if (!json_next_name(&rest, &name))
         return 0;
     r->between = rest.data[0] == '[' && slice_equal(name, slice_str(r->format->array));

@@ -187,7 +187,7 @@ static int exit_code(const struct summary *s)
 {
     const struct sender *sender = s->sender;
 
-    if (mistakes_all(s->mistakes) + sender->n_left == 0)
+    if (mistakes_all(s->mistakes) + sender->n_left == 0 && !s->is_lost)
         return CLI_OK;
     if (sender->stored > 0)
         return CLI_PARTIAL;
@@ -210,11 +210,11 @@ int summary_print(const struct summary *s)
     report_repeats(s, s->sender->stored, false);
     report_remarks(s);
     report_lives(s);
-    if (mistakes_all(s->mistakes) > 0) {
+    if (mistakes_all(s->mistakes) > 0)
         report_mistakes(s);
-        report_end(s);
+    report_end(s);
+    if (mistakes_all(s->mistakes) > 0)
         report_advice(s);
-    }
     if (s->sender->n_denied > 0)
         report(CLI_SEE_RIGHTS);
     if (s->sender->stopped) {
@@ -264,10 +264,9 @@ int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_
     report_repeats(s, n_records, true);
     report_remarks(s);
     report_trial_lives(s, n_expired);
-    if (s->mistakes->n_refused > 0) {
+    if (s->mistakes->n_refused > 0)
         mistakes_print(s->mistakes);
-        report_end(s);
-    }
+    report_end(s);
     if (interrupted()) {
         report("interrupted at line %" PRIu64 ": what follows was not looked at.", s->line);
         return CLI_INTERRUPTED;

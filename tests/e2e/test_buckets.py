@@ -90,6 +90,8 @@ def buckets_are_separate_name_spaces(c):
     equal(quoit(c, "get", "k", env={"QUOIT_BUCKET": "left"}).stdout, "left")
     equal(quoit(c, "get", "k", "-b", "right", env={"QUOIT_BUCKET": "left"}).stdout, "right")
     equal(quoit(c, "export", "-b", "left").stdout, "k\tleft\n")
+    has(" ".join(quoit(c, "export", "--jsonl", "-q").stderr.split()), "left, right")
+    equal(quoit(c, "export", "--jsonl", "-b", "default").stderr, "")
     tokens = {told(c, "where", "-b", name, "k")["token"] for name in ("default", "left", "right")}
     equal(len(tokens), 3, "tokens of one key in three buckets")
     quoit(c, "del", "-b", "left", "k")
@@ -223,6 +225,7 @@ def an_unknown_bucket_is_said_once_with_what_to_do(one, _):
                  ["ttl", "k"], ["where", "k"], ["import", "-"], ["export"], ["bench"]):
         p = quoit(one, *args, "-b", "typo", stdin=pairs(3), ok=ERROR)
         has(p.stderr, "`quoit admin bucket create typo`")
+        has(" ".join(p.stderr.split()), "of the kind lww")
         equal((p.stdout, p.stderr.count("quoit: ")), ("", 1), args)
     env = {"QUOIT_BUCKET": "typo"}
     has(quoit(one, "get", "k", env=env, ok=ERROR).stderr, "QUOIT_BUCKET")

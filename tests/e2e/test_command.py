@@ -448,6 +448,12 @@ def files_as_people_have_them_simply_work(n):
     quoit("get", "f7", e=n, ok=NOT_FOUND)  # it comes after the first mistake
     has(imported("what.csv", table, "--rejects", folder / "what.csv", ok=USAGE).err, "to import")
     has(imported("cut.tsv.gz", gzip.compress(b"f8\t8\n")[:-4], ok=ERROR).err, "cut off?")
+    cut = gzip.compress(b"".join(b"f9:%d\t%s\n" % (i, b"9" * 500_000) for i in range(4)))[:-4]
+    has(imported("cut.tsv.gz", cut, ok=PARTIAL).err, "on nothing was read")
+    quoit("del", "--prefix", "f9:", "--yes", e=n)
+    series = b"id,day\nf10,1\nf10,2\n"
+    equal(imported("days.csv", series, "--key", "id", "-o", "json").json()["records_replaced"], 1)
+    has(imported("days.csv", series, "--key", "id", "--sort", "day", "--dry-run").out, "--sort 2")
 
 
 def an_export_that_begins_like_something_else_comes_back(_):

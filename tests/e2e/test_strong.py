@@ -263,6 +263,19 @@ def concurrent_adds_each_get_a_sum_of_their_own(c):
     equal(sorted(sum(together(5, count), [])), list(range(1, 41)))
 
 
+@on(1)
+def an_import_skips_what_has_expired_and_warns_of_the_rest(c):
+    quoit(c, "admin", "bucket", "create", "restored", "--kind", "strong")
+    line = json.dumps({"key": "lock", "value": "old", "expires_ms": 10**12})
+    quoit(c, "put", "-b", "restored", "lock", "held")
+    p = quoit(c, "import", "-b", "restored", "-o", "json", "-", stdin=line)
+    equal([json.loads(p.stdout)[name] for name in ("records", "records_skipped")], [0, 1])
+    has(" ".join(p.stderr.split()), "may overwrite locks")
+    equal(quoit(c, "get", "-b", "restored", "lock").stdout, "held")
+    quoit(c, "del", "-b", "restored", "lock")
+    check("locks" not in quoit(c, "import", "-b", "restored", "-", stdin=line).stderr, "if empty")
+
+
 @on(1, 3)
 def the_other_verbs_work_as_in_any_bucket(c):
     lines = [f"m:{i:02}\tv{i}" for i in range(40)]
@@ -640,6 +653,7 @@ def main():
              a_counter_is_a_number_of_64_bits, a_time_to_live_is_set_kept_and_taken_away,
              an_lww_bucket_refuses_and_names_the_cure, mistakes_are_told_before_anything_is_sent,
              concurrent_adds_each_get_a_sum_of_their_own, the_other_verbs_work_as_in_any_bucket,
+             an_import_skips_what_has_expired_and_warns_of_the_rest,
              bench_adds_and_compares, holders_of_a_lock_take_turns_with_growing_tokens,
              a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
              the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,

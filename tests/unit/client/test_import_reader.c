@@ -475,7 +475,7 @@ static void test_records_are_found_in_an_array_inside_an_object(void **state)
     (void)state;
     check(&file, page, "1=2 3: no such key ");
     check_remark(REMARK_OUTER, 2, 1, "\"links\", \"n\"");
-    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n{\"r\":[]}\n{\"r\":[{\"id\":3,\"v\":4}]}\n",
+    check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n{\"r\":[], }\n{\"r\":[{\"id\":3,\"v\":4}]}\n",
           "1=2 3=4 ");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}]", "1=2 1: the file ends within it: cut off? ");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}],\"id\":3,\"v\":4}", "3=4 "); /* itself a record */
@@ -572,6 +572,9 @@ static void test_binary_files_are_refused(void **state)
     check(&pipe, "%PDF\t1\n", "%PDF=1 ");
     assert_int_equal(look_at(&l, &pipe, slice_of("\0\n\1\n", 4), true, false), -1);
     assert_string_equal(l.why, "it is no text: it has NUL bytes");
+    look_deinit(&l);
+    assert_int_equal(
+        look_at(&l, &pipe, slice_of("\0\t\na\nb\nc\nd\ne\nf\ng\nh\ni\nj\n", 23), false, false), -1);
     look_deinit(&l);
     assert_int_equal(look_at(&l, &pipe, slice_of("\0\t\1\n", 4), true, false), 0);
     look_deinit(&l);
