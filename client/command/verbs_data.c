@@ -58,7 +58,7 @@ static const struct verb verbs[] = {
             "a condition that does not hold, stderr tells the present value and version;\n"
             "--get prints that value on stdout, and --with-version both.",
         .examples = "  quoit put user:42 Ada\n"
-                    "  quoit put --ttl 10m session:9 Ada   gone in ten minutes\n"
+                    "  quoit put --ttl 10m code:ann 4711   gone in ten minutes\n"
                     "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
                     "  quoit put -b orders 1001 paid       in the bucket orders\n"
                     "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
@@ -78,7 +78,7 @@ static const struct verb verbs[] = {
                           OPT_DIRECT, OPT_END),
         .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
                  "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
-                 "      9 --ttl needs `quoit admin upgrade 2` (not stored),\n"
+                 "      9 the cluster's level is too low for it (not stored),\n"
                  "      4 the condition does not hold (not stored)",
         .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
         .min_args = 1,
@@ -94,6 +94,7 @@ static const struct verb verbs[] = {
                  "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
                  "as `quoit export` writes them. `quoit delete` is another name for del.\n"
                  "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
+                 "Without --sort it says if the key has more records; -q saves that request.\n"
                  "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
                  "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
                  "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
@@ -202,7 +203,7 @@ static const struct verb verbs[] = {
                  "cannot be read, the number is that of the others, and --page counts the rest.\n"
                  "`quoit scan KEY --count` counts the records of one key, and is cheap.",
         .examples = "  quoit count orders:\n"
-                    "  quoit count -b sessions             all records of a bucket\n"
+                    "  quoit count -b orders               all records of a bucket\n"
                     "  quoit count room: --from 2026-12    by sort key, in all rooms\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PAGE, OPT_DEADLINE, OPT_HEX, OPT_END),
@@ -222,8 +223,8 @@ static const struct verb verbs[] = {
         .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
                  "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a strong bucket,\n"
                  "`quoit expire` and `quoit persist` change the time alone.",
-        .examples = "  quoit ttl session:9\n"
-                    "  quoit ttl session:9 -o json         milliseconds left, and the moment\n",
+        .examples = "  quoit ttl code:ann\n"
+                    "  quoit ttl code:ann -o json          milliseconds left, and the moment\n",
         .outputs = "raw|json|jsonl",
         .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_END),
         .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT,
@@ -308,7 +309,8 @@ static const struct verb verbs[] = {
             "value names the holder. It is renewed after each third of that time, deleted\n"
             "when COMMAND ends, and expires if this machine fails. If it cannot be renewed,\n"
             "COMMAND and its children get TERM, then KILL, before it expires.\n"
-            "COMMAND has the terminal, and signals are passed on to it. Its environment has\n"
+            "COMMAND has the terminal, and signals are passed on to it. If a signal ends it,\n"
+            "its children get TERM, and the lock is held until they end. Its environment has\n"
             "QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN: a decimal number\n"
             "that is higher for each later holder.\n"
             "A lock does not stop a machine that was paused, or a request that is on its way,\n"

@@ -34,7 +34,7 @@ struct watch {
     pid_t command; /* 0 once it has ended */
     pid_t witness;
     uint64_t got_ms[NSIG]; /* when the keeper itself got each signal; 0 once quoit has told of it */
-    bool got_term;         /* the keeper itself, at any time */
+    bool got_term;         /* the keeper itself, and no later request to end was for quoit alone */
     bool is_ending;        /* a signal ends the command, so its descendants are waited for */
     struct lease_moments moments;
     struct keeper_end end;
@@ -143,6 +143,7 @@ static void pass_on(struct watch *w, int number)
                    family_was_spared(w->witness, number);
     w->got_ms[number] = 0;
     w->is_ending |= asks_to_end(number);
+    w->got_term &= group_has_it || !asks_to_end(number);
     if (w->command > 0 && !(group_has_it && getpgid(w->command) == getpgrp()))
         kill(w->command, number);
     else if (w->command == 0 && !group_has_it)
