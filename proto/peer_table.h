@@ -55,6 +55,7 @@ enum peer_role {
     X(REPORT_REPLY, CONTROL, REPLY, NONE)                                                          \
     X(MARK, CONTROL, REQUEST, MARK_REPLY)                                                          \
     X(MARK_REPLY, CONTROL, REPLY, NONE)                                                            \
+    X(POSITION, CONTROL, NOTICE, NONE)                                                             \
     X(PROMISE, WORKER, REQUEST, PROMISE_REPLY)                                                     \
     X(PROMISE_REPLY, WORKER, REPLY, NONE)                                                          \
     X(LEAD, WORKER, REQUEST, LEAD_REPLY)                                                           \

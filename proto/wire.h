@@ -479,6 +479,10 @@ enum wire_link {
     LINK_WORKER = 2
 };
 
+struct wire_position {
+    uint64_t boot, start, count; /* count 0: none */
+};
+
 struct wire_hello {
     uint32_t protocol;
     enum wire_link link;
@@ -492,6 +496,8 @@ struct wire_hello {
     uint32_t level_least, level_most; /* cluster levels that the sender supports */
     uint32_t ring_level;              /* of its ring; 0: it has none */
     uint32_t ring_seed;               /* with TLS: space.seed of its ring; 0: not told */
+    struct slice starts;              /* its earlier starts; empty: not told */
+    struct wire_position seen;        /* the receiver's, as the sender last heard it */
 };
 
 enum wire_found {
@@ -763,6 +769,7 @@ struct wire_peer {
         struct wire_lead_reply lead_reply;
         uint32_t report_reply_seal_ms;
         uint32_t mark_level; /* PEER_MARK and PEER_MARK_REPLY */
+        struct wire_position position;
     } u;
 };
 

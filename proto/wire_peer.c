@@ -45,6 +45,7 @@ struct peer_parts {
         Quoit__Peer__Promise promise;
         Quoit__Peer__PromiseReply promise_reply;
     } body;
+    Quoit__Peer__Position position; /* in a hello, or the body */
     Quoit__Member self;
     ProtobufCMessageUnknownField self_extra;
     struct pb_ring ring;
@@ -82,8 +83,20 @@ static void peer_write_replica(const struct wire_replica *from, struct peer_part
     pb->replica = &parts->replica;
 }
 
-static void peer_write_hello(const struct wire_hello *from, Quoit__Peer__Hello *ret)
+static Quoit__Peer__Position *peer_write_position(const struct wire_position *from,
+                                                  Quoit__Peer__Position *ret)
 {
+    quoit__peer__position__init(ret);
+    ret->boot = from->boot;
+    ret->start = from->start;
+    ret->count = from->count;
+    return ret;
+}
+
+static void peer_write_hello(const struct wire_hello *from, struct peer_parts *parts)
+{
+    Quoit__Peer__Hello *ret = &parts->body.hello;
+
     quoit__peer__hello__init(ret);
     ret->protocol = from->protocol;
     ret->link = (Quoit__Peer__LinkKind)from->link;
@@ -102,6 +115,9 @@ static void peer_write_hello(const struct wire_hello *from, Quoit__Peer__Hello *
     ret->level_most = from->level_most;
     ret->ring_level = from->ring_level;
     ret->ring_seed = from->ring_seed;
+    ret->starts = pb_bytes(from->starts);
+    if (from->seen.count)
+        ret->seen = peer_write_position(&from->seen, &parts->position);
 }
 
 /* One block for all: the entries, then the pointers to them that protobuf-c wants. */
@@ -227,12 +243,12 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
     case PEER_LEAD_REPLY:
         return -ERR_BAD_REQUEST;
     case PEER_HELLO:
-        peer_write_hello(&msg->u.hello, &parts->body.hello);
+        peer_write_hello(&msg->u.hello, parts);
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_HELLO;
         pb->hello = &parts->body.hello;
         return 0;
     case PEER_HELLO_REPLY:
-        peer_write_hello(&msg->u.hello, &parts->body.hello);
+        peer_write_hello(&msg->u.hello, parts);
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_HELLO_REPLY;
         pb->hello_reply = &parts->body.hello;
         return 0;
@@ -340,6 +356,10 @@ static int peer_write_body(const struct wire_peer *msg, struct peer_parts *parts
         pb->body_case = QUOIT__PEER__MESSAGE__BODY_MARK_REPLY;
         pb->mark_reply = &parts->body.mark_reply;
         return 0;
+    case PEER_POSITION:
+        pb->body_case = QUOIT__PEER__MESSAGE__BODY_POSITION;
+        pb->position = peer_write_position(&msg->u.position, &parts->position);
+        return 0;
     case PEER_PROMISE:
         quoit__peer__promise__init(&parts->body.promise);
         parts->body.promise.term = msg->term;
@@ -407,6 +427,13 @@ static int peer_read_key(const Quoit__Key *pb, struct key *ret)
     return key_check(ret) < 0 ? -ERR_BAD_REQUEST : 0;
 }
 
+static struct wire_position peer_read_position(const Quoit__Peer__Position *pb)
+{
+    if (!pb || !pb->count)
+        return (struct wire_position){0};
+    return (struct wire_position){.boot = pb->boot, .start = pb->start, .count = pb->count};
+}
+
 static int peer_read_hello(const Quoit__Peer__Hello *pb, struct wire_hello *ret)
 {
     if ((unsigned int)pb->link > LINK_WORKER || pb_read_id(pb->node_id, &ret->node_id) < 0 ||
@@ -428,6 +455,8 @@ static int peer_read_hello(const Quoit__Peer__Hello *pb, struct wire_hello *ret)
     ret->level_most = pb->level_most;
     ret->ring_level = pb->ring_level;
     ret->ring_seed = pb->ring_seed;
+    ret->starts = pb_slice(pb->starts);
+    ret->seen = peer_read_position(pb->seen);
     return 0;
 }
 
@@ -626,6 +655,10 @@ static int peer_read_body(const Quoit__Peer__Message *pb, struct arena *arena,
         ret->type = PEER_MARK_REPLY;
         ret->u.mark_level = pb->mark_reply->level;
         return 0;
+    case QUOIT__PEER__MESSAGE__BODY_POSITION:
+        ret->type = PEER_POSITION;
+        ret->u.position = peer_read_position(pb->position);
+        return ret->u.position.count ? 0 : -ERR_BAD_REQUEST;
     case QUOIT__PEER__MESSAGE__BODY_PROMISE:
         ret->type = PEER_PROMISE;
         ret->term = pb->promise->term;

@@ -71,6 +71,8 @@ int main(int argc, char **argv)
     signals_block();
     if (argc > 1 && strcmp(argv[1], "recover") == 0)
         return recover_run(argc, argv);
+    if (argc > 1 && strcmp(argv[1], "accept-loss") == 0)
+        return accept_loss_run(argc, argv);
     int rc = config_load(&config, argc, argv, why);
     if (rc < 0) {
         fprintf(stderr, "quoitd: %s\n", why);

@@ -5,6 +5,7 @@ core_lib = static_library('core', [
   'access/access.c', 'access/excerpt.c', 'access/rights.c',
   'worker.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
+  'membership/lineage.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',
   'membership/trouble.c', 'membership/verdict.c',

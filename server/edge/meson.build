@@ -5,7 +5,7 @@ jansson_dep = dependency('jansson')
 microhttpd_dep = [dependency('libmicrohttpd'), dependency('gnutls')]
 
 edge_lib = static_library('edge', [
-  'recover.c', 'start.c',
+  'accept_loss.c', 'recover.c', 'start.c',
   'control/access_orders.c', 'control/admin.c', 'control/answers.c', 'control/answers_send.c',
   'control/bucket_log.c', 'control/caller.c', 'control/change_audit.c', 'control/control.c',
   'control/control_die.c', 'control/control_hello.c', 'control/control_links.c',
@@ -13,6 +13,7 @@ edge_lib = static_library('edge', [
   'control/form_driver.c', 'control/form_driver_join.c', 'control/form_driver_list.c',
   'control/form_driver_look.c', 'control/form_driver_proof.c', 'control/full_nodes.c',
   'control/levels.c', 'control/levels_survey.c', 'control/load.c', 'control/membership_driver.c',
+  'control/lineage_driver.c',
   'control/pauses.c', 'control/planner.c', 'control/rebalancer_driver.c',
   'control/register_driver.c', 'control/ring_keeper.c', 'control/ring_shelf.c',
   'control/ring_transfer.c', 'control/scrub.c', 'control/status.c', 'control/tls_watch.c',

@@ -209,7 +209,7 @@ static bool is_anothers(const char *data, char why[DISK_WHY_BYTES])
     return true;
 }
 
-static int run(const struct config *k, bool yes)
+static int open_and_recover(const struct config *k, bool yes)
 {
     static struct disk disk; /* paths: not for the stack */
     struct waiter w = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, false};
@@ -222,9 +222,7 @@ static int run(const struct config *k, bool yes)
     struct store *store;
     int status;
 
-    if (access(k->data, F_OK) != 0)
-        return fail("there is no such directory", k->data);
-    if (is_anothers(k->data, why) || disk_open(&disk, k->data, "", why) < 0)
+    if (disk_open(&disk, k->data, "", why) < 0)
         return fail(why, NULL);
     machine_look("", &machine);
     options.memory_bytes = k->memory_bytes ? k->memory_bytes : machine.memory_bytes;
@@ -239,7 +237,7 @@ static int run(const struct config *k, bool yes)
     return status;
 }
 
-static const char help[] =
+static const char recover_help[] =
     "Usage: quoitd recover --data DIR [--yes] [OPTION...]\n"
     "Makes this node the only one that decides about the cluster.\n"
     "\n"
@@ -255,10 +253,12 @@ static const char help[] =
     "The node's other options, of which --log-dir and --map-size matter here, and --config\n"
     "FILE are taken as `quoitd` takes them.\n";
 
-int recover_run(int argc, char **argv)
+int recover_run_with(int argc, char **argv, const char *help,
+                     int (*run)(const struct config *k, bool yes))
 {
     static struct config config; /* 40 KiB: not for the stack */
-    char why[CONFIG_WHY_BYTES];
+    char why[CONFIG_WHY_BYTES > DISK_WHY_BYTES ? CONFIG_WHY_BYTES : DISK_WHY_BYTES];
+    const char *command = argv[1];
     bool yes = false;
     int n = 1, rc;
 
@@ -275,8 +275,17 @@ int recover_run(int argc, char **argv)
     argv[n] = NULL;
     rc = config_load(&config, n, argv, why);
     if (rc < 0) {
-        fprintf(stderr, "quoitd recover: %s\n", why);
+        fprintf(stderr, "quoitd %s: %s\n", command, why);
         return config_exit_status(rc);
     }
-    return rc == CONFIG_DONE ? 0 : run(&config, yes);
+    if (rc == CONFIG_DONE)
+        return 0;
+    if (access(config.data, F_OK) != 0)
+        return fail("there is no such directory", config.data);
+    return is_anothers(config.data, why) ? fail(why, NULL) : run(&config, yes);
+}
+
+int recover_run(int argc, char **argv)
+{
+    return recover_run_with(argc, argv, recover_help, open_and_recover);
 }

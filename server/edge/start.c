@@ -519,6 +519,8 @@ static int start(struct daemon *d)
         open_store(n) < 0 || settle_name(&d->control) < 0)
         return -1;
     settle_past(&d->control);
+    if (lineage_driver_load(&d->control) < 0)
+        return log_give_up("out of memory");
     if (start_workers(n, fds) < 0 || start_control(d, &peers, &monitors) < 0)
         return -1;
     return start_ring(&d->control) < 0 ? -1 : start_mark(n);

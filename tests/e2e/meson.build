@@ -27,6 +27,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
+    'copies': [2, [quoitd, quoit_exe, proto_dir]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper[0]]],
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'install': [1, [quoitd, quoit_exe]],

@@ -96,6 +96,7 @@ unit_tests = {
     'strong_scan': rigs['strong'],
     'form': core_dep,
     'latency': core_dep,
+    'lineage': core_dep,
     'membership': core_dep,
     'membership_clock': core_dep,
     'membership_ring': core_dep,

@@ -55,7 +55,7 @@ ROOMS = {
     # The headers are those of limits and defaults that options have.
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
                             "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
-                            "proto/tls"),
+                            "server/core/membership/lineage.h", "proto/tls"),
     "server/edge/security": ("server/edge/process", "server/core/access", "storage/disk/thread.h",
                              "proto/tls"),
     "server/edge/loop": ("server/edge/security", "server/edge/process", "server/core/seam",

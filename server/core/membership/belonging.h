@@ -9,9 +9,9 @@
  *
  * The edge checks a hello in this order: with TLS, belonging_check_certificate, before which
  * nothing of it is believed; belonging_check_hello; belonging_room, for a new candidate; that no
- * later start of the sender has been seen (directory_check_boot, which remembers starts);
- * belonging_check_level. The level is last so that an old copy of a node still learns that it is
- * one.
+ * later state of the sender has been seen (lineage.h, then directory_check_boot, which remembers
+ * starts); belonging_check_level. The level is last so that an old copy of a node still learns that
+ * it is one.
  *
  * Errors here are positive err numbers, as a HELLO_REPLY carries them.
  */

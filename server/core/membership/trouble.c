@@ -168,11 +168,10 @@ static bool was_suspect(const struct wire_member_status *m)
 
 static void tell_was_suspect(const struct subject *s, char *text, char *advice)
 {
-    snprintf(
-        text, TROUBLE_TEXT_BYTES,
-        "%.*s was started with --accept-suspect and may have lost writes: strong buckets count "
-        "it as down",
-        s->name_len, s->name);
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s was started with --accept-suspect, or marked as an old copy, and may have lost "
+             "writes: strong buckets count it as down",
+             s->name_len, s->name);
     snprintf(
         advice, TROUBLE_TEXT_BYTES,
         "when all other nodes are up: stop quoitd on %.*s, remove its data directory, start it "

@@ -39,7 +39,7 @@ static void move(struct caller *caller, enum belonging_role role)
 
 static void send_reply(struct caller *caller, int error)
 {
-    control_say_hello(caller->control, &caller->conn, PEER_HELLO_REPLY, error);
+    control_say_hello(caller->control, &caller->conn, caller->node, PEER_HELLO_REPLY, error);
 }
 
 /* Once for each connection. */
@@ -105,8 +105,11 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     caller->node = handle_of(c, &hello->node_id, verdict.role);
     if (caller->node == DIRECTORY_NONE)
         return ERR_OVERLOADED;
-    if (directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
+    if (lineage_driver_is_copy(c, hello) ||
+        directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
         return ERR_STALE_BOOT;
+    if (verdict.role == BELONGING_WORKER && lineage_is_asking(&c->node->directory->lineage))
+        return ERR_NOT_READY;
     return levels_meet(c, caller->node, hello);
 }
 

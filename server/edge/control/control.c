@@ -154,10 +154,12 @@ static void spread(struct control *c)
 {
     int rc;
 
+    lineage_driver_set_ring(&c->lineage, c);
     if (c->serving)
         publish(c, c->ring);
     if (membership_driver_set_ring(&c->membership, c) < 0)
         control_die(c, "out of memory.");
+    lineage_driver_ask(c);
     cut_off_driver_look(&c->cut_off, c);
     rc = register_driver_set_ring(&c->ring_register, c);
     if (rc < 0)
@@ -233,6 +235,7 @@ static void close_all(struct control *c)
         worker_loop_join(c->node->workers[i]);
     form_driver_stop(&c->form);
     membership_driver_close(&c->membership);
+    lineage_driver_close(&c->lineage, c);
     control_links_close(&c->links);
     register_driver_close(&c->ring_register);
     rebalancer_driver_close(&c->rebalancer);
@@ -273,6 +276,7 @@ static void reap(struct control *c)
             form_driver_synced(&c->form, &done[i]);
             ring_keeper_synced(&c->keeper, c, &done[i]);
             register_driver_synced(&c->ring_register, &done[i]);
+            lineage_driver_synced(c, &done[i]);
         }
     } while (n == CONTROL_REAP_MAX);
 }
@@ -374,6 +378,13 @@ static void on_keeper_idle(struct control *c)
     admin_ring_kept(&c->admin, c);
 }
 
+static void on_link_up(struct control *c, const struct control_peer *p,
+                       const struct wire_hello *hello)
+{
+    membership_driver_link_up(c, p, hello);
+    lineage_driver_link_up(c, p);
+}
+
 static void on_node_state(struct control *c, uint32_t node, const struct membership_view *view)
 {
     rebalancer_driver_seen(&c->rebalancer, node, view);
@@ -396,7 +407,9 @@ static void on_order_done(struct control *c, const struct rebalancer_effect *don
 /* A part calls only the parts below it (README.md). Every call upward is one of these hooks. */
 static void connect_parts(struct control *c)
 {
-    static const struct control_links_hooks links = {.on_up = membership_driver_link_up,
+    static const struct control_links_hooks links = {.on_up = on_link_up,
+                                                     .on_dialled = lineage_driver_dialled,
+                                                     .is_copy = lineage_driver_is_copy,
                                                      .on_down = membership_driver_link_down,
                                                      .on_message = dispatch_message};
     static const struct ring_keeper_hooks keeper = {

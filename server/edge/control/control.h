@@ -11,6 +11,7 @@
 #include "server/edge/control/cut_off_driver.h"
 #include "server/edge/control/form_driver.h"
 #include "server/edge/control/full_nodes.h"
+#include "server/edge/control/lineage_driver.h"
 #include "server/edge/control/load.h"
 #include "server/edge/control/membership_driver.h"
 #include "server/edge/control/rebalancer_driver.h"
@@ -34,6 +35,7 @@ struct control {
     struct control_links links;
     struct form_driver form;
     struct membership_driver membership;
+    struct lineage_driver lineage;
     struct ring_keeper keeper;
     struct ring_shelf shelf;
     struct register_driver ring_register;
@@ -82,9 +84,10 @@ int control_check_proof(const struct control *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES]);
 /* Packs and sends a message. It is dropped if the link is closing or memory is short. */
 void control_send(struct conn *conn, const struct wire_peer *msg);
-/* Sends HELLO, or HELLO_REPLY with an error or 0, on a control link. */
-void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
-                       int error);
+/* Sends HELLO, or HELLO_REPLY with an error or 0, on a control link. node: the handle of the other
+ * end, or DIRECTORY_NONE. */
+void control_say_hello(const struct control *c, struct conn *conn, uint32_t node,
+                       enum wire_peer_type type, int error);
 /* Asks the other end for its whole ring. */
 void control_ask_ring(const struct control *c, struct conn *conn);
 
@@ -107,7 +110,7 @@ bool control_reaches(const struct control *c, uint32_t node);
 /* Writes the sentence to stderr, and ends the process with status 1. */
 __attribute__((noreturn, format(printf, 2, 3))) void control_die(struct control *c, const char *fmt,
                                                                  ...);
-/* A later start of this node exists. Marks the directory so that it cannot be started again, and
+/* This node has had a later state. Marks the directory so that it cannot be started again, and
  * ends the process. */
 __attribute__((noreturn)) void control_die_outdated(struct control *c);
 /* Ends the process: the ring no longer names this node, and no request is left to finish. */

@@ -33,7 +33,8 @@ void control_die_outdated(struct control *c)
 
     (void)disk_set_outdated(d, why);
     control_die(c,
-                "another process has run with this node's id and a later start than ours, which is "
-                "%" PRIu64 ": the data in %s is an old copy. Remove it.%s%s",
-                d->boot, d->dir, why[0] ? " It could not be marked as such: " : "", why);
+                "another node has seen a later state of this node than that of its start %" PRIu64
+                ": the data in %s is an old copy. " DISK_OUTDATED_ADVICE "%s%s",
+                d->boot, d->dir, d->name, d->name,
+                why[0] ? " It could not be marked as such: " : "", why);
 }

@@ -46,12 +46,13 @@ int control_check_proof(const struct control *c, const struct conn *conn,
     return link_guard_check(c->node, &self, conn, msg, slice_str(known ? known->name : ""), why);
 }
 
-void control_say_hello(const struct control *c, struct conn *conn, enum wire_peer_type type,
-                       int error)
+void control_say_hello(const struct control *c, struct conn *conn, uint32_t node,
+                       enum wire_peer_type type, int error)
 {
     struct wire_peer msg = {.type = type, .error = error};
 
     node_hello(c->node, c->ring ? ring_wire(c->ring) : NULL, &msg.u.hello);
+    directory_say_lineage(c->node->directory, node, &msg.u.hello);
     msg.u.hello.link = LINK_CONTROL;
     msg.u.hello.cluster_id = c->node->disk.cluster_id;
     msg.u.hello.candidate = c->node->disk.candidate;

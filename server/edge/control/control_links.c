@@ -54,6 +54,7 @@ static void back_off(struct control_links *l, struct control_peer *p)
     backoff_failed(&p->backoff, now_ms(l), &l->control->loop.prng, CONTROL_LINK_BACKOFF_MIN_MS,
                    CONTROL_LINK_BACKOFF_MAX_MS);
     drop_waiting(p);
+    l->hooks->on_dialled(l->control, p);
 }
 
 static void report_down(struct control_links *l, const struct control_peer *p)
@@ -118,7 +119,7 @@ static void on_open(struct conn *conn)
     link->usurped =
         conn->other && belonging_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
     if (is_proven(link, NULL))
-        control_say_hello(c, conn, PEER_HELLO, 0);
+        control_say_hello(c, conn, link->peer->node, PEER_HELLO, 0);
 }
 
 /* 0 or a positive error. The order of the checks is explained in belonging.h. */
@@ -131,7 +132,8 @@ static int check_reply(struct control *c, const struct control_peer *p, const st
         levels_foreign(c, hello);
     if (error)
         return error;
-    if (directory_check_boot(c->node->directory, p->node, hello->boot, hello->start) < 0)
+    if (c->links.hooks->is_copy(c, hello) ||
+        directory_check_boot(c->node->directory, p->node, hello->boot, hello->start) < 0)
         return ERR_STALE_BOOT;
     if (msg->error == ERR_LEVEL && hello->ring_level > level_max())
         levels_die(c, hello->ring_level);
@@ -189,6 +191,7 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
         conn_sent(&link->conn);
     drop_waiting(p);
     report_up(link->links, p, &msg->u.hello);
+    link->links->hooks->on_dialled(c, p);
 }
 
 static void recv_successors_ring(struct control_link *link, const struct wire_ring *ring)
@@ -300,6 +303,14 @@ static void dial(struct control_links *l, struct control_peer *p)
         p->looking_up = false;
         back_off(l, p);
     }
+}
+
+void control_links_dial(struct control_links *l, const struct wire_id *id)
+{
+    uint32_t node = directory_find(l->control->node->directory, id);
+
+    if (node < LIMIT_NODES_MAX && l->peers[node] && !l->stopped)
+        dial(l, l->peers[node]);
 }
 
 void control_links_found(struct control_links *l, const struct wire_id *id,

@@ -52,6 +52,10 @@ struct control_links_hooks {
     void (*on_up)(struct control *c, const struct control_peer *p, const struct wire_hello *hello);
     /* A link has closed or a dial has failed, and no other link to the node is left. */
     void (*on_down)(struct control *c, const struct control_peer *p);
+    /* Our own dial has ended: the node has accepted our hello, has refused it, or is not there. */
+    void (*on_dialled)(struct control *c, const struct control_peer *p);
+    /* Checks a reply to our hello. True: the node runs on an old copy of its directory. */
+    bool (*is_copy)(struct control *c, const struct wire_hello *hello);
     /* A message on a link that we dialled. Links that others dialled are read by caller.c. */
     void (*on_message)(struct control *c, struct conn *conn, uint32_t node,
                        const struct wire_peer *msg);
@@ -76,6 +80,8 @@ struct control_peer *control_links_peer(struct control_links *l, uint32_t node,
 void control_links_found(struct control_links *l, const struct wire_id *id,
                          const struct address *address);
 
+/* Dials the node, also if it has dialled us. Does nothing for a node that is not known. */
+void control_links_dial(struct control_links *l, const struct wire_id *id);
 /* Sends a message with our ring's epoch in it, and dials if there is no link. Does nothing for a
  * node that is not known. */
 void control_links_send(struct control_links *l, uint32_t node, const struct wire_peer *msg);

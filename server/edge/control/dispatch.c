@@ -29,6 +29,10 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         if (from)
             register_driver_recv(&c->ring_register, &from->id, msg);
         break;
+    case PEER_POSITION:
+        if (from)
+            lineage_driver_recv(c, from, &msg->u.position);
+        break;
     case PEER_REPORT:
     case PEER_REPORT_REPLY:
     case PEER_MARK:

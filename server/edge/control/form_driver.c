@@ -153,7 +153,7 @@ static void on_open(struct conn *conn)
         return;
     struct listed_peer *p = &f->peers[link->index];
     if (proof_check_link(f, p, NULL)) {
-        control_say_hello(f->control, conn, PEER_HELLO, 0);
+        control_say_hello(f->control, conn, DIRECTORY_NONE, PEER_HELLO, 0);
     } else if (!f->core && !f->joining &&
                belonging_is_other_cluster(&f->control->node->disk.cluster_id,
                                           &conn->other->cluster)) {

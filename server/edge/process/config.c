@@ -157,6 +157,7 @@ static const char doc[] =
     "  quoitd --data n2 --join-token n2.token\n"
     "      a further node, with a token of `quoit cert token`\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
+    "After most nodes have failed: quoitd recover --help, quoitd accept-loss --help.\n\n"
     "The file may also hold limits that rarely need a change: idle-timeout (10m), "
     "frame-timeout (10s), stall-timeout (10s), stop-timeout (5s), max-connections "
     "(16384), cut-off-time (1m).\n\n"

@@ -9,8 +9,8 @@
  * the random start number tells the two apart, and the first one heard counts as the node. This is
  * kept in memory only: after a restart it is learnt again from the links of nodes that are up.
  *
- * Not caught: a copy made during the node's last run and started after that run, because it has the
- * next boot number. docs/backup.md says what to do instead.
+ * A copy that has the next boot number, or one that comes after this process has restarted, is
+ * caught by the lineage (server/core/membership/lineage.h), which is kept on disk.
  */
 #include "server/edge/process/directory.h"
 #include "proto/err.h"
@@ -22,6 +22,7 @@ void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t 
 {
     pthread_mutex_init(&d->lock, NULL);
     d->n = 1;
+    lineage_init(&d->lineage, (struct slice){0}, own_boot, own_start, own_boot);
     d->nodes[0] = (struct directory_node){.id = *own_id, .boot = own_boot, .start = own_start};
 }
 
@@ -86,6 +87,24 @@ int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint
     }
     pthread_mutex_unlock(&d->lock);
     return rc;
+}
+
+struct lineage *directory_lock_lineage(struct directory *d)
+{
+    pthread_mutex_lock(&d->lock);
+    return &d->lineage;
+}
+
+void directory_unlock(struct directory *d)
+{
+    pthread_mutex_unlock(&d->lock);
+}
+
+void directory_say_lineage(struct directory *d, uint32_t node, struct wire_hello *hello)
+{
+    pthread_mutex_lock(&d->lock);
+    lineage_say(&d->lineage, node < d->n ? &d->nodes[node].id : NULL, hello);
+    pthread_mutex_unlock(&d->lock);
 }
 
 bool directory_address(struct directory *d, uint32_t node, struct address *ret)

@@ -1,8 +1,9 @@
-/* directory: the process-wide numbers of nodes, and the highest boot heard of each. Thread-safe. */
+/* directory: the process-wide numbers of nodes, and what was last heard of each. Thread-safe. */
 #ifndef QUOIT_EDGE_DIRECTORY_H
 #define QUOIT_EDGE_DIRECTORY_H
 
 #include "proto/wire.h"
+#include "server/core/membership/lineage.h"
 #include "server/edge/process/sockaddr.h"
 #include <pthread.h>
 
@@ -28,6 +29,7 @@ struct directory {
         struct address address; /* the peer address that it announced; host "": unknown */
         struct directory_speech speech;
     } nodes[DIRECTORY_NODES_MAX];
+    struct lineage lineage; /* changed by control alone */
 };
 
 /* This node gets handle 0. */
@@ -50,5 +52,11 @@ uint32_t directory_n(struct directory *d);
 /* Checks a node's boot and start. 0: they are recorded. -ERR_STALE_BOOT: a higher boot was heard
  * before, or the same boot with another start. */
 int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint64_t start);
+
+/* The lineage, for use until directory_unlock. */
+struct lineage *directory_lock_lineage(struct directory *d);
+void directory_unlock(struct directory *d);
+/* Adds the lineage to a hello for that node; DIRECTORY_NONE: it is not known who gets it. */
+void directory_say_lineage(struct directory *d, uint32_t node, struct wire_hello *hello);
 
 #endif

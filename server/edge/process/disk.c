@@ -14,7 +14,8 @@
  * starts would let its boot overtake the node's. "retired": the node was removed from the cluster;
  * its data is old, and others hold it. "stray": see form_driver_missed. A fourth flag, "candidate",
  * is set from joining a cluster until a ring names the node. It tells a new node from a former
- * member, which is in no ring either.
+ * member, which is in no ring either. "accepted_boot" is the boot at which an operator has last
+ * declared an old copy to be the node.
  *
  * A directory with a store but no quoit.json is refused as damaged: a new identity must not take
  * over old data. A newer format is refused as well. The kernel releases the lock when the process
@@ -35,6 +36,9 @@
 
 #define DISK_FILE "quoit.json"
 #define DISK_FILE_NEW "quoit.json.new"
+/* Boots that an accepted copy skips: more than the node is likely to have had since the copy was
+ * made. If it had more, the copy is refused again, and the operator accepts once more. */
+#define DISK_BOOTS_SKIPPED 1000u
 
 __attribute__((format(printf, 2, 3))) static void say(char why[DISK_WHY_BYTES], const char *fmt,
                                                       ...)
@@ -177,6 +181,8 @@ static int save(struct disk *d, char why[DISK_WHY_BYTES])
                              wire_id_is_zero(&d->cluster_id) ? "" : cluster, "name", d->name);
     if ((d->outdated && json_object_set_new(json, "outdated", json_true()) < 0) ||
         (d->retired && json_object_set_new(json, "retired", json_true()) < 0) ||
+        (d->accepted_boot && json_object_set_new(json, "accepted_boot",
+                                                 json_integer((json_int_t)d->accepted_boot)) < 0) ||
         (d->stray && json_object_set_new(json, "stray", json_true()) < 0) ||
         (d->candidate && json_object_set_new(json, "candidate", json_true()) < 0)) {
         json_decref(json);
@@ -224,13 +230,6 @@ static int parse(struct disk *d, json_t *json, char why[DISK_WHY_BYTES])
         return damaged(d, "bad cluster_id", why);
     if (!name[0] || strlen(name) > LIMIT_NAME_BYTES)
         return damaged(d, "bad name", why);
-    if (json_is_true(json_object_get(json, "outdated"))) {
-        say(why,
-            "%s is an old copy of a node: when it was started last, the other nodes knew of a "
-            "later start of that node. Remove it; an empty directory becomes a new node.",
-            d->dir);
-        return -ERR_STALE_BOOT;
-    }
     if (json_is_true(json_object_get(json, "retired"))) {
         say(why,
             "the node in %s was removed from cluster %s; its data is not needed any more: remove "
@@ -245,6 +244,8 @@ static int parse(struct disk *d, json_t *json, char why[DISK_WHY_BYTES])
             d->dir);
         return -ERR_WRONG_CLUSTER;
     }
+    d->outdated = json_is_true(json_object_get(json, "outdated"));
+    d->accepted_boot = (uint64_t)json_integer_value(json_object_get(json, "accepted_boot"));
     d->candidate = json_is_true(json_object_get(json, "candidate"));
     memcpy(d->name, name, strlen(name) + 1);
     d->boot = (uint64_t)boot;
@@ -298,30 +299,42 @@ static void choose_name(struct disk *d, const char *name)
                  d->node_id.b[2]);
 }
 
-static int take(struct disk *d, const char *name, char why[DISK_WHY_BYTES])
+/* 0 read, 1 there is no quoit.json, or negative. */
+static int lock_and_load(struct disk *d, char why[DISK_WHY_BYTES])
 {
-    int rc = make_dir(d->dir, why);
-    if (rc < 0)
-        return rc;
     d->dir_fd = open(d->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (d->dir_fd < 0) {
         say(why, "cannot open %s: %s", d->dir, strerror(errno));
         return -ERR_IO;
     }
-    rc = lock_dir(d, why);
+    int rc = lock_dir(d, why);
+    return rc < 0 ? rc : load(d, why);
+}
+
+static int take(struct disk *d, const char *name, char why[DISK_WHY_BYTES])
+{
+    int rc = make_dir(d->dir, why);
+
     if (rc == 0)
-        rc = load(d, why);
+        rc = lock_and_load(d, why);
     if (rc == 1)
         rc = invent(d, why);
     if (rc < 0)
         return rc;
+    if (d->outdated) {
+        say(why,
+            "%s is an old copy of a node: when it was started last, another node knew of a later "
+            "state of that node. " DISK_OUTDATED_ADVICE,
+            d->dir, d->name, d->name);
+        return -ERR_STALE_BOOT;
+    }
     choose_name(d, name);
     d->boot++;
     rc = save(d, why); /* before the store exists: a store without quoit.json is never ours */
     return rc < 0 ? rc : make_dir(d->store, why);
 }
 
-int disk_open(struct disk *d, const char *dir, const char *name, char why[DISK_WHY_BYTES])
+static int name_paths(struct disk *d, const char *dir, char why[DISK_WHY_BYTES])
 {
     *d = (struct disk){.lock_fd = -1, .dir_fd = -1};
     size_t len = strlen(dir);
@@ -334,9 +347,38 @@ int disk_open(struct disk *d, const char *dir, const char *name, char why[DISK_W
     memcpy(d->dir, dir, len);
     memcpy(d->store, dir, len);
     memcpy(d->store + len, "/store", sizeof("/store"));
-    int rc = take(d, name, why);
+    return 0;
+}
+
+int disk_open(struct disk *d, const char *dir, const char *name, char why[DISK_WHY_BYTES])
+{
+    int rc = name_paths(d, dir, why);
+
+    if (rc == 0)
+        rc = take(d, name, why);
     if (rc < 0)
         disk_close(d);
+    return rc;
+}
+
+int disk_accept_loss(const char *dir, bool is_meant, char why[DISK_WHY_BYTES])
+{
+    struct disk d;
+    int rc = name_paths(&d, dir, why);
+
+    if (rc == 0)
+        rc = lock_and_load(&d, why);
+    if (rc == 1) {
+        say(why, "%s is not the data directory of a node: it has no " DISK_FILE ".", d.dir);
+        rc = -ERR_CONFIG;
+    }
+    if (rc == 0 && is_meant) {
+        d.outdated = false;
+        d.boot += DISK_BOOTS_SKIPPED;
+        d.accepted_boot = d.boot;
+        rc = save(&d, why);
+    }
+    disk_close(&d);
     return rc;
 }
 

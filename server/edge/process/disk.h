@@ -8,6 +8,11 @@
 #define DISK_WHY_BYTES 1024
 #define DISK_PATH_BYTES 4200
 
+/* What to do with an old copy. A format that takes the node's name twice. */
+#define DISK_OUTDATED_ADVICE                                                                       \
+    "Remove it, start with --join and the peer address of a member, and run: quoit admin replace " \
+    "%s %s. Only if most nodes were set back, see: quoitd accept-loss --help."
+
 struct disk {
     char dir[DISK_PATH_BYTES];
     char store[DISK_PATH_BYTES]; /* DATA/store: exists after disk_open */
@@ -16,6 +21,7 @@ struct disk {
     struct wire_id cluster_id; /* zero: none yet */
     bool candidate;            /* no ring of that cluster has ever named this node */
     uint64_t boot;             /* of this run: synced before disk_open returns */
+    uint64_t accepted_boot;    /* what lower boots wrote may be lost: disk_accept_loss; 0: none */
     char name[LIMIT_NAME_BYTES + 1];
     bool fresh;    /* the directory was empty: a new node */
     bool outdated; /* an old copy: disk_set_outdated */
@@ -34,9 +40,12 @@ int disk_set_name(struct disk *d, const char *name, char why[DISK_WHY_BYTES]);
 /* Durably records the cluster, and whether this node is still a candidate in it. */
 int disk_set_cluster(struct disk *d, const struct wire_id *cluster_id, bool candidate,
                      char why[DISK_WHY_BYTES]);
-/* Durably bars the directory from starting again, because a later start of this node exists. If the
+/* Durably bars the directory from starting again, because the node has had a later state. If the
  * write fails, the other nodes report it again at the next start. */
 int disk_set_outdated(struct disk *d, char why[DISK_WHY_BYTES]);
+/* Lifts that bar, and raises the boot above any that the later state has had. Without `is_meant` it
+ * only checks that it could. Takes and releases the directory. Errors as of disk_open. */
+int disk_accept_loss(const char *dir, bool is_meant, char why[DISK_WHY_BYTES]);
 
 /* Durably bars the directory from starting again, because the node was removed from the cluster. */
 int disk_set_retired(struct disk *d, char why[DISK_WHY_BYTES]);

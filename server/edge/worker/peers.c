@@ -168,12 +168,25 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t worker, const struct
     arm(p);
 }
 
+/* After a start, until control has asked the node's witnesses (lineage.h, L5). It nudges then. */
+static bool must_wait(struct directory *d)
+{
+    bool is_asking = lineage_is_asking(directory_lock_lineage(d));
+
+    directory_unlock(d);
+    return is_asking;
+}
+
 static void slot_dial(struct peer_slot *slot)
 {
     struct peer *peer = slot->peer;
     struct worker_loop *wl = peer->peers->wl;
     struct address address;
 
+    if (must_wait(wl->node->directory)) {
+        wait_again(slot);
+        return;
+    }
     if (!directory_address(wl->node->directory, peer->node, &address))
         address = peer->address;
     slot_set_phase(slot, DIAL_LOOKING_UP);
@@ -201,7 +214,8 @@ void peers_nudge(struct peers *p, uint32_t node)
     struct peer *peer = node < DIRECTORY_NODES_MAX ? p->by_node[node] : NULL;
 
     for (uint32_t i = 0; peer && i < LIMIT_WORKERS_MAX; i++)
-        if (peer->slots[i].phase == DIAL_WAITING && !peer->slots[i].refused) {
+        if (peer->slots[i].phase == DIAL_WAITING &&
+            (!peer->slots[i].refused || peer->slots[i].refused == ERR_NOT_READY)) {
             peer->slots[i].backoff.retry_ms = loop_now_ms(&p->wl->loop);
             peer->slots[i].backoff.ms = 0;
         }
@@ -240,12 +254,17 @@ static void slot_down(struct peer_slot *slot, const char *why)
 static int check_reply(const struct peer *peer, const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
+    struct directory *d = peer->peers->wl->node->directory;
     int error = belonging_check_worker_reply(&peer->peers->cluster_id, &peer->id, msg);
 
     if (error)
         return error;
-    return -directory_check_boot(peer->peers->wl->node->directory, peer->node, hello->boot,
-                                 hello->start);
+    enum lineage_verdict verdict = lineage_check(directory_lock_lineage(d), hello);
+
+    directory_unlock(d);
+    if (verdict == LINEAGE_SENDER_IS_COPY || verdict == LINEAGE_WE_ARE_COPY)
+        return ERR_STALE_BOOT; /* the copy learns it on its control link */
+    return -directory_check_boot(d, peer->node, hello->boot, hello->start);
 }
 
 /* A refusal for TLS meets control's link to that node too, which logs the sentence. */

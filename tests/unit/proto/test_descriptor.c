@@ -213,7 +213,8 @@ static void field_numbers_never_change(void **state)
                    {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30},
                    {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
                    {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38},
-                   {"promise", 39}, {"promise_reply", 40});
+                   {"promise", 39}, {"promise_reply", 40}, {"position", 41});
+    ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
     ASSERT_NUMBERS(quoit__peer__register_prepare_reply__descriptor, {"ballot", 1}, {"promised", 2},
@@ -344,7 +345,8 @@ static void field_numbers_of_users_never_change(void **state)
     ASSERT_NUMBERS(quoit__join_token__descriptor, {"lock", 1}, {"name", 2}, {"expires_ms", 3},
                    {"parcel", 4}, {"used_by", 5});
     ASSERT_NUMBERS(quoit__access__descriptor, {"cursor_key", 1}, {"users", 2}, {"roles", 3},
-                   {"revoked", 4}, {"tokens", 5}, {"n_changes", 6}, {"change_ids", 7});
+                   {"revoked", 4}, {"tokens", 5}, {"n_changes", 6}, {"change_ids", 7},
+                   {"is_excerpt", 8});
     ASSERT_NUMBERS(quoit__access_request__descriptor, {"order", 1}, {"user", 2}, {"role", 3},
                    {"revoked", 4}, {"token", 5});
     ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2});

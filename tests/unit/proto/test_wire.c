@@ -525,6 +525,8 @@ static void assert_hello(const struct wire_hello *a, const struct wire_hello *b)
     assert_int_equal(a->level_least, b->level_least);
     assert_int_equal(a->level_most, b->level_most);
     assert_int_equal(a->ring_level, b->ring_level);
+    assert_slice(a->starts, b->starts);
+    assert_memory_equal(&a->seen, &b->seen, sizeof(a->seen));
 }
 
 static void assert_form(const struct wire_form *a, const struct wire_form *b)
@@ -753,6 +755,9 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_MARK:
     case PEER_MARK_REPLY:
         assert_int_equal(a->u.mark_level, b->u.mark_level);
+        break;
+    case PEER_POSITION:
+        assert_memory_equal(&a->u.position, &b->u.position, sizeof(a->u.position));
         break;
     case PEER_PROMISE:
         break;

@@ -689,6 +689,8 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[0].u.hello = hello;
     out[1].type = PEER_HELLO_REPLY;
     out[1].u.hello = hello;
+    out[1].u.hello.starts = slice_str("earlier starts");
+    out[1].u.hello.seen = (struct wire_position){.boot = 3, .start = 1ull << 63, .count = 9};
     out[1].u.hello.link = LINK_CONTROL;
     out[1].u.hello.cluster_id = (struct wire_id){0};
     out[2].type = PEER_GET;
@@ -746,7 +748,9 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[48].u.mark_level = 4;
     sample_moments(&out[49]);
     sample_ranges(&out[58]);
-    sample_strong_peers(&out[62]);
+    out[62].type = PEER_POSITION;
+    out[62].u.position = (struct wire_position){.boot = 4, .start = UINT64_MAX, .count = 1};
+    sample_strong_peers(&out[63]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)

@@ -1,0 +1,125 @@
+/* lineage: recognises a node whose disk has gone back to an earlier state. Pure.
+ *
+ * Such a node has forgotten writes and promises that it acknowledged. It cannot know that by
+ * itself, so other nodes, its *witnesses*, remember how far it had come.
+ *
+ * A node's *position* is the random number of its start, and a count. The count rises each
+ * LINEAGE_TICK_MS in which the store has synced something. It is itself written to the store,
+ * behind those writes. So a disk that has a position has all that was synced before it. The next
+ * start finds the position at which this one ended, and adds it to the list of earlier starts.
+ *
+ *   the node    start A: 1 .. 7 .. 40    start B: 1 .. 12          its witnesses have seen B 12
+ *                             |
+ *   a copy                    '-- start C, whose hello lists "A ended at 7": refused
+ *
+ *   L1  A position is told to the witnesses only when it is durable. No crash can take it away.
+ *   L2  A witness keeps the last position that each node has told it, on disk.
+ *   L3  A hello lists the sender's earlier starts. It is refused if the position that was seen is
+ *       of none of them, or lies beyond that start's end. This holds for every new connection.
+ *   L4  A hello also names the position that the sender has seen of the receiver. A process whose
+ *       own count is lower has been set back together with its memory.
+ *   L5  After a start a node has no link for data until each witness has accepted its hello or
+ *       could not be reached, for at most LINEAGE_ASK_MS. Otherwise it could form a quorum with a
+ *       node that has seen nothing, before a witness refuses it. Nor does it tell a position
+ *       meanwhile: that node would hold it against the true disk, should that come back.
+ *
+ * In doubt a node passes. A start that told no position, as those of 0.2.0 do not, is neither seen
+ * nor listed. A position from before the oldest start that is listed is not compared.
+ *
+ * Nobody is refused while a partition has fewer than three replicas. With two, every quorum has the
+ * other replica too; with one, no better copy exists.
+ */
+#ifndef QUOIT_CORE_LINEAGE_H
+#define QUOIT_CORE_LINEAGE_H
+
+#include "server/core/value/ring.h"
+
+/* The store's fact that holds all of this. */
+#define LINEAGE_FACT "lineage"
+
+/* Interval of lineage_write. A witness has a position on disk after two of them and two syncs. */
+#define LINEAGE_TICK_MS 500u
+/* Longest wait of a start for its witnesses: one whose machine is off never answers. */
+#define LINEAGE_ASK_MS 1000u
+/* Earlier starts in a hello, which may have 4 KiB. */
+#define LINEAGE_STARTS_MAX 64u
+/* Witnesses of one node: the members that follow it in the ring. The limit keeps the messages of a
+ * node from growing with the cluster. */
+#define LINEAGE_WITNESSES_MAX 8u
+/* Nodes whose positions a witness keeps, some of earlier rings. The longest silent one goes. */
+#define LINEAGE_SEEN_MAX (4u * LINEAGE_WITNESSES_MAX)
+
+#define LINEAGE_POSITION_BYTES 24u
+#define LINEAGE_PAST_BYTES (8u + LINEAGE_STARTS_MAX * LINEAGE_POSITION_BYTES)
+#define LINEAGE_FACT_BYTES                                                                         \
+    (8u + LINEAGE_PAST_BYTES + LINEAGE_POSITION_BYTES +                                            \
+     LINEAGE_SEEN_MAX * (WIRE_ID_BYTES + LINEAGE_POSITION_BYTES))
+
+struct lineage {
+    uint8_t past[LINEAGE_PAST_BYTES]; /* Hello.starts; never changed after lineage_init */
+    size_t past_len;
+    struct wire_position own;     /* as last handed to the store */
+    struct wire_position durable; /* what witnesses may be told; count 0: nothing yet */
+    uint64_t own_lsn;             /* of the last write of the fact */
+    bool is_writing, has_counted; /* that write is under way; it has raised the count */
+    bool has_moved;               /* the next write must raise the count */
+    bool has_news;                /* `seen` has changed since the last write */
+
+    struct lineage_seen {
+        struct wire_id id;
+        struct wire_position at;
+    } seen[LINEAGE_SEEN_MAX]; /* the one heard last comes first */
+    uint32_t n_seen;
+
+    bool has_ring;
+    bool is_binding; /* every partition has three replicas or more */
+    struct wire_id witnesses[LINEAGE_WITNESSES_MAX];
+    uint32_t n_witnesses;
+    uint32_t unasked; /* a bit for each witness that this start still waits for */
+    uint64_t ask_until_ms;
+};
+
+/* fact: as the store has it; empty if it has none. Positions of this node's boots below since_boot
+ * are not held against it: an operator has accepted their loss. Nor are any, if the fact cannot be
+ * understood. */
+void lineage_init(struct lineage *l, struct slice fact, uint64_t boot, uint64_t start,
+                  uint64_t since_boot);
+/* Chooses the witnesses. With the first ring of a later start, the wait for them begins. */
+void lineage_set_ring(struct lineage *l, const struct ring *ring, const struct wire_id *self,
+                      uint64_t now_ms);
+bool lineage_is_witness(const struct lineage *l, const struct wire_id *id);
+
+/* ---- hellos ---------------------------------------------------------------------------------- */
+
+enum lineage_verdict {
+    LINEAGE_FITS = 0,
+    LINEAGE_SENDER_IS_COPY, /* refuse the link with ERR_STALE_BOOT */
+    LINEAGE_WE_ARE_COPY,    /* this process must end */
+    LINEAGE_TOLERATED       /* one of the two, in a cluster with fewer than three replicas */
+};
+
+/* Fills in a hello or its reply, which then borrows from l. to NULL: the receiver is not known. */
+void lineage_say(const struct lineage *l, const struct wire_id *to, struct wire_hello *hello);
+enum lineage_verdict lineage_check(const struct lineage *l, const struct wire_hello *hello);
+
+/* The node has accepted our hello, or could not be reached. */
+void lineage_asked(struct lineage *l, const struct wire_id *id);
+/* Ends the wait for witnesses if its time is over. */
+void lineage_tick(struct lineage *l, uint64_t now_ms);
+/* True while this node must have no link for data. */
+bool lineage_is_asking(const struct lineage *l);
+
+/* ---- positions ------------------------------------------------------------------------------- */
+
+/* A node tells its position, on a link whose hellos have passed. True: it is of another start than
+ * the last one, which is worth writing at once. */
+bool lineage_hear(struct lineage *l, const struct wire_id *id, const struct wire_position *at);
+
+/* Packs the fact and returns its length; 0: nothing has changed, or a write is under way. The
+ * caller submits it, and calls lineage_submitted unless that fails, and then lineage_written. */
+size_t lineage_write(struct lineage *l, uint64_t durable_lsn, uint8_t out[LINEAGE_FACT_BYTES]);
+void lineage_submitted(struct lineage *l, uint64_t lsn);
+/* error: of the submit or of its outcome. True: l->durable is new; tell it to the witnesses. */
+bool lineage_written(struct lineage *l, int error);
+
+#endif

@@ -1,0 +1,47 @@
+/* accept_loss: `quoitd accept-loss --data DIR [--yes]` lets an old copy serve as its node again.
+ *
+ * For a cluster in which too many nodes went back to an earlier state to replace them all. Only
+ * quoit.json changes: the copy gets a boot above all that the lost history has had, and its hellos
+ * then tell the other nodes not to compare earlier boots (core/membership/lineage.h).
+ */
+#include "server/edge/process/disk.h"
+#include "server/edge/recover.h"
+
+#include <stdio.h>
+
+static const char help[] =
+    "Usage: quoitd accept-loss --data DIR [--yes]\n"
+    "Lets a node serve again whose data directory is an old copy.\n"
+    "\n"
+    "A node that was set back to a backup or to an image of its machine is refused by the others.\n"
+    "Replace it, if a majority of the nodes has kept its disks: then nothing is lost. This\n"
+    "command is for when they have not. Run it on each node that was refused.\n"
+    "\n"
+    "      --data=DIR   Directory of the node; --config FILE is taken as `quoitd` takes it\n"
+    "      --yes        Do it; without this it only says what may be lost\n";
+
+static int run(const struct config *k, bool yes)
+{
+    char why[DISK_WHY_BYTES];
+
+    if (disk_accept_loss(k->data, yes, why) < 0) {
+        fprintf(stderr, "quoitd: %s\n", why);
+        return 1;
+    }
+    printf(
+        "The other nodes %s take %s for the node's true data.\n\n"
+        "  What may be lost: writes that the node acknowledged after the copy was made, unless\n"
+        "  another node has kept them. Deleted keys may come back, counters may go back, and a\n"
+        "  lock may be given to two holders: stop the clients of strong buckets until all\n"
+        "  nodes are up. Users that were dropped and keys that were revoked may be valid again.\n"
+        "  If a majority of the nodes has kept its disks, replace this node instead.\n\n%s\n",
+        yes ? "will" : "would", k->data,
+        yes ? "Done. Start quoitd again as before."
+            : "Nothing has been changed. To do it: the same command with --yes.");
+    return 0;
+}
+
+int accept_loss_run(int argc, char **argv)
+{
+    return recover_run_with(argc, argv, help, run);
+}
