@@ -836,6 +836,42 @@ void store_mem_crash(struct store *s, uint64_t keep_lsn, uint32_t n_workers)
     free_dead(m);
 }
 
+struct store *store_mem_copy(struct store *s)
+{
+    const struct store_mem *m = mem_of(s);
+    struct store *copy;
+
+    if (store_mem_open(&m->config, &copy) < 0)
+        abort();
+    struct store_mem *c = mem_of(copy);
+
+    c->entries = grown(NULL, &c->cap_entries, m->n_entries + 1, sizeof(*c->entries));
+    c->facts = calloc(m->n_facts + 1, sizeof(*c->facts));
+    if (!c->entries || !c->facts)
+        abort();
+    for (; c->n_entries < m->n_entries; c->n_entries++) {
+        const struct entry *e = m->entries[c->n_entries];
+        struct entry *same = entry_new(e->token, &e->key, &e->state, e->lsn);
+
+        if (!same)
+            abort();
+        same->corrupt = e->corrupt;
+        c->entries[c->n_entries] = same;
+    }
+    for (; c->n_facts < m->n_facts; c->n_facts++) {
+        struct fact *fact = &c->facts[c->n_facts];
+
+        *fact = m->facts[c->n_facts];
+        buf_init(&fact->value);
+        if (buf_append_slice(&fact->value, buf_slice(&m->facts[c->n_facts].value)) < 0)
+            abort();
+    }
+    c->last_lsn = c->durable = m->last_lsn;
+    c->clock = m->clock;
+    c->format = m->format;
+    return copy;
+}
+
 void store_mem_set_full(struct store *s, bool full)
 {
     mem_of(s)->full = full;

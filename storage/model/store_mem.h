@@ -21,6 +21,8 @@ uint64_t store_mem_last_lsn(struct store *s);
 /* Power cut: keeps the prefix up to keep_lsn (clamped to durable .. last); the store is then as
  * after a restart, with n_workers queues. */
 void store_mem_crash(struct store *s, uint64_t keep_lsn, uint32_t n_workers);
+/* A second store with what this one holds, all of which must be durable. Aborts without memory. */
+struct store *store_mem_copy(struct store *s);
 /* Injected faults. set_full: puts fail with -ERR_NO_SPACE unless they are `needed`. corrupt: the
  * key's record reads as corrupt. */
 void store_mem_set_full(struct store *s, bool full);

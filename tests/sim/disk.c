@@ -94,7 +94,7 @@ static void shadow_crash(struct world *w, struct shadow *s, uint64_t keep)
 
 /* ---- writing ----------------------------------------------------------------------------- */
 
-static void begin_sync(struct world *w, struct node *n)
+void disk_begin_sync(struct world *w, struct node *n)
 {
     struct disk *d = &n->disk;
     uint64_t last = store_mem_last_lsn(d->store), durable = d->store->ops->durable(d->store);
@@ -213,7 +213,7 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
     for (size_t i = 0; i < n_ops; i++)
         if (ops[i].type == STORE_OP_MERGE && !shadow_merge(w, n, &ops[i], lsn - n_ops + i + 1))
             return;
-    begin_sync(w, n);
+    disk_begin_sync(w, n);
 }
 
 void disk_load(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
@@ -237,7 +237,7 @@ void disk_load(struct world *w, struct node *n, uint32_t worker, const struct ef
             return;
     }
     w->stats.covers[COVER_LOADED]++;
-    begin_sync(w, n);
+    disk_begin_sync(w, n);
 }
 
 static void synced(struct world *w, struct node *n, uint64_t lsn)
@@ -247,6 +247,7 @@ static void synced(struct world *w, struct node *n, uint64_t lsn)
     d->syncing = false;
     shadow_sync(w, &d->shadow, lsn);
     store_mem_sync(d->store, lsn);
+    copies_synced(w, n);
     for (uint32_t i = 0; i < n->n_workers; i++)
         if (!n->reaping[i]) {
             n->reaping[i] = true;
@@ -254,7 +255,7 @@ static void synced(struct world *w, struct node *n, uint64_t lsn)
                      (struct item){
                          .type = ITEM_REAP, .node = (uint16_t)n->index, .worker = (uint16_t)i});
         }
-    begin_sync(w, n);
+    disk_begin_sync(w, n);
 }
 
 static void tell_durable(struct world *w, struct node *n, uint32_t worker)
@@ -428,7 +429,7 @@ void disk_wipe(struct world *w, struct node *n, uint32_t worker, const struct ef
         return;
     }
     shadow_wipe(w, n, ring_partition(w->rings[0], e->u.wipe.range.first));
-    begin_sync(w, n);
+    disk_begin_sync(w, n);
 }
 
 void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
@@ -447,7 +448,7 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
     if (e->u.purge.what.closed.hlc)
         d->purged[ring_partition(w->rings[0], e->u.purge.range.first)] = e->u.purge.what.closed.hlc;
     w->stats.covers[COVER_PURGED]++;
-    begin_sync(w, n);
+    disk_begin_sync(w, n);
 }
 
 static void make_read(struct world *w, struct node *n, struct item *item)
@@ -612,5 +613,6 @@ void disk_lose(struct world *w, struct node *n)
     n->disk.store->ops->close(n->disk.store);
     n->disk = (struct disk){0};
     disk_init(w, n);
+    copies_accept_loss(w, n);
     n->stamp_most = 0; /* its clock's lease is gone with the rest: another boot stamps now */
 }

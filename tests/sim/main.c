@@ -8,6 +8,7 @@
  *   --expiry                      records expire, a bucket is dropped, clocks are judged
  *   --scans                       keys have sort keys; ranges are scanned and deleted
  *   --strong                      some keys lie in a strong bucket
+ *   --copies                      the same, and a node's disk goes back to an earlier state
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -93,7 +94,12 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "strong records stored under a new version",
                                                     "strong records repaired or healed",
                                                     "strikes at leaders",
-                                                    "runs whose strong tombstones went"};
+                                                    "runs whose strong tombstones went",
+                                                    "copies that disks have known of",
+                                                    "copies that waited for a witness",
+                                                    "copies from before the last start",
+                                                    "copies with their memory",
+                                                    "copies that were started unseen"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -162,33 +168,36 @@ static void run_minutes(struct report *r, double minutes)
 
 /* Seeds that see everything; the rarest things happen in some of them only. */
 #define COVERS_ALL 400
-/* Seeds with --expiry, with --scans, and with --strong, that see everything about their mode. */
+/* Seeds with --expiry, --scans, --strong or --copies that see everything about their mode. */
 #define COVERS_EXPIRY 100
 #define COVERS_SCANS 60
 #define COVERS_STRONG 100
+#define COVERS_COPIES 30
 
 enum mode {
     MODE_PLAIN,
     MODE_EXPIRY,
     MODE_SCANS,
-    MODE_STRONG
+    MODE_STRONG,
+    MODE_COPIES
 };
 
-static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS, COVERS_STRONG};
+static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS, COVERS_STRONG,
+                                          COVERS_COPIES};
 
 static enum mode mode_of_cover(uint32_t cover)
 {
     if (cover < COVER_EXPIRED || cover >= COVER_TRACE)
         return MODE_PLAIN;
     if (cover >= COVER_STRONG_WROTE)
-        return MODE_STRONG;
+        return cover >= COVER_COPY_ON_DISK ? MODE_COPIES : MODE_STRONG;
     return cover < COVER_PAGE ? MODE_EXPIRY : MODE_SCANS;
 }
 
 static enum mode mode_of(const struct report *r)
 {
     if (r->options.strong)
-        return MODE_STRONG;
+        return r->options.copies ? MODE_COPIES : MODE_STRONG;
     return r->options.scans ? MODE_SCANS : r->options.expiry ? MODE_EXPIRY : MODE_PLAIN;
 }
 
@@ -232,7 +241,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans | --strong]\n",
+          "           [--expiry] [--scans | --strong | --copies]\n",
           stderr);
     return 2;
 }
@@ -252,6 +261,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.scans = true;
     if (strcmp(argv[0], "--strong") == 0)
         return r->options.strong = true;
+    if (strcmp(argv[0], "--copies") == 0)
+        return r->options.copies = r->options.strong = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)

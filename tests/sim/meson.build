@@ -1,6 +1,6 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
-sim_sources = files('ambush.c', 'check.c', 'client.c', 'disk.c', 'expiry.c', 'fault.c',
-  'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
+sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'expiry.c',
+  'fault.c', 'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_check.c', 'strong_client.c', 'strong_terms.c',
   'verdict.c', 'world.c')
@@ -26,6 +26,8 @@ test('sim scans seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeou
   args: [sim_link[0], '--quiet', '--scans', '--seeds', sim_plain ? '1..60' : '1..3'])
 test('sim strong seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--strong', '--seeds', sim_plain ? '1..100' : '1..6'])
+test('sim copies seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [sim_link[0], '--quiet', '--copies', '--seeds', sim_plain ? '1..30' : '1..3'])
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

@@ -12,7 +12,8 @@ a failure: the list has to follow the code.
 
 A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
 MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry, those of SCAN_MUTANTS with
---scans, those of STRONG_MUTANTS with --strong, from the seed on that they name.
+--scans, those of STRONG_MUTANTS with --strong, from the seed on that they name, and those of
+COPY_MUTANTS with --copies.
 Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
 the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
 register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
@@ -30,7 +31,7 @@ import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
-from mutants_strong import STRONG_MUTANTS, STRONG_STORY_MUTANTS
+from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
 
 STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **STRONG_STORY_MUTANTS}
 
@@ -526,11 +527,12 @@ def build_mutant(source, build, work, program, folder, old, new):
 ARGUMENTS = {"sim": ["--first", "--quiet", "--seeds", f"1..{SEEDS}"], "gossip": ["--check"],
              "registers": ["--seeds", f"1..{REGISTER_SEEDS}"],
              "jobs": ["--seeds", f"1..{JOB_SEEDS}"]}
-SIM_MODES = ("purge", "moves", "expiry", "scans", "strong")
+SIM_MODES = ("purge", "moves", "expiry", "scans", "strong", "copies")
 ARGUMENTS["purge"] = ["--purge"] + ARGUMENTS["sim"]
 ARGUMENTS["moves"] = ["--moves"] + ARGUMENTS["sim"]
 ARGUMENTS["expiry"] = ["--expiry"] + ARGUMENTS["sim"]
 ARGUMENTS["scans"] = ["--scans"] + ARGUMENTS["sim"]
+ARGUMENTS["copies"] = ["--copies"] + ARGUMENTS["sim"]
 
 
 def try_stories(source, build, work, tests, folder, old, new):
@@ -582,6 +584,7 @@ def check_texts(source):
     """Whether each mutant's text occurs once, and each name."""
     every = MUTANTS + PURGE_MUTANTS + UNIT_MUTANTS + GOSSIP_MUTANTS + REGISTER_MUTANTS
     every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS + STRONG_MUTANTS
+    every += COPY_MUTANTS
     every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
@@ -603,7 +606,7 @@ def main():
     every = [("sim",) + m for m in MUTANTS] + [("purge",) + m for m in PURGE_MUTANTS]
     every += [("moves",) + m for m in MOVE_MUTANTS] + [("expiry",) + m for m in EXPIRY_MUTANTS]
     every += [("scans",) + m for m in SCAN_MUTANTS] + [("strong",) + m for m in STRONG_MUTANTS]
-    every += [("unit",) + m for m in UNIT_MUTANTS]
+    every += [("copies",) + m for m in COPY_MUTANTS] + [("unit",) + m for m in UNIT_MUTANTS]
     every += [(test,) + m for test, mutants in STORY_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]
     every += [("registers",) + m for m in REGISTER_MUTANTS]

@@ -204,3 +204,23 @@ STRONG_STORY_MUTANTS = {
          UNWRITTEN, "if (expired)"),
     ],
 }
+
+# The rules L1 to L5 of lineage.h.
+LINEAGE = "server/core/membership"
+COPY_MUTANTS = [
+    ("a position is told before it is durable", LINEAGE,
+     "    l->own_lsn = lsn;", "    l->own_lsn = lsn;\n    l->durable.count = l->own.count + 1;"),
+    ("a witness keeps positions in memory only", LINEAGE,
+     "fact.len - at >= SEEN_BYTES &&", "false &&"),
+    ("a start that is listed passes, wherever it ended", LINEAGE,
+     "return end.count < seen->count;", "return false;"),
+    ("a start that is not listed passes", LINEAGE,
+     "return end.count < seen->count;\n    }\n    return true;",
+     "return end.count < seen->count;\n    }\n    return false;"),
+    ("a start must have ended beyond what was seen", LINEAGE,
+     "return end.count < seen->count;", "return end.count <= seen->count;"),
+    ("a process does not compare its own count", LINEAGE,
+     "hello->seen.count > l->own.count", "false"),
+    ("a start does not wait for its witnesses", LINEAGE,
+     "return l->unasked != 0;", "return false;"),
+]

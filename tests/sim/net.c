@@ -294,7 +294,7 @@ void net_connect(struct world *w, uint32_t from, uint32_t to)
     if (!n->alive || !other->alive || l->up)
         return; /* whoever starts begins anew */
     if (w->blocked[from][to] || w->blocked[to][from] || n->paused_us > w->now_us ||
-        other->paused_us > w->now_us) {
+        other->paused_us > w->now_us || !copies_admit(w, n, other)) {
         try_later(w, from, to);
         return;
     }
@@ -302,6 +302,7 @@ void net_connect(struct world *w, uint32_t from, uint32_t to)
     l->id = ++w->link_ids;
     memset(l->arrival_us, 0, sizeof(l->arrival_us));
     sim_trace(w, "link %u -> %u is up", from, to);
+    copies_link_up(w, n, other);
     for (uint32_t i = 0; i < n->n_workers; i++)
         node_tell(w, n, i, sim_delay(w, MS),
                   (struct item){.type = ITEM_NODE_UP, .a = to, .b = other->n_workers});

@@ -330,6 +330,11 @@ void node_item(struct world *w, struct node *n, struct item *item)
     case ITEM_VERDICT:
         verdict_item(w, n, item);
         return;
+    case ITEM_LINEAGE:
+    case ITEM_ASK:
+    case ITEM_POSITION:
+        copies_item(w, n, item);
+        return;
     case ITEM_STOPPED:
         recv_stopped(w, n);
         return;
@@ -407,6 +412,7 @@ void node_start(struct world *w, struct node *n)
             abort();
     }
     verdict_start(w, n);
+    copies_start(w, n);
     node_publish(w, n, n->ring);
     net_node_up(w, n->index);
 }

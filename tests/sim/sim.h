@@ -9,6 +9,7 @@
  *   members  nodes join, and leave for good     linear   values of a key come and go once
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
  *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
+ *   copies   a disk goes back to an earlier state
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -153,6 +154,11 @@ enum cover {
     COVER_STRONG_REPAIRED,
     COVER_STRONG_STRUCK,
     COVER_STRONG_PURGED,
+    COVER_COPY_ON_DISK, /* from here on only in runs with copies */
+    COVER_COPY_ASKED,
+    COVER_COPY_EARLIER,
+    COVER_COPY_MEMORY,
+    COVER_COPY_UNSEEN,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -181,11 +187,14 @@ enum item_type {
     ITEM_GOT,       /* read */
     ITEM_SYNC,      /* a = lsn */
     ITEM_REAP,
-    ITEM_REFUSED, /* submit failed: a = cookie, b = error */
-    ITEM_REQUEST, /* a = call; bytes */
-    ITEM_LOOK,    /* control judges the wall clock */
-    ITEM_VERDICT, /* a = offset, b = see verdict.c */
-    ITEM_STOPPED, /* look whether it has become idle */
+    ITEM_REFUSED,  /* submit failed: a = cookie, b = error */
+    ITEM_REQUEST,  /* a = call; bytes */
+    ITEM_LOOK,     /* control judges the wall clock */
+    ITEM_VERDICT,  /* a = offset, b = see verdict.c */
+    ITEM_LINEAGE,  /* control's timer for the lineage: see copies.c */
+    ITEM_ASK,      /* a = the witness that is dialled */
+    ITEM_POSITION, /* a = count, b = link id << 8 | sending node */
+    ITEM_STOPPED,  /* look whether it has become idle */
     /* of the rest of the world */
     ITEM_START,   /* node */
     ITEM_CONNECT, /* node -> a */
@@ -387,6 +396,7 @@ struct sim_options {
     bool expiry; /* records expire, buckets are dropped, and clocks are judged */
     bool scans;  /* keys have sort keys, and ranges of them are read and deleted */
     bool strong; /* some keys lie in a strong bucket */
+    bool copies; /* the same, and a node's disk goes back to an earlier state */
 };
 
 struct world {
@@ -414,6 +424,7 @@ struct world {
     struct client clients[SIM_CLIENT_STRONG + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
+    struct copies *copies;     /* the same */
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
     bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
@@ -466,6 +477,8 @@ void node_publish(struct world *w, struct node *n, uint32_t ring);
 
 void disk_init(struct world *w, struct node *n);
 void disk_deinit(struct node *n);
+/* Unless a sync is under way, or nothing waits for one. */
+void disk_begin_sync(struct world *w, struct node *n);
 void disk_crash(struct world *w, struct node *n, uint32_t n_workers);
 void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct store_op *ops,
                  size_t n_ops);
@@ -655,6 +668,18 @@ void strong_check_step(struct world *w, const struct node *n, uint32_t worker,
 /* When all is healed: reads, deletes and writes each strong key once more. */
 void strong_finish(struct world *w);
 void strong_check_histories(struct world *w);
+
+/* These do nothing, and draw nothing, in runs without --copies. */
+void copies_init(struct world *w);
+void copies_start(struct world *w, struct node *n);
+void copies_item(struct world *w, struct node *n, struct item *item);
+void copies_synced(struct world *w, struct node *n);
+/* Exchanges the hellos of a link for data. False: it stays down, and a node may have ended. */
+bool copies_admit(struct world *w, struct node *from, struct node *to);
+void copies_link_up(struct world *w, const struct node *from, const struct node *to);
+/* A node that has lost its disk keeps its id here, where a real one gets a new id. */
+void copies_accept_loss(struct world *w, const struct node *n);
+void copies_tell(struct world *w);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);

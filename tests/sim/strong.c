@@ -104,7 +104,7 @@ void strong_choose(struct world *w)
         return;
     w->options.expiry |= w->options.seed % 4 == 0;
     w->options.purge |= w->options.seed % 4 == 1;
-    w->is_calm = w->options.seed % CALM_SEEDS == CALM_SEEDS / 2;
+    w->is_calm = !w->options.copies && w->options.seed % CALM_SEEDS == CALM_SEEDS / 2;
     w->is_dense = sim_chance(w, 600);
     w->strong = calloc(1, sizeof(*w->strong));
     if (!w->strong)

@@ -84,7 +84,9 @@ void *strong_grow(void *list, size_t n, size_t *cap, size_t size);
 
 /* ---- strong_client.c ---- */
 
-/* Begins a task of one plain operation that must succeed. */
+/* Begins a task of one plain operation that may fail. */
+void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
+/* The same, and it must succeed. */
 void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
 /* False: no client writes such a value, and no sum is one. */
 bool strong_read_value(struct slice text, struct search_value *ret);

@@ -337,6 +337,14 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *res
 
 /* ---- beginning --------------------------------------------------------------------------- */
 
+void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
+{
+    struct task *t = task_new(w, op, key);
+
+    t->node = node;
+    strong_attempt(w, t->what.name);
+}
+
 void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
 {
     struct task *t = task_new(w, op, key);

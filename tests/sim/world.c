@@ -233,6 +233,7 @@ static void build(struct world *w)
 {
     scans_choose(w);
     strong_choose(w);
+    copies_init(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -371,6 +372,7 @@ static void run(struct world *w)
     run_until(w, w->now_us + 4 * SECOND);
     scans_settle(w);
     expiry_check_gone(w);
+    copies_tell(w);
     strong_finish(w);
     expiry_tell_absence(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
@@ -404,6 +406,7 @@ static void demolish(struct world *w)
     linear_free(w);
     scans_free(w);
     strong_free(w);
+    free(w->copies);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_deinit(w, &w->nodes[i]);
     for (uint32_t i = 0; i < w->n_rings; i++)

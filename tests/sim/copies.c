@@ -1,0 +1,369 @@
+/* copies: a node's disk goes back to an earlier state, in runs with --copies.
+ *
+ * Each node keeps a lineage (server/core/membership/lineage.h) as its control thread would, through
+ * all faults of the run. A link comes up only if both hellos pass. To refuse a node that has its
+ * true disk is a failure.
+ *
+ * When all is healed, an image is taken of a node that holds a strong key. A minority of the key's
+ * replicas (the *absent*) misses some writes, which the node and the *present* acknowledge. Then
+ * the image is started beside the absent, who make a majority with it. It must end, and the
+ * histories must stay linearizable. The run draws one of each:
+ *
+ *   who knows    the absent, from their disks: they left after the image, and the present are down
+ *                the present: the absent left before the image, and are reached sooner
+ *   the image    of the running node; from before its last start; with the process's memory
+ *   its starts   one; or first one that reaches nobody
+ *
+ * At last the true disk comes back, and must be let in.
+ */
+#include "tests/sim/strong.h"
+
+#include "server/core/membership/lineage.h"
+
+#include <stdlib.h>
+
+/* What the manual promises: a witness has a state on its disk after this time. */
+#define SEEN_US (2 * SECOND)
+
+struct copies {
+    struct copies_node {
+        struct lineage lineage;
+        uint32_t ring;       /* that the lineage has: 1 + its index in world.rings */
+        uint64_t since_boot; /* the loss of what earlier boots wrote is accepted */
+    } nodes[SIM_NODES_MAX];
+    struct node *copy;            /* runs on an image; NULL: nobody */
+    const struct lineage *memory; /* that the copy goes on with; NULL: it starts anew */
+    bool has_ended;               /* the copy was refused */
+};
+
+static struct lineage *lineage_of(struct world *w, const struct node *n)
+{
+    return &w->copies->nodes[n->index].lineage;
+}
+
+void copies_init(struct world *w)
+{
+    if (!w->options.copies)
+        return;
+    w->copies = calloc(1, sizeof(*w->copies));
+    if (!w->copies)
+        abort();
+}
+
+void copies_accept_loss(struct world *w, const struct node *n)
+{
+    if (w->copies)
+        w->copies->nodes[n->index].since_boot = n->boot + 1;
+}
+
+/* ---- hellos ------------------------------------------------------------------------------ */
+
+static void refuse(struct world *w, struct node *n)
+{
+    sim_trace(w, "%s is refused as an old copy", n->name);
+    if (n != w->copies->copy) {
+        sim_fail(w, "%s has its true disk, and is taken for an old copy", n->name);
+        return;
+    }
+    w->copies->has_ended = true;
+    node_crash(w, n);
+}
+
+static bool passes(struct world *w, struct node *from, struct node *to)
+{
+    const struct lineage *l = lineage_of(w, from);
+    struct wire_hello hello = {.node_id = from->id, .boot = l->own.boot, .start = l->own.start};
+    enum lineage_verdict verdict;
+
+    lineage_say(l, &to->id, &hello);
+    verdict = lineage_check(lineage_of(w, to), &hello);
+    if (verdict == LINEAGE_TOLERATED && from != w->copies->copy && to != w->copies->copy)
+        sim_fail(w, "%s or %s is taken for an old copy, and neither is one", from->name, to->name);
+    if (verdict != LINEAGE_SENDER_IS_COPY && verdict != LINEAGE_WE_ARE_COPY)
+        return true;
+    refuse(w, verdict == LINEAGE_SENDER_IS_COPY ? from : to);
+    return false;
+}
+
+static void tell(struct world *w, const struct node *n, const struct node *to)
+{
+    const struct lineage *l = lineage_of(w, n);
+
+    if (l->durable.count && lineage_is_witness(l, &to->id))
+        sim_push(w, w->now_us + sim_delay(w, 20 * MS),
+                 (struct item){.type = ITEM_POSITION,
+                               .node = (uint16_t)to->index,
+                               .a = l->durable.count,
+                               .b = w->links[n->index][to->index].id << 8 | n->index});
+}
+
+bool copies_admit(struct world *w, struct node *from, struct node *to)
+{
+    return !w->copies || (!lineage_is_asking(lineage_of(w, from)) && passes(w, from, to) &&
+                          passes(w, to, from) && !lineage_is_asking(lineage_of(w, to)));
+}
+
+void copies_link_up(struct world *w, const struct node *from, const struct node *to)
+{
+    if (w->copies)
+        tell(w, from, to);
+}
+
+/* The hellos of a control link. A peer that is cut off or paused is silent. */
+static void ask(struct world *w, struct node *n, struct item *item)
+{
+    struct node *other = &w->nodes[item->a];
+
+    if (w->blocked[n->index][other->index] || w->blocked[other->index][n->index] ||
+        other->paused_us > w->now_us)
+        sim_push(w, w->now_us + 50 * MS, *item);
+    else if (!other->alive || (passes(w, n, other) && passes(w, other, n)))
+        lineage_asked(lineage_of(w, n), &other->id);
+}
+
+/* ---- the fact ---------------------------------------------------------------------------- */
+
+static void write_fact(struct world *w, struct node *n)
+{
+    struct lineage *l = lineage_of(w, n);
+    struct store *s = n->disk.store;
+    uint8_t fact[LINEAGE_FACT_BYTES];
+    struct store_op op = {.type = STORE_OP_META, .name = slice_str(LINEAGE_FACT)};
+    uint64_t lsn;
+
+    op.value = slice_of(fact, lineage_write(l, s->ops->durable(s), fact));
+    if (op.value.len == 0)
+        return;
+    if (sim_chance(w, w->healed ? 0 : 50) || s->ops->submit(s, n->n_workers, &op, 1, &lsn) < 0) {
+        (void)lineage_written(l, -ERR_FULL);
+        return;
+    }
+    lineage_submitted(l, lsn);
+    disk_begin_sync(w, n);
+}
+
+void copies_synced(struct world *w, struct node *n)
+{
+    struct store *s = n->disk.store;
+    struct store_done done;
+
+    if (!w->copies || s->ops->reap(s, n->n_workers, &done, 1) == 0 ||
+        !lineage_written(lineage_of(w, n), done.error))
+        return;
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if (w->links[n->index][i].up)
+            tell(w, n, &w->nodes[i]);
+}
+
+static void hear(struct world *w, struct node *n, const struct item *item)
+{
+    const struct node *from = &w->nodes[item->b & 0xff];
+    const struct link *link = &w->links[from->index][n->index];
+    struct wire_position at = lineage_of(w, from)->own;
+
+    at.count = item->a;
+    if (link->up && link->id == item->b >> 8 && !w->blocked[from->index][n->index] &&
+        lineage_hear(lineage_of(w, n), &from->id, &at))
+        write_fact(w, n);
+}
+
+static void tick(struct world *w, struct node *n)
+{
+    struct copies_node *c = &w->copies->nodes[n->index];
+
+    if (c->ring != 1 + n->ring)
+        lineage_set_ring(&c->lineage, w->rings[n->ring], &n->id, node_mono_ms(w, n));
+    c->ring = 1 + n->ring;
+    lineage_tick(&c->lineage, node_mono_ms(w, n));
+    write_fact(w, n);
+    sim_push(w, w->now_us + LINEAGE_TICK_MS * MS,
+             (struct item){.type = ITEM_LINEAGE, .node = (uint16_t)n->index});
+}
+
+void copies_item(struct world *w, struct node *n, struct item *item)
+{
+    if (item->type == ITEM_ASK)
+        ask(w, n, item);
+    else if (item->type == ITEM_POSITION)
+        hear(w, n, item);
+    else
+        tick(w, n);
+}
+
+void copies_start(struct world *w, struct node *n)
+{
+    struct store *s = n->disk.store;
+    struct buf fact;
+
+    if (!w->copies)
+        return;
+    struct copies_node *c = &w->copies->nodes[n->index];
+
+    buf_init(&fact);
+    if (s->ops->meta_get(s, n->n_workers, slice_str(LINEAGE_FACT), &fact) < 0)
+        abort();
+    lineage_init(&c->lineage, buf_slice(&fact), n->boot, prng_next(&w->prng), c->since_boot);
+    buf_deinit(&fact);
+    if (n == w->copies->copy && w->copies->memory)
+        c->lineage = *w->copies->memory;
+    c->ring = 0;
+    tick(w, n);
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if (lineage_is_witness(&c->lineage, &w->nodes[i].id))
+            sim_push(w, w->now_us + sim_delay(w, 100 * MS),
+                     (struct item){.type = ITEM_ASK, .node = (uint16_t)n->index, .a = i});
+}
+
+/* ---- the story --------------------------------------------------------------------------- */
+
+struct image {
+    struct disk disk;
+    uint64_t boot;
+    struct lineage memory;
+};
+
+/* A bit for each node. */
+struct cast {
+    uint32_t absent, present;
+};
+
+static void crash_all(struct world *w, uint32_t nodes)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if ((nodes >> i & 1) && w->nodes[i].alive)
+            node_crash(w, &w->nodes[i]);
+}
+
+static void start_all(struct world *w, uint32_t nodes)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if ((nodes >> i & 1) && !w->nodes[i].alive)
+            node_start(w, &w->nodes[i]);
+}
+
+static void cut_off(struct world *w, const struct node *n, uint32_t nodes, bool is_cut)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        if ((nodes >> i & 1) && i != n->index) {
+            net_block(w, n->index, i, is_cut);
+            net_block(w, i, n->index, is_cut);
+        }
+}
+
+/* Clients of strong keys work meanwhile. One more writes through the node, or reads the copy. */
+static void work(struct world *w, struct node *n, uint64_t us)
+{
+    for (uint64_t end_us = w->now_us + us; !w->failed && w->now_us < end_us;) {
+        if (n->alive)
+            strong_offer(w, w->copies->copy ? OP_GET : OP_PUT, strong_first_key(w), n->index);
+        sim_run_for(w, 250 * MS);
+    }
+}
+
+static void take_image(struct world *w, struct node *n, struct image *ret)
+{
+    struct store *s = n->disk.store;
+
+    while (!w->failed &&
+           (store_mem_last_lsn(s) != s->ops->durable(s) || lineage_of(w, n)->is_writing))
+        sim_run_for(w, MS);
+    sim_trace(w, "an image is taken of %s", n->name);
+    *ret = (struct image){.disk = n->disk, .boot = n->boot, .memory = *lineage_of(w, n)};
+    ret->disk.store = store_mem_copy(s);
+    ret->disk.shadow.ops = NULL;
+    ret->disk.shadow.n_ops = ret->disk.shadow.cap_ops = 0;
+}
+
+/* The node is down. */
+static void swap_disk(struct world *w, struct node *n, struct image *image)
+{
+    struct disk disk = n->disk;
+    uint64_t boot = n->boot;
+
+    n->disk = image->disk;
+    n->boot = image->boot;
+    image->disk = disk;
+    image->boot = boot;
+    disk_crash(w, n, n->n_workers);
+}
+
+static void start_image(struct world *w, struct node *n, struct cast cast, bool do_absent_know)
+{
+    if (!w->copies->memory && sim_chance(w, 400)) {
+        w->stats.covers[COVER_COPY_UNSEEN]++;
+        cut_off(w, n, UINT32_MAX, true);
+        node_start(w, n);
+        work(w, n, 5 * SECOND);
+        node_crash(w, n);
+        cut_off(w, n, UINT32_MAX, false);
+    }
+    start_all(w, cast.absent);
+    sim_run_for(w, do_absent_know ? 0 : SECOND);
+    cut_off(w, n, ~cast.absent, true); /* the others are reached later, but in time */
+    node_start(w, n);
+    work(w, n, LINEAGE_ASK_MS * MS * 3 / 4);
+    cut_off(w, n, ~cast.absent, false);
+    work(w, n, 3 * SECOND);
+    if (!w->copies->has_ended)
+        sim_fail(w, "the old copy of %s is a member", n->name);
+    crash_all(w, 1u << n->index);
+}
+
+static void set_back(struct world *w, struct node *n, struct cast cast)
+{
+    bool do_absent_know = sim_chance(w, 500), is_earlier = sim_chance(w, 300);
+    bool has_memory = do_absent_know && !is_earlier && sim_chance(w, 400);
+    struct image image;
+
+    crash_all(w, do_absent_know ? 0 : cast.absent);
+    work(w, n, SECOND);
+    take_image(w, n, &image);
+    if (is_earlier) {
+        node_crash(w, n);
+        node_start(w, n);
+    }
+    work(w, n, (is_earlier ? 4 : 3) * SECOND + SEEN_US);
+    crash_all(w, cast.absent);
+    work(w, n, 3 * SECOND);
+    crash_all(w, 1u << n->index | (do_absent_know ? cast.present : 0));
+    sim_run_for(w, 4 * SECOND); /* what it has acknowledged is answered */
+
+    sim_trace(w, "%s is set back to its image", n->name);
+    w->stats.covers[do_absent_know ? COVER_COPY_ON_DISK : COVER_COPY_ASKED]++;
+    w->stats.covers[COVER_COPY_EARLIER] += is_earlier;
+    w->stats.covers[COVER_COPY_MEMORY] += has_memory;
+    swap_disk(w, n, &image);
+    w->copies->copy = n;
+    w->copies->memory = has_memory ? &image.memory : NULL;
+    start_image(w, n, cast, do_absent_know);
+    w->copies->copy = NULL;
+    swap_disk(w, n, &image);
+    image.disk.store->ops->close(image.disk.store);
+    free(image.disk.shadow.ops);
+    start_all(w, 1u << n->index | cast.absent | cast.present);
+}
+
+void copies_tell(struct world *w)
+{
+    struct cast cast = {0};
+    struct ring_entry e;
+
+    if (!w->copies || w->failed)
+        return;
+    ring_lookup(rings_newest(w), check_partition(w, strong_first_key(w)), &e);
+    uint32_t first = (uint32_t)sim_below(w, e.n_slots);
+    struct node *n = &w->nodes[e.slots[first].node];
+
+    if (e.n_ready != e.n_slots || !n->alive || !lineage_of(w, n)->is_binding ||
+        w->rotten[strong_first_key(w)])
+        return;
+    for (uint32_t i = 1; i < e.n_slots; i++)
+        *(i <= e.n_slots / 2 ? &cast.present : &cast.absent) |=
+            1u << e.slots[(first + i) % e.n_slots].node;
+    w->demanding = false;
+    w->clients[SIM_CLIENT_STRONG].active = true;
+    set_back(w, n, cast);
+    w->clients[SIM_CLIENT_STRONG].active = false;
+    sim_run_for(w, 8 * SECOND);
+    w->demanding = true;
+}
