@@ -17,7 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
 from client import Client, QuoitError  # noqa: E402
-from harness import free_ports  # noqa: E402
+from harness import comes_true, free_ports  # noqa: E402
 from load import Failed  # noqa: E402
 from processes import suspend  # noqa: E402
 
@@ -34,11 +34,8 @@ def die_with_parent():
 
 
 def wait_until(what, condition, seconds=START_S):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise Failed(f"{what}: not within {seconds:.0f} s")
-        time.sleep(0.01)
+    if not comes_true(condition, seconds):
+        raise Failed(f"{what}: not within {seconds:.0f} s")
 
 
 class Node:

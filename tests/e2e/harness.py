@@ -12,6 +12,9 @@ from pathlib import Path
 START_S = 120  # generous: sanitizers, and a machine that others use as well
 PORTS = (10000, 32768)
 HELD = []
+# A look at a condition often starts a program and asks a node. The pause after it is this many
+# times as long, within these bounds, so that waiting leaves the processors to other tests.
+PAUSE_PER_LOOK, PAUSE_S_MIN, PAUSE_S_MAX = 8, 0.01, 0.1
 
 
 class Skip(Exception):
@@ -33,11 +36,20 @@ def has(text, part):
     check(part in text or part in " ".join(text.split()), f"{part!r} is not in:\n{text}")
 
 
-def wait_until(what, condition, seconds=START_S):
-    deadline = time.monotonic() + seconds
+def comes_true(condition, seconds):
+    began = time.monotonic()
+    deadline = began + seconds
     while not condition():
-        check(time.monotonic() < deadline, f"{what} within {seconds} s")
-        time.sleep(0.01)
+        now = time.monotonic()
+        if now > deadline:
+            return False
+        time.sleep(min(max((now - began) * PAUSE_PER_LOOK, PAUSE_S_MIN), PAUSE_S_MAX))
+        began = time.monotonic()
+    return True
+
+
+def wait_until(what, condition, seconds=START_S):
+    check(comes_true(condition, seconds), f"{what} within {seconds} s")
 
 
 def held(port):
