@@ -6,6 +6,14 @@
 
 #include "tests/unit/client/session_story.h"
 
+/* The session connects to a, and sends it what has been queued. */
+static void reach_a(struct story *t)
+{
+    run(t);
+    up(t, 'a');
+    run(t);
+}
+
 /* ---- stories ----------------------------------------------------------------------------- */
 
 static void test_a_request_waits_for_hello_then_is_sent_and_answered(void **state)
@@ -180,9 +188,7 @@ static void test_what_waited_too_long_behind_others_was_not_sent_in_time(void **
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     session_block(&t.s, conn_of(&t, 'a'), true);
     put(&t, "2");
@@ -200,9 +206,7 @@ static void test_what_nobody_looked_at_in_time_is_not_sent(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     forget(&t);
     put(&t, "2");
@@ -280,9 +284,7 @@ static void test_a_write_gets_above_a_record_of_the_future(void **state)
     for (size_t i = 0; i < 2; i++) { /* also without QUOIT_REPEAT: the node's answer is here */
         begin(&t, "a", true, 16);
         assert_int_equal(submit(&t, OP_PUT, "k", 0), 0);
-        run(&t);
-        up(&t, 'a');
-        run(&t);
+        reach_a(&t);
         needs = node_hlc(&t) + version_hlc_from_ms(3600000);
         assert_true(sent_of(&t, "k")->until < needs);
         forget(&t);
@@ -402,9 +404,7 @@ static void test_a_write_that_came_too_late_to_be_stamped_is_sent_again(void **s
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "k");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     answer(&t, "k", ERR_DEADLINE); /* long before it: the node's clock was set */
     EXPECT(&t, "");
@@ -545,9 +545,7 @@ static void test_no_answer_by_the_deadline(void **state)
     start = t.now;
     put(&t, "w");
     get(&t, "r");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     at(&t, start + 1000); /* the share of an attempt: nobody else to ask */
     EXPECT(&t, "");
@@ -570,9 +568,7 @@ static void test_a_hasty_write_does_not_end_a_patient_one(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "patient");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     assert_int_equal(submit_for(&t, OP_PUT, "hasty", 0, 60), 0);
     EXPECT(&t, "send a hasty");
@@ -611,9 +607,7 @@ static void test_a_silent_node_is_left_for_another_by_reads_and_new_requests(voi
     run(&t);
     up(&t, 'b');
     get(&t, "2"); /* prefers a, uses b meanwhile */
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     start = t.now;
     answer(&t, "1", 0);
@@ -773,9 +767,7 @@ static void test_what_waits_is_sent_when_those_before_it_are_given_up(void **sta
     (void)state;
     begin(&t, "a", true, 16);
     get(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     pool_conn(&t.s.pool, conn_of(&t, 'a'))->flight_bytes_max = 1;
     put(&t, "w");
@@ -803,9 +795,7 @@ static void test_a_late_answer_to_an_abandoned_attempt_is_ignored(void **state)
     up(&t, 'b');
     run(&t);
     get(&t, "x");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     old = *sent_of(&t, "k");
     forget(&t);
     at(&t, t.now + 1000);
@@ -829,9 +819,7 @@ static void test_refusals_that_wrote_nothing_are_tried_again(void **state)
     for (i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
         begin(&t, "a", true, 16);
         put(&t, "k");
-        run(&t);
-        up(&t, 'a');
-        run(&t);
+        reach_a(&t);
         forget(&t);
         answer(&t, "k", codes[i]);
         EXPECT(&t, ""); /* with a pause */
@@ -852,9 +840,7 @@ static void test_nodes_that_stay_overloaded_are_asked_seldom(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     get(&t, "ok");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "ok", 0);
     for (i = 0; i < 2 * SESSION_REPEAT_BURST; i++) {
         t.n_sent = 0;
@@ -887,9 +873,7 @@ static void test_not_ready_moves_on_at_once_if_another_node_is_up(void **state)
     run(&t);
     up(&t, 'b');
     get(&t, "2");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     answer(&t, "1", ERR_NOT_READY);
     EXPECT(&t, "send a 1");
@@ -961,9 +945,7 @@ static void test_each_attempt_has_its_life_and_the_epoch_of_its_bucket(void **st
     (void)state;
     begin(&t, "a", true, 16); /* it never has a ring */
     get(&t, "first");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     res.id = sent_of(&t, "first")->id;
     deliver(&t, 0, &res);
     assert_int_equal(session_submit(&t.s, t.now, &req), 0);
@@ -1078,9 +1060,7 @@ static void test_the_only_node_that_shuts_down_is_asked_again_when_it_is_back_or
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", ERR_SHUTTING_DOWN);
     forget(&t);
     at(&t, t.now + POOL_LEAVE_MS - 1);
@@ -1189,9 +1169,7 @@ static void test_final_refusals_end_the_request(void **state)
     for (i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
         begin(&t, "a", true, 16);
         put(&t, "k");
-        run(&t);
-        up(&t, 'a');
-        run(&t);
+        reach_a(&t);
         forget(&t);
         answer(&t, "k", codes[i]);
         snprintf(expected, sizeof(expected), "k=%s", err_name(codes[i]));
@@ -1231,9 +1209,7 @@ static void test_the_last_refusal_is_the_reason_when_time_runs_out(void **state)
     begin(&t, "a", true, 16);
     start = t.now;
     put(&t, "k");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     at(&t, start + 2990);
     answer(&t, "k", ERR_OVERLOADED);
     forget(&t);
@@ -1251,9 +1227,7 @@ static void test_the_table_is_bounded(void **state)
     get(&t, "1");
     get(&t, "2");
     assert_int_equal(submit(&t, OP_GET, "3", 0), -ERR_FULL);
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     assert_int_equal(submit(&t, OP_GET, "3", 0), 0);
     end(&t);
@@ -1355,9 +1329,7 @@ static void test_close_ends_everything_and_says_what_may_have_happened(void **st
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     get(&t, "2");
     session_close(&t.s);
     assert_int_equal(submit(&t, OP_GET, "3", 0), -ERR_CLOSED);
@@ -1374,9 +1346,7 @@ static void test_an_idle_connection_that_closes_is_no_failure(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     get(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     down(&t, 'a');
     run(&t);
@@ -1393,9 +1363,7 @@ static void test_a_request_meant_for_a_connection_that_closed_connects_again_at_
     (void)state;
     begin(&t, "a", true, 16);
     get(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     answer(&t, "1", 0);
     forget(&t);
     assert_int_equal(submit(&t, OP_PUT, "2", SESSION_FAIL_FAST), 0);
@@ -1456,9 +1424,7 @@ static void test_the_highest_clock_seen_is_sent_back(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     get(&t, "1");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     res.id = sent_of(&t, "1")->id;
     deliver(&t, 0, &res);
     assert_int_equal(t.s.hlc, 77);
@@ -1558,9 +1524,7 @@ static void test_an_internal_error_leaves_a_write_open(void **state)
     begin(&t, "a", true, 16);
     put(&t, "w");
     get(&t, "r");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     answer(&t, "w", ERR_INTERNAL);
     answer(&t, "r", ERR_INTERNAL);
@@ -1576,9 +1540,7 @@ static void test_codes_of_newer_nodes_say_themselves_whether_to_repeat(void **st
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "k");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     forget(&t);
     res.id = sent_of(&t, "k")->id;
     deliver(&t, 0, &res);
@@ -1600,9 +1562,7 @@ static void test_an_answer_of_the_wrong_kind_breaks_the_connection(void **state)
     (void)state;
     begin(&t, "a", true, 16);
     put(&t, "k");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     res.id = sent_of(&t, "k")->id;
     assert_int_equal(session_answer(&t.s, t.now, 0, &res, &done), -ERR_BAD_REQUEST);
     end(&t);
@@ -1662,9 +1622,7 @@ static void test_the_ring_is_fetched_after_a_few_requests(void **state)
     begin(&t, "a", false, 64);
     for (i = 0; i < SESSION_ROUTE_AFTER - 1; i++)
         get(&t, "x");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     assert_null(strstr(t.trace, "ring"));
     get(&t, "x");
     run(&t);
@@ -1708,9 +1666,7 @@ static void test_direct_never_fetches_the_ring(void **state)
     begin(&t, "a", true, 64);
     for (i = 0; i < 4 * SESSION_ROUTE_AFTER; i++)
         get(&t, "x");
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     assert_null(strstr(t.trace, "ring"));
     end(&t);
 }
@@ -1776,9 +1732,7 @@ static void test_what_has_no_key_finds_members_when_the_endpoints_are_gone(void 
     (void)state;
     begin(&t, "a", false, 16);
     assert_int_equal(submit(&t, OP_RING, "ring", 0), 0);
-    run(&t);
-    up(&t, 'a');
-    run(&t);
+    reach_a(&t);
     give_ring(&t, 1);
     down(&t, 'a');
     run(&t);

@@ -35,6 +35,13 @@ static struct story *warm(void)
     return s;
 }
 
+/* Request 7. Returns the other node that it asks. */
+static uint32_t get_at_quorum(struct story *s)
+{
+    story_get(s, 7, LEVEL_QUORUM);
+    return s->sent[s->n_sent - 1].node;
+}
+
 static void test_put_is_acked_by_a_majority(void **state)
 {
     struct story *s = warm();
@@ -805,8 +812,7 @@ static void test_get_leaves_a_full_slot_alone_while_there_is_another(void **stat
     struct state older = story_state(5, "old"), newer = story_state(6, "new");
     uint32_t asked;
 
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     story_got(s, 1, 0, &newer, 0);
     story_answer_get(s, asked, 0, &older);
     s->lines[0] = '\0';
@@ -910,8 +916,7 @@ static void test_get_refused_by_a_floor_finds_another_holder(void **state)
     struct version floor = {.hlc = version_hlc_from_ms(s->wall_ms)};
     uint32_t asked;
 
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     story_got(s, 1, 0, &newer, 0);
     story_answer_get(s, asked, 0, &older);
     s->lines[0] = '\0';
@@ -961,8 +966,7 @@ static void test_get_replaces_a_slot_that_goes_down(void **state)
     struct story *s = warm();
     uint32_t asked, other;
 
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     other = 3 - asked;
     s->lines[0] = '\0';
     story_down(s, asked);
@@ -1001,8 +1005,7 @@ static void test_who_is_taken_for_down_is_not_asked(void **state)
     for (int i = 0; i < 2; i++) {
         uint32_t asked, other;
 
-        story_get(s, 7, LEVEL_QUORUM);
-        asked = s->sent[s->n_sent - 1].node;
+        asked = get_at_quorum(s);
         other = 3 - asked;
         s->lines[0] = '\0';
         story_seen(s, asked, gone[i]);
@@ -1090,8 +1093,7 @@ static void test_get_hedges_a_slow_slot(void **state)
     struct state v = story_state(5, "v");
     uint32_t asked, other;
 
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     other = 3 - asked;
     story_got(s, 1, 0, &v, 0);
     s->lines[0] = '\0';
@@ -1126,8 +1128,7 @@ static void test_get_hedges_after_the_recent_p95(void **state)
     uint32_t asked, other;
 
     teach(s, LATENCY_COUNT_MIN);
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     other = 3 - asked;
     story_got(s, 1, 0, &v, 0);
     s->lines[0] = '\0';
@@ -1189,8 +1190,7 @@ static void test_a_node_that_is_late_again_and_again_is_asked_last(void **state)
         uint32_t asked;
 
         s->n_sent = s->n_gets = 0;
-        story_get(s, 7, LEVEL_QUORUM);
-        asked = s->sent[s->n_sent - 1].node;
+        asked = get_at_quorum(s);
         story_got(s, 1, 0, &v, 0);
         n_slow += asked == 1;
         if (asked == 1) { /* n1 hangs */
@@ -1227,8 +1227,7 @@ static void test_a_node_that_is_silent_now_and_then_is_asked_last(void **state)
         uint32_t asked;
 
         s->n_sent = s->n_gets = 0;
-        story_get(s, 7, LEVEL_QUORUM);
-        asked = s->sent[s->n_sent - 1].node;
+        asked = get_at_quorum(s);
         story_got(s, 1, 0, &v, 0);
         n_asked += asked == 1;
         if (asked == 1 && n_asked % 2) {
@@ -1254,8 +1253,7 @@ static void test_get_asks_another_in_the_place_of_a_silent_slot(void **state)
 
     while (hedge_take(s->worker))
         continue;
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     other = 3 - asked;
     story_got(s, 1, 0, &v, 0);
     s->lines[0] = '\0';
@@ -1310,8 +1308,7 @@ static void test_get_waits_for_a_slow_fetch_while_it_asks_elsewhere(void **state
     struct story_sent announced;
     uint32_t asked;
 
-    story_get(s, 7, LEVEL_QUORUM);
-    asked = s->sent[s->n_sent - 1].node;
+    asked = get_at_quorum(s);
     story_got(s, 1, 0, &older, 0);
     s->lines[0] = '\0';
     story_answer_get(s, asked, 0, &newer);
