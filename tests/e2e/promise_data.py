@@ -211,14 +211,14 @@ def data_of_a_killed_node_opens_whole(p):
 
 
 def the_released_daemon_refuses_a_newer_format(p):
-    """Or serves what today's has left, if both have one format."""
+    """Or serves what today's has left, as every release must that knows levels."""
     with One(p) as node:
         said = filled(node, 3)
         node.end()
         before = node.format()
         node.start(p.new)
         node.end()
-        if node.format() == before:
+        if node.format() == before or p.release.level > 1:
             node.start(p.old)
             is_whole(node, *said)
             return

@@ -19,8 +19,8 @@ STRUCT = re.compile(r"^struct (quoit_\w+) \{(.*?)^\};", re.M | re.S)
 ENUM = re.compile(r"^enum quoit_\w+ \{(.*?)^\};", re.M | re.S)
 # All constants but the version.
 DEFINE = re.compile(r"^#define (QUOIT_(?!VERSION)\w+) +[^_\s]", re.M)
-# The library makes these, one at a time, so that they may grow at their end. All others are made by
-# programs, or stand in arrays.
+# The library makes these, one at a time, so that they may grow at their end. So may those that
+# begin with their size. All others are made by programs, or stand in arrays.
 GROWING = ("quoit_status", "quoit_plan", "quoit_jobs")
 
 
@@ -31,13 +31,13 @@ def fields(body):
             yield from re.findall(r"(\w+)\s*$", part)
 
 
-def layout(header):
+def layout(paths):
     """A C program that prints where each field is, how large it is, and the value of each constant,
-    for the names of this header, whichever it is compiled with."""
-    header = re.sub(r"/\*.*?\*/", "", header, flags=re.S)
+    for the names of these headers, whichever version of them it is compiled with."""
+    header = re.sub(r"/\*.*?\*/", "", "".join(path.read_text() for path in paths), flags=re.S)
     lines = []
     for name, body in STRUCT.findall(header):
-        if name not in GROWING:
+        if name not in GROWING and next(fields(body)) != "size":
             lines.append(f'printf("sizeof {name} %zu\\n", sizeof(struct {name}));')
         lines += [f'printf("{name}.{f} %zu %zu\\n", offsetof(struct {name}, {f}), '
                   f"sizeof(((struct {name} *)0)->{f}));" for f in fields(body)]
@@ -45,7 +45,8 @@ def layout(header):
     for body in ENUM.findall(header):
         constants += re.findall(r"\bQUOIT_\w+", body)
     lines += [f'printf("{c} %lld\\n", (long long){c});' for c in constants]
-    return "\n".join(["#include <stddef.h>", "#include <stdio.h>", "#include <quoit.h>",
+    return "\n".join(["#include <stddef.h>", "#include <stdio.h>",
+                      *(f"#include <{path.name}>" for path in paths),
                       "int main(void) {", *lines, "return 0; }", ""])
 
 

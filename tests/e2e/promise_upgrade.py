@@ -6,6 +6,7 @@ came of it, and find whatever was acknowledged and is gone. Users are programs t
 the library of the release and know all three nodes: what they notice is what an upgrade costs.
 """
 
+import functools
 import json
 import os
 import signal
@@ -26,14 +27,16 @@ CALM_S = 1.0  # before the first node and after the last
 
 
 class Users:
-    """`promise steady`, some of them, each with a key of its own."""
+    """`promise steady`, some of them, each with a key of its own. how: the program's verb, and the
+    arguments that follow the key."""
 
-    def __init__(self, p, addresses):
+    def __init__(self, p, addresses, how=("steady",)):
         endpoints = ",".join(f"{host}:{port}" for host, port in addresses)
         env = {**os.environ, "LD_LIBRARY_PATH": str(p.old.libquoit.parent)}
         self.processes = [
-            subprocess.Popen([str(p.program), "steady", endpoints, f"user {i}"], env=env, text=True,
-                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+            subprocess.Popen([p.program, how[0], endpoints, f"user {i}", *how[1:]], env=env,
+                             text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                             stderr=subprocess.PIPE)
             for i in range(N_USERS)]
         self.stretches, self.errors = [], []  # (from, until) in seconds; what was told
         self.n_requests = self.n_failed = self.slowest_ms = 0
@@ -82,7 +85,7 @@ def a_cluster_is_upgraded_node_by_node_under_load(p):
             t.cluster.quoitd = p.new.quoitd  # what is started from here on
             for node in t.nodes:
                 upgrade(p, t, node)
-            raise_level(p, t.nodes[0])
+            raise_level(functools.partial(ask, p, t.nodes[0]))
             took = time.monotonic() - began
             t.run_for(CALM_S)
             users.end()
@@ -120,9 +123,9 @@ def knows_the_others(p, node):
     return status.get("verdict") == "HEALTHY" or "down" in states and states <= {"up", "down"}
 
 
-def raise_level(p, node):
-    """To the highest that all nodes know, which ends the upgrade."""
-    highest = ask(p, node, "upgrade")["possible"]
+def raise_level(admin):
+    """To the highest that all nodes know, which ends the upgrade. admin: words -> JSON."""
+    highest = admin("upgrade")["possible"]
     check(highest >= 3, f"one raise from level 1 to {highest} skips no level")
-    ask(p, node, "upgrade", str(highest), "--yes")
-    equal(ask(p, node, "upgrade")["level"], highest, "level of the cluster")
+    admin("upgrade", str(highest), "--yes")
+    equal(admin("upgrade")["level"], highest, "level of the cluster")

@@ -37,6 +37,7 @@ class Programs:
 class Release:
     version: str  # as in its meson.build
     commit: str  # all 40 digits
+    level: int  # the highest that it knows
 
     def build(self, cache):
         """Builds it unless that was done before. Skip: its commit is not here."""
@@ -97,5 +98,6 @@ def compile_in(folder, version, lock):
 
 
 RELEASES = [
-    Release("0.1.0", "7d268df6d5c6ffaca9d4ca42548b0b53da8473ff"),
+    Release("0.1.0", "7d268df6d5c6ffaca9d4ca42548b0b53da8473ff", 1),
+    Release("0.2.0", "6080d82e2b46c36451b74c1a8d7ce41cf3369dfe", 4),
 ]

@@ -6,7 +6,7 @@ Each release of releases.py is built from history. Its data is opened, its comma
 its clients meet today's nodes, a cluster of it is upgraded under load, and the cases of its own
 tests that talk to nodes run with today's daemon.
 
-    test_promise.py SOURCE BUILD [NAME...]       prints TAP
+    test_promise.py SOURCE BUILD [VERSION...] [NAME...]       prints TAP
 
 BUILD holds today's programs, and keeps those of the releases in BUILD/releases. Cases run side by
 side, since most of them wait.
@@ -26,6 +26,7 @@ import urllib.request
 from pathlib import Path
 
 import promise_data as data
+import promise_secure as secure
 from client import load_schemas
 from harness import START_S, check, chosen, equal, free_port, run_all
 from nodes import Nodes
@@ -48,7 +49,8 @@ class Pair:
         self.old = release.build(new.quoitd.parents[1] / "releases")
         self.scratch = Path(tempfile.mkdtemp(dir=scratch))
         self.program = self.link(HERE / "promise.c")
-        self.example = self.link(self.old.source / "tests/e2e/library.c")
+        self.sources = sorted((self.old.source / "tests/e2e").glob("library*.c"))
+        self.examples = {source.stem: self.link(source) for source in self.sources}
 
     def link(self, source):
         """A program of a user: the header and the library of the release."""
@@ -92,13 +94,14 @@ def soname(path):
 
 
 def programs_of_the_release_run_with_todays_library(p):
-    """Its own example, which is most of quoit.h, and promise.c, which is the rest."""
+    """Its own examples, which are most of its headers, and promise.c, which is the rest. Examples
+    that need more than one node run with its own tests, below."""
     exported = symbols(p.old.libquoit, "--defined-only")
-    equal(symbols(p.example, "--undefined-only") | symbols(p.program, "--undefined-only"), exported,
-          "functions that are called here")
+    called = (symbols(program, "--undefined-only") for program in (p.program, *p.examples.values()))
+    equal(exported.difference(*called), set(), "functions that are not called here")
     equal(exported - symbols(p.new.libquoit, "--defined-only"), set(), "functions that are gone")
     equal(soname(p.new.libquoit), soname(p.old.libquoit), "soname")
-    for program, *args in (p.program, "calls"), (p.example,):
+    for program, *args in (p.program, "calls"), (p.examples["library"],):
         with data.One(p) as node:
             node.start(p.new)
             address = f"127.0.0.1:{node.ports[0]}"
@@ -108,9 +111,10 @@ def programs_of_the_release_run_with_todays_library(p):
 
 def the_header_means_the_same(p):
     """To a program that was compiled with it, and to one that is compiled again."""
-    p.compile(p.old.source / "tests/e2e/library.c", p.new, "-fsyntax-only")
+    for example in p.sources:
+        p.compile(example, p.new, "-fsyntax-only")
     source = p.scratch / "layout.c"
-    source.write_text(layout((p.old.source / "client/quoit.h").read_text()))
+    source.write_text(layout(sorted((p.old.source / "client").glob("quoit*.h"))))
     told = {}
     for name, programs in ("old", p.old), ("new", p.new):
         p.compile(source, programs, "-o", p.scratch / name)
@@ -155,6 +159,10 @@ def options_of_the_daemon_are_known(p):
                 done = taken(p.new, *args)
                 equal(done.returncode, 0, f"{name} {value}, {done.stderr}: exit code")
     check(n_taken >= 2 * len(options) - 10, f"only {n_taken} were tried")
+    short = (f"--{name[:n]}={value}" if value else f"--{name[:n]}"
+             for name, value, _ in options for n in range(1, len(name)))
+    nothing_lost((word for word in short if taken(p.new, word).returncode != 0
+                  and taken(p.old, word).returncode == 0), "abbreviations")
 
 
 # ---- what scripts see ------------------------------------------------------------------------
@@ -234,10 +242,92 @@ gte k1
 get k1 -t soon
 admin
 """
+# For releases that know level 4, on a node with TLS. {certs} is the folder of its authority.
+SECURE_LINES = """
+admin bucket create s --kind strong -o json
+admin bucket create b{n} --ttl 1h -o json
+admin bucket set b{n} --ttl never -o json
+admin bucket show s -o json
+admin bucket list -o json
+admin bucket drop b{n} --dry-run -o json
+admin bucket drop b{n} --yes -o json
+admin bucket show nothing
+admin upgrade -o json
+put room --sort 1 one --ttl 1h -o json
+put room --sort 2 two
+put room --sort 3 three
+get room --sort 2 --with-version
+get room nothing -o jsonl
+get --bucket nothing room
+ttl room --sort 1 -o json
+ttl room --sort 2
+scan room
+scan room --from 2 --to 4 --reverse --keys-only
+scan room --prefix 2 -o jsonl
+scan room --count --deadline 1m
+scan room --limit 5 -o json
+scan room --page nonsense
+ls ro --values
+ls -o jsonl
+count ro -o json
+del room --all --dry-run -o json
+del room --from 3 -o json
+del --prefix ro --yes -o json
+put -b s k{n} v --if-absent -o json
+put -b s k2 v --if-absent -o json
+put -b s k2 v --if-present --keep-ttl --get
+put -b s k2 v --if-value v --with-version -o json
+put -b s k2 v --if-version 1
+del -b s k{n} --get -o json
+put k v --if-absent
+add -b s n 1 --ttl 1h -o json
+add -b s n 9223372036854775807
+expire -b s n 1h -o json
+persist -b s n -o json
+QUOIT_BUCKET=s get n
+lock -b s l --ttl 5s --wait 5s -- sh -c 'exit 42'
+lock -b s n --no-wait -- true
+import -b s table.csv --key id --value name -o json
+import -b s table.csv --format csv --separator , --no-header --key 1 --value 2 --dry-run -o json
+import -b s lines --format export --encoding utf-8 --stop-after 5 --rejects rejects{n} -o json
+export -b s --jsonl
+bench -b s --write add --keys 10 --clients 2 --duration 100ms --warmup 0s -o json
+admin role add r{n} read --all-buckets -o json
+admin role grant r{n} write --bucket s --prefix p -o json
+admin role list -o json
+admin user add u{n} --role r{n} --new-password-file password -o json
+admin user add v{n} --ask-password
+admin user list -o json
+whoami -o json
+whoami --user u{n} --password-file password -o json
+QUOIT_USER=u{n} QUOIT_PASSWORD_FILE=password put k v
+QUOIT_PASSWORD_FD=0 whoami --user u{n}
+whoami --user u{n} --password-fd 0
+admin user password u{n} --none -o json
+admin user drop u{n} --yes -o json
+admin role drop r{n} --yes -o json
+cert init n1 localhost --dir new{n} --valid 30d -o json
+cert init n1 localhost --dir new{n}
+cert node n2 localhost --dir new2 -o json
+cert show new2/nodes/n2 -o json
+cert show --dir new2 -o json
+cert authority --dir new{n} --next -o json
+cert authority --dir new{n} --retire
+cert authority --dir other{n} --cluster 0123456789abcdef0123456789abcdef -o json
+cert user w{n} --dir {certs} -o json
+cert revoke user w{n} --dir {certs} --older --yes
+cert revoke user w{n} --dir {certs} --force --yes -o json
+cert token m{n} localhost --dir {certs} --file token{n} -o json
+cert token m{n} --dir {certs} --drop -o json
+QUOIT_TLS=nowhere ping --tls {certs}/users/root -o json
+admin status -o json
+"""
 FILES = {"value": "the bytes\0 of a file\n", "lines": "a\t1\nb\\t\t2\nno tab\n",
          "objects": '{"key":"c","value":"3"}\n'
-                    '{"key_b64":"/w==","value_b64":"/w==","sort_key":"s"}\n'}
-EXACT = re.compile(r"\b(get|export|where)\b(?!.*--help)")  # scripts read their text
+                    '{"key_b64":"/w==","value_b64":"/w==","sort_key":"s"}\n',
+         "table.csv": "id,name\n1,one\n2,two\n", "password": "open sesame\n"}
+# Scripts read their text.
+EXACT = re.compile(r"(\w+=\S+ )*(get|export|where|scan|ls|count)\b(?!.*--help)")
 
 
 def read_json(text):
@@ -252,16 +342,24 @@ def read_json(text):
         return None
 
 
-def compare_line(p, line, address, dead):
-    words = [shlex.split(line.replace("{dead}", dead).replace("{n}", n)) for n in "23"]
-    env = {"QUOIT_ENDPOINTS": address}
+def compare_lines(p, lines, nodes, env, **places):
+    """places: what the names in braces stand for."""
+    for name, content in FILES.items():
+        (nodes.root / name).write_text(content)
+    env = {**env, "QUOIT_ENDPOINTS": f"127.0.0.1:{nodes.clients[0]}"}
+    nothing_lost((lost for line in lines.strip().splitlines()
+                  for lost in compare_line(p, line, nodes.root, dict(env), places)), "quoit")
+
+
+def compare_line(p, line, folder, env, places):
+    words = [shlex.split(line.format(n=n, **places)) for n in "23"]
     while words[0] and "=" in words[0][0]:
         name, _, value = words[0].pop(0).partition("=")
         env[name] = value
         words[1].pop(0)
-    old, new = (run(v.quoit, *w, env=env, stdin="x\ty\n", cwd=p.scratch)
+    old, new = (run(v.quoit, *w, env=env, stdin="x\ty\n", cwd=folder)
                 for v, w in zip((p.old, p.new), words))
-    exact = bool(EXACT.search(line))
+    exact = bool(EXACT.match(line))
     told = read_json(old.stdout)
     if old.returncode != new.returncode:
         yield f"{line}: exits {new.returncode}, not {old.returncode}: {new.stderr.strip()}"
@@ -277,15 +375,17 @@ def both_commands_say_the_same(p):
     tables = json.loads(run(p.old.quoit, "__tables").stdout)
     names = [v["name"] for v in tables["verbs"]] + [f"--{o['name']}" for o in tables["options"]] + \
         [o["env"] for o in tables["options"] if "env" in o]
-    equal([name for name in names if name not in LINES], [], "what is not tried")
-    for name, content in FILES.items():
-        (p.scratch / name).write_text(content)
+    equal([name for name in names if name not in LINES + SECURE_LINES], [], "what is not tried")
     with Nodes((p.new.quoitd, p.new.quoit), p.scratch, 1) as nodes:
         nodes.join(nodes.add(), 0)
         nodes.wait_candidates(["n1"], [0])
-        address, dead = f"127.0.0.1:{nodes.clients[0]}", f"127.0.0.1:{free_port()}"
-        nothing_lost((lost for line in LINES.strip().splitlines()
-                      for lost in compare_line(p, line, address, dead)), "quoit")
+        compare_lines(p, LINES, nodes, {}, dead=f"127.0.0.1:{free_port()}")
+
+
+def both_commands_say_the_same_of_buckets_order_and_users(p):
+    with secure.Secure(p, p.new.quoitd, 1) as nodes:
+        compare_lines(p, SECURE_LINES, nodes, {"QUOIT_TLS": str(nodes.certs / "users/root")},
+                      certs=nodes.certs)
 
 
 def random_lines(seed, n):
@@ -301,6 +401,11 @@ def random_lines(seed, n):
     return lines
 
 
+def lines_of(export):
+    """Sorted. An export begins with an empty line where it would look like another kind of file."""
+    return sorted(export.removeprefix(b"\n").split(b"\n")[:-1])
+
+
 def exports_come_back_to_the_byte(p):
     lines = random_lines(1, 2000)
     with data.One(p) as first, data.One(p) as second:
@@ -313,13 +418,15 @@ def exports_come_back_to_the_byte(p):
             node.start(p.new)
         quoit(p.old, first, "import", "-", stdin=b"\n".join(lines + [b""]))
         exported = quoit(p.old, first, "export")
-        equal(sorted(exported.split(b"\n")[:-1]), sorted(lines), "what the release exports")
+        if p.release.level > 1:  # it escapes CR
+            lines = [line.replace(b"\r", b"\\r") for line in lines]
+        check(lines_of(exported) == sorted(lines), "the release exports what it has not imported")
         (p.scratch / "backup").write_bytes(exported)
         # What happens to be first may look like the mark of an editor: then it has to be said.
         told = ["--format", "export"] if exported.startswith(b"\xef\xbb\xbf") else []
         quoit(p.new, second, "import", *told, str(p.scratch / "backup"))
         back = quoit(p.old, second, "export")
-        check(sorted(back.split(b"\n")) == sorted(exported.split(b"\n")), "a record has changed")
+        check(lines_of(back) == lines_of(exported), "a record has changed")
 
 
 def figures(node):
@@ -365,22 +472,30 @@ CLIENT = """names_itself put_get_delete any_bytes any_value every_level the_cloc
     an_unknown_bucket broken_streams moves_to_the_worker_asked_for not_ready"""
 STATUS = """each_node_says_that_all_is_well the_json_is_what_the_page_says
     a_vnode_is_told_with_its_owners one_node_is_told_alone
-    the_metrics_that_the_readme_names_are_there monitors_are_answered"""
+    monitors_are_answered"""
 JOBS = "a_plan_changes_nothing what_makes_no_sense_is_refused a_job_survives_everybody"
+# These run its examples with today's library.
+QUERIES = """the_records_of_a_key_come_in_order moments_are_told_and_bad_queries_refused
+    a_token_goes_on_in_another_process_of_the_same_cluster ranges_are_deleted"""
+UPDATES = """conditions_hold_or_tell_what_is_there counters_add_up updates_tell_and_keep_moments
+    many_keys_and_ranges_work"""
+DOORS = """mistakes_of_a_program_are_told_before_anything_is_sent every_order_shows_in_the_list
+    a_loop_of_ones_own_gets_large_values refused_users_fail_every_call_at_once
+    a_handle_goes_on_after_a_change_of_its_password"""
 
 
-def released_tests(p, script, names, *args):
+def released_tests(p, script, names, *args, library=None):
     in_time = "timeout", "-k", "10", SCRIPT_S  # then it ends, and all nodes that it has started
     done = run(*in_time, "/usr/bin/python3", "-B", p.old.source / "tests/e2e" / script,
                p.new.quoitd, *args, *names.split(), timeout=None,
-               env={"LD_LIBRARY_PATH": str(p.old.libquoit.parent)})
+               env={"LD_LIBRARY_PATH": str((library or p.old.libquoit).parent)})
     passed = re.findall(r"^ok \d+ - (\w+)", done.stdout, re.M)
     check(done.returncode == 0, f"{script} of {p.release.version}:\n{done.stdout}\n{done.stderr}")
     equal(sorted(passed), sorted(names.split()), f"cases of {script} that ran")
 
 
 def its_tests_of_the_command_pass(p):
-    released_tests(p, "test_command.py", COMMAND, p.old.quoit, p.example)
+    released_tests(p, "test_command.py", COMMAND, p.old.quoit, p.examples["library"])
 
 
 def its_tests_of_the_client_protocol_pass(p):
@@ -388,17 +503,33 @@ def its_tests_of_the_client_protocol_pass(p):
 
 
 def its_tests_of_status_pass(p):
-    released_tests(p, "test_status.py", STATUS, p.old.quoit, p.old.source)
+    metrics = ("the_metrics_that_the_readme_names_are_there" if p.release.level == 1 else
+               "the_metrics_that_the_alerts_name_are_there")
+    released_tests(p, "test_status.py", f"{STATUS} {metrics}", p.old.quoit, p.old.source)
 
 
 def its_tests_of_jobs_pass(p):
     released_tests(p, "test_jobs.py", JOBS, p.old.quoit, p.old.source / "proto")
 
 
+def its_tests_of_order_strong_buckets_and_users_pass_with_todays_library(p):
+    for script, names, *args in (
+            ("test_queries.py", QUERIES, p.examples["library_order"]),
+            ("test_updates.py", UPDATES, p.examples["library_strong"]),
+            ("test_library_doors.py", DOORS, p.old.source / "proto", p.examples["library_doors"])):
+        released_tests(p, script, names, p.old.quoit, *args, library=p.new.libquoit)
+
+
 # ---- running ---------------------------------------------------------------------------------
 
-TESTS = [a_cluster_is_upgraded_node_by_node_under_load, its_tests_of_the_command_pass,
-         an_upgraded_cluster_gets_buckets_and_expiry,
+# Level 1 has neither buckets nor TLS, and its nodes do not talk to today's.
+OF_LEVEL_1 = [a_cluster_is_upgraded_node_by_node_under_load,
+              an_upgraded_cluster_gets_buckets_and_expiry]
+OF_LATER_LEVELS = [secure.a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request,
+                   secure.buckets_order_and_users_open_whole_and_go_back,
+                   its_tests_of_order_strong_buckets_and_users_pass_with_todays_library,
+                   both_commands_say_the_same_of_buckets_order_and_users]
+TESTS = [its_tests_of_the_command_pass,
          its_tests_of_the_client_protocol_pass, programs_of_the_release_run_with_todays_library,
          data.data_of_three_nodes_opens_whole, data.data_of_a_stopped_node_opens_whole,
          data.data_of_a_killed_node_opens_whole, data.the_released_daemon_refuses_a_newer_format,
@@ -408,29 +539,36 @@ TESTS = [a_cluster_is_upgraded_node_by_node_under_load, its_tests_of_the_command
          options_of_the_command_are_known, the_header_means_the_same, messages_keep_their_numbers]
 
 
-def begun(test, pair, pool):
+def begun(test, version, pair, pool):
     """The test, begun; what is returned waits for its end."""
+    name = f"{test.__name__} of {version}"
+
     def run_it():
         release = pair.result()  # or why there is none
         began = time.monotonic()
         test(release)
-        print(f"# {test.__name__} took {time.monotonic() - began:.1f} s", flush=True)
+        print(f"# {name} took {time.monotonic() - began:.1f} s", flush=True)
     future = pool.submit(run_it)
 
     def wait():
         future.result()
-    wait.__name__ = test.__name__
+    wait.__name__ = name
     return wait
 
 
 def main():
     source, build = (Path(a).resolve() for a in sys.argv[1:3])
-    tests = chosen(TESTS, sys.argv[3:])
+    releases = [release for release in RELEASES if release.version in sys.argv[3:]] or RELEASES
+    names = [name for name in sys.argv[3:] if name not in (r.version for r in RELEASES)]
     with tempfile.TemporaryDirectory(prefix="quoit-promise-") as scratch, \
             concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
         pb, new = load_schemas(source / "proto", scratch), Programs(source, build)
-        pairs = [pool.submit(Pair, release, new, pb, scratch) for release in RELEASES]
-        return run_all([begun(test, pair, pool) for pair in pairs for test in tests])
+        cases = []
+        for release in releases:
+            pair = pool.submit(Pair, release, new, pb, scratch)
+            tests = (OF_LEVEL_1 if release.level == 1 else OF_LATER_LEVELS) + TESTS
+            cases += [begun(test, release.version, pair, pool) for test in chosen(tests, names)]
+        return run_all(cases)
 
 
 if __name__ == "__main__":

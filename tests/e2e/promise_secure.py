@@ -1,0 +1,178 @@
+"""promise_secure: a cluster of a release with all that level 4 has, in later versions: TLS, users,
+strong buckets, expiry and sort keys.
+
+The release's command makes the certificates and stores everything. It also tells what is there,
+before and after, so whatever today's command adds to its output plays no part.
+"""
+
+import json
+import signal
+import time
+
+from harness import check, equal, wait_until
+from nodes import Nodes
+from promise_names import lost_in_json, nothing_lost
+from promise_upgrade import Users, raise_level
+
+NOT_FOUND, CONFLICT, NOT_PERMITTED = 3, 4, 7  # exit codes
+BUCKETS = "default", "sessions", "accounts"  # the others belong to the load
+
+FURNITURE = """
+admin bucket create sessions --ttl 30d
+admin bucket create accounts --kind strong
+admin bucket create writes
+admin bucket create counts --kind strong
+admin bucket create dropped
+put -b dropped plain gone
+admin bucket drop dropped --yes
+put plain for-ever
+put timed for-an-hour --ttl 1h
+put brief for-a-second --ttl 1s
+put -b sessions plain as-the-bucket-says
+put -b sessions kept for-ever --ttl never
+put room --sort 1 one
+put room --sort 2 two
+put room --sort 3 three --ttl 2h
+put room --sort 4 four
+del room --from 2 --to 3
+add -b accounts counter 41
+put -b accounts ann:balance 100 --if-absent
+put -b accounts ann:log --sort 1 opened
+put -b accounts lease holder --if-absent --ttl 1h
+put -b accounts closed 0
+del -b accounts closed
+admin role add own read,write --bucket accounts --prefix ann:
+admin user add ann --role own --new-password-file {root}/password
+admin user add bob --role writer
+admin user limit bob 200
+admin user add eve --role reader
+cert user bob --dir {certs}
+cert user eve --dir {certs}
+cert revoke user eve --yes --dir {certs}
+cert token n9 127.0.0.1 --file {root}/token --dir {certs}
+"""
+
+
+class Secure(Nodes):
+    """Nodes with TLS. The command is that of the release, as root unless told."""
+
+    def __init__(self, p, quoitd, n=3):
+        super().__init__((quoitd, p.old.quoit), p.scratch, n)
+        self.certs = self.root / "certs"
+        (self.root / "password").write_text("open sesame\n")
+        for i in range(n):
+            done = super().quoit(i, "cert", "node" if i else "init", f"n{i}", self.host,
+                                 "--dir", self.certs)
+            equal(done.returncode, 0, f"{done.stderr}: exit code")
+
+    def __enter__(self):
+        try:
+            super().__enter__()
+            self.wait_healthy()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def options(self, i):
+        return ["--tls", self.certs / f"nodes/n{i}"]
+
+    def quoit(self, i, *args, stdin=None, user="root"):
+        return super().quoit(i, "--tls", self.certs / "users" / user, *args, stdin=stdin)
+
+    def run(self, line, code=0, user="root"):
+        done = self.quoit(0, *line.format(root=self.root, certs=self.certs).split(), user=user)
+        equal(done.returncode, code, f"{line}: {done.stderr}: exit code")
+        return done.stdout
+
+    def wait_healthy(self):
+        def is_healthy(i):
+            check(self.processes[i].poll() is None, f"n{i} has ended:\n{self.log(i)[-3000:]}")
+            return self.status(i).get("verdict") == "HEALTHY"
+        for i in self.nodes(None):
+            wait_until(f"n{i} says HEALTHY", lambda: is_healthy(i))
+
+    def furnish(self):
+        for line in FURNITURE.strip().splitlines():
+            self.run(line)
+            if line.startswith(("admin", "cert revoke", "cert token")):
+                self.all_have(max(self.epoch(i) for i in self.nodes(None)))
+        wait_until("brief expires", lambda: self.quoit(0, "get", "brief").returncode == NOT_FOUND)
+
+    def contents(self):
+        """Records with their versions and moments, buckets, users and roles."""
+        def told(line):
+            return json.loads(self.run(line + " -o json"))
+        found = {name: sorted((json.loads(line) for line in
+                               self.run(f"export --jsonl -b {name}").splitlines()),
+                              key=lambda record: (record["key"], record.get("sort_key", "")))
+                 for name in BUCKETS}
+        buckets = [{name: bucket[name] for name in ("bucket", "id", "kind", "ttl_ms")}
+                   for bucket in told("admin bucket list")["buckets"]]
+        access = {"users": told("admin user list"), "roles": told("admin role list")}
+        for listed in access.values():
+            listed.pop("epoch", None)
+        return {**found, **access, "buckets": buckets,
+                "version": self.run("get -b accounts ann:balance --with-version").split()[0]}
+
+    def holds(self, contents):
+        nothing_lost(lost_in_json(contents, self.contents(), exact=True), "what the release stored")
+
+    def behaves(self, contents):
+        """Conditions, order and rights work on what is there. Returns what it holds then."""
+        equal(self.run("scan room --reverse --keys-only").split(), ["4", "3", "1"])
+        self.run("get brief", NOT_FOUND)
+        count = int(self.run("get -b accounts counter"))
+        equal(int(self.run("add -b accounts counter 1")), count + 1, "the counter")
+        self.run("put -b accounts lease rival --if-absent", CONFLICT)
+        ann = "--user ann --password-file {root}/password"
+        swap = f"put -b accounts ann:balance 90 --if-version {contents['version']} {ann}"
+        self.run(swap)
+        self.run(swap, CONFLICT)
+        self.run(f"get -b accounts counter {ann}", NOT_PERMITTED)
+        self.run("put -b sessions bob here", user="bob")
+        self.run("get plain", NOT_PERMITTED, user="eve")
+        return self.contents()
+
+
+def buckets_order_and_users_open_whole_and_go_back(p):
+    """Each time one node is stopped and two are killed."""
+    with Secure(p, p.old.quoitd) as c:
+        c.furnish()
+        contents = c.contents()
+        for programs in p.new, p.old:
+            c.stop([0])
+            c.stop([1, 2], signal.SIGKILL)
+            c.quoitd = programs.quoitd
+            c.start()
+            c.wait_healthy()
+            c.holds(contents)
+            contents = c.behaves(contents)
+
+
+def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
+    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised."""
+    with Secure(p, p.old.quoitd) as c:
+        c.furnish()
+        contents = c.contents()
+        addresses, tls = [(c.host, port) for port in c.clients], c.certs / "users/bob"
+        with Users(p, addresses, ["steady", "writes", tls]) as writers, \
+                Users(p, addresses, ["counts", "counts", tls]) as counters:
+            began = time.monotonic()
+            for programs in p.new, p.old, p.new:
+                c.quoitd = programs.quoitd
+                for i in c.nodes(None):
+                    c.stop([i])
+                    c.start([i])
+                    c.wait_healthy()
+                c.holds(contents)
+            c.command = p.new.quoit
+            raise_level(lambda *words: json.loads(c.run(" ".join(["admin", *words, "-o json"]))))
+            c.command = p.old.quoit
+            c.behaves(contents)
+            for users in writers, counters:
+                users.end()
+                print(f"# {users.n_requests} requests during nine restarts in "
+                      f"{time.monotonic() - began:.1f} s: {users.n_failed} failed; the slowest "
+                      f"took {users.slowest_ms} ms", flush=True)
+                equal(users.errors, [], "errors")
