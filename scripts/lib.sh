@@ -12,10 +12,10 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 JOBS=$(nproc)
 PYTHON=/usr/bin/python3 # Debian's own: the only one that sees Debian's modules
 LOGS=$ROOT/build/logs
-SHARE= # of the seeds; empty: all of them
-TESTS_AT_ONCE=$((JOBS * 3)) # many wait for processes and disks most of the time
+SHARE=() # arguments of share.py, which picks some of the long tests; none: all of them
+TESTS_AT_ONCE=$((JOBS * 4)) # many wait for processes and disks most of the time
 FAILED_PARTS=()
-ASIDE= # the process that `aside` has started
+declare -A ASIDE=() # by name, the processes that `aside` has started
 RUNS=() # for tally: NAME=LOGS of each run of suites, NAME=EXIT CODE of each other part
 
 # -O1: the sanitizers' own advice, and it halves the time of the build.
@@ -102,32 +102,38 @@ part() {
     FAILED_PARTS+=("$name")
 }
 
-# aside NAME COMMAND...: starts it on the processor time that other parts leave unused, since tests
-# of real nodes often wait. One at a time; `aside_end` waits for it, and counts it as a part.
+# aside NAME COMMAND...: starts it beside the parts that follow. `aside_end NAME` waits for it, if
+# it was started, and counts it as a part.
 aside() {
-    ASIDE_NAME=$1
+    local name=$1
     shift
     mkdir -p "$LOGS"
     set -m # a process group of its own, so that all of it ends with the script
     (
-        chrt --idle --pid 0 "$BASHPID" || renice 19 "$BASHPID"
         "$@" || exit # without -e, as in `part`
-    ) >"$LOGS/aside.log" 2>&1 </dev/null &
-    ASIDE=$!
+    ) >"$LOGS/aside-$name" 2>&1 </dev/null &
+    ASIDE[$name]=$!
     set +m
     # A watcher that is killed right after its start runs this trap too.
-    trap '((BASHPID != $$)) || kill -- "-$ASIDE" 2>/dev/null' EXIT
+    trap '((BASHPID != $$)) || kill -- "${ASIDE[@]/#/-}" 2>/dev/null || true' EXIT
+}
+
+# when_idle COMMAND...: for `aside`. Runs it on the processor time that other parts leave unused,
+# since tests of real nodes often wait.
+when_idle() {
+    chrt --idle --pid 0 "$BASHPID" || renice 19 "$BASHPID"
+    "$@"
 }
 
 aside_end() {
-    [[ -z $ASIDE ]] || part "$ASIDE_NAME" aside_wait
+    [[ -z ${ASIDE[$1]:-} ]] || part "$1" aside_wait "$1"
 }
 
 aside_wait() {
     local status=0
-    wait "$ASIDE" || status=$?
-    trap - EXIT
-    cat "$LOGS/aside.log"
+    wait "${ASIDE[$1]}" || status=$?
+    unset 'ASIDE[$1]'
+    cat "$LOGS/aside-$1"
     return "$status"
 }
 
@@ -181,33 +187,19 @@ suite() {
     rm -f "$log".*
     mkdir -p "$LOGS"
     meson test -C "$ROOT/$dir" --no-rebuild --list "${@/#/--suite=}" 2>/dev/null |
-        in_share >"$list" || true
+        grep -F ' / ' >"$list.all" || true
+    if ((${#SHARE[@]} == 0)); then
+        cp "$list.all" "$list"
+    else
+        "$PYTHON" -B "$ROOT/scripts/share.py" "${SHARE[@]}" <"$list.all" >"$list"
+        say "  share  $((SHARE[0] % SHARE[1])) of 0 to $((SHARE[1] - 1)); left to other commits:"
+        sed 's/^.* \/ //' <(grep -vxFf "$list" "$list.all") | paste -sd, | sed 's/,/, /g' |
+            fold -sw 90 | sed 's/^/         /'
+    fi
     mapfile -t tests < <(sed 's/^.* \/ //' "$list")
-    [[ -z $SHARE ]] ||
-        say "  seeds  $(sed -n 's/^.* \/ \(.* seeds [0-9]*\)$/\1;/p' "$list" | xargs) share $SHARE"
     part "$name" meson test -C "$ROOT/$dir" --no-rebuild --print-errorlogs \
         --num-processes "$TESTS_AT_ONCE" --logbase "${name// /-}" "${@/#/--suite=}" "${tests[@]}"
     RUNS[-1]=$name=$log
-}
-
-# Tests that are named "... seeds 1", "... seeds 2" and so on run one program with different seeds.
-# If SHARE is a number, it picks the one of each program that stays in the list; they begin first,
-# as the longest.
-in_share() {
-    awk -v share="$SHARE" '
-        !/ \/ / { next }
-        share != "" && / seeds [0-9]+$/ {
-            program = $0
-            sub(/[0-9]+$/, "", program)
-            if (!(program in n)) order[k++] = program
-            seeds[program, n[program]++] = $0
-            next
-        }
-        { rest[m++] = $0 }
-        END {
-            for (i = 0; i < k; i++) print seeds[order[i], share % n[order[i]]]
-            for (i = 0; i < m; i++) print rest[i]
-        }'
 }
 
 # A number for SHARE: from the environment, or else from the hash of the commit; 0 without git.

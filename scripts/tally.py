@@ -2,11 +2,11 @@
 
 PREFIX.junit.xml and PREFIX.json are meson's logs of one run. The first knows each case but not the
 executable that crashed, hung or stopped short after its last one; the second knows that and no
-cases; so both are read. Prints a line per run, names what is wrong with the end of its error
-output, and ends with "N passed, N failed, N skipped"; exit code 1 if anything failed. A run without
-a single test counts as a failure (a suite that silently ran nothing must not look green), and so
-does a skipped test that FILE does not name. FILE holds one regular expression per line, matched
-against "test/case", and after a blank the reason why it may be skipped.
+cases; so both are read. Prints a line per run and its slowest tests, names what is wrong with the
+end of its error output, and ends with "N passed, N failed, N skipped"; exit code 1 if anything
+failed. A run without a single test counts as a failure (a suite that silently ran nothing must not
+look green), and so does a skipped test that FILE does not name. FILE holds one regular expression
+per line, matched against "test/case", and after a blank the reason why it may be skipped.
 
 PART=STATUS is work without tests of its own, say a linter, and its exit code: it counts as a test.
 """
@@ -14,11 +14,13 @@ PART=STATUS is work without tests of its own, say a linter, and its exit code: i
 import json
 import re
 import sys
+import textwrap
 import xml.etree.ElementTree as xml
 from collections import Counter
 from collections.abc import Iterator
 
 OUTCOMES = ("passed", "failed", "skipped")
+N_SLOWEST = 20  # tests that are named of each run
 LAST_WORDS_LINES = 24  # of each test that failed: a traceback, or the end of a sanitizer's report
 
 
@@ -61,6 +63,17 @@ def read_last_words(path: str) -> Iterator[str]:
             if test["result"] not in ("OK", "SKIP") and text:
                 lines = text.strip().splitlines()[-LAST_WORDS_LINES:]
                 yield "\n    | ".join([f"{test['name']} ended with:", *lines])
+
+
+def read_slowest(path: str) -> str:
+    """Their names, with seconds on the clock; empty if the log cannot be read."""
+    try:
+        with open(path, encoding="utf-8") as log:
+            tests = sorted(map(json.loads, log), key=lambda test: -float(test["duration"]))
+    except (OSError, ValueError):
+        return ""
+    return ", ".join(f"{test['name'].rpartition(' / ')[2]}: {test['duration']:.0f} s"
+                     for test in tests[:N_SLOWEST])
 
 
 def read_skips(path: str) -> list[re.Pattern[str]]:
@@ -107,6 +120,8 @@ def main(arguments: list[str]) -> int:
         wrong += sentences
         if not prefix.isdigit():
             print(f"  {run:<34}" + ", ".join(f"{counts[how]} {how}" for how in OUTCOMES))
+            if slowest := read_slowest(f"{prefix}.json"):
+                print(textwrap.indent(textwrap.fill(f"slowest: {slowest}", 96), "    "))
     for line in wrong:
         print(f"  WRONG  {line}")
     print(", ".join(f"{total[how]} {how}" for how in OUTCOMES))

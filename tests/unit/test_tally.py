@@ -15,7 +15,8 @@ WHY = "its last words"
 
 
 def log(result, code=0):
-    return json.dumps({"name": "t", "result": result, "returncode": code, "stderr": WHY}) + "\n"
+    return json.dumps({"name": "t", "result": result, "returncode": code, "stderr": WHY,
+                       "duration": 7.2}) + "\n"
 
 
 # Name: cases of the test t (a number: the exit code of work without tests), meson's word for
@@ -58,6 +59,7 @@ def main(tally):
         last = got.stdout.splitlines()[-1]
         good = last == expected and got.returncode == int(" 0 failed" not in expected)
         good &= (WHY in got.stdout) == (WHY in meson_log and '"OK"' not in meson_log)
+        good &= ("slowest: t: 7 s" in got.stdout) == bool(meson_log)
         print(f"{'ok' if good else 'not ok'} {number} - {name}")
         if not good:
             print(f"# {last!r}, exit code {got.returncode}; expected {expected!r}")
