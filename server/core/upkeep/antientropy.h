@@ -51,6 +51,9 @@
 /* Pause before a pair is compared again that differed but yielded nothing to pull. It doubles each
  * time, up to the interval of a round. */
 #define ANTIENTROPY_AGAIN_MS 2000u
+/* Longest pause after comparisons that failed, while we may lack something. The node counts as
+ * behind meanwhile, and a restart of the next node waits for it. */
+#define ANTIENTROPY_BEHIND_MS 8000u
 /* Delay before a slot compares after hearing that another differs from it. The other is probably
  * fetching what it lacks, and then both are equal. */
 #define ANTIENTROPY_ECHO_MS 500u
@@ -80,8 +83,8 @@
  * store in one piece, bypassing the log. Each piece makes the store rewrite a summary of about 8
  * KiB. */
 #define ANTIENTROPY_LOAD_BYTES (64u << 10)
-/* A worker spends at most 1/ANTIENTROPY_TIME_SHARE of its time reading its trees. Urgent pairs are
- * not held back. */
+/* A worker spends at most 1/ANTIENTROPY_TIME_SHARE of its time reading its trees. Urgent pairs, and
+ * those in which we may lack something, are not held back. */
 #define ANTIENTROPY_TIME_SHARE 20u
 /* All records under one partition key lie in one leaf, and both sides read them all whenever that
  * leaf differs. ANTIENTROPY_RECORDS_PER_MS estimates the speed of that. If it yielded nothing, the
@@ -145,7 +148,7 @@ struct pair {
     bool urgent;        /* the other's node has just come back */
     bool differs;       /* as of the last comparison, by either side */
     bool ours;          /* we may lack something: ask even if the other slot's number is lower */
-    uint8_t n_whole;    /* complete comparisons since it became urgent or ours */
+    uint8_t n_whole;    /* complete comparisons since it became urgent or ours; 0 when equal */
     uint8_t n_vain;
 };
 
@@ -261,7 +264,7 @@ struct antientropy {
     uint32_t cursor;    /* is looked at next */
     struct missed missed;
     uint64_t look_ms;       /* when to look for due pairs */
-    uint64_t rest_us;       /* only urgent pairs are begun before this time */
+    uint64_t rest_us;       /* only pairs that are urgent or ours begin before this time */
     uint64_t pull_us;       /* the rate of repairs is used up until this time */
     uint64_t fill_us;       /* the same for the rate of fills */
     uint64_t full_until_ms; /* the store is full: only deletions are fetched until then */

@@ -10,6 +10,10 @@
  *              often while there is nothing to pull, down to once per round, or once in ten
  *              rounds if many records had to be read
  *
+ * After "missed" and "refused" a pair is `ours`, and the node counts as behind until the pair is
+ * equal or has had ANTIENTROPY_WHOLE complete comparisons. Writes in flight make slots differ with
+ * nothing to pull, so these comparisons follow each other at once, whatever they fetched.
+ *
  * Due times stand in one array over partitions and slots. It is walked only when something is due:
  * a lap that finds nothing notes the next due time. A partition has one comparison at a time, so
  * that a record which two other slots have is not fetched twice.
@@ -130,7 +134,7 @@ static void make_urgent(struct worker *w, struct pair *p, uint32_t own, uint32_t
     p->urgent = true;
     if (p->missed_ms > 0)
         set_differs(w->antientropy, p, true);
-    if (own > slot && !p->differs)
+    if (own > slot && !p->differs && !p->ours)
         return; /* theirs to ask first */
     set_due(w->antientropy, p, w->now_ms);
 }
@@ -153,7 +157,7 @@ void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool
     if (!equal && (!p->differs || (p->n_vain == 0 && echo_ms < p->due_ms)))
         set_due(w->antientropy, p, echo_ms);
     if (equal) {
-        p->n_vain = 0;
+        p->n_whole = p->n_vain = 0;
         p->urgent = p->ours = false;
         p->missed_ms = 0;
     }
@@ -307,7 +311,10 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
     for (uint32_t s = 0; a->pairs && partition < a->n_partitions && s < a->n_slots; s++) {
         const struct pair *p = &a->pairs[(size_t)partition * a->n_slots + s];
 
-        if (s != slot && p->differs && p->due_ms <= w->now_ms + ANTIENTROPY_ECHO_MS)
+        /* After one complete comparison little is left to fetch. Slots that only verify would
+         * otherwise put each other off again and again. */
+        if (s != slot && p->differs && p->n_whole == 0 &&
+            p->due_ms <= w->now_ms + ANTIENTROPY_ECHO_MS)
             return true;
     }
     return false;
@@ -336,6 +343,7 @@ static uint64_t again_ms(struct worker *w, const struct pair *p, const struct co
     uint64_t least_ms = rest_ms(w->antientropy, p, s);
 
     ms = ms < w->antientropy->round_ms ? ms : w->antientropy->round_ms;
+    ms = p->ours && ms > ANTIENTROPY_BEHIND_MS ? ANTIENTROPY_BEHIND_MS : ms;
     ms = ms > least_ms ? ms : least_ms;
     return ms / 2 + prng_below(&w->prng, ms / 2 + 1);
 }
@@ -365,7 +373,7 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
     if (end == COMPARISON_EQUAL) {
         set_differs(a, p, false);
         p->urgent = p->ours = false;
-        p->n_vain = 0;
+        p->n_whole = p->n_vain = 0;
         p->missed_ms = 0;
         set_due(a, p, w->now_ms + a->round_ms);
         return;
@@ -380,7 +388,10 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
     }
     if (p->n_vain >= ANTIENTROPY_URGENT_TRIES) /* what could be had at once is here */
         p->urgent = false;
-    if (end == COMPARISON_DIFFERED && s->n_pulled > 0 && !s->young && !s->failed) {
+    if (p->ours && end == COMPARISON_DIFFERED && !s->failed) /* the other slot has answered */
+        p->n_vain = 0;
+    if (end == COMPARISON_DIFFERED && !s->failed &&
+        (p->ours ? s->whole : s->n_pulled > 0 && !s->young)) {
         p->n_vain = 0;
         set_due(a, p, w->now_ms + ANTIENTROPY_VERIFY_MS);
         return;
@@ -548,6 +559,7 @@ bool pair_next(struct worker *w, struct comparison *s)
     struct antientropy *a = w->antientropy;
     uint64_t next_ms = UINT64_MAX, wait_ms;
     bool waiting = false; /* for a comparison to end */
+    bool behind = false;  /* a pair is ours and will soon be due */
     bool resting = a->rest_us > w->now_ms * 1000;
 
     if (fill_next(w, s)) {
@@ -569,9 +581,10 @@ bool pair_next(struct worker *w, struct comparison *s)
         struct pair *p = &a->pairs[at];
 
         a->cursor = at + 1 < n_pairs(a) ? at + 1 : 0;
+        behind |= p->ours && p->due_ms <= w->now_ms + ANTIENTROPY_BATCH_MS;
         if ((p->due_ms > w->now_ms && p->due_ms >= next_ms) || !owned(w, at / a->n_slots))
             continue;
-        if (p->due_ms <= w->now_ms && (p->urgent || !resting)) {
+        if (p->due_ms <= w->now_ms && (p->urgent || p->ours || !resting)) {
             if (pair_take(w, at / a->n_slots, at % a->n_slots, s)) {
                 a->more_due = true;
                 return true;
@@ -581,9 +594,9 @@ bool pair_next(struct worker *w, struct comparison *s)
         next_ms = p->due_ms < next_ms ? p->due_ms : next_ms;
     }
     /* Nothing can begin now. Due pairs wait for a comparison or the rest to end. Pairs that are not
-     * due yet are batched, because wake-ups cost more than comparisons. */
+     * due yet are batched, because wake-ups cost more than comparisons, unless we are behind. */
     a->more_due = waiting;
-    wait_ms = waiting || resting ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
+    wait_ms = waiting || resting || behind ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
     a->look_ms = next_ms > w->now_ms + wait_ms ? next_ms : w->now_ms + wait_ms;
     return false;
 }

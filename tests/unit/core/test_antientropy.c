@@ -235,6 +235,115 @@ static void writes_that_never_cease_keep_no_node_behind(void **state)
     cluster_free(c);
 }
 
+/* With the round of a real node, which is the longest pause, and node 2 told that it has missed
+ * puts. */
+static struct cluster *cluster_with_node_behind(uint32_t *n_written)
+{
+    struct cluster *c = cluster_new(NULL);
+
+    for (uint32_t i = 0; i < N_NODES; i++)
+        c->workers[i]->antientropy->round_ms = WORKER_COMPARE_MS;
+    cluster_start(c);
+    cluster_pass(c, 1000);
+    c->ctx = n_written;
+    antientropy_missed_puts(c->workers[2]);
+    return c;
+}
+
+static uint32_t n_behind_in_all(struct cluster *c)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < N_NODES; i++)
+        n += worker_n_behind(c->workers[i]);
+    return n;
+}
+
+static void assert_catches_up(struct cluster *c, uint64_t within_ms)
+{
+    uint64_t ms = 0;
+
+    assert_true(worker_n_behind(c->workers[2]) > 0);
+    for (; n_behind_in_all(c) > 0 && ms < 10ull * WORKER_COMPARE_MS; ms += 100)
+        cluster_pass(c, 100);
+    assert_in_range(ms, 0, within_ms);
+    cluster_free(c);
+}
+
+/* A write is on its way at each first request, and has reached all slots by the next one. So the
+ * slots differ each time, and there is never anything to fetch. */
+static enum cluster_fate write_in_flight(struct cluster *c, uint32_t from, uint32_t to,
+                                         const struct wire_peer *msg)
+{
+    bool begins = msg->type == PEER_COMPARE && msg->u.compare.bits == 0;
+    struct state put = {.kind = STATE_LWW, .value = slice_str("new")};
+    uint32_t *n = c->ctx;
+    char text[32];
+
+    if (msg->replica.partition != BUSY || (!begins && msg->type != PEER_COMPARE_REPLY))
+        return CLUSTER_CARRY;
+    *n += begins;
+    put.version = (struct version){version_hlc_from_ms(c->wall_ms) + *n, 1};
+    for (uint32_t i = 0; i < N_NODES; i++)
+        if (i == to || !begins)
+            cluster_write_state(c, i, cluster_key_in(c, BUSY, 0, text), put);
+    return CLUSTER_CARRY;
+}
+
+static void writes_in_flight_do_not_keep_a_node_behind_for_long(void **state)
+{
+    uint32_t n_written = 0;
+    struct cluster *c = cluster_with_node_behind(&n_written);
+
+    c->fate = write_in_flight;
+    assert_catches_up(c, 2000);
+}
+
+/* Each is busy with a third slot at times, and tells the other to ask later. */
+static void nodes_that_are_all_behind_do_not_wait_for_each_other_for_long(void **state)
+{
+    uint32_t n_written = 0;
+    struct cluster *c = cluster_with_node_behind(&n_written);
+
+    antientropy_missed_puts(c->workers[0]);
+    antientropy_missed_puts(c->workers[1]);
+    c->fate = write_in_flight;
+    assert_catches_up(c, 10000);
+}
+
+static enum cluster_fate lose_busy(struct cluster *c, uint32_t from, uint32_t to,
+                                   const struct wire_peer *msg)
+{
+    return msg->type == PEER_COMPARE && msg->replica.partition == BUSY ? CLUSTER_LOSE
+                                                                       : CLUSTER_CARRY;
+}
+
+/* Reading trees is slow too, so that the share of time for it is used up for minutes. */
+static void comparisons_that_failed_do_not_keep_a_node_behind_for_long(void **state)
+{
+    uint32_t n_written = 0;
+    struct cluster *c = cluster_with_node_behind(&n_written);
+
+    c->fate = lose_busy;
+    cluster_pass(c, 2ull * WORKER_COMPARE_MS);
+    antientropy_charge(c->workers[2], 10 * 1000 * 1000);
+    c->fate = write_in_flight;
+    assert_catches_up(c, ANTIENTROPY_ANSWER_MS + ANTIENTROPY_MUTE_MS + 5000);
+}
+
+/* The node that was taken for down has not noticed, so it does not ask. */
+static void a_false_rumour_does_not_keep_a_node_behind_for_long(void **state)
+{
+    struct cluster *c = cluster_with_node_behind(NULL);
+
+    cluster_tell_seen(c, 2, 0, MEMBER_DOWN);
+    cluster_pass(c, 2000);
+    cluster_tell_seen(c, 2, 0, MEMBER_ALIVE);
+    cluster_pass(c, 2000);
+    assert_int_equal(worker_n_behind(c->workers[2]), 0);
+    cluster_free(c);
+}
+
 static void what_is_no_replica_any_more_does_not_differ(void **state)
 {
     struct cluster *c = cluster_new(NULL);
@@ -1073,6 +1182,10 @@ int main(void)
         cmocka_unit_test(a_full_node_fetches_little_until_it_has_room),
         cmocka_unit_test(a_node_that_refused_puts_is_behind_until_it_has_them),
         cmocka_unit_test(writes_that_never_cease_keep_no_node_behind),
+        cmocka_unit_test(writes_in_flight_do_not_keep_a_node_behind_for_long),
+        cmocka_unit_test(nodes_that_are_all_behind_do_not_wait_for_each_other_for_long),
+        cmocka_unit_test(comparisons_that_failed_do_not_keep_a_node_behind_for_long),
+        cmocka_unit_test(a_false_rumour_does_not_keep_a_node_behind_for_long),
         cmocka_unit_test(what_is_no_replica_any_more_does_not_differ),
         cmocka_unit_test(a_damaged_record_keeps_no_node_behind),
         cmocka_unit_test(what_a_coordinator_could_not_send_is_there_soon_after_it_can),
