@@ -50,6 +50,7 @@ data: /var/lib/quoit
 #insecure: false
 
 # File to which logins, refusals and changes are appended. By default they go to the node's log.
+# /dev/stdout is standard output.
 # Example:
 #audit-log: /var/lib/quoit/audit.log
 

@@ -325,8 +325,11 @@ static int check_holder(const struct load *l, enum tls_holder holder)
         fault = tls_check(set, set->chain, &demand, &set->state.self, NULL, sentence);
     if (fault == TLS_FAULT_MEMORY)
         return -ERR_NO_MEMORY;
-    if (fault && holder == TLS_OF_NODE)
-        return refuse(l, TLS_CERTIFICATE, sentence);
+    if (fault && holder == TLS_OF_NODE) {
+        int rc = refuse(l, TLS_CERTIFICATE, sentence);
+
+        return fault == TLS_FAULT_TIME ? -ERR_CLOCK : rc;
+    }
     find_root(set);
     return 0;
 }

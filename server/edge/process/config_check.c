@@ -183,7 +183,7 @@ int config_open_tls(const struct config *c, struct tls_files **ret, char why[CON
     int rc = tls_files_open(c->tls, TLS_OF_NODE, &tls, what);
     if (rc < 0) {
         snprintf(why, CONFIG_WHY_BYTES, "--tls: %s", what);
-        return has_file(c->tls, TLS_FILE_KEY) ? rc : missing(c);
+        return rc == -ERR_CLOCK || !has_file(c->tls, TLS_FILE_KEY) ? missing(c) : rc;
     }
     tls_files_state(tls, &state);
     if (c->name[0] && strcmp(c->name, state.self.name) != 0) {
