@@ -236,6 +236,8 @@ enum wire_load_flag {
 #define LOAD_EXPIRES_MS (30ull * 24 * 3600 * 1000)
 
 #define LOAD_DAMAGED_MAX 4u
+/* Of a user's name in a load: it must fit LIMIT_LOAD_EXTRA_BYTES beside other new fields. */
+#define LOAD_USER_BYTES 32u
 
 /* What a node holds and does; quoit.proto says what each figure counts. */
 struct wire_load {
@@ -252,9 +254,14 @@ struct wire_load {
     uint32_t n_behind;
     struct wire_strong_load strong;
     uint32_t certificate_left_s, plain_left_s, n_plain;
+    uint32_t user_left_s;
+    char user[LOAD_USER_BYTES + 1];
     uint8_t extra[LIMIT_LOAD_EXTRA_BYTES]; /* unknown fields, as above, but kept by value */
     size_t n_extra;
 };
+
+/* Cuts a long name, and replaces what is not printable ASCII by '?'. */
+void wire_load_set_user(struct wire_load *load, struct slice name);
 
 enum wire_member_state {
     MEMBER_UNKNOWN = 0, /* never heard of; never in a rumour */
@@ -292,7 +299,8 @@ enum wire_problem_kind {
     PROBLEM_TLS_FILES = 17,
     PROBLEM_EXPIRES = 18, /* a note, as is the next: see trouble_count_faults */
     PROBLEM_PLAIN_TEXT = 19,
-    PROBLEM_LAST = PROBLEM_PLAIN_TEXT
+    PROBLEM_USER_EXPIRES = 20,
+    PROBLEM_LAST = PROBLEM_USER_EXPIRES
 };
 
 struct wire_problem {

@@ -59,6 +59,8 @@ Quoit__Load *pb_write_load(const struct wire_load *load, struct pb_load *parts,
     ret->certificate_left_s = load->certificate_left_s;
     ret->plain_left_s = load->plain_left_s;
     ret->n_plain = load->n_plain;
+    ret->user_left_s = load->user_left_s;
+    ret->user = (ProtobufCBinaryData){.len = strlen(load->user), .data = (uint8_t *)load->user};
     ret->n_damaged = load->n_damaged;
     ret->damaged = (uint64_t *)load->damaged; /* only read */
     ret->strong = write_strong(&load->strong, &parts->strong);
@@ -203,6 +205,13 @@ static void read_load_extra(const Quoit__Load *pb, struct arena *arena, struct w
     ret->n_extra = extra.len;
 }
 
+void wire_load_set_user(struct wire_load *load, struct slice name)
+{
+    memset(load->user, 0, sizeof(load->user));
+    for (size_t i = 0; i < name.len && i < LOAD_USER_BYTES; i++)
+        load->user[i] = (char)(name.data[i] > ' ' && name.data[i] <= '~' ? name.data[i] : '?');
+}
+
 static void read_strong(const Quoit__StrongLoad *pb, struct wire_strong_load *ret)
 {
     bool known = (unsigned int)pb->longest_for <= WAIT_REPLICAS;
@@ -237,9 +246,11 @@ void pb_read_load(const Quoit__Load *pb, struct arena *arena, struct wire_load *
                               .n_behind = pb->n_behind,
                               .certificate_left_s = pb->certificate_left_s,
                               .plain_left_s = pb->plain_left_s,
+                              .user_left_s = pb->user_left_s,
                               .n_plain = pb->n_plain};
     for (size_t i = 0; i < pb->n_damaged && i < LOAD_DAMAGED_MAX; i++)
         ret->damaged[ret->n_damaged++] = pb->damaged[i];
+    wire_load_set_user(ret, slice_of(pb->user.data, pb->user.len));
     if (pb->strong)
         read_strong(pb->strong, &ret->strong);
     if (arena)

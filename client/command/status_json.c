@@ -7,9 +7,9 @@
 #include "client/command/bucket_view.h"
 
 static const char *const problem_words[] = {
-    "other",    "down",        "stopped", "never_came", "no_space",   "clock",     "more",
-    "voters",   "behind",      "hangs",   "leaving",    "unfinished", "unreached", "low_space",
-    "uprooted", "was_suspect", "expired", "tls_files",  "expires",    "plain_text"};
+    "other",    "down",        "stopped", "never_came", "no_space",   "clock",      "more",
+    "voters",   "behind",      "hangs",   "leaving",    "unfinished", "unreached",  "low_space",
+    "uprooted", "was_suspect", "expired", "tls_files",  "expires",    "plain_text", "user_expires"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -48,7 +48,7 @@ bool status_is_note(const struct quoit_problem *p)
 {
     const char *word = problem_word(p->kind);
 
-    return !strcmp(word, "expires") || !strcmp(word, "plain_text");
+    return !strcmp(word, "expires") || !strcmp(word, "plain_text") || !strcmp(word, "user_expires");
 }
 
 static json_t *strong_json(const struct quoit_strong_status *strong)

@@ -26,6 +26,7 @@ edge_lib = static_library('edge', [
   'process/config.c', 'process/config_check.c', 'process/config_file.c', 'process/config_value.c',
   'process/directory.c', 'process/disk.c', 'process/joining_plan.c', 'process/joining_run.c',
   'process/log.c', 'process/log_json.c', 'process/machine.c', 'process/owner.c', 'process/seats.c',
+  'process/user_expiry.c',
   'process/signals.c', 'process/sockaddr.c',
   'security/audit.c', 'security/audit_file.c', 'security/audit_quota.c', 'security/guesses.c',
   'security/passwords.c',

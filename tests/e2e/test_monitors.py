@@ -340,6 +340,28 @@ def an_expiry_is_told_thirty_days_ahead_by_every_member():
         c.stop()
 
 
+def a_users_expiry_is_told_until_the_key_is_revoked():
+    name = 'quoit_tls_user_certificate_expiry_timestamp_seconds{user="%s"}'
+    with Watched(n=2) as c:
+        c.order("USER_ADD", user={"name": b"prom", "roles": [b"monitor"]})
+        prom, root = (c.authority.user(user, life_s=days * DAY_S + 1800)
+                      for user, days in [("prom", 9), ("root", 2)])
+        says(c.get(prom, i=1), 200, name % "prom")
+        with c.client(1, root) as client:
+            client.ring()
+        wait_until("the other node knows", lambda: "user root, in use at n1, expires in 2 days"
+                   in problems(c, 0).get("user_expires", {}).get("text", ""))
+        has(c.quoit(0, "admin", "status", "--check").stdout, "NOTE a certificate of user root")
+        equal(c.status(0)["verdict"], "HEALTHY")
+        wait_until("the log names both", lambda: all(
+            f"user={user} expires=20" in c.log(1) for user in ["prom", "root"]))
+        c.order("KEY_REVOKE", revoked={"key": fingerprint(root / "tls.crt"), "name": b"user root",
+                                       "expires_ms": 1 << 42})
+        wait_until("prom is next", lambda: "user prom" in problems(c, 0)["user_expires"]["text"])
+        equal(c.metric(name % "root", i=1), None)
+        c.stop()
+
+
 # ---- plain text ------------------------------------------------------------------------------
 
 def plain_text_is_served_and_counted_until_its_time():
@@ -377,6 +399,7 @@ if __name__ == "__main__":
              new_files_hold_without_a_restart_and_bad_ones_do_not,
              a_node_is_not_ready_while_its_certificate_has_expired,
              an_expiry_is_told_thirty_days_ahead_by_every_member,
+             a_users_expiry_is_told_until_the_key_is_revoked,
              plain_text_is_served_and_counted_until_its_time,
              on_loopback_the_port_stays_plain_and_open]
     try:

@@ -671,6 +671,38 @@ static int tell_plain_text(const struct plain_text *p, struct arena *arena,
     return keep(arena, text, &ret->text);
 }
 
+/* The member that knows of the user's certificate which expires first; or NULL. */
+static const struct wire_member_status *find_user_expiry(const struct wire_status_result *status)
+{
+    const struct wire_member_status *first = NULL;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct wire_member_status *m = &status->members[i];
+
+        if (verdict_is_up(m->state) && m->load.user_left_s > 0 &&
+            (!first || m->load.user_left_s < first->load.user_left_s))
+            first = m;
+    }
+    return first;
+}
+
+/* One note, of no member: a program shows its certificate to them all. */
+static int tell_user_expiry(const struct wire_member_status *m, struct arena *arena,
+                            struct wire_problem *ret)
+{
+    char text[TROUBLE_TEXT_BYTES], left[TROUBLE_DURATION_BYTES];
+
+    trouble_duration((uint64_t)m->load.user_left_s * SECOND_MS, left);
+    snprintf(text, sizeof(text), "a certificate of user %s, in use at %.*s, expires in %s",
+             m->load.user, (int)m->member.name.len, (const char *)m->member.name.data, left);
+    *ret = (struct wire_problem){
+        .kind = PROBLEM_USER_EXPIRES,
+        .advice = slice_str("make a new certificate (quoit cert user NAME), copy its files to the "
+                            "user's programs, and let them connect again; the nodes' logs name "
+                            "all such users")};
+    return keep(arena, text, &ret->text);
+}
+
 static bool is_so(size_t kind, const struct wire_member_status *m, bool idle)
 {
     return kinds[kind].is_so(m) && (idle || !kinds[kind].of_idleness);
@@ -683,6 +715,7 @@ int trouble_list(const struct wire_status_result *status, bool idle, struct aren
     int r = list_of_cluster(status, idle, arena, out);
     size_t n = status->n_members, n_told = r < 0 ? 0 : (size_t)r, n_all = n_told;
     struct plain_text plain = plain_text_of(status);
+    const struct wire_member_status *of_user = find_user_expiry(status);
 
     for (size_t k = 0; k < N_KINDS; k++)
         for (size_t i = 0; i < n; i++)
@@ -701,6 +734,8 @@ int trouble_list(const struct wire_status_result *status, bool idle, struct aren
         }
     if (r >= 0 && plain.busiest && n_told < LIMIT_PROBLEMS_MAX)
         r = tell_plain_text(&plain, arena, &out[n_told++]);
+    if (r >= 0 && of_user && n_told < LIMIT_PROBLEMS_MAX)
+        r = tell_user_expiry(of_user, arena, &out[n_told++]);
     return r < 0 ? r : (int)n_told;
 }
 
@@ -710,7 +745,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
 
     /* Notes come last, so behind the first of them PROBLEM_MORE stands for notes too. */
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
-           list[n_faults].kind != PROBLEM_PLAIN_TEXT)
+           list[n_faults].kind != PROBLEM_PLAIN_TEXT && list[n_faults].kind != PROBLEM_USER_EXPIRES)
         n_faults++;
     return n_faults;
 }

@@ -11,6 +11,9 @@
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 
+/* The log tells of a user's expiring certificate once a day. */
+#define USER_TELL_MS (24ull * 3600 * 1000)
+
 static void ask_workers(struct control *c)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
@@ -288,6 +291,43 @@ static uint32_t seconds_until(uint64_t then_ms, uint64_t wall_ms)
     return s < UINT32_MAX ? (uint32_t)s : UINT32_MAX;
 }
 
+struct user_look {
+    struct load *load;
+    uint64_t wall_ms;
+    bool has_told; /* one line a second, or the log would hold back the rest */
+};
+
+static void look_at_user(void *ctx, struct user_expiry_entry *e)
+{
+    struct user_look *look = ctx;
+    struct wire_load *now = &look->load->now;
+    uint32_t left_s = seconds_until(e->who.expires_ms, look->wall_ms);
+
+    if (now->user_left_s == 0 || left_s < now->user_left_s) {
+        now->user_left_s = left_s;
+        wire_load_set_user(now, slice_str(e->who.name));
+    }
+    if (look->has_told || look->wall_ms < e->told_ms + USER_TELL_MS)
+        return;
+    look->has_told = true;
+    e->told_ms = look->wall_ms;
+    log_warn(&look->load->control->node->log,
+             "a user's certificate that is in use expires soon: renew it with quoit cert user NAME",
+             "user=%s expires=%s", LOG_STR(e->who.name), LOG_DATE(e->who.expires_ms));
+}
+
+static void look_at_users(struct load *l, struct node *n)
+{
+    struct user_look look = {.load = l, .wall_ms = loop_wall_ms(&l->control->loop)};
+    uint64_t generation;
+    struct access *access = access_shelf_take(&n->access, &generation);
+
+    l->now.user_left_s = 0;
+    l->now.user[0] = '\0';
+    user_expiry_walk(&n->user_expiry, access, look.wall_ms, look_at_user, &look);
+    access_unref(access);
+}
+
 static void look_at_tls(struct load *l, const struct node *n)
 {
     struct loop *loop = &l->control->loop;
@@ -302,7 +342,7 @@ static void look_at_tls(struct load *l, const struct node *n)
     l->now.certificate_left_s = 0;
     if (state.self.expires_ms < wall_ms + LOAD_EXPIRES_MS) {
         l->now.flags |= LOAD_EXPIRES;
-        l->now.flags |= state.authority_expires_ms <= state.self.expires_ms ? LOAD_AUTHORITY : 0;
+        l->now.flags |= state.ends_with_authority ? LOAD_AUTHORITY : 0;
         l->now.certificate_left_s = seconds_until(state.self.expires_ms, wall_ms);
     }
     l->now.plain_left_s = seconds_until(n->config.plain_until_ms, wall_ms);
@@ -324,6 +364,7 @@ void load_look(struct load *l)
     look_at_work(l, c->node, loop_now_ms(&c->loop));
     look_at_strong(l, c->node);
     look_at_tls(l, c->node);
+    look_at_users(l, c->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
     membership_driver_set_load(&c->membership, &l->now);
     full_nodes_look(&c->full_nodes, c);

@@ -235,8 +235,20 @@ static int take_seat(struct door *d)
     return 0;
 }
 
+static void note_certificate(struct door *d)
+{
+    const struct conn *c = d->conn;
+
+    if (!c->other || c->other->kind != IDENTITY_USER || loop_now_ms(c->loop) < d->note_ms)
+        return;
+    d->note_ms = loop_now_ms(c->loop) + USER_EXPIRY_NOTE_MS;
+    user_expiry_note(&d->way->node->user_expiry, c->other, loop_wall_ms(c->loop));
+}
+
 int door_enter(struct door *d)
 {
+    if (d->user)
+        note_certificate(d);
     if (d->user)
         return d->seat ? 0 : take_seat(d);
     if (d->fault == DOOR_NO_FAULT) /* its user could not be looked up */

@@ -70,6 +70,7 @@ struct door {
     uint64_t look;                  /* of the doorway, when `fault` and `user` were found out */
     const struct access_user *user; /* NULL if there is a fault */
     struct seat *seat;              /* NULL: not counted as a connection of its user */
+    uint64_t note_ms;               /* when its certificate is next noted as in use */
     char name[LIMIT_NAME_BYTES + 1];
     uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
 };

@@ -303,6 +303,9 @@ static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
     }
     enum guard_answer answer = guard_ask(h->control->node, &req, &seat->check, why);
 
+    if (answer == GUARD_OK && req.certificate->kind == IDENTITY_USER)
+        user_expiry_note(&h->control->node->user_expiry, req.certificate,
+                         loop_wall_ms(&h->control->loop));
     wipe_and_free(password);
     wipe_and_free(name);
     return answer;

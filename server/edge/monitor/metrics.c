@@ -227,6 +227,30 @@ static void write_authority_expiry(struct page *p, const char *name)
     put_of_tls(p, name, p->tls.authority_expires_ms / 1000);
 }
 
+struct series {
+    struct page *page;
+    const char *name;
+};
+
+static void put_user_expiry(void *ctx, struct user_expiry_entry *e)
+{
+    const struct series *s = ctx;
+
+    put(s->page, "%s{user=\"%s\"} %" PRIu64 "\n", s->name, label(slice_str(e->who.name)).s,
+        e->who.expires_ms / 1000);
+}
+
+static void write_user_expiry(struct page *p, const char *name)
+{
+    struct node *n = p->c->node;
+    uint64_t generation;
+    struct access *access = access_shelf_take(&n->access, &generation);
+
+    user_expiry_walk(&n->user_expiry, access, loop_wall_ms(&p->http->control->loop),
+                     put_user_expiry, &(struct series){p, name});
+    access_unref(access);
+}
+
 static void write_files_stale(struct page *p, const char *name)
 {
     put_of_tls(p, name, p->tls.is_stale || p->http->https.is_stale);
@@ -565,6 +589,9 @@ static const struct metric metrics[] = {
      .write = write_certificate_expiry},
     {"quoit_tls_authority_expiry_timestamp_seconds", GAUGE,
      "When the authority of this node's certificate expires.", .write = write_authority_expiry},
+    {"quoit_tls_user_certificate_expiry_timestamp_seconds", GAUGE,
+     "When a user's certificate that is in use here expires, if that is within 30 days.",
+     .write = write_user_expiry},
     {"quoit_tls_files_stale", GAUGE,
      "1 while the files in the --tls folder cannot be used, and earlier ones are.",
      .write = write_files_stale},

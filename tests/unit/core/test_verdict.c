@@ -458,6 +458,24 @@ static void an_expiry_is_a_note_until_it_has_come(void **state)
     arena_deinit(&arena);
 }
 
+static void the_first_expiry_of_a_user_is_one_note(void **state)
+{
+    struct wire_member_status members[] = {member("n1", MEMBER_ALIVE), member("n2", MEMBER_ALIVE)};
+    struct wire_problem got[LIMIT_PROBLEMS_MAX];
+    struct arena arena;
+
+    members[0].load.user_left_s = 86400;
+    members[1].load.user_left_s = 3600;
+    wire_load_set_user(&members[0].load, slice_str("ann"));
+    wire_load_set_user(&members[1].load, slice_str("shop\033"));
+    arena_init(&arena, 64u << 10);
+    assert_int_equal(list_of(members, 2, &arena, got), 1);
+    assert_true(got[0].kind == PROBLEM_USER_EXPIRES && got[0].member == 0);
+    assert_text(got[0].text, "a certificate of user shop?, in use at n2, expires in 1 h 0 min");
+    assert_int_equal(trouble_count_faults(got, 1), 0);
+    arena_deinit(&arena);
+}
+
 static void plain_text_is_one_note_for_all_members(void **state)
 {
     struct wire_member_status members[] = {member("n1", MEMBER_ALIVE), member("n2", MEMBER_ALIVE),
@@ -761,6 +779,7 @@ int main(void)
         cmocka_unit_test(nodes_that_have_all_moved_are_told_how_they_meet),
         cmocka_unit_test(what_is_lost_at_the_next_start_is_told_before_it),
         cmocka_unit_test(an_expiry_is_a_note_until_it_has_come),
+        cmocka_unit_test(the_first_expiry_of_a_user_is_one_note),
         cmocka_unit_test(plain_text_is_one_note_for_all_members),
         cmocka_unit_test(who_is_not_reached_is_told_by_whom),
         cmocka_unit_test(who_was_to_leave_is_not_forgotten),

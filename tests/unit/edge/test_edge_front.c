@@ -1,6 +1,8 @@
-/* The parts of the door that need no connection: sealed cursors, and the seats of users. */
+/* The parts of the door that need no connection: sealed cursors, the seats of users, and
+ * their certificates that expire. */
 #include "server/edge/front/cursor_seal.h"
 #include "server/edge/process/seats.h"
+#include "server/edge/process/user_expiry.h"
 #include "storage/store.h"
 #include "tests/unit/test.h"
 
@@ -75,12 +77,59 @@ static void each_user_has_its_own_seats(void **state)
     seats_deinit(&seats);
 }
 
+static void keep_end(void *ctx, struct user_expiry_entry *e)
+{
+    *(uint64_t *)ctx = e->who.expires_ms;
+}
+
+/* The end of the certificate that is told of; 0: none is. */
+static uint64_t told(struct user_expiry *u, const struct access *access, uint64_t wall_ms)
+{
+    uint64_t expires_ms = 0;
+
+    user_expiry_walk(u, access, wall_ms, keep_end, &expires_ms);
+    return expires_ms;
+}
+
+static void an_expiring_certificate_is_told_of_while_it_is_in_use(void **state)
+{
+    const struct identity old = {.name = ACCESS_ROOT, .expires_ms = LOAD_EXPIRES_MS / 2};
+    const struct identity renewed = {.name = ACCESS_ROOT, .expires_ms = 2 * LOAD_EXPIRES_MS};
+    const struct identity dropped = {.name = "ann", .expires_ms = old.expires_ms};
+    struct access *access;
+    struct user_expiry u;
+
+    assert_int_equal(access_new((struct slice){0}, &access), 0);
+    user_expiry_init(&u);
+    user_expiry_note(&u, &renewed, 0);
+    user_expiry_note(&u, &dropped, 0);
+    assert_int_equal(told(&u, access, 0), 0);
+
+    user_expiry_note(&u, &old, 0);
+    user_expiry_note(&u, &renewed, 1);
+    user_expiry_note(&u, &old, 2); /* a second program has not got the new one */
+    assert_int_equal(told(&u, access, USER_EXPIRY_IDLE_MS), old.expires_ms);
+    assert_int_equal(told(&u, access, USER_EXPIRY_IDLE_MS + 2), 0);
+
+    user_expiry_note(&u, &old, 0);
+    user_expiry_note(&u, &renewed, 1);
+    assert_int_equal(told(&u, access, USER_EXPIRY_RENEWED_MS - 1), old.expires_ms);
+    assert_int_equal(told(&u, access, USER_EXPIRY_RENEWED_MS), 0);
+
+    user_expiry_note(&u, &old, old.expires_ms - 1);
+    assert_int_equal(told(&u, access, old.expires_ms), 0);
+    user_expiry_note(&u, &old, 0);
+    user_expiry_deinit(&u);
+    access_unref(access);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_cursor_comes_back_from_its_seal),
         cmocka_unit_test(a_seal_that_was_touched_does_not_open),
         cmocka_unit_test(each_user_has_its_own_seats),
+        cmocka_unit_test(an_expiring_certificate_is_told_of_while_it_is_in_use),
     };
 
     return cmocka_run_group_tests_name("edge_front", tests, NULL, NULL);

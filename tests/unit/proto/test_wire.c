@@ -289,6 +289,8 @@ static void assert_load(const struct wire_load *a, const struct wire_load *b)
     assert_int_equal(a->certificate_left_s, b->certificate_left_s);
     assert_int_equal(a->plain_left_s, b->plain_left_s);
     assert_int_equal(a->n_plain, b->n_plain);
+    assert_int_equal(a->user_left_s, b->user_left_s);
+    assert_string_equal(a->user, b->user);
     assert_true(a->pause_us == b->pause_us && a->n_behind == b->n_behind);
     assert_memory_equal(&a->strong, &b->strong, sizeof(a->strong));
     assert_int_equal(a->n_damaged, b->n_damaged);

@@ -220,6 +220,8 @@ static const struct wire_status_result *sample_status(bool with_ring)
     members[1].load.certificate_left_s = 86400;
     members[1].load.plain_left_s = 600;
     members[1].load.n_plain = 12;
+    members[1].load.user_left_s = 7200;
+    wire_load_set_user(&members[1].load, slice_str("a-name-that-is-longer-than-a-load-takes"));
     members[1].load.strong = (struct wire_strong_load){
         1ull << 40, 2, 3, 4, 5, 2500, WAIT_TERM, wire_id_half(&ring->members[3].id)};
     members[1].load.n_damaged = 2;
