@@ -199,7 +199,7 @@ static int take_names(struct columns *c, const struct csv *row)
     c->names = calloc(csv_n_cells(row), sizeof(*c->names));
     if (!c->names)
         return -ERR_NO_MEMORY;
-    for (; c->n_columns < csv_n_cells(row); c->n_columns++) {
+    for (c->n_columns = 0; c->n_columns < csv_n_cells(row); c->n_columns++) {
         cell = trimmed(csv_cell(row, c->n_columns));
         c->names[c->n_columns] = calloc(1, cell.len + 1);
         if (!c->names[c->n_columns])

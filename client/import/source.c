@@ -67,14 +67,14 @@ static bool ends_in(const char *name, const char *ending)
     return n > m && strcasecmp(name + n - m, ending) == 0;
 }
 
-/* Tries to decompress the start: data that only begins like a compressed file has no valid header.
- * A file that is damaged further on is packed all the same. */
+/* Tries to decompress the start: data that only begins like a compressed file fails before it
+ * gives any text. A file that is damaged further on is packed all the same. */
 static bool is_packed(struct slice in)
 {
     enum packing kind = unpack_kind(in);
     struct unpack *u = kind == PACKING_NONE ? NULL : unpack_new(kind);
     struct buf out = {0};
-    bool is = u ? unpack_some(u, &in, &out) != -ERR_BAD_REQUEST : kind != PACKING_NONE;
+    bool is = u ? unpack_some(u, &in, &out) != -ERR_CORRUPT || out.len > 0 : kind != PACKING_NONE;
 
     buf_deinit(&out);
     unpack_free(u);
@@ -104,7 +104,7 @@ static int make_plain(struct source *s)
         r = buf_append_slice(&s->plain, in);
     else if (in.len > 0 || s->unpack_more)
         r = unpack_some(s->unpack, &in, &s->plain);
-    if (r == -ERR_CORRUPT || r == -ERR_BAD_REQUEST)
+    if (r == -ERR_CORRUPT)
         return cannot(s, "it is damaged, and cannot be unpacked further");
     if (r < 0)
         return cannot(s, "out of memory");

@@ -10,7 +10,6 @@
 
 #define UNPACK_BYTES (256u << 10) /* most output of one call */
 #define GZ_WINDOW_BITS (15 + 16)  /* zlib: the largest window, and a gzip header */
-#define GZ_HEADER_BYTES 10u
 
 struct unpack {
     enum packing kind;
@@ -88,7 +87,7 @@ static int some_gz(struct unpack *u, struct slice *in, struct buf *out)
     if (r == Z_MEM_ERROR)
         return -ERR_NO_MEMORY;
     if (r != Z_OK && r != Z_STREAM_END && r != Z_BUF_ERROR)
-        return u->gz.total_in <= GZ_HEADER_BYTES ? -ERR_BAD_REQUEST : -ERR_CORRUPT;
+        return -ERR_CORRUPT;
     u->whole = r == Z_STREAM_END;
     return in->len > 0 || u->gz.avail_out == 0;
 }
@@ -104,9 +103,6 @@ static int some_zst(struct unpack *u, struct slice *in, struct buf *out)
     r = ZSTD_decompressStream(u->zst, &to, &from);
     if (ZSTD_getErrorCode(r) == ZSTD_error_memory_allocation)
         return -ERR_NO_MEMORY;
-    if (ZSTD_getErrorCode(r) == ZSTD_error_frameParameter_unsupported ||
-        ZSTD_getErrorCode(r) == ZSTD_error_frameParameter_windowTooLarge)
-        return -ERR_BAD_REQUEST;
     if (ZSTD_isError(r))
         return -ERR_CORRUPT;
     *in = slice_of(in->data + from.pos, in->len - from.pos);

@@ -25,8 +25,8 @@ struct unpack *unpack_new(enum packing kind);
 void unpack_free(struct unpack *u);
 
 /* Consumes bytes from the front of *in and appends the decompressed bytes. 1: call again, even
- * without more input; 0: *in is used up; -ERR_BAD_REQUEST: a header is not of this format;
- * -ERR_CORRUPT: damaged; -ERR_NO_MEMORY. */
+ * without more input; 0: *in is used up; -ERR_CORRUPT: another format, or damaged;
+ * -ERR_NO_MEMORY. */
 int unpack_some(struct unpack *u, struct slice *in, struct buf *out);
 /* True if the input read up to now ends at the end of a part. */
 bool unpack_is_whole(const struct unpack *u);

@@ -106,6 +106,9 @@ static void write_import(void)
         uint8_t choice;
         const char *text;
     } files[] = {
+        {0, " key, sort_key, value\na, \"1\nb, \"2\" 3\nc, 4\n"},
+        {1, " {\"n\":1,\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":1,\"mod_revision\":1}],\"m\":"
+            "{}}"},
         {0, " key,value\na,\"x, \"\"y\"\"\"\r\nb,2\n"},
         {4, " sep=;\nid;a\n1;2\n"},
         {1, " {\"key\":\"a\",\"value\":[1,{\"b\":\"}\"}]}\n"},
