@@ -351,8 +351,8 @@ static int refuse_separator(char separator, char *why, size_t size)
     return -ERR_BAD_REQUEST;
 }
 
-/* Finds the header row, or else the row of the first record. Clears skips_blanks unless that row has
- * a blank behind each separator. */
+/* Finds the header row, or else the row of the first record. Clears skips_blanks unless that row
+ * has a blank behind each separator. */
 static int find_first(struct columns *c, const struct columns_wish *wish, struct slice text,
                       bool is_all, char *why, size_t size)
 {

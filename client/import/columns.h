@@ -1,8 +1,8 @@
 /* columns: which cells of a row are the key, the sort key and the value. Pure.
  *
  * The separator and the header are detected from the first rows. Columns named key, sort_key and
- * value need no option. Otherwise the user must name the columns: a wrong guess would store records under keys
- * that nobody finds.
+ * value need no option. Otherwise the user must name the columns: a wrong guess would store records
+ * under keys that nobody finds.
  */
 #ifndef QUOIT_CLIENT_COLUMNS_H
 #define QUOIT_CLIENT_COLUMNS_H

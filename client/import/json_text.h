@@ -26,7 +26,8 @@ struct slice json_skip_blanks(struct slice text);
 /* Iterates over an object's members; start with the whole object in *rest. *ret_name includes its
  * quotes. False at the end. */
 bool json_next_member(struct slice *rest, struct slice *ret_name, struct slice *ret_value);
-/* Its two steps, for a text that may be incomplete. After the first, *rest begins with the value. */
+/* Its two steps, for a text that may be incomplete. After the first, *rest begins with the
+ * value. */
 bool json_next_name(struct slice *rest, struct slice *ret_name);
 bool json_take_value(struct slice *rest, struct slice *ret);
 

@@ -324,7 +324,8 @@ static bool is_refused(const struct look *l, const struct format_wish *wish, con
     return wish->file || (!is_export && (l->format.kind != FORMAT_JSON || *t->members));
 }
 
-/* True if so few lines can be read that those may be chance. A pipe may begin with some bad lines. */
+/* True if so few lines can be read that those may be chance. A pipe may begin with some bad
+ * lines. */
 static bool may_be_binary(const struct format_wish *wish, const struct trial *t)
 {
     if (t->n_bad <= t->n_good)

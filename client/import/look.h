@@ -26,8 +26,9 @@ struct look {
  * few more lines. */
 bool look_is_enough(const struct format_wish *wish, struct slice text);
 
-/* True while the first object of a JSON file is incomplete, and may still be a record. Only all of it
- * shows whether it is one, or holds the records in an array. *end starts as zeros, and is kept. */
+/* True while the first object of a JSON file is incomplete, and may still be a record. Only all of
+ * it shows whether it is one, or holds the records in an array. *end starts as zeros, and is
+ * kept. */
 bool look_is_within_first(const struct format_wish *wish, struct slice text, struct json_end *end);
 
 /* had_mark: a byte order mark was dropped. 0, or -1: the file is refused and nothing may be
