@@ -217,7 +217,7 @@ void copies_start(struct world *w, struct node *n)
 /* ---- the story --------------------------------------------------------------------------- */
 
 struct image {
-    struct disk disk;
+    struct store *store;
     uint64_t boot;
     struct lineage memory;
 };
@@ -241,13 +241,12 @@ static void start_all(struct world *w, uint32_t nodes)
             node_start(w, &w->nodes[i]);
 }
 
-static void cut_off(struct world *w, const struct node *n, uint32_t nodes, bool is_cut)
+static void cut_off(struct world *w, uint32_t nodes, bool is_cut)
 {
-    for (uint32_t i = 0; i < w->n_nodes; i++)
-        if ((nodes >> i & 1) && i != n->index) {
-            net_block(w, n->index, i, is_cut);
-            net_block(w, i, n->index, is_cut);
-        }
+    for (uint32_t a = 0; a < w->n_nodes; a++)
+        for (uint32_t b = 0; b < w->n_nodes; b++)
+            if ((nodes >> a & 1) != (nodes >> b & 1))
+                net_block(w, a, b, is_cut);
 }
 
 /* Clients of strong keys work meanwhile. One more writes through the node, or reads the copy. */
@@ -268,21 +267,18 @@ static void take_image(struct world *w, struct node *n, struct image *ret)
            (store_mem_last_lsn(s) != s->ops->durable(s) || lineage_of(w, n)->is_writing))
         sim_run_for(w, MS);
     sim_trace(w, "an image is taken of %s", n->name);
-    *ret = (struct image){.disk = n->disk, .boot = n->boot, .memory = *lineage_of(w, n)};
-    ret->disk.store = store_mem_copy(s);
-    ret->disk.shadow.ops = NULL;
-    ret->disk.shadow.n_ops = ret->disk.shadow.cap_ops = 0;
+    *ret = (struct image){.store = store_mem_copy(s), .boot = n->boot, .memory = *lineage_of(w, n)};
 }
 
-/* The node is down. */
+/* The node is down. The shadow stays that of the true disk, which has made the majorities. */
 static void swap_disk(struct world *w, struct node *n, struct image *image)
 {
-    struct disk disk = n->disk;
+    struct store *store = n->disk.store;
     uint64_t boot = n->boot;
 
-    n->disk = image->disk;
+    n->disk.store = image->store;
     n->boot = image->boot;
-    image->disk = disk;
+    image->store = store;
     image->boot = boot;
     disk_crash(w, n, n->n_workers);
 }
@@ -291,18 +287,18 @@ static void start_image(struct world *w, struct node *n, struct cast cast, bool 
 {
     if (!w->copies->memory && sim_chance(w, 400)) {
         w->stats.covers[COVER_COPY_UNSEEN]++;
-        cut_off(w, n, UINT32_MAX, true);
+        cut_off(w, 1u << n->index, true);
         node_start(w, n);
         work(w, n, 5 * SECOND);
         node_crash(w, n);
-        cut_off(w, n, UINT32_MAX, false);
+        cut_off(w, 1u << n->index, false);
     }
+    cut_off(w, cast.absent | 1u << n->index, true); /* the others are reached later, but in time */
     start_all(w, cast.absent);
-    sim_run_for(w, do_absent_know ? 0 : SECOND);
-    cut_off(w, n, ~cast.absent, true); /* the others are reached later, but in time */
+    sim_run_for(w, do_absent_know ? 0 : 2 * SECOND);
     node_start(w, n);
     work(w, n, LINEAGE_ASK_MS * MS * 3 / 4);
-    cut_off(w, n, ~cast.absent, false);
+    cut_off(w, cast.absent | 1u << n->index, false);
     work(w, n, 3 * SECOND);
     if (!w->copies->has_ended)
         sim_fail(w, "the old copy of %s is a member", n->name);
@@ -338,8 +334,7 @@ static void set_back(struct world *w, struct node *n, struct cast cast)
     start_image(w, n, cast, do_absent_know);
     w->copies->copy = NULL;
     swap_disk(w, n, &image);
-    image.disk.store->ops->close(image.disk.store);
-    free(image.disk.shadow.ops);
+    image.store->ops->close(image.store);
     start_all(w, 1u << n->index | cast.absent | cast.present);
 }
 

@@ -226,8 +226,7 @@ bool lineage_hear(struct lineage *l, const struct wire_id *id, const struct wire
 
 size_t lineage_write(struct lineage *l, uint64_t durable_lsn, uint8_t out[LINEAGE_FACT_BYTES])
 {
-    bool counts =
-        l->n_witnesses > 0 && !lineage_is_asking(l) && (l->has_moved || durable_lsn > l->own_lsn);
+    bool counts = l->n_witnesses > 0 && !l->unasked && (l->has_moved || durable_lsn > l->own_lsn);
 
     if (l->is_writing || (!counts && !l->has_news))
         return 0;
