@@ -37,7 +37,7 @@ from promise_upgrade import a_cluster_is_upgraded_node_by_node_under_load
 from releases import RELEASES, Programs
 
 HERE = Path(__file__).resolve().parent
-AT_ONCE = 3  # cases
+AT_ONCE = 4  # cases
 SCRIPT_S = 600  # for which a script of many cases may run
 
 
@@ -564,7 +564,7 @@ def main():
             concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
         pb, new = load_schemas(source / "proto", scratch), Programs(source, build)
         cases = []
-        for release in releases:
+        for release in reversed(releases):  # the newest has the longest cases
             pair = pool.submit(Pair, release, new, pb, scratch)
             tests = (OF_LEVEL_1 if release.level == 1 else OF_LATER_LEVELS) + TESTS
             cases += [begun(test, release.version, pair, pool) for test in chosen(tests, names)]
