@@ -208,7 +208,8 @@ static int summary(const struct report *r)
     int zeros = 0;
 
     for (uint32_t i = 0; i < N_FAULTS; i++) {
-        zeros += r->stats.faults[i] == 0;
+        /* The few seeds of copies miss the rarest faults; those of --strong have them. */
+        zeros += r->stats.faults[i] == 0 && mode_of(r) != MODE_COPIES;
         if (!r->quiet)
             printf("  %-45s %8llu seeds\n", fault_text(i), (unsigned long long)r->stats.faults[i]);
     }
