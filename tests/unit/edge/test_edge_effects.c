@@ -4,6 +4,7 @@
 
 #include "proto/err.h"
 #include "proto/frame.h"
+#include "server/edge/process/directory.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/link.h"
 #include "server/edge/worker/question.h"
@@ -121,6 +122,7 @@ static const struct store_ops bounded_ops = {.submit = bounded_submit,
 struct rig {
     struct worker_loop wl;
     struct node node;
+    struct directory directory;
     struct bounded_store store;
     struct effects effects;
 };
@@ -140,6 +142,8 @@ static struct rig *rig_new(void)
 
     r->store.store.ops = &bounded_ops;
     r->node.store = &r->store.store;
+    directory_init(&r->directory, &(struct wire_id){0}, 1, 1);
+    r->node.directory = &r->directory;
     r->node.n_workers = 2;
     r->node.clients_max = 10;
     r->node.workers[0] = &r->wl;
@@ -165,6 +169,7 @@ static void rig_free(struct rig *r)
     free(r->wl.outboxes);
     loop_deinit(&r->wl.loop);
     log_deinit(&r->node.log);
+    directory_deinit(&r->directory);
     free(r);
 }
 
