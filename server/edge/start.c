@@ -179,11 +179,13 @@ static int open_store(struct node *n)
             why);
     if (rc < 0)
         return log_give_up("%s", why);
-    if (suspect)
+    if (suspect) {
+        n->disk.accepted_boot = n->disk.boot; /* the loss must not make the node an old copy */
         log_warn(&n->log,
                  "a suspect store is accepted: what was acknowledged shortly before the "
                  "failed sync may be missing on this node",
                  "data=%s", LOG_STR(n->disk.dir));
+    }
     store_log_guard_faults(n->store);
     return 0;
 }

@@ -18,13 +18,13 @@
  *       of none of them, or lies beyond that start's end. This holds for every new connection.
  *   L4  A hello also names the position that the sender has seen of the receiver. A process whose
  *       own count is lower has been set back together with its memory.
- *   L5  After a start a node has no link for data until each witness has accepted its hello or
- *       could not be reached, for at most LINEAGE_ASK_MS. Otherwise it could form a quorum with a
- *       node that has seen nothing, before a witness refuses it. Nor does it tell a position
- *       meanwhile: that node would hold it against the true disk, should that come back.
+ *   L5  After a start a node has no link for data and no vote, until each witness has accepted its
+ *       hello or could not be reached, for at most LINEAGE_ASK_MS. Otherwise it could form a quorum
+ *       with a node that has seen nothing, before a witness refuses it. Nor does it tell a position
+ *       meanwhile: that node would keep it on disk, and hold it against the true disk.
  *
- * In doubt a node passes. A start that told no position, as those of 0.2.0 do not, is neither seen
- * nor listed. A position from before the oldest start that is listed is not compared.
+ * In doubt a node passes. A start that wrote no fact, such as one of 0.2.0, is neither seen nor
+ * listed. A position from before the oldest start that is listed is not compared.
  *
  * Nobody is refused while a partition has fewer than three replicas. With two, every quorum has the
  * other replica too; with one, no better copy exists.

@@ -54,7 +54,6 @@ static void back_off(struct control_links *l, struct control_peer *p)
     backoff_failed(&p->backoff, now_ms(l), &l->control->loop.prng, CONTROL_LINK_BACKOFF_MIN_MS,
                    CONTROL_LINK_BACKOFF_MAX_MS);
     drop_waiting(p);
-    l->hooks->on_dialled(l->control, p);
 }
 
 static void report_down(struct control_links *l, const struct control_peer *p)
@@ -247,6 +246,8 @@ static void on_closed(struct conn *conn)
     p->dialled = NULL;
     back_off(l, p);
     report_down(l, p);
+    if (!err_retryable(p->refused))
+        l->hooks->on_dialled(l->control, p);
 }
 
 static const struct conn_handler handler = {.on_open = on_open,

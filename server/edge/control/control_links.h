@@ -52,7 +52,7 @@ struct control_links_hooks {
     void (*on_up)(struct control *c, const struct control_peer *p, const struct wire_hello *hello);
     /* A link has closed or a dial has failed, and no other link to the node is left. */
     void (*on_down)(struct control *c, const struct control_peer *p);
-    /* Our own dial has ended: the node has accepted our hello, has refused it, or is not there. */
+    /* Our own dial has ended: our hello was accepted, or refused for good, or nobody listens. */
     void (*on_dialled)(struct control *c, const struct control_peer *p);
     /* Checks a reply to our hello. True: the node runs on an old copy of its directory. */
     bool (*is_copy)(struct control *c, const struct wire_hello *hello);

@@ -139,7 +139,7 @@ const char *http_not_ready(const struct control *c)
         if (meter_get(&m->clock_off))
             return "not ready: the clock is off, writes are refused\n";
     }
-    if (lacks_quorum(c))
+    if (lacks_quorum(c) || lineage_is_asking(&c->node->directory->lineage))
         return "not ready: too few other nodes are reached, most keys have no quorum here\n";
     return NULL;
 }
