@@ -29,7 +29,7 @@ enum tls_holder {
 struct tls_files;
 
 /* 0, -ERR_NO_MEMORY, or -ERR_CONFIG with a sentence that names the file and what to do. Instead
- * -ERR_CLOCK, if a node's certificate has expired or is not valid yet. */
+ * -ERR_CLOCK, if a node's certificate is not valid yet. */
 int tls_files_open(const char *dir, enum tls_holder holder, struct tls_files **ret,
                    char why[TLS_WHY_BYTES]);
 /* For a machine that has no files yet: dials without a certificate, and trusts only the authority

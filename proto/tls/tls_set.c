@@ -307,6 +307,12 @@ static void find_root(struct tls_set *set)
     }
 }
 
+/* True if the clock is before the holder's certificate, as after a power cut without a battery. */
+static bool is_early(const struct tls_set *set)
+{
+    return X509_cmp_current_time(X509_get0_notBefore(sk_X509_value(set->chain, 0))) > 0;
+}
+
 static int check_holder(const struct load *l, enum tls_holder holder)
 {
     struct tls_demand demand = {.is_own = true, .needs_node = holder == TLS_OF_NODE};
@@ -328,7 +334,7 @@ static int check_holder(const struct load *l, enum tls_holder holder)
     if (fault && holder == TLS_OF_NODE) {
         int rc = refuse(l, TLS_CERTIFICATE, sentence);
 
-        return fault == TLS_FAULT_TIME ? -ERR_CLOCK : rc;
+        return fault == TLS_FAULT_TIME && is_early(set) ? -ERR_CLOCK : rc;
     }
     find_root(set);
     return 0;

@@ -139,7 +139,7 @@ def a_node_starts_only_with_its_own_certificate():
         for more in [], ["--check-config"]:
             fails(2, n7, "--name is n0", "node n7", more=["--name", "n0", *more])
             fails(2, c.folder_of("root"), "tls.crt", "node", more=more)
-            fails(2 if more else 1, c.folder_of(None), "tls.crt", more=more)  # it may come late
+            fails(2, c.folder_of(None), "tls.crt", more=more)
         equal(run("--data", c.data(0), "--tls", n7, "--check-config")[0], 0)
         shutil.rmtree(c.data(0))  # a new node takes the name, though this start then fails
         fails(1, n7, "--cluster must list", more=["--cluster", "127.0.0.1:1"])

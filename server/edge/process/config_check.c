@@ -1,7 +1,7 @@
 /* config_check: constraints between options. Resolves the listen addresses, because any that is not
  * loopback needs --tls or --insecure.
  *
- * Some checks also depend on the machine: its resolver, its clock, its mounts. After a power cut
+ * Some checks also depend on the machine: its resolver and its clock. After a power cut
  * these may come up later than the node. Such a failure is -ERR_NOT_YET, so that the service
  * manager tries again. */
 #include "proto/err.h"
@@ -183,7 +183,7 @@ int config_open_tls(const struct config *c, struct tls_files **ret, char why[CON
     int rc = tls_files_open(c->tls, TLS_OF_NODE, &tls, what);
     if (rc < 0) {
         snprintf(why, CONFIG_WHY_BYTES, "--tls: %s", what);
-        return rc == -ERR_CLOCK || !has_file(c->tls, TLS_FILE_KEY) ? missing(c) : rc;
+        return rc == -ERR_CLOCK ? missing(c) : rc;
     }
     tls_files_state(tls, &state);
     if (c->name[0] && strcmp(c->name, state.self.name) != 0) {

@@ -656,7 +656,7 @@ static void what_the_machine_may_yet_bring_is_no_error_of_the_configuration(void
     snprintf(file, sizeof(file), "%s/quoit.json", dir); /* the node has run before */
     close(open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
     assert_int_equal(status_with(dir, "--peer-listen", "db:7401"), 1);
-    assert_int_equal(status_with(dir, "--tls", dir), 1);
+    assert_int_equal(status_with(dir, "--tls", dir), 2);
     assert_int_equal(status_with(dir, "--workers", "many"), 2);
     unlink(file);
     rmdir(dir);

@@ -20,9 +20,9 @@ static void assert_refused(const char *dir, enum tls_holder holder, const char *
     struct tls_files *f = NULL;
     char why[TLS_WHY_BYTES] = "";
     int rc = tls_files_open(dir, holder, &f, why);
-    bool is_of_time = strstr(why, "expired at") || strstr(why, "not valid before");
+    bool is_early = strstr(why, "not valid before") && !strstr(why, "intermediate");
 
-    assert_int_equal(rc, is_of_time ? -ERR_CLOCK : -ERR_CONFIG);
+    assert_int_equal(rc, is_early ? -ERR_CLOCK : -ERR_CONFIG);
     assert_null(f);
     assert_says(why, dir);
     assert_says(why, part);
