@@ -148,6 +148,7 @@ struct pair {
     bool urgent;        /* the other's node has just come back */
     bool differs;       /* as of the last comparison, by either side */
     bool ours;          /* we may lack something: ask even if the other slot's number is lower */
+    bool refused;       /* our store has refused a put since the last comparison that differed */
     uint8_t n_whole;    /* complete comparisons since it became urgent or ours; 0 when equal */
     uint8_t n_vain;
 };

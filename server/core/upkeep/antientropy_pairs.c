@@ -223,6 +223,7 @@ static void may_lack(struct worker *w, struct pair *p)
     uint64_t soon_ms = w->now_ms + ANTIENTROPY_AGAIN_MS;
 
     p->n_whole = 0;
+    p->refused = true;
     if (p->ours) /* it has its time already */
         return;
     p->ours = true;
@@ -388,10 +389,14 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
     }
     if (p->n_vain >= ANTIENTROPY_URGENT_TRIES) /* what could be had at once is here */
         p->urgent = false;
-    if (p->ours && end == COMPARISON_DIFFERED && !s->failed) /* the other slot has answered */
+    /* While puts go on being refused, no number of comparisons would catch up. */
+    bool hurries = p->ours && !p->refused;
+
+    p->refused = false;
+    if (hurries && end == COMPARISON_DIFFERED && !s->failed) /* the other slot has answered */
         p->n_vain = 0;
     if (end == COMPARISON_DIFFERED && !s->failed &&
-        (p->ours ? s->whole : s->n_pulled > 0 && !s->young)) {
+        (hurries ? s->whole : s->n_pulled > 0 && !s->young)) {
         p->n_vain = 0;
         set_due(a, p, w->now_ms + ANTIENTROPY_VERIFY_MS);
         return;

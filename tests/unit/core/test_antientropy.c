@@ -311,6 +311,25 @@ static void nodes_that_are_all_behind_do_not_wait_for_each_other_for_long(void *
     assert_catches_up(c, 10000);
 }
 
+static enum cluster_fate refuse_put(struct cluster *c, uint32_t from, uint32_t to,
+                                    const struct wire_peer *msg)
+{
+    if (from == 2 && msg->type == PEER_COMPARE && msg->replica.partition == BUSY)
+        antientropy_refused_put(c->workers[2], BUSY);
+    return write_in_flight(c, from, to, msg);
+}
+
+static void a_node_that_goes_on_refusing_puts_does_not_compare_without_a_pause(void **state)
+{
+    uint32_t n_written = 0;
+    struct cluster *c = cluster_with_node_behind(&n_written);
+
+    c->fate = refuse_put;
+    cluster_pass(c, 20000);
+    assert_in_range(n_written, 1, 60); /* one for each comparison of the partition */
+    cluster_free(c);
+}
+
 static enum cluster_fate lose_busy(struct cluster *c, uint32_t from, uint32_t to,
                                    const struct wire_peer *msg)
 {
@@ -1184,6 +1203,7 @@ int main(void)
         cmocka_unit_test(writes_that_never_cease_keep_no_node_behind),
         cmocka_unit_test(writes_in_flight_do_not_keep_a_node_behind_for_long),
         cmocka_unit_test(nodes_that_are_all_behind_do_not_wait_for_each_other_for_long),
+        cmocka_unit_test(a_node_that_goes_on_refusing_puts_does_not_compare_without_a_pause),
         cmocka_unit_test(comparisons_that_failed_do_not_keep_a_node_behind_for_long),
         cmocka_unit_test(a_false_rumour_does_not_keep_a_node_behind_for_long),
         cmocka_unit_test(what_is_no_replica_any_more_does_not_differ),
