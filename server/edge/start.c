@@ -15,6 +15,7 @@
  */
 #include "server/edge/start.h"
 #include "proto/err.h"
+#include "server/core/access/excerpt.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
@@ -315,11 +316,13 @@ static int load_ring(struct control *c)
 {
     struct wire_ring wire;
     struct arena arena;
-    struct buf bytes;
+    struct buf bytes, excerpt = {0};
 
     buf_init(&bytes);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     int rc = read_ring(c, &bytes, &arena, &wire);
+    if (rc == 0 && c->node->disk.candidate) /* under 0.2.0 it has stored the whole ring */
+        rc = excerpt_for(&wire, &c->node->disk.node_id, false, &excerpt, &wire);
     if (rc == 0) {
         ring_shelf_put(&c->shelf, wire.epoch, buf_slice(&bytes));
         control_set_ring(c, &wire);
@@ -327,6 +330,7 @@ static int load_ring(struct control *c)
     if (rc == 0 && c->serving && wire.n_members > 1)
         membership_driver_is_back(&c->membership);
     arena_deinit(&arena);
+    buf_deinit(&excerpt);
     buf_deinit(&bytes);
     return rc;
 }

@@ -78,7 +78,8 @@ ROOMS = {
                             "server/core/value", "server/core/membership/verdict.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
-                    "server/core/value", "storage/bytes.h", "storage/disk", "storage/engine"),
+                    "server/core/access/excerpt.h", "server/core/value", "storage/bytes.h",
+                    "storage/disk", "storage/engine"),
     # main.c
     "server": ("server/edge", "server/edge/process"),
 

@@ -5,9 +5,10 @@
  * hash or token is in it. A candidate gets the whole value with the first ring that names it.
  *
  * A member must never take an excerpt for the value, also not from a candidate of a version that
- * knows no excerpts and passes its ring on. So a candidate's excerpt counts no changes, and every
- * node that has seen a change refuses it (../value/ring_next.c). Only a former member is told the
- * true count: it must take the ring to learn that it has been removed, and then stops.
+ * knows no excerpts and passes its ring on. Members of that version cannot tell one. So a
+ * candidate's excerpt counts no changes, and every node that has seen a change refuses it
+ * (../value/ring_next.c). Only a former member is told the true count: it must take the ring to
+ * learn that it has been removed, and then stops.
  */
 #ifndef QUOIT_CORE_EXCERPT_H
 #define QUOIT_CORE_EXCERPT_H

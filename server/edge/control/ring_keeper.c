@@ -159,12 +159,16 @@ static bool is_news(const struct ring_keeper *k, const struct control *c, uint64
 }
 
 /* A member of a version without excerpts sends the whole ring to a candidate too. It keeps only the
- * excerpt, or it would refuse those of the other members. */
+ * excerpt, or it would refuse those of the other members. A candidate of such a version passes its
+ * excerpt on: a node that the ring names refuses that. */
 static int pack_own(const struct control *c, const struct wire_ring *ring, struct buf *out)
 {
     struct wire_ring own = *ring;
     struct buf excerpt = {0};
-    int r = c->serving ? 0 : excerpt_for(ring, &c->node->disk.node_id, false, &excerpt, &own);
+    struct belonging_self self = control_identity(c);
+    int r = belonging_was_removed(&self, ring)
+                ? 0
+                : excerpt_for(ring, &self.node_id, false, &excerpt, &own);
 
     if (r == 0)
         r = wire_ring_pack(&own, out);
