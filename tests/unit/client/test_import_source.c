@@ -183,8 +183,8 @@ static void test_an_export_that_begins_like_something_else_is_as_it_is(void **st
     static const char *const exports[] = {
         "\x1f\x8b\x08key\tvalue\nb\t2\n",
         "\x28\xb5\x2f\xfdkey\tvalue\nb\t2\n",
-        "\x28\xb5\x2f\xfd"
-        "0key\tvalue\nb\t2\n", /* with a valid header */
+        ("\x28\xb5\x2f\xfd"
+         "0key\tvalue\nb\t2\n"), /* with a valid header */
         "\xff\xfekey\tvalue\nb\t2\n",
         "\xfe\xffkey\tvalue\nb\t2\n",
     };
