@@ -97,8 +97,23 @@ static bool may_go_on(const struct words *w)
            (!strcasecmp(words_text(w, verb), "put") || !strcasecmp(words_text(w, verb), "set"));
 }
 
+/* The length of the true, false, null or exponent's letter at this distance, or 0. */
+static size_t json_word_length(const struct splitter *s, size_t ahead)
+{
+    struct slice word = slice_of(s->text.data + s->at + ahead, 0);
+
+    while (isalpha(peek(s, ahead + word.len)))
+        word.len++;
+    if (word.len == 1 && tolower(word.data[0]) == 'e')
+        return isdigit(peek(s, ahead - 1)) ? 1 : 0;
+    if (slice_equal(word, slice_str("true")) || slice_equal(word, slice_str("false")) ||
+        slice_equal(word, slice_str("null")))
+        return word.len;
+    return 0;
+}
+
 /* The length of the JSON object or array that makes up the rest of the word, or 0. Only its
- * brackets, strings and alphabet are looked at: JSON with a comma too many is kept as typed too. */
+ * brackets, strings and words are looked at: JSON with a comma too many is kept as typed too. */
 static size_t json_length(struct splitter *s)
 {
     bool in_string = false;
@@ -116,7 +131,9 @@ static size_t json_length(struct splitter *s)
             depth++;
         else if ((c == '}' || c == ']') && --depth == 0)
             return peek(s, n) < 0 || is_blank(peek(s, n)) ? n : 0;
-        else if (c == 0 || !(is_blank(c) || strchr("]},:0123456789+-.E truefalsenull", c)))
+        else if (json_word_length(s, n - 1) > 0)
+            n += json_word_length(s, n - 1) - 1;
+        else if (c == 0 || !(is_blank(c) || strchr("]},:0123456789+-.", c)))
             return 0;
     }
     if (!may_go_on(s->words))

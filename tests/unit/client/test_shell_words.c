@@ -84,6 +84,11 @@ static void other_words_with_brackets_are_read_as_any(void **state)
            "[{\"a\":1}][{a}:b c][[::1]:7400][{a}%00]");
     expect("scan k --from [ --to {", "[scan][k][--from][[][--to][{]");
     expect("put [ 1", "[put][[][1]");
+    expect("put k [test", "[put][k][[test]");
+    expect("put k [a", "[put][k][[a]");
+    expect("put k [e", "[put][k][[e]");
+    expect("put k [nulls", "[put][k][[nulls]");
+    expect_open("put k [false, 1E5, null", ']');
 }
 
 static bool drops_inner_quotes(const char *text)
