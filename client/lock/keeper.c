@@ -22,6 +22,7 @@
 #define KILL_AGAIN_MS 50 /* for processes that were started while the others were killed */
 /* quoit passes a signal to the group on within this time. A later order is another signal. */
 #define SAME_SIGNAL_MS 2000
+#define TELL_WAIT_MS 1000 /* descendants that act on TERM have mostly gone within this time */
 
 struct order {
     uint64_t signal; /* to pass on; 0: the order has moments */
@@ -30,12 +31,14 @@ struct order {
 };
 
 struct watch {
+    const char *name; /* of the lock */
     int socket, signals, timer;
     pid_t command; /* 0 once it has ended */
     pid_t witness;
     uint64_t got_ms[NSIG]; /* when the keeper itself got each signal; 0 once quoit has told of it */
     bool got_term;         /* the keeper itself, and no later request to end was for quoit alone */
     bool is_ending;        /* a signal ends the command, so its descendants are waited for */
+    uint64_t tell_ms;      /* when to say that they are waited for; 0: not due */
     struct lease_moments moments;
     struct keeper_end end;
 };
@@ -127,8 +130,11 @@ static bool reap(struct watch *w)
         w->end.exit_code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
         note_signals(w); /* the signal to the group that has ended it */
         w->is_ending |= WIFSIGNALED(status);
-        if (w->is_ending && !w->end.was_stopped)
+        if (w->is_ending && !w->end.was_stopped) {
             family_signal(0, SIGTERM, w->got_term && family_was_spared(w->witness, SIGTERM));
+            family_signal(0, SIGCONT, false); /* a stopped process does not act on TERM */
+            w->tell_ms = lease_now_ms() + TELL_WAIT_MS;
+        }
     }
     return pid == 0;
 }
@@ -148,6 +154,8 @@ static void pass_on(struct watch *w, int number)
         kill(w->command, number);
     else if (w->command == 0 && !group_has_it)
         family_signal(0, number, false);
+    if (w->command == 0 && asks_to_end(number) && !w->end.was_stopped)
+        family_signal(0, SIGCONT, false);
 }
 
 static void take_order(struct watch *w)
@@ -181,19 +189,42 @@ static uint64_t enforce(struct watch *w)
     return w->end.was_stopped ? w->moments.kill_ms : w->moments.stop_ms;
 }
 
+/* Says once that descendants are waited for, and returns the next moment to act. A child writes
+ * the message: standard error may block, and the keeper must not. */
+static uint64_t tell_of_wait(struct watch *w, uint64_t next_ms)
+{
+    pid_t quoit = getppid();
+
+    if (w->tell_ms == 0 || w->end.was_stopped)
+        return next_ms;
+    if (lease_now_ms() < w->tell_ms)
+        return w->tell_ms < next_ms ? w->tell_ms : next_ms;
+    w->tell_ms = 0;
+    if (fork() == 0) {
+        report("lock %s: the command has ended, but processes that it started still run after "
+               "TERM. The lock is held while quoit waits for them. `kill -KILL %d` ends them and "
+               "quoit; the lock is then free when its lease ends.",
+               w->name, (int)quoit);
+        _exit(0);
+    }
+    return next_ms;
+}
+
 /* Until the command has ended; after a stop or a signal, until all its descendants have. */
 static void watch(struct watch *w)
 {
     for (;;) {
         uint64_t next_ms = enforce(w);
-        struct itimerspec next = {.it_value = {.tv_sec = (time_t)(next_ms / 1000),
-                                               .tv_nsec = (long)(next_ms % 1000 * 1000000)}};
+        struct itimerspec next = {0};
         struct pollfd fds[] = {{.fd = w->socket, .events = POLLIN},
                                {.fd = w->signals, .events = POLLIN},
                                {.fd = w->timer, .events = POLLIN}};
 
         if (!reap(w) || (w->command == 0 && !w->end.was_stopped && !w->is_ending))
             return;
+        next_ms = tell_of_wait(w, next_ms);
+        next.it_value = (struct timespec){.tv_sec = (time_t)(next_ms / 1000),
+                                          .tv_nsec = (long)(next_ms % 1000 * 1000000)};
         timerfd_settime(w->timer, TFD_TIMER_ABSTIME, &next, NULL);
         if (poll(fds, 3, -1) > 0 && fds[0].revents)
             take_order(w);
@@ -227,7 +258,8 @@ static void pass_missed_signals(struct watch *w)
 
 static _Noreturn void keep(int socket, pid_t witness, const struct heritage *h)
 {
-    struct watch w = {.socket = socket, .witness = witness, .end.exit_code = EXIT_CANNOT_RUN};
+    struct watch w = {
+        .name = h->name, .socket = socket, .witness = witness, .end.exit_code = EXIT_CANNOT_RUN};
     pid_t self = getpid();
     struct order first;
 

@@ -6,7 +6,8 @@
  * once, and if the keeper dies the kernel kills the command.
  *
  * A command that ends after HUP, INT, QUIT or TERM, or is killed by any signal, may leave a step of
- * its work running. Its descendants then get TERM, and it counts as running until they have gone.
+ * its work running. Its descendants then get TERM and CONT, and it counts as running until they
+ * have gone.
  *
  * All three stay in one process group, so the command has the terminal and gets its signals. A
  * signal to that group must not be passed on as well. The kernel does not say whom a signal was

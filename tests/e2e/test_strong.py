@@ -397,6 +397,20 @@ def a_lock_is_held_until_the_steps_of_a_signalled_script_have_gone(c):
 
 
 @on(1)
+def a_stopped_step_is_woken_and_one_that_stays_is_told_of(c):
+    with started(c, "lock", "stays", "--", "sh", "-c", '"$@"; true', "sh", "sh", "-c",
+                 "trap 'echo term' TERM; echo $$; kill -STOP $$; read x") as p:
+        stat = Path(f"/proc/{int(line_of(p.stdout))}/stat")
+        wait_until("the step is stopped", lambda: ") T " in stat.read_text())
+        p.terminate()
+        equal(line_of(p.stdout), "term\n")
+        said = line_of(p.stderr)
+        p.stdin.close()
+        said += ends(p, 128 + signal.SIGTERM)
+        equal(" ".join(said.split()).count(f"kill -KILL {p.pid}"), 1, said)
+
+
+@on(1)
 def a_command_that_ends_by_itself_leaves_its_children_alone(c):
     script = 'exec 3<&0; trap "exit 0" USR1; "$@" <&3 & wait'
     with started(c, "lock", "alone", "--", "sh", "-c", script, "sh", *TELLER) as p:
@@ -658,6 +672,7 @@ def main():
              a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
              the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,
              a_lock_is_held_until_the_steps_of_a_signalled_script_have_gone,
+             a_stopped_step_is_woken_and_one_that_stays_is_told_of,
              a_command_that_ends_by_itself_leaves_its_children_alone,
              a_signal_reaches_the_command_once, an_unknown_outcome_is_told_as_such,
              an_interrupted_write_says_that_its_outcome_is_unknown,
