@@ -252,9 +252,10 @@ static void report_other_buckets(const struct export *ex)
     }
     text_show(buf_slice(&names), shown, sizeof(shown));
     buf_deinit(&names);
-    report("export: this has only the bucket default, and not %s. Export each bucket with --bucket "
-           "NAME; with --bucket default this is not said.",
-           shown);
+    report(
+        "this export holds only the bucket default, and not %s. Export each bucket with --bucket "
+        "NAME; with --bucket default this is not said.",
+        shown);
 }
 
 int cmd_export(struct cli *cli)
@@ -273,7 +274,7 @@ int cmd_export(struct cli *cli)
         ex.n_partitions = r.n_partitions;
         /* Also with -q: such an export would pass for a backup. */
         if (login_reach(cli, ex.q, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
-            report("export: this has only the keys that you may read; `quoit whoami` shows them.");
+            report("this export holds only the keys that you may read; `quoit whoami` shows them.");
         for (i = 0; i < EXPORT_WINDOW; i++)
             ex.readers[i].export = &ex;
         interrupt_catch();

@@ -355,7 +355,8 @@ static const struct verb verbs[] = {
             "Run an interrupted import again; that overwrites what others have written to\n"
             "the same keys since, locks and counters too, as may the retry of a lost request.\n"
             "--sort names the column or member that is the sort key; without --key it is\n"
-            "the one named sort_key. Columns and members that are not stored are named.\n"
+            "the member sort_key, or the column sort_key if keys repeat in the first rows.\n"
+            "Columns and members that are not stored are named.\n"
             "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
             "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
             "the time to live of the bucket.",

@@ -276,8 +276,10 @@ static int read_beginning(struct import *im)
         report("import: %s: %s. Nothing was stored.", im->name, im->look.why);
         return CLI_ERROR;
     }
-    for (uint64_t i = 0; !im->cli->quiet && i < im->look.n_notes; i++)
-        report("import: %s: %s.", im->name, im->look.notes[i]);
+    for (uint64_t i = 0; i < im->look.n_notes; i++) {
+        if (!im->cli->quiet || im->look.is_warning[i])
+            report("import: %s: %s.", im->name, im->look.notes[i]);
+    }
     return CLI_OK;
 }
 
@@ -321,6 +323,7 @@ static int run(struct import *im)
     summary.line = im->reader.line;
     summary.n_skipped = im->n_skipped;
     summary.has_columns = im->look.format.kind != FORMAT_EXPORT;
+    summary.is_json = im->look.format.kind == FORMAT_JSON;
     summary.is_by_lines = !im->source.unpack && !im->source.decodes &&
                           (im->look.format.kind == FORMAT_EXPORT ||
                            (im->look.format.kind == FORMAT_JSON && !im->look.format.is_document));
@@ -352,6 +355,7 @@ static int open_input(struct import *im, const char *arg)
         }
     }
     im->is_file = fstat(im->fd, &st) == 0 && S_ISREG(st.st_mode);
+    im->wish.is_stream = !im->is_file;
     if (im->is_file)
         im->file_bytes = (uint64_t)st.st_size;
     source_init(&im->source, im->fd, im->wish.file, im->cli->opt.of[OPT_ENCODING],

@@ -253,8 +253,8 @@ static int take_header(struct columns *c, const struct csv *row, const struct co
 
     if (r == 0)
         r = one_column(row, wish->key ? wish->key : "key", &c->key, why, size);
-    if (r == 0 && (wish->sort || (!wish->key && find_cell(row, "sort_key", &c->sort) > 0)))
-        r = one_column(row, wish->sort ? wish->sort : "sort_key", &c->sort, why, size);
+    if (r == 0 && wish->sort)
+        r = one_column(row, wish->sort, &c->sort, why, size);
     c->value = COLUMNS_ROW;
     if (r == 0 && value)
         r = one_column(row, value, &c->value, why, size);
@@ -501,15 +501,39 @@ static const char *fault_of(const struct columns *c, const struct csv *row)
     return cell_at(row, c->key).len == 0 ? "no key" : NULL;
 }
 
-/* True if a row over several lines has as many separators as one row on each line would have. So
- * it is when two quotes in one column were meant as characters. */
-static bool looks_like_rows(const struct csv *row)
+bool columns_is_torn(const struct columns *c, const struct csv *row)
 {
-    uint64_t n_more = row->last_line - row->row_line, n_separators = 0;
+    size_t n = csv_n_cells(row);
 
-    for (size_t i = 0; n_more > 0 && i < row->text.len; i++)
-        n_separators += row->text.data[i] == (uint8_t)row->separator;
-    return n_separators > 0 && n_separators == n_more * (csv_n_cells(row) - 1);
+    return row->last_line > row->row_line && n < c->n_columns && !csv_is_blank(row) &&
+           (n <= last_stored(c) || memchr(row->text.data, row->separator, row->text.len));
+}
+
+/* True if most lines that begin inside a cell have as many separators as the header. So it is when
+ * two quotes in one column were meant as characters. Empty lines do not count. */
+static bool looks_like_rows(const struct columns *c, const struct csv *row)
+{
+    size_t n_cells = csv_n_cells(row), n_wanted = (c->n_columns ? c->n_columns : n_cells) - 1;
+    size_t n_lines = 0, n_like = 0;
+
+    for (size_t i = 0; row->last_line > row->row_line && i < n_cells; i++) {
+        struct slice cell = csv_cell(row, i);
+        size_t begin = 0, n = 0; /* of the line: its offset in the cell, its separators */
+
+        for (size_t at = 0; at <= cell.len; at++) {
+            if (at < cell.len && cell.data[at] != '\n' && cell.data[at] != '\r') {
+                n += cell.data[at] == (uint8_t)row->separator;
+                continue;
+            }
+            if (begin > 0 && at > begin) {
+                n_lines++;
+                n_like += n > 0 && n + (at == cell.len ? n_cells - 1 - i : 0) == n_wanted;
+            }
+            begin = at + 1;
+            n = 0;
+        }
+    }
+    return 2 * n_like > n_lines;
 }
 
 /* Columns that have a name are told of before the import begins. */
@@ -535,7 +559,7 @@ static void remark_on(const struct columns *c, const struct csv *row, const stru
 {
     if (csv_n_cells(row) <= last_stored(c))
         remarks_add(remarks, REMARK_SHORT);
-    if (looks_like_rows(row))
+    if (looks_like_rows(c, row))
         remarks_add(remarks, REMARK_SWALLOWED);
     if (trimmed(r->key).len < r->key.len || trimmed(r->sort_key).len < r->sort_key.len)
         remarks_add(remarks, REMARK_BLANK);

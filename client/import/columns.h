@@ -1,8 +1,8 @@
 /* columns: which cells of a row are the key, the sort key and the value. Pure.
  *
- * The separator and the header are detected from the first rows. Columns named key, sort_key and
- * value need no option. Otherwise the user must name the columns: a wrong guess would store records
- * under keys that nobody finds.
+ * The separator and the header are detected from the first rows. Columns named key and value need
+ * no option. Otherwise the user must name the columns: a wrong guess would store records under keys
+ * that nobody finds.
  */
 #ifndef QUOIT_CLIENT_COLUMNS_H
 #define QUOIT_CLIENT_COLUMNS_H
@@ -36,6 +36,11 @@ struct columns {
 int columns_find(struct columns *c, const struct columns_wish *wish, struct slice text, bool is_all,
                  char *why, size_t size);
 void columns_deinit(struct columns *c);
+
+/* True if the row spans lines and is shorter than the header, as when a quote that was meant as a
+ * character has swallowed rows. Not so if it has all cells that are stored, and no separator in
+ * any. */
+bool columns_is_torn(const struct columns *c, const struct csv *row);
 
 /* Makes a record of a row; its bytes are in the row or in `scratch`. 0; 1: the row is blank and
  * gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until the

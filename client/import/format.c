@@ -231,9 +231,9 @@ const char *format_how(const struct format *f, const struct format_wish *wish)
     if (f->kind == FORMAT_EXPORT)
         return wish->kind == FORMAT_EXPORT ? " with --format export" : " as @FILE";
     if (f->kind == FORMAT_CSV)
-        return " with --format csv";
+        return f->sort_is_guessed ? " with --format csv --sort sort_key" : " with --format csv";
     if (f->kind == FORMAT_TSV)
-        return " with --format tsv";
+        return f->sort_is_guessed ? " with --format tsv --sort sort_key" : " with --format tsv";
     if (f->may_be_exported)
         return " in the same way";
     return f->is_document ? " with --format json" : " with --jsonl";

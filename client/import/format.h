@@ -37,6 +37,7 @@ struct format {
     /* json: the records are in this member of an outer object; with its quotes. "": they are not */
     char array[FORMAT_ARRAY_BYTES];
     struct columns columns; /* csv, tsv */
+    bool sort_is_guessed;   /* csv, tsv: no option has named columns.sort */
     struct json_names names;
 };
 
@@ -44,6 +45,7 @@ struct format_wish {
     enum format_kind kind; /* FORMAT_UNKNOWN: detect it */
     const char *file;      /* the file's name; NULL: standard input */
     bool at_file;          /* the file was given as @FILE */
+    bool is_stream;        /* no regular file: its start may be only a few lines */
     bool is_utf16;
     bool cr_is_data; /* a line beyond the start of the file does not end with CR */
     struct columns_wish columns;

@@ -211,10 +211,12 @@ static int take_foreign(const struct member *object, enum json_origin origin, st
     r = origin == JSON_ORIGIN_ETCD ? take_base64(key.value, scratch, ret_why)
                                    : take_member(&key, scratch);
     ret->key_len = scratch->len;
-    ret->lacks_value = !value;
-    if (r == 0 && value)
+    ret->lacks_value = !value || json_is_null(value);
+    if (r == 0 && !ret->lacks_value)
         r = take_base64(value, scratch, ret_why);
-    return r == -ERR_BAD_REQUEST ? missing("not base64, as the first records are", ret_why) : r;
+    if (r != -ERR_BAD_REQUEST)
+        return r;
+    return missing("not base64, as the first records are: --value value keeps the text", ret_why);
 }
 
 /* A string of digits counts as a number: some programs write 64-bit integers so. */

@@ -7,6 +7,7 @@
 
 #include "client/command/text.h"
 #include "client/import/reader.h"
+#include "client/import/repeats.h"
 #include "proto/err.h"
 
 #define LOOK_LINES 10u             /* enough to detect a table's columns, and the line ends */
@@ -24,6 +25,14 @@ __attribute__((format(printf, 2, 3))) static void note(struct look *l, const cha
     va_end(args);
 }
 
+/* Makes the next note a warning. */
+static struct look *warning(struct look *l)
+{
+    if (l->n_notes < LOOK_NOTES_MAX)
+        l->is_warning[l->n_notes] = true;
+    return l;
+}
+
 /* ---- a trial ------------------------------------------------------------------------------- */
 
 struct trial {
@@ -31,6 +40,8 @@ struct trial {
     char why[100], members[200];                /* of the first unreadable record */
     char first_members[200];                    /* of the first record, readable or not */
     bool is_header, is_quoted, has_tab, has_cr; /* seen in the records read */
+    bool has_value, has_binary_key, has_binary_value, lacks_base64;
+    enum json_origin origin; /* the store whose members it has, whether it is decoded or not */
 };
 
 static bool equals(struct slice s, const char *word)
@@ -51,6 +62,15 @@ static bool has_tab(struct slice line)
     return first && memchr(first + 1, '\t', line.len - (size_t)(first + 1 - line.data));
 }
 
+static bool is_text(struct slice s)
+{
+    for (size_t i = 0; i < s.len; i++) {
+        if (s.data[i] < ' ' && s.data[i] != '\t' && s.data[i] != '\n' && s.data[i] != '\r')
+            return false;
+    }
+    return text_is_utf8(s);
+}
+
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     struct trial *t = ctx;
@@ -61,6 +81,9 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *r, str
     if (t->n_good++ == 0)
         t->is_header = equals(r->key, "key") && equals(r->value, "value");
     t->is_quoted = t->is_quoted || is_quoted(r->key) || is_quoted(r->value);
+    t->has_value = t->has_value || r->value.len > 0;
+    t->has_binary_key = t->has_binary_key || !is_text(r->key);
+    t->has_binary_value = t->has_binary_value || !is_text(r->value);
     t->has_tab = t->has_tab || has_tab(source);
     t->has_cr = t->has_cr || (source.len > 1 && source.data[source.len - 2] == '\r');
     return true;
@@ -72,6 +95,7 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
 
     if (t->n_good + t->n_bad == 0)
         json_member_names(source, t->first_members, sizeof(t->first_members));
+    t->lacks_base64 = t->lacks_base64 || strstr(why, "not base64") == why;
     if (t->n_bad++ == 0) {
         t->first_bad = line;
         snprintf(t->why, sizeof(t->why), "%s", why);
@@ -94,6 +118,17 @@ static void try_it(struct trial *t, const struct format *format, struct slice te
 
 /* ---- JSON of other programs ---------------------------------------------------------------- */
 
+/* Others, too, have the members of these stores, and a word like "true" is valid base64. So
+ * decoding must give text. The keys of etcd show that, and its values may be any bytes. */
+static bool is_base64(const struct format *f, const struct trial *decoded)
+{
+    if (decoded->lacks_base64)
+        return false;
+    if (f->names.origin == JSON_ORIGIN_ETCD)
+        return !decoded->has_binary_key;
+    return f->is_document && decoded->has_value && !decoded->has_binary_value;
+}
+
 /* Tries JSON, also as the export of the store whose members it has. */
 static void try_json(struct trial *t, struct format *f, struct slice text, bool is_all)
 {
@@ -106,11 +141,11 @@ static void try_json(struct trial *t, struct format *f, struct slice text, bool 
     if (f->names.origin == JSON_ORIGIN_NONE)
         return;
     try_it(&decoded, f, text, is_all);
-    /* Others, too, have members key, flags and value. */
-    if (f->names.origin == JSON_ORIGIN_CONSUL && (!f->is_document || decoded.n_bad > t->n_bad))
-        f->names.origin = JSON_ORIGIN_NONE;
-    else
+    t->origin = decoded.origin = f->names.origin;
+    if (is_base64(f, &decoded))
         *t = decoded;
+    else
+        f->names.origin = JSON_ORIGIN_NONE;
 }
 
 /* The arrays of objects among the members of the first object. */
@@ -162,24 +197,29 @@ bool look_is_within_first(const struct format_wish *wish, struct slice text, str
 
 /* ---- a stream ------------------------------------------------------------------------------ */
 
-static bool has_lines(struct slice text, uint64_t n)
+/* The first n lines; empty if there are fewer. */
+static struct slice first_lines(struct slice text, uint64_t n)
 {
     const uint8_t *newline;
+    size_t len = 0;
 
-    for (; n > 0 && text.len > 0 && (newline = memchr(text.data, '\n', text.len)); n--)
-        text = slice_of(newline + 1, text.len - (size_t)(newline + 1 - text.data));
-    return n == 0;
+    for (; n > 0 && len < text.len && (newline = memchr(text.data + len, '\n', text.len - len));
+         n--)
+        len = (size_t)(newline + 1 - text.data);
+    return slice_of(text.data, n == 0 ? len : 0);
+}
+
+static bool has_lines(struct slice text, uint64_t n)
+{
+    return first_lines(text, n).len > 0;
 }
 
 static bool on_first_record(void *ctx, uint64_t line, const struct line_record *r,
                             struct slice source)
 {
-    bool *found = ctx;
+    struct trial *t = ctx;
 
-    (void)line;
-    (void)source;
-    *found = r->key.len > 0;
-    return !*found;
+    return r->key.len == 0 || !on_record(t, line, r, source);
 }
 
 static bool on_no_record(void *ctx, uint64_t line, const char *why, struct slice source)
@@ -191,16 +231,18 @@ static bool on_no_record(void *ctx, uint64_t line, const char *why, struct slice
     return true;
 }
 
+/* True if there is a record, and later ones do not change how it is read. */
 static bool has_record(const struct format *format, struct slice text)
 {
-    bool found = false;
-    struct reader_to to = {.record = on_first_record, .mistake = on_no_record, .ctx = &found};
+    struct trial t = {0};
+    struct reader_to to = {.record = on_first_record, .mistake = on_no_record, .ctx = &t};
     struct reader reader;
 
     reader_init(&reader, format, &to);
     reader_take(&reader, text, false);
     reader_deinit(&reader);
-    return found;
+    return t.n_good > 0 &&
+           !(format->is_document && json_origin_of(t.first_members) == JSON_ORIGIN_CONSUL);
 }
 
 bool look_is_enough(const struct format_wish *wish, struct slice text)
@@ -218,6 +260,63 @@ bool look_is_enough(const struct format_wish *wish, struct slice text)
          has_record(&format, text) && (!format.cr_ends_lines || has_lines(text, LOOK_LINES));
     format_deinit(&format);
     return is;
+}
+
+/* ---- a column sort_key that no option names ------------------------------------------------ */
+
+static size_t sort_column(const struct columns *c)
+{
+    for (size_t i = 0; c->sort == COLUMNS_NONE && i < c->n_columns; i++) {
+        if (i != c->key && i != c->value && !strcasecmp(c->names[i], "sort_key"))
+            return i;
+    }
+    return COLUMNS_NONE;
+}
+
+struct repeated {
+    struct repeats with, without; /* the sort key */
+};
+
+static bool on_keys(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
+{
+    struct repeated *repeated = ctx;
+
+    (void)source;
+    repeats_add(&repeated->with, line, r);
+    repeats_add(&repeated->without, line, &(struct line_record){.key = r->key});
+    return repeated->with.n == repeated->without.n;
+}
+
+/* Takes the column only if it keeps rows that would replace each other. Other files are stored as
+ * without it, so that a get of the key alone finds their records. 0 or -ERR_NO_MEMORY. */
+static int guess_sort(struct format *f, const struct format_wish *wish, struct slice text,
+                      bool is_all)
+{
+    struct repeated repeated = {0};
+    struct reader_to to = {.record = on_keys, .mistake = on_no_record, .ctx = &repeated};
+    struct slice sample = slice_of(text.data, text.len < LOOK_BYTES ? text.len : LOOK_BYTES);
+    size_t column = sort_column(&f->columns);
+    struct reader reader;
+    int r;
+
+    if (wish->columns.key || column == COLUMNS_NONE)
+        return 0;
+    if (wish->is_stream && has_lines(text, LOOK_LINES))
+        sample = first_lines(text, LOOK_LINES); /* more may or may not have arrived */
+    r = repeats_init(&repeated.with);
+    if (r == 0)
+        r = repeats_init(&repeated.without);
+    if (r == 0) {
+        f->columns.sort = column;
+        reader_init(&reader, f, &to);
+        reader_take(&reader, sample, is_all && sample.len == text.len);
+        reader_deinit(&reader);
+        f->sort_is_guessed = repeated.without.n > repeated.with.n;
+        f->columns.sort = f->sort_is_guessed ? column : COLUMNS_NONE;
+    }
+    repeats_deinit(&repeated.with);
+    repeats_deinit(&repeated.without);
+    return r;
 }
 
 /* ---- what it means ------------------------------------------------------------------------- */
@@ -271,13 +370,20 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
     }
     if (names.len > 0) {
         text_show(buf_slice(&names), shown, sizeof(shown));
-        note(l, "only the columns %s%s%s and %s are stored, and not %s", c->names[c->key],
-             has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value], shown);
+        note(l, "only the columns %s%s%s and %s are stored, and not %s%s", c->names[c->key],
+             has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value], shown,
+             sort_column(c) != COLUMNS_NONE
+                 ? ". Give --sort sort_key to make that column the sort key"
+                 : "");
     }
     buf_deinit(&names);
+    if (l->format.sort_is_guessed)
+        note(warning(l), "its keys repeat, so the column sort_key is taken as the sort key. Give "
+                         "--sort sort_key to have that for every file, or --key key --value value "
+                         "to leave the column out");
     if (c->skips_blanks)
-        note(l, "it has a blank behind each separator, so such blanks are no part of the cells; "
-                "with --separator they are");
+        note(l, "it has a blank behind each separator, so such blanks are no part of the cells. "
+                "To keep them, name the separator with --separator");
     if (c->n_columns == 0 && t->n_good > 1 && !no_header)
         note(l,
              "it seems to have no header, so its first row is stored like the others; if that is "
@@ -292,20 +398,41 @@ static void note_members(struct look *l, struct slice text)
                 "an export, it does");
     if (!l->format.names.sort && memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
         note(l, "with --key the member sort_key is no sort key, so records of one key replace each "
-                "other; with --sort sort_key, or without --key, it is");
+                "other. Give --sort sort_key to make it the sort key");
 }
 
-static void note_json(struct look *l, const struct arrays *a, struct slice text)
+static void note_origin(struct look *l, enum json_origin origin, const struct arrays *a,
+                        struct slice text)
 {
-    enum json_origin origin = l->format.names.origin;
+    bool is_etcd = origin == JSON_ORIGIN_ETCD;
+    const char *store = is_etcd ? "etcd" : "Consul", *what = is_etcd ? "keys and values" : "values";
+    char each[FORMAT_ARRAY_BYTES + 16] = "";
 
+    if (l->format.names.origin != JSON_ORIGIN_NONE) {
+        note(warning(l),
+             "it is read as an export of %s, so %s are decoded from base64. To store them as they "
+             "are written, give --value value",
+             store, what);
+        return;
+    }
+    if (*l->format.array)
+        snprintf(each, sizeof(each), ".[%s][] | ", a->names[0]);
+    else if (json_skip_blanks(text).data[0] == '[')
+        snprintf(each, sizeof(each), ".[] | ");
+    note(warning(l),
+         "it has the members of an export of %s, but its %s may not be base64, so they are stored "
+         "as they are written. If that is right, give --value value to omit this note. To decode "
+         "them, import the output of `jq -c '%s{%s, value_b64: .value}'`",
+         store, what, each, is_etcd ? "key_b64: .key" : "key");
+}
+
+static void note_json(struct look *l, const struct trial *t, const struct arrays *a,
+                      struct slice text)
+{
     if (*l->format.array)
         note(l, "its records are read from the array %s", a->names[0]);
-    if (origin != JSON_ORIGIN_NONE)
-        note(l,
-             "it is read as an export of %s are decoded from base64; with --value value they are "
-             "not",
-             origin == JSON_ORIGIN_ETCD ? "etcd, so keys and values" : "Consul, so values");
+    if (t->origin != JSON_ORIGIN_NONE)
+        note_origin(l, t->origin, a, text);
     if (l->format.names.key && text.len > 0)
         note_members(l, text);
 }
@@ -391,6 +518,8 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
 
     *l = (struct look){.n_bad = 1};
     r = format_find(&l->format, wish, text, is_all, l->why, sizeof(l->why));
+    if (r == 0)
+        r = guess_sort(&l->format, wish, text, is_all);
     if (r == -ERR_NO_MEMORY)
         snprintf(l->why, sizeof(l->why), "out of memory");
     if (r < 0)
@@ -423,7 +552,7 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
     else if (l->format.kind != FORMAT_JSON)
         note_columns(l, &t, wish->columns.no_header);
     else
-        note_json(l, &arrays, text);
+        note_json(l, &t, &arrays, text);
     return 0;
 }
 

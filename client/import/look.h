@@ -16,14 +16,15 @@
 struct look {
     struct format format;
     uint64_t n_notes;
-    char notes[LOOK_NOTES_MAX][300];
-    char why[900];  /* why the file is refused */
-    uint64_t n_bad; /* unreadable records at the start; at least 1 if refused */
+    char notes[LOOK_NOTES_MAX][400];
+    bool is_warning[LOOK_NOTES_MAX]; /* told with -q too: a guess decides what is stored */
+    char why[900];                   /* why the file is refused */
+    uint64_t n_bad;                  /* unreadable records at the start; at least 1 if refused */
 };
 
 /* True if enough of a stream has arrived for look_at: one storable record, so that the result does
  * not depend on how the stream is cut into pieces. Tables, and lines that end with CR LF, need a
- * few more lines. */
+ * few more lines; an array that may be Consul's needs LOOK_BYTES. */
 bool look_is_enough(const struct format_wish *wish, struct slice text);
 
 /* True while the first object of a JSON file is incomplete, and may still be a record. Only all of

@@ -221,8 +221,8 @@ static size_t take_document(struct reader *r, struct slice text, bool is_end)
 
 /* ---- rows of cells ------------------------------------------------------------------------- */
 
-/* A row whose quoted cell runs over several lines and ends in stray text. Whether these lines were
- * meant as rows cannot be told, so none is stored. */
+/* A row whose quoted cell runs over several lines and ends in stray text, or leaves the row short.
+ * Whether these lines were meant as rows cannot be told, so none is stored. */
 static bool refuse_lines(struct reader *r, struct slice source)
 {
     char why[120];
@@ -266,6 +266,8 @@ static bool take_row(struct reader *r)
         take_heading(r, source);
         return true;
     }
+    if (columns_is_torn(&r->format->columns, &r->csv))
+        return refuse_lines(r, source);
     code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->remarks, &record, &why);
     if (code < 0)
         return mistake(r, r->csv.row_line, why, source);

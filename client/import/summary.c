@@ -111,6 +111,18 @@ static void report_repeats(const struct summary *s, uint64_t n_records, bool is_
                        : "");
 }
 
+static void report_left_out(const struct summary *s, const char *count, const char *line)
+{
+    const struct remark *r = &s->remarks->of[REMARK_LEFT_OUT];
+    bool are_many = strstr(r->names, ", ") != NULL;
+    const char *noun = are_many ? "the members " : "the member ";
+
+    report("import: %s%s %s left out of %s record%s (%sin line %s).", s->is_json ? noun : "",
+           r->names, are_many ? "were" : "was", count, text_plural(r->n),
+           r->n > 1 ? "the first " : "", line);
+}
+
+/* Short rows and swallowed ones are told of with -q too: data may be lost. */
 static void report_remarks(const struct summary *s)
 {
     static const struct {
@@ -118,7 +130,6 @@ static void report_remarks(const struct summary *s)
     } texts[REMARK_KINDS] = {
         [REMARK_TITLE] = {"taken for a title, and not stored: ", "row", ""},
         [REMARK_OUTER] = {"beside the array, and not stored: ", "member", ""},
-        [REMARK_LEFT_OUT] = {"not stored: ", "record", ""},
         [REMARK_SHORT] = {"fewer cells than the header has", "row",
                           " The last ones are taken as empty."},
         [REMARK_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
@@ -131,12 +142,16 @@ static void report_remarks(const struct summary *s)
     };
     char count[32], line[32];
 
-    for (size_t i = 0; i < REMARK_KINDS && !s->cli->quiet; i++) {
+    for (size_t i = 0; i < REMARK_KINDS; i++) {
         const struct remark *r = &s->remarks->of[i];
 
+        if (r->n == 0 || (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED))
+            continue;
         text_show_count(r->n, count, sizeof(count));
         text_show_count(r->first_line, line, sizeof(line));
-        if (r->n > 0)
+        if (i == REMARK_LEFT_OUT)
+            report_left_out(s, count, line);
+        else
             report("import: %s%s (%s %s%s, %sin line %s).%s", texts[i].what, r->names, count,
                    texts[i].noun, text_plural(r->n), r->n > 1 ? "the first " : "", line,
                    texts[i].advice);
@@ -155,6 +170,10 @@ static int summary_json(const struct summary *s)
         cli_json_int(o, "records_skipped", s->n_skipped);
     if (s->repeats->n > 0)
         cli_json_int(o, "records_replaced", s->repeats->n);
+    if (s->remarks->of[REMARK_SHORT].n > 0)
+        cli_json_int(o, "records_short", s->remarks->of[REMARK_SHORT].n);
+    if (s->remarks->of[REMARK_SWALLOWED].n > 0)
+        cli_json_int(o, "records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n);
     if (s->sender->n_bucket_ttl > 0)
         cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
     json_object_set_new(o, "seconds", json_real(s->seconds));

@@ -15,6 +15,7 @@ struct summary {
     const struct remarks *remarks;
     uint64_t n_skipped; /* expired records that were not put into a strong bucket */
     bool has_columns;   /* the format has columns or members that --sort can name */
+    bool is_json;       /* the format has members */
     double seconds;
     uint64_t line;    /* the last line that was read */
     bool is_by_lines; /* the file can be cut at any line */

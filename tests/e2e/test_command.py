@@ -454,6 +454,10 @@ def files_as_people_have_them_simply_work(n):
     series = b"id,day\nf10,1\nf10,2\n"
     equal(imported("days.csv", series, "--key", "id", "-o", "json").json()["records_replaced"], 1)
     has(imported("days.csv", series, "--key", "id", "--sort", "day", "--dry-run").out, "--sort 2")
+    doubtful = b'key,n,value\nf11,1\nf12,2,"x\nf13,3,y"\n'
+    told = imported("doubt.csv", doubtful, "-o", "json").json()
+    equal((told["records_short"], told["records_with_rows_inside"]), (1, 1))
+    has(imported("kv.json", b'[{"key":"f14","flags":0,"value":"true"}]', "-q").err, "Consul")
 
 
 def an_export_that_begins_like_something_else_comes_back(_):

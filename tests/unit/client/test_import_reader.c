@@ -163,6 +163,20 @@ static void test_what_a_stream_gives_does_not_depend_on_its_pauses(void **state)
     check_stream(&jsonl, "{\"a\":1}\n{\"key\":\"a\",\"value\":\"1\"}\n", "1: no key a=1 ");
 }
 
+static void test_what_is_guessed_from_later_records_does_not_depend_on_pauses(void **state)
+{
+    const struct format_wish pipe = {0}, csv = {.kind = FORMAT_CSV, .is_stream = true};
+
+    (void)state;
+    check_stream(&pipe,
+                 "[{\"key\":\"a\",\"flags\":0,\"value\":\"b24=\"},\n"
+                 "{\"key\":\"b\",\"flags\":0,\"value\":\"true\"}]\n",
+                 "a=b24= b=true ");
+    check_stream(&csv, "key,value,sort_key\na,1,x\na,2,y\n", "a/x=1 a/y=2 ");
+    check_stream(&csv, "key,value,sort_key\na,,\nb,,\nc,,\nd,,\ne,,\nf,,\ng,,\nh,,\ni,,\na,,x\n",
+                 "a= b= c= d= e= f= g= h= i= a= ");
+}
+
 static void test_ten_lines_with_cr_are_enough_of_a_stream(void **state)
 {
     const struct format_wish pipe = {0};
@@ -296,8 +310,12 @@ static void test_a_sort_key_comes_from_a_column(void **state)
 
     (void)state;
     check(&file, "key,sort_key,value\na,1,x\na,2,y\na,,z\n", "a/1=x a/2=y a=z ");
+    check(&file, "key,sort_key,value\na,1,x\nb,2,y\n", "a=x b=y "); /* no row needs it */
+    check(&file, "key,sort_key,value\na,1,x\na,1,y\n", "a=x a=y ");
+    file.columns.sort = "sort_key";
+    check(&file, "key,sort_key,value\na,1,x\n", "a/1=x ");
     file.columns = (struct columns_wish){.key = "key", .value = "value"};
-    check(&file, "key,sort_key,value\na,1,x\n", "a=x ");
+    check(&file, "key,sort_key,value\na,1,x\na,2,y\n", "a=x a=y ");
     file.columns = (struct columns_wish){.key = "id", .sort = "day"};
     check(&file, "id,day\na,1\n", "a/1={\"id\":\"a\",\"day\":\"1\"} ");
     check(&file, "id,date\na,1\n", "refused: no column is named day. Its columns are id, date");
@@ -321,6 +339,25 @@ static void test_a_stray_quote_swallows_no_row_silently(void **state)
     check_remark(REMARK_SWALLOWED, 1, 2, "");
     check(&file, "key,value\na,\"two\nlines\"\n", "a=two\nlines ");
     check_remark(REMARK_SWALLOWED, 0, 0, "");
+    check(&file, "key,value\n1,\"x\n\n2,C\n4,27\"\n5,D\n", "1=x\n\n2,C\n4,27 5=D ");
+    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check(&file, "key,value,n\n1,\"x,1\n2,C\n3,M,1\n4,27\",2\n", "1=x,1\n2,C\n3,M,1\n4,27 ");
+    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check(&file, "value,key\n\"two\nlines\",a\n\"Ada,\nso, long\nand\nthanks\",b\n",
+          "a=two\nlines b=Ada,\nso, long\nand\nthanks ");
+    check_remark(REMARK_SWALLOWED, 0, 0, "");
+}
+
+static void test_a_short_row_over_several_lines_is_refused(void **state)
+{
+    struct format_wish file = {.file = "x.csv"};
+    const char *table = "key,value,size\n1,\"Big,40\n2,Cable,3\n4,Monitor,27\"\n5,Desk,2\n";
+
+    (void)state;
+    check(&file, table, "2: a quote that is not closed? Lines 2 to 4 are not stored 5=Desk ");
+    check(&file, "key,value,note\na,\"two\nlines\"\n", "a=two\nlines "); /* it can hide no row */
+    file.columns = (struct columns_wish){.key = "key", .value = "size"};
+    check(&file, table, "2: a quote that is not closed? Lines 2 to 4 are not stored 5=2 ");
 }
 
 static void test_blanks_behind_separators_are_dropped_if_the_header_has_them(void **state)
@@ -526,6 +563,7 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
 
 /* ---- what is said --------------------------------------------------------------------------- */
 
+/* A warning begins with "!". */
 static void check_notes(const struct format_wish *wish, const char *text, const char *expected)
 {
     struct look l;
@@ -533,7 +571,7 @@ static void check_notes(const struct format_wish *wish, const char *text, const 
     look(&l, wish, text);
     assert_string_equal(said, "");
     for (uint64_t i = 0; i < l.n_notes; i++)
-        test_note(said, sizeof(said), "%s|", l.notes[i]);
+        test_note(said, sizeof(said), "%s%s|", l.is_warning[i] ? "!" : "", l.notes[i]);
     if (*expected ? !strstr(said, expected) : *said)
         fail_msg("%s\nnotes     %s\nexpected  %s", text, said, expected);
     look_deinit(&l);
@@ -556,9 +594,35 @@ static void test_what_could_mean_something_else_is_told(void **state)
     check_notes(&csv, "key,value,age\na,1,2\n",
                 "only the columns key and value are stored, and not age");
     check_notes(&csv, "key,value\na,1\n", "");
-    check_notes(&csv, "key,sort_key,value\na,1,2\n", "");
+    check_notes(&csv, "key,sort_key,value\na,1,2\n", "not sort_key. Give --sort sort_key");
+    check_notes(&csv, "key,sort_key,value\na,1,2\na,2,3\n", "!its keys repeat");
     check_notes(&csv, "key, value\na, 1\n", "such blanks are no part of the cells");
     check_notes(&csv, "country,2023\nFR,68\n", "if that is a header, name columns of it");
+}
+
+static void test_base64_is_decoded_only_if_it_gives_text(void **state)
+{
+    const struct format_wish file = {.file = "x.json"}, lines = {.file = "x.jsonl"};
+    const char *word = "[{\"key\":\"a\",\"flags\":0,\"value\":\"true\"}]";
+    const char *null = "[{\"key\":\"a\",\"flags\":0,\"value\":\"b24=\"},"
+                       "{\"key\":\"b\",\"flags\":0,\"value\":null}]";
+    const char *plain =
+        "{\"key\":\"/cfg/a\",\"create_revision\":2,\"mod_revision\":2,\"value\":\"hello\"}\n";
+
+    (void)state;
+    check(&file, word, "a=true ");
+    check_notes(&file, word, "!it has the members of an export of Consul");
+    check_notes(&file, word, "jq -c '.[] | {key, value_b64: .value}'");
+    check(&file, "[{\"key\":\"a\",\"flags\":0,\"value\":\"AAAA\"}]", "a=AAAA ");
+    check(&file, "[{\"key\":\"a\",\"flags\":0,\"value\":null}]", "a=null ");
+    check(&file, null, "a=on b= ");
+    check_notes(&file, null, "!it is read as an export of Consul");
+    check(&lines, plain, "/cfg/a=hello ");
+    check_notes(&lines, plain, "--value value");
+    check(&lines, "{\"key\":\"/cfg\",\"create_revision\":2,\"mod_revision\":2,\"value\":\"true\"}",
+          "/cfg=true ");
+    check(&lines, "{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2,\"value\":\"/w==\"}",
+          "a=\xff "); /* the key shows that it is base64 */
 }
 
 static void test_binary_files_are_refused(void **state)
@@ -589,6 +653,7 @@ int main(void)
         cmocka_unit_test(test_a_line_without_cr_among_others_is_a_mistake),
         cmocka_unit_test(test_a_file_with_an_at_is_an_export),
         cmocka_unit_test(test_what_a_stream_gives_does_not_depend_on_its_pauses),
+        cmocka_unit_test(test_what_is_guessed_from_later_records_does_not_depend_on_pauses),
         cmocka_unit_test(test_ten_lines_with_cr_are_enough_of_a_stream),
         cmocka_unit_test(test_columns_named_key_and_value_simply_work),
         cmocka_unit_test(test_a_table_without_a_header_is_taken_if_it_cannot_have_one),
@@ -599,6 +664,7 @@ int main(void)
         cmocka_unit_test(test_no_column_is_lost_for_its_name),
         cmocka_unit_test(test_a_sort_key_comes_from_a_column),
         cmocka_unit_test(test_a_stray_quote_swallows_no_row_silently),
+        cmocka_unit_test(test_a_short_row_over_several_lines_is_refused),
         cmocka_unit_test(test_blanks_behind_separators_are_dropped_if_the_header_has_them),
         cmocka_unit_test(test_a_row_may_leave_out_its_last_cells),
         cmocka_unit_test(test_rows_and_cells_that_are_not_stored_are_named),
@@ -612,6 +678,7 @@ int main(void)
         cmocka_unit_test(test_the_first_object_is_read_to_its_end_before_it_is_judged),
         cmocka_unit_test(test_exports_of_consul_and_etcd_are_decoded),
         cmocka_unit_test(test_what_could_mean_something_else_is_told),
+        cmocka_unit_test(test_base64_is_decoded_only_if_it_gives_text),
         cmocka_unit_test(test_binary_files_are_refused),
     };
 

@@ -163,9 +163,23 @@ static void test_remarks_are_told_with_their_names_and_first_line(void **state)
     remarks_add(&remarks, REMARK_LEFT_OUT);
     remarks_name(&remarks, REMARK_LEFT_OUT, slice_str("flags\x1b"));
     cli.quiet = false;
-    assert_int_equal(print((struct summary){0}, true), CLI_OK);
+    assert_int_equal(print((struct summary){.is_json = true}, true), CLI_OK);
     cli.quiet = true;
-    check_said("not stored: flags\\x1b (1 record, in line 7).", true);
+    check_said("the member flags\\x1b was left out of 1 record (in line 7).", true);
+    end();
+}
+
+static void test_possible_loss_is_told_with_quiet_too(void **state)
+{
+    (void)state;
+    begin();
+    remarks_add(&remarks, REMARK_LEFT_OUT);
+    remarks_add(&remarks, REMARK_SHORT);
+    remarks_add(&remarks, REMARK_SWALLOWED);
+    assert_int_equal(print((struct summary){0}, false), CLI_OK);
+    check_said("fewer cells", true);
+    check_said("look like rows", true);
+    check_said("left out", false);
     end();
 }
 
@@ -196,6 +210,7 @@ int main(void)
         cmocka_unit_test(test_rows_that_replace_others_are_counted_with_the_cure),
         cmocka_unit_test(test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound),
         cmocka_unit_test(test_remarks_are_told_with_their_names_and_first_line),
+        cmocka_unit_test(test_possible_loss_is_told_with_quiet_too),
         cmocka_unit_test(test_a_trial_says_how_far_it_came),
     };
 
