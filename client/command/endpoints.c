@@ -8,7 +8,7 @@
 /* Time for a handshake and a ping. A machine that is off delays the status by this much. */
 #define PING_MS 500u
 
-/* True if a member or a candidate has this id, or else this address. */
+/* True if a member or a candidate has this id; with id NULL, this address. */
 static bool is_known(const struct quoit_status *s, const uint8_t *id, const char *address)
 {
     for (size_t i = 0; i < s->n_members + s->n_candidates; i++) {
@@ -36,7 +36,7 @@ static bool is_foreign(const struct cli *cli, const struct quoit_status *s, cons
     config.direct = true;
     if (quoit_new_secure(&config, &security, NULL, &q) < 0)
         return false;
-    is = quoit_ping(q, &options, &r) == 0 && r.serving && !is_known(s, r.node_id, NULL);
+    is = quoit_ping(q, &options, &r) == 0 && r.serving && !is_known(s, r.node_id, endpoint);
     quoit_free(q);
     return is;
 }
