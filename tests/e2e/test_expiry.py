@@ -213,7 +213,7 @@ def a_clock_jumps_a_year_ahead():
 def a_node_alone_destroys_nothing_within_the_time_of_trust():
     """Nobody can tell it that its clock is wrong, so its answers are wrong until the clock is right
     again. Tombstones need no trust: that they go shows that rounds run on the wrong clock."""
-    trust_s = 5
+    trust_s, step_s = 10, 3  # the rest is for a start and a command on a busy machine
 
     def delete_under_the_wrong_clock(c, ahead_s):
         began = time.monotonic()
@@ -221,7 +221,7 @@ def a_node_alone_destroys_nothing_within_the_time_of_trust():
         c.run(0, "del", *names(SHORT))
 
         def headers():  # however slow the machine is, the clock is never steady for the trust time
-            c.set_clock(0, ahead_s + 10 * int((time.monotonic() - began) / (trust_s - 2)))
+            c.set_clock(0, ahead_s + 10 * int((time.monotonic() - began) / step_s))
             return c.held(0).headers
         c.wait_for("tombstones", headers, 0)
         equal(c.held(0), (len(KEPT), 0), "what it holds")

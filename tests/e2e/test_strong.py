@@ -680,6 +680,8 @@ def main():
              a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced,
              counters_and_locks_outlive_their_leader]  # the last: it leaves nodes down
     signal.signal(signal.SIGINT, signal.default_int_handler)  # if ignored, children inherit that
+    for number in signal.SIGHUP, signal.SIGQUIT:  # as under nohup, or in the background
+        signal.signal(number, signal.SIG_DFL)
     with SCRATCH, ExitStack() as stack:
         made = {}
 

@@ -82,6 +82,7 @@ static struct rig *rig_new(void)
     r->node.config.idle_ms = r->node.config.frame_ms = r->node.config.stall_ms = 60000;
     r->control.node = &r->node;
     r->control.scrub.control = &r->control;
+    user_expiry_init(&r->node.user_expiry);
     log_init(&r->node.log, LOG_ERROR, 2);
     assert_int_equal(loop_init(&r->worker.loop, 0, &hooks, &limits, &r->node.log), 0);
     assert_int_equal(control_init(&r->control), 0);
