@@ -10,7 +10,7 @@
 /* Wrong guesses of one address in any window: enough for typing errors, useless for a search. */
 #define GUESSES_MAX 10u
 #define GUESSES_WINDOW_MS 60000u
-/* Wrong guesses of one IPv6 network of 64 bits: so many at once, and as many in each window. The
+/* Wrong guesses of one IPv6 network of 64 bits: this number at once, and again in each window. The
  * network may be the subnet of a data centre, or one machine that chooses its addresses freely. */
 #define GUESSES_NETWORK_MAX 300u
 /* Counters of networks. Networks that fall on one counter share its limit. */
