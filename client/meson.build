@@ -24,8 +24,8 @@ libquoit_sources = files(
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
 libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
   link_args: ['-Wl,-z,nodelete',
-    '-Wl,--version-script=' + meson.current_source_dir() / 'libquoit.map'],
-  link_depends: 'libquoit.map',
+    '-Wl,--version-script=' + meson.current_source_dir() / 'library/libquoit.map'],
+  link_depends: 'library/libquoit.map',
   version: meson.project_version(), soversion: '0', install: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
 # Everything, hidden symbols included, for unit tests.
@@ -45,11 +45,11 @@ import('pkgconfig').generate(
 jansson_dep = dependency('jansson')
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
-    'command/bench_assert.c', 'command/bench_keys.c', 'command/cli.c', 'command/condition.c',
-    'command/histogram.c',
-    'command/job_view.c', 'command/kv_view.c', 'command/life.c', 'command/lines.c',
-    'command/login.c', 'command/magic.c', 'command/password.c',
-    'command/opt.c', 'command/pace.c', 'command/progress.c', 'command/report.c', 'command/text.c'],
+    'command/admin/job_view.c', 'command/admin/pace.c', 'command/bench/bench_assert.c',
+    'command/bench/bench_keys.c', 'command/cli.c', 'command/condition.c', 'command/histogram.c',
+    'command/keys/kv_view.c', 'command/login.c', 'command/opt.c', 'command/password.c',
+    'command/progress.c', 'command/report.c', 'command/text/life.c', 'command/text/lines.c',
+    'command/text/magic.c', 'command/text/text.c'],
   dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
   include_directories: root_inc)
@@ -57,55 +57,61 @@ cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, janss
 # What the verb import is made of, for its tests.
 zlib_dep = dependency('zlib')
 import_lib = static_library('quoitimport', [
-    'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
-    'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
-    'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
-    'import/summary.c', 'import/unpack.c'],
+    'command/import/columns.c', 'command/import/csv.c', 'command/import/format.c',
+    'command/import/json_record.c', 'command/import/json_text.c', 'command/import/look.c',
+    'command/import/mistakes.c', 'command/import/reader.c', 'command/import/remarks.c',
+    'command/import/repeats.c', 'command/import/sender.c', 'command/import/source.c',
+    'command/import/summary.c', 'command/import/unpack.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
 
 # What get, put and del of many keys are made of, for their tests.
-many_lib = static_library('quoitmany', ['many/batch.c', 'many/listing.c', 'many/outcomes.c'],
+many_lib = static_library('quoitmany', [
+    'command/many/batch.c', 'command/many/listing.c', 'command/many/outcomes.c'],
   dependencies: cli_dep, include_directories: root_inc)
 many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 
 # What the shell is made of, for its tests. Only the command links libedit.
 shell_lib = static_library('quoitshell', [
-    'shell/child.c', 'shell/complete.c', 'shell/editor.c', 'shell/history.c', 'shell/input.c',
-    'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c', 'shell/words.c'],
+    'command/shell/child.c', 'command/shell/complete.c', 'command/shell/editor.c',
+    'command/shell/history.c', 'command/shell/input.c', 'command/shell/line.c',
+    'command/shell/secret.c', 'command/shell/shell.c', 'command/shell/wide.c',
+    'command/shell/words.c'],
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 
 # The verbs for certificates.
 cert_lib = static_library('quoitcert', [
-    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c',
-    'cert/cmd_make.c', 'cert/cmd_revoke.c', 'cert/cmd_show.c', 'cert/cmd_token.c', 'cert/folder.c',
-    'cert/cmd_crl.c', 'cert/crl.c',
-    'cert/hosts.c', 'cert/issue.c', 'cert/signer.c', 'cert/verbs_cert.c'],
+    'command/cert/authority.c', 'command/cert/cert_view.c', 'command/cert/certificate.c',
+    'command/cert/cluster.c', 'command/cert/cmd_crl.c', 'command/cert/cmd_make.c',
+    'command/cert/cmd_revoke.c', 'command/cert/cmd_show.c', 'command/cert/cmd_token.c',
+    'command/cert/crl.c', 'command/cert/folder.c', 'command/cert/hosts.c', 'command/cert/issue.c',
+    'command/cert/signer.c', 'command/cert/verbs_cert.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 
 # How users and rights are read and shown, for their tests.
-users_lib = static_library('quoitusers', ['users/rights.c', 'users/view.c'],
+users_lib = static_library('quoitusers', [
+    'command/users/rights.c', 'command/users/view.c'],
   dependencies: cli_dep, include_directories: root_inc)
 users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)
 
 quoit_exe = executable('quoit', [
-    'command/ask.c', 'command/bench_run.c', 'command/bucket_view.c', 'command/cmd_bench.c',
-    'command/cmd_bucket.c', 'command/cmd_change.c',
-    'command/cmd_export.c', 'command/cmd_job.c', 'command/cmd_kv.c', 'command/cmd_ping.c',
-    'command/cmd_recover.c', 'command/cmd_status.c', 'command/cmd_upgrade.c', 'command/cmd_where.c',
-    'command/endpoints.c',
-    'command/job.c', 'command/plan_view.c', 'command/quoit.c', 'command/status_json.c',
-    'command/update.c',
-    'lock/cmd_lock.c', 'lock/family.c', 'lock/keeper.c', 'lock/lease.c',
-    'command/help.c', 'command/verbs.c', 'command/verbs_admin.c', 'command/verbs_data.c',
-    'command/verbs_users.c', 'users/cmd_role.c', 'users/cmd_user.c', 'users/cmd_whoami.c',
-    'users/order.c',
-    'import/cmd_import.c', 'many/cmd_many.c',
-    'range/cmd_count.c', 'range/cmd_del_range.c', 'range/cmd_scan.c', 'range/ending.c',
-    'range/meter.c', 'range/rows.c', 'range/selection.c'],
+    'command/admin/bucket_view.c', 'command/admin/cmd_bucket.c', 'command/admin/cmd_change.c',
+    'command/admin/cmd_job.c', 'command/admin/cmd_ping.c', 'command/admin/cmd_recover.c',
+    'command/admin/cmd_status.c', 'command/admin/cmd_upgrade.c', 'command/admin/cmd_where.c',
+    'command/admin/endpoints.c', 'command/admin/job.c', 'command/admin/plan_view.c',
+    'command/admin/status_json.c', 'command/ask.c', 'command/bench/bench_run.c',
+    'command/bench/cmd_bench.c', 'command/help.c', 'command/import/cmd_import.c',
+    'command/keys/cmd_kv.c', 'command/keys/update.c', 'command/lock/cmd_lock.c',
+    'command/lock/family.c', 'command/lock/keeper.c', 'command/lock/lease.c',
+    'command/many/cmd_many.c', 'command/quoit.c', 'command/range/cmd_count.c',
+    'command/range/cmd_del_range.c', 'command/range/cmd_export.c', 'command/range/cmd_scan.c',
+    'command/range/ending.c', 'command/range/meter.c', 'command/range/rows.c',
+    'command/range/selection.c', 'command/users/cmd_role.c', 'command/users/cmd_user.c',
+    'command/users/cmd_whoami.c', 'command/users/order.c', 'command/verbs.c',
+    'command/verbs_admin.c', 'command/verbs_data.c', 'command/verbs_users.c'],
   dependencies: [cert_dep, users_dep, shell_dep, many_dep, import_dep, client_dep, threads_dep],
   include_directories: root_inc, install: true)
 
@@ -115,7 +121,8 @@ if not scdoc.found()
   message('scdoc was not found: man pages will not be built or installed')
 endif
 python = find_program('/usr/bin/python3', 'python3')
-gen_docs = files('gen_docs.py')
+man = '../docs/man'
+gen_docs = files(man / 'gen_docs.py')
 # page: its section, and the program or file that gen_docs.py fills the template from
 pages = {
   'quoit': ['1', quoit_exe],
@@ -125,7 +132,7 @@ pages = {
 }
 foreach name, how : pages
   page = name + '.' + how[0]
-  scd = custom_target(page + '.scd', input: page + '.scd.in', output: page + '.scd',
+  scd = custom_target(page + '.scd', input: man / page + '.scd.in', output: page + '.scd',
     command: [python, gen_docs, how[1], 'man', '@INPUT@', meson.project_version()],
     depend_files: [gen_docs, 'quoit_access.h'], capture: true, build_by_default: scdoc.found())
   if scdoc.found()
@@ -134,7 +141,7 @@ foreach name, how : pages
   endif
 endforeach
 # `man quoit_get` shows libquoit(3).
-foreach word : scdoc.found() ? fs.read('libquoit.map').split() : []
+foreach word : scdoc.found() ? fs.read('library/libquoit.map').split() : []
   if word.startswith('quoit_') and word.endswith(';')
     install_symlink(word.strip(';') + '.3', pointing_to: 'libquoit.3',
       install_dir: get_option('mandir') / 'man3')
@@ -148,6 +155,7 @@ completions = {
 }
 foreach shell, to : completions
   custom_target('completion-' + shell, output: to[0], capture: true,
-    command: [python, gen_docs, quoit_exe, shell], depend_files: [gen_docs, 'complete_names.sh'],
+    command: [python, gen_docs, quoit_exe, shell],
+    depend_files: [gen_docs, man / 'complete_names.sh'],
     build_by_default: true, install: true, install_dir: get_option('datadir') / to[1])
 endforeach

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "client/command/condition.h"
-#include "client/command/life.h"
 #include "client/command/login.h"
-#include "client/command/text.h"
+#include "client/command/text/life.h"
+#include "client/command/text/text.h"
 #include "proto/bucket.h"
 #include "proto/limits.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/command/text.h"
+#include "client/command/text/text.h"
 #include "proto/wire.h"
 
 /* ---- options ------------------------------------------------------------------------------- */

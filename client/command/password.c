@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/text.h"
+#include "client/command/text/text.h"
 
 /* Room for the longest line of a terminal, and for the longest password in UTF-16. */
 #define RAW_BYTES_MAX 4096u

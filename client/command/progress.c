@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/text.h"
+#include "client/command/text/text.h"
 
 #define PROGRESS_NS 100000000ull
 #define PROGRESS_CELLS 20

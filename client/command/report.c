@@ -9,7 +9,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/condition.h"
-#include "client/command/text.h"
+#include "client/command/text/text.h"
 
 #define REPORT_BYTES_MAX 2048
 #define REPORT_COLUMNS 80

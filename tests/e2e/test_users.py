@@ -339,7 +339,8 @@ def the_admin_of_one_bucket_sets_and_drops_it(c):
 
 def completion_logs_in_and_never_asks(c):
     script = file_with(subprocess.run(
-        [sys.executable, Path(__file__).resolve().parents[2] / "client/gen_docs.py", QUOIT, "bash"],
+        [sys.executable, Path(__file__).resolve().parents[2] / "docs/man/gen_docs.py", QUOIT,
+         "bash"],
         capture_output=True, check=True).stdout)
 
     def offers(who, words):

@@ -2,8 +2,8 @@
  * second how it is cut into pieces. What is read whole and what is read in pieces must be the same
  * records and mistakes. Finding a format, cells, and the ends of JSON values is code of our own.
  */
-#include "client/import/look.h"
-#include "client/import/reader.h"
+#include "client/command/import/look.h"
+#include "client/command/import/reader.h"
 #include "tests/fuzz/fuzz_check.h"
 
 struct told {

@@ -18,6 +18,9 @@ import sys
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 
+# What every room of the command may include.
+COMMAND = ("client", "client/command", "client/command/text")
+
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
 # Every room may also include proto, and every room of the server may include server/base.
@@ -86,15 +89,19 @@ ROOMS = {
     # quoit.h
     "client": (),
     "client/library": ("client", "proto/tls"),
-    "client/command": ("client",),
-    # The verb import: verbs_data.c knows it by name only.
-    "client/import": ("client", "client/command"),
-    "client/cert": ("client", "client/command", "proto/tls"),
-    "client/lock": ("client", "client/command"),
-    "client/many": ("client", "client/command", "client/import"),
-    "client/range": ("client", "client/command"),
-    "client/shell": ("client", "client/command"),
-    "client/users": ("client", "client/command"),
+    "client/command/text": ("client",),
+    # The frame. It knows the verbs, which lie in the rooms below, by name only.
+    "client/command": ("client", "client/command/text"),
+    "client/command/admin": COMMAND,
+    "client/command/bench": COMMAND,
+    "client/command/cert": COMMAND + ("proto/tls",),
+    "client/command/import": COMMAND,
+    "client/command/keys": COMMAND,
+    "client/command/lock": COMMAND,
+    "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
+    "client/command/range": COMMAND,
+    "client/command/shell": COMMAND,
+    "client/command/users": COMMAND,
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit", "proto/tls"),
@@ -106,7 +113,7 @@ ROOMS = {
     "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*"),
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model"),
-    "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/import",
+    "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
                    "client/library"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/e2e": ("client",),
@@ -122,11 +129,11 @@ THIRD_PARTY = {
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
     "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|tests/.*)",
-    "zstd.h": r"(server/edge/control/ring_shelf\.c|client/import/unpack\.c|tests/.*)",
-    "zlib.h": r"(client/import/unpack\.c|tests/.*)",
-    "histedit.h": r"client/shell/editor\.c",
+    "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|tests/.*)",
+    "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",
+    "histedit.h": r"client/command/shell/editor\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
-    "openssl/": r"(proto/tls/.*|client/cert/.*|tests/.*)",
+    "openssl/": r"(proto/tls/.*|client/command/cert/.*|tests/.*)",
     "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
@@ -292,6 +299,8 @@ PLANTED_BAD = [
     ("client/library/x.c", '#include "peer.pb-c.h"'),
     ("client/library/route.c", "#include <uv.h>"),
     ("client/command/x.c", '#include "client/library/session.h"'),
+    ("client/command/x.c", '#include "client/command/admin/job.h"'),
+    ("client/command/text/x.c", '#include "client/command/cli.h"'),
     ("tests/unit/proto/test_wire.c", '#include "peer.pb-c.h"'),
     ("tests/unit/client/x.c", '#include "server/core/value/ring.h"'),
 ]

@@ -1,7 +1,7 @@
 /* The hosts of a node's certificate, as people type them. */
 #include "tests/unit/test.h"
 
-#include "client/cert/hosts.h"
+#include "client/command/cert/hosts.h"
 
 static void names_and_addresses_get_one_spelling(void **state)
 {

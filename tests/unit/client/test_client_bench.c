@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/bench_assert.h"
-#include "client/command/bench_keys.h"
+#include "client/command/bench/bench_assert.h"
+#include "client/command/bench/bench_keys.h"
 #include "client/command/histogram.h"
 #include "proto/err.h"
 

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/life.h"
-#include "client/command/lines.h"
+#include "client/command/import/json_record.h"
 #include "client/command/opt.h"
-#include "client/command/text.h"
-#include "client/import/json_record.h"
+#include "client/command/text/life.h"
+#include "client/command/text/lines.h"
+#include "client/command/text/text.h"
 #include "proto/err.h"
 
 /* ---- options ----------------------------------------------------------------------------- */

@@ -2,8 +2,8 @@
  * and what is told. Each text is read whole and in pieces, which must make no difference. */
 #include "tests/unit/test.h"
 
-#include "client/import/look.h"
-#include "client/import/reader.h"
+#include "client/command/import/look.h"
+#include "client/command/import/reader.h"
 
 static char
     said[4096]; /* "key=value " or "key/sort=value " for records, "LINE: why " for mistakes */

@@ -5,8 +5,8 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "client/command/lines.h"
-#include "client/import/source.h"
+#include "client/command/import/source.h"
+#include "client/command/text/lines.h"
 
 /* What comes out, or why nothing does. */
 static const char *read_file(struct slice bytes, const char *name, const char *encoding)

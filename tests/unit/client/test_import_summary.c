@@ -3,10 +3,10 @@
 
 #include <signal.h>
 
+#include "client/command/import/look.h"
+#include "client/command/import/reader.h"
+#include "client/command/import/summary.h"
 #include "client/command/progress.h"
-#include "client/import/look.h"
-#include "client/import/reader.h"
-#include "client/import/summary.h"
 
 static struct cli cli = {.quiet = true};
 static struct mistakes mistakes;

@@ -5,7 +5,7 @@
 #include <ftw.h>
 #include <sys/stat.h>
 
-#include "client/shell/history.h"
+#include "client/command/shell/history.h"
 
 static int make_home(void **state)
 {

@@ -2,9 +2,9 @@
  * command's; the verbs are this file's, so that one of them can take a password. */
 #include "tests/unit/test.h"
 
+#include "client/command/shell/complete.h"
+#include "client/command/shell/secret.h"
 #include "client/command/verbs.h"
-#include "client/shell/complete.h"
-#include "client/shell/secret.h"
 
 #define OF_KEYS .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT, OPT_END)
 #define OF_ADMIN .common = OPTIONS(OPT_OUTPUT, OPT_END), .max_args = 2

@@ -1,8 +1,8 @@
 /* The shell's words, and the wide characters in which they are edited. */
 #include "tests/unit/test.h"
 
-#include "client/shell/wide.h"
-#include "client/shell/words.h"
+#include "client/command/shell/wide.h"
+#include "client/command/shell/words.h"
 
 /* `wanted` has each word in brackets, with unprintable bytes as %NN. */
 static void expect(const char *text, const char *wanted)

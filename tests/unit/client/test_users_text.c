@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/login.h"
-#include "client/users/rights.h"
+#include "client/command/users/rights.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 

@@ -1,0 +1,325 @@
+/* cmd_bucket: `quoit admin bucket` creates, lists, shows, sets and drops buckets.
+ *
+ * A drop names the id of the bucket that it has asked about. So a bucket that somebody makes under
+ * the same name while the question is open stays. A set names the id too, since the right admin
+ * for one bucket is given by id.
+ */
+#include "client/command/admin/bucket_view.h"
+#include "client/command/ask.h"
+#include "client/command/login.h"
+#include "client/command/text/life.h"
+#include "client/command/text/text.h"
+#include "proto/bucket.h"
+
+struct task {
+    struct cli *cli;
+    struct quoit *q;
+    const char *name;            /* NULL for list */
+    char what[128];              /* "admin bucket drop orders", for messages */
+    enum quoit_bucket_kind kind; /* of --kind */
+    struct quoit_buckets told;
+};
+
+/* ---- requests ---------------------------------------------------------------------------- */
+
+static int report_order(const struct task *t, enum quoit_bucket_order order,
+                        const struct quoit_result *r)
+{
+    char text[300];
+
+    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
+        const char *meant = t->name ? cli_bucket_meant(t->q, t->name) : NULL;
+
+        report("%s: there is no such bucket; %s%s%s`quoit admin bucket list` shows the buckets.",
+               t->what, meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "");
+        return CLI_NOT_FOUND;
+    }
+    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
+        text_show(slice_str(r->text), text, sizeof(text));
+        report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. It is safe to run "
+               "the command again.",
+               t->what, text);
+        return CLI_UNKNOWN;
+    }
+    if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
+        return report_result(t->cli, t->what, slice_of(NULL, 0), r);
+    return report_change(t->cli, t->what, r);
+}
+
+/* Gives the order and fills t->told. CLI_OK, or an exit code after a message. */
+static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_bucket bucket = {
+        .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
+    struct quoit_result r;
+
+    if (quoit_buckets(t->q, order, &bucket, &t->told, &options, &r) < 0)
+        return report_order(t, order, &r);
+    return CLI_OK;
+}
+
+/* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
+static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t id,
+                         struct quoit_bucket *ret)
+{
+    int code = give(t, order, id);
+
+    if (code != CLI_OK)
+        return code;
+    for (size_t i = 0; i < t->told.n_buckets; i++) {
+        if (!strcmp(t->told.buckets[i].name, t->name)) {
+            *ret = t->told.buckets[i];
+            ret->name = t->name; /* outlives the next order */
+            return CLI_OK;
+        }
+    }
+    return report_order(t, order, &(struct quoit_result){.code = -QUOIT_ERR_UNKNOWN_BUCKET});
+}
+
+/* A status with counts, or NULL: the definitions are worth showing without them. */
+static const struct quoit_status *count(const struct task *t)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_result r;
+
+    if (login_reach(t->cli, t->q, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
+        return NULL;
+    return quoit_status(t->q, true, &options, &r) == 0 ? r.status : NULL;
+}
+
+/* ---- list, show -------------------------------------------------------------------------- */
+
+static int widen(int width, const char *name)
+{
+    return (int)strlen(name) > width ? (int)strlen(name) : width;
+}
+
+static int list_json(const struct task *t, const struct quoit_status *status)
+{
+    json_t *root = json_object(), *list = json_array();
+
+    for (size_t i = 0; i < t->told.n_buckets; i++) {
+        struct bucket_view v = bucket_view(&t->told.buckets[i], status);
+
+        json_array_append_new(list, bucket_view_json(&v));
+    }
+    cli_json_int(root, "epoch", t->told.epoch);
+    json_object_set_new(root, "buckets", list);
+    return cli_json_print(t->cli, root);
+}
+
+static int list(struct task *t)
+{
+    int code = give(t, QUOIT_BUCKET_LIST, 0), width = widen(0, "BUCKET");
+    const struct quoit_status *status;
+
+    if (code != CLI_OK)
+        return code;
+    status = count(t);
+    if (cli_is_json(t->cli))
+        return list_json(t, status);
+    for (size_t i = 0; i < t->told.n_buckets; i++)
+        width = widen(width, t->told.buckets[i].name);
+    bucket_view_heading(width);
+    for (size_t i = 0; i < t->told.n_buckets; i++) {
+        struct bucket_view v = bucket_view(&t->told.buckets[i], status);
+
+        bucket_view_row(&v, width);
+    }
+    return CLI_OK;
+}
+
+static int show(struct task *t)
+{
+    struct quoit_bucket bucket = {0};
+    struct bucket_view v;
+    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+    int width = widen(widen(0, "BUCKET"), t->name);
+
+    if (code != CLI_OK)
+        return code;
+    v = bucket_view(&bucket, count(t));
+    if (cli_is_json(t->cli))
+        return cli_json_print(t->cli, bucket_view_json(&v));
+    bucket_view_heading(width);
+    bucket_view_row(&v, width);
+    return CLI_OK;
+}
+
+/* ---- create, set ------------------------------------------------------------------------- */
+
+static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
+{
+    struct quoit_bucket bucket = {0};
+    struct bucket_view v;
+    char ttl[64];
+    int code = give_and_find(t, order, id, &bucket);
+
+    if (code != CLI_OK)
+        return code;
+    v = bucket_view(&bucket, NULL);
+    if (cli_is_json(t->cli))
+        return cli_json_print(t->cli, bucket_view_json(&v));
+    if (t->cli->quiet)
+        return CLI_OK;
+    life_show(bucket.ttl_ms, ttl, sizeof(ttl));
+    printf("%s %s is %s: values put without --ttl %s%s.\n",
+           bucket.kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", t->name,
+           order == QUOIT_BUCKET_SET ? "set" : "ready",
+           bucket.ttl_ms ? "expire after " : "never expire", bucket.ttl_ms ? ttl : "");
+    if (order == QUOIT_BUCKET_SET)
+        printf("Values that are stored already keep their time.\n");
+    return CLI_OK;
+}
+
+static int create(struct task *t)
+{
+    return define(t, QUOIT_BUCKET_CREATE, 0);
+}
+
+static int set(struct task *t)
+{
+    struct quoit_bucket bucket = {0};
+    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+
+    return code == CLI_OK ? define(t, QUOIT_BUCKET_SET, bucket.id) : code;
+}
+
+/* ---- drop -------------------------------------------------------------------------------- */
+
+static void print_loss(const struct bucket_view *v)
+{
+    char records[64], size[32], text[256];
+
+    bucket_view_records(v, records, sizeof(records));
+    text_show_bytes(v->n_bytes, size, sizeof(size));
+    if (v->is_counted)
+        snprintf(text, sizeof(text), "Dropping bucket %s deletes %s record%s (%s) for good.",
+                 v->bucket.name, records, text_plural(v->n_records), size);
+    else
+        snprintf(text, sizeof(text),
+                 "Dropping bucket %s deletes all its records for good; they could not be counted.",
+                 v->bucket.name);
+    cli_words(text, 0);
+}
+
+static int drop_json(const struct task *t, const struct bucket_view *v, bool dropped)
+{
+    json_t *object = bucket_view_json(v);
+
+    json_object_set_new(object, "dropped", json_boolean(dropped));
+    return cli_json_print(t->cli, object);
+}
+
+static int drop(struct task *t)
+{
+    bool json = cli_is_json(t->cli), talks = !json && !t->cli->quiet;
+    struct quoit_bucket bucket = {0};
+    struct bucket_view v;
+    char question[128];
+    int code;
+
+    if (!strcmp(t->name, BUCKET_DEFAULT_NAME)) {
+        report("%s: refused, nothing was changed: the default bucket cannot be dropped.", t->what);
+        return CLI_SAFETY;
+    }
+    code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+    if (code != CLI_OK)
+        return code;
+    v = bucket_view(&bucket, count(t));
+    if (talks)
+        print_loss(&v);
+    if (t->cli->opt.of[OPT_DRY_RUN])
+        return json ? drop_json(t, &v, false) : CLI_OK;
+    snprintf(question, sizeof(question), "Drop bucket %s?", t->name);
+    code = ask(t->cli, question);
+    if (code == CLI_OK)
+        code = give(t, QUOIT_BUCKET_DROP, bucket.id);
+    if (code != CLI_OK)
+        return code;
+    if (talks)
+        printf("Bucket %s is dropped.\n", t->name);
+    return json ? drop_json(t, &v, true) : CLI_OK;
+}
+
+/* ---- the verb ---------------------------------------------------------------------------- */
+
+static const struct action {
+    const char *word;
+    int (*run)(struct task *t);
+    enum opt_id options[3];
+} actions[] = {
+    {"create", create, {OPT_TTL, OPT_KIND}},
+    {"list", list, {OPT_END}},
+    {"show", show, {OPT_END}},
+    {"set", set, {OPT_TTL}},
+    {"drop", drop, {OPT_YES, OPT_DRY_RUN}},
+};
+
+static const struct action *find_action(const char *word)
+{
+    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+        if (!strcmp(actions[i].word, word))
+            return &actions[i];
+    }
+    return NULL;
+}
+
+static int check_line(const struct task *t, const struct action *action)
+{
+    const struct cli *cli = t->cli;
+    char verb[32], message[256];
+
+    snprintf(verb, sizeof(verb), "admin bucket %s", action->word);
+    if (opt_check(&cli->opt, verb, action->options, message, sizeof(message)) < 0)
+        return report_usage(cli, "%s", message);
+    if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET])
+        return report_usage(cli, "%s does not take --bucket; a bucket's NAME is an argument", verb);
+    if (action->run == list)
+        return t->name ? report_usage(cli, "%s takes no NAME; `show NAME` does", verb) : CLI_OK;
+    if (!t->name)
+        return report_usage(cli, "%s needs the NAME of the bucket", verb);
+    if (cli_bucket_name(cli, t->name) != CLI_OK)
+        return CLI_USAGE;
+    if (action->run == set && !cli->opt.of[OPT_TTL])
+        return report_usage(cli, "%s needs --ttl with a time, like 30d, or --ttl never", verb);
+    if (action->run == drop)
+        return ask_possible(cli, "drops the bucket", "counts its records and changes nothing");
+    return CLI_OK;
+}
+
+static int parse_kind(struct task *t)
+{
+    const char *word = t->cli->opt.of[OPT_KIND];
+
+    if (word && !strcmp(word, "strong"))
+        t->kind = QUOIT_BUCKET_STRONG;
+    else if (word && strcmp(word, "lww") != 0)
+        return report_usage(t->cli, "--kind %s: it is lww or strong", word);
+    return CLI_OK;
+}
+
+int cmd_admin_bucket(struct cli *cli)
+{
+    const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : "list";
+    const struct action *action = find_action(word);
+    struct task t = {.cli = cli,
+                     .name = cli->opt.n_args > 2 ? cli->opt.args[2] : NULL,
+                     .told.size = sizeof(t.told)};
+    int code;
+
+    if (!action)
+        return report_usage(cli, "admin bucket %s: choose create, list, show, set or drop", word);
+    snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
+             t.name ? t.name : "");
+    code = check_line(&t, action);
+    if (code == CLI_OK)
+        code = parse_kind(&t);
+    if (code == CLI_OK)
+        code = cli_connect(cli, &t.q);
+    if (code == CLI_OK)
+        code = action->run(&t);
+    quoit_free(t.q);
+    return code;
+}

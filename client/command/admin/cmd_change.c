@@ -1,0 +1,287 @@
+/* cmd_change: `quoit admin add`, drain, remove, replace, weight and balance: changes of the
+ * cluster.
+ *
+ *     ask for the plan -> show it -> ask the operator -> commit it -> follow the job to its end
+ *
+ * All six share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and
+ * give one plan. Two plans in a row would move some slots twice. A node whose name is one of these
+ * verbs must be given by its id.
+ *
+ * A plan is committed with the epoch that it was made for. If another plan was committed since, the
+ * commit is refused and changes nothing. A running job goes on while the operator reads the plan,
+ * and the commit replaces it; if its progress has changed the plan's figures, the new ones are
+ * printed.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/command/admin/job.h"
+#include "client/command/admin/plan_view.h"
+#include "client/command/ask.h"
+#include "client/command/cli.h"
+#include "client/command/text/text.h"
+
+#define CHANGES_MAX CLI_CHANGE_ARGS_MAX /* each has one argument at least */
+#define WEIGHT_MAX 65535u               /* as of --weight of quoitd */
+#define ASKED_BYTES 1024                /* the request in words; a longer one is cut */
+
+struct change {
+    struct cli *cli;
+    struct quoit *q;
+    struct quoit_change list[CHANGES_MAX];
+    size_t n;
+    char asked[ASKED_BYTES];
+    bool json;
+};
+
+/* ---- the sentence ------------------------------------------------------------------------ */
+
+static const struct word {
+    const char *word;
+    enum quoit_change_kind kind;
+    const char *needs;
+    int n_args;
+} words[] = {
+    {"add", QUOIT_CHANGE_ADD, "NODE...", 1},
+    {"drain", QUOIT_CHANGE_DRAIN, "NODE...", 1},
+    {"remove", QUOIT_CHANGE_REMOVE, "NODE...", 1},
+    {"replace", QUOIT_CHANGE_REPLACE, "DEAD NEW", 2},
+    {"weight", QUOIT_CHANGE_WEIGHT, "NODE WEIGHT", 2},
+};
+
+static const struct word *find_word(const char *text)
+{
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (!strcmp(words[i].word, text))
+            return &words[i];
+    return NULL;
+}
+
+static const char *word_of(enum quoit_change_kind kind)
+{
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (words[i].kind == kind)
+            return words[i].word;
+    return "";
+}
+
+static int read_weight(const struct cli *cli, const char *text, uint32_t *ret)
+{
+    uint64_t value;
+
+    if (text_size(text, &value) < 0 || value < 1 || value > WEIGHT_MAX)
+        return report_usage(
+            cli, "weight %s: a number from 1 to %u; to move all data off a node, use drain", text,
+            WEIGHT_MAX);
+    *ret = (uint32_t)value;
+    return CLI_OK;
+}
+
+/* One change from args[0..n_args of the word). */
+static int read_change(struct change *c, const struct word *word, const char *const *args)
+{
+    struct quoit_change *change = &c->list[c->n++];
+
+    *change = (struct quoit_change){.kind = word->kind, .node = args[0]};
+    if (word->kind == QUOIT_CHANGE_REPLACE)
+        change->by = args[1];
+    return word->kind == QUOIT_CHANGE_WEIGHT ? read_weight(c->cli, args[1], &change->weight)
+                                             : CLI_OK;
+}
+
+/* Reads groups of a verb and its arguments. The first verb is the command's own. */
+static int read_sentence(struct change *c)
+{
+    const struct opt_values *o = &c->cli->opt;
+    const struct word *word = find_word(strchr(o->args[0], ' ') + 1);
+    int i = 1, code;
+
+    while (word) {
+        do {
+            if (o->n_args - i < word->n_args)
+                return report_usage(c->cli, "%s needs %s", word->word, word->needs);
+            code = read_change(c, word, &o->args[i]);
+            if (code != CLI_OK)
+                return code;
+            i += word->n_args;
+        } while (i < o->n_args && !find_word(o->args[i]));
+        word = i < o->n_args ? find_word(o->args[i++]) : NULL;
+    }
+    return CLI_OK;
+}
+
+/* Words the request as nodes word the resulting job: "add n4 n5, drain n1". */
+static void describe(struct change *c)
+{
+    size_t n = 0;
+
+    if (c->n == 0)
+        snprintf(c->asked, sizeof(c->asked), "balance");
+    for (size_t i = 0; i < c->n && n < sizeof(c->asked); i++) {
+        const struct quoit_change *change = &c->list[i];
+        bool same = i > 0 && c->list[i - 1].kind == change->kind;
+        char more[32] = "";
+
+        if (change->weight)
+            snprintf(more, sizeof(more), " to %u", change->weight);
+        n += (size_t)snprintf(c->asked + n, sizeof(c->asked) - n, "%s%s %s%s%s%s",
+                              i == 0 || same ? "" : ", ", same ? "" : word_of(change->kind),
+                              change->node, change->by ? " by " : "", change->by ? change->by : "",
+                              more);
+    }
+}
+
+/* ---- refusals ---------------------------------------------------------------------------- */
+
+static int report_refused(const struct change *c, const struct quoit_plan *plan)
+{
+    char text[1024];
+
+    fprintf(stderr, "Refused: %s. Nothing was changed.\n", c->asked);
+    for (size_t i = 0; i < plan->n_refusals; i++) {
+        text_show(slice_str(plan->refusals[i]), text, sizeof(text));
+        fputs("  - ", stderr);
+        cli_words_to(stderr, text, 4);
+    }
+    return CLI_SAFETY;
+}
+
+/* Reports that another plan was committed first, and whose it was if that is known. */
+static int report_stale(struct change *c, uint64_t epoch)
+{
+    struct quoit_result r;
+    struct job_view v;
+    char since[400] = "another plan was committed since";
+
+    if (quoit_job(c->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
+        snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
+                 v.job->text, *v.job->by ? ", by " : "", v.job->by);
+    report("this plan was made at epoch %" PRIu64
+           "; %s. Nothing was changed. Run the command again "
+           "for a new plan.",
+           epoch, since);
+    return CLI_SAFETY;
+}
+
+/* ---- commitment -------------------------------------------------------------------------- */
+
+/* n_seen: the number of slots in the plan that the operator agreed to. */
+static void report_committed(const struct change *c, const struct quoit_plan *plan, size_t n_seen)
+{
+    bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
+    char data[32];
+
+    printf("Job %u is committed.%s\n", plan->job,
+           detach            ? ""
+           : c->cli->err_tty ? " Ctrl-C leaves it running."
+                             : "");
+    if (plan->n_steps == n_seen)
+        return;
+    text_show_bytes(plan->n_bytes, data, sizeof(data));
+    printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
+           plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
+           text_plural(plan->n_steps), data);
+}
+
+static int commit(struct change *c, uint64_t epoch, size_t n_seen)
+{
+    bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
+    struct quoit_result r;
+    uint32_t job;
+    int code = quoit_plan(c->q, c->list, c->n, epoch, NULL, &r);
+
+    if (code == -QUOIT_ERR_STALE_PLAN)
+        return report_stale(c, epoch);
+    if (code < 0)
+        return report_change(c->cli, c->asked, &r);
+    if (r.plan->job == 0)
+        return report_refused(c, r.plan);
+    job = r.plan->job;
+    if (c->json)
+        cli_json_print(c->cli, plan_json(r.plan, c->asked));
+    else if (!c->cli->quiet)
+        report_committed(c, r.plan, n_seen);
+    if (detach)
+        job_advise_keys(c->cli, c->asked);
+    fflush(stdout);
+    return detach ? CLI_OK : job_follow(c->cli, c->q, job);
+}
+
+/* With --yes, refuses a plan that would also take out a node that an earlier job left half drained.
+ * An operator who reads the plan sees that node; --yes agrees only to the nodes on the command
+ * line. */
+static int refuse_unnamed(const struct change *c, const struct quoit_plan *plan)
+{
+    int code = CLI_OK;
+
+    if (!c->cli->opt.of[OPT_YES] || plan->replaces) /* the running job already takes it out */
+        return CLI_OK;
+    for (size_t i = 0; i < plan->n_shares; i++) {
+        const struct quoit_share *s = &plan->shares[i];
+
+        if (!s->leaving || s->slots_after > 0)
+            continue;
+        report("this plan would also take %s away, because an earlier plan was draining it, but "
+               "this command does not name it: add `drain %s` to the command, or keep the node "
+               "with `weight %s 1`. Nothing was changed.",
+               s->name, s->name, s->name);
+        code = CLI_SAFETY;
+    }
+    return code;
+}
+
+/* ---- the verb ---------------------------------------------------------------------------- */
+
+static int plan_and_commit(struct change *c)
+{
+    bool dry_run = c->cli->opt.of[OPT_DRY_RUN] != NULL;
+    struct quoit_result r;
+    uint64_t epoch;
+    size_t n_steps;
+
+    if (quoit_plan(c->q, c->list, c->n, 0, NULL, &r) < 0)
+        return r.code == -QUOIT_ERR_DEADLINE
+                   ? report_result(c->cli, c->asked, slice_of(NULL, 0), &r)
+                   : report_change(c->cli, c->asked, &r);
+    epoch = r.plan->epoch;
+    n_steps = r.plan->n_steps;
+    if (c->json && (dry_run || r.plan->n_refusals > 0))
+        cli_json_print(c->cli, plan_json(r.plan, c->asked));
+    if (r.plan->n_refusals > 0)
+        return report_refused(c, r.plan);
+    if (!c->json && !c->cli->quiet && plan_print(r.plan, c->asked) != CLI_OK)
+        return CLI_ERROR;
+    if (dry_run)
+        return CLI_OK;
+    int code = refuse_unnamed(c, r.plan);
+    if (code == CLI_OK)
+        code = ask(c->cli, "Commit this plan?");
+    return code == CLI_OK ? commit(c, epoch, n_steps) : code;
+}
+
+int cmd_admin_change(struct cli *cli)
+{
+    struct change *c = calloc(1, sizeof(*c));
+    int code;
+
+    if (!c) {
+        report("out of memory");
+        return CLI_ERROR;
+    }
+    c->cli = cli;
+    c->json = cli_is_json(cli);
+    code = read_sentence(c);
+    describe(c);
+    if (code == CLI_OK)
+        code = ask_possible(cli, "commits the plan", "shows it and changes nothing");
+    if (code == CLI_OK)
+        code = cli_connect(cli, &c->q);
+    if (code == CLI_OK) {
+        code = plan_and_commit(c);
+        quoit_free(c->q);
+    }
+    free(c);
+    return code;
+}

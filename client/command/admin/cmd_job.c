@@ -1,0 +1,434 @@
+/* cmd_job: `quoit admin jobs` lists the recent changes of the cluster. `quoit admin job` shows one
+ * job's progress and what it waits for, and gives it orders.
+ *
+ * At most one job is under way; without a number, the newest job is meant. The JSON names are in
+ * client/README.md.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/command/admin/job.h"
+#include "client/command/cli.h"
+#include "client/command/text/text.h"
+
+#define LABEL_COLUMNS 11
+#define GROUPS_SHOWN 8 /* lines of waiting slots, and of moving ones; more do not fit a screen */
+#define VALUE_MAX 1000000u /* a terabyte a second: anything above is a typing error */
+
+/* ---- JSON -------------------------------------------------------------------------------- */
+
+/* An empty text becomes null. */
+static void set_text(json_t *object, const char *name, const char *text)
+{
+    cli_json_text(object, name, *text ? text : NULL);
+}
+
+static json_t *job_json(const struct quoit_job *job)
+{
+    json_t *object = json_object();
+
+    cli_json_int(object, "job", job->number);
+    cli_json_text(object, "state", job_state_word(job));
+    cli_json_text(object, "asked", job->text);
+    cli_json_int(object, "begun_ms", job->begun_ms);
+    cli_json_known(object, "ended_ms", job->ended_ms > 0, job->ended_ms);
+    cli_json_int(object, "slots", job->n_steps);
+    cli_json_int(object, "bytes", job->n_bytes);
+    cli_json_int(object, "limit_mb_s", job->limit_mb_s);
+    cli_json_int(object, "least_mb_s", job->least_mb_s);
+    cli_json_int(object, "slots_at_once", job->slots_at_once);
+    cli_json_known(object, "replaced_by", job->replaced_by > 0, job->replaced_by);
+    set_text(object, "by", job->by);
+    return object;
+}
+
+static const char *kind_word(const struct quoit_job_step *step)
+{
+    static const char *const kinds[] = {"?", "move", "replace", "grow"};
+
+    return kinds[step->kind];
+}
+
+static json_t *steps_json(const struct quoit_jobs *all)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < all->n_steps; i++) {
+        const struct quoit_job_step *step = &all->steps[i];
+        json_t *object = json_object();
+
+        cli_json_text(object, "kind", kind_word(step));
+        cli_json_int(object, "partition", step->partition);
+        cli_json_int(object, "slot", step->slot);
+        set_text(object, "from", step->from);
+        cli_json_text(object, "to", step->to);
+        json_object_set_new(object, "begun", json_boolean(step->begun));
+        set_text(object, "why", step->why);
+        json_array_append_new(list, object);
+    }
+    return list;
+}
+
+/* The job's JSON, plus the fields that are known only while it is under way. */
+static json_t *view_json(const struct job_view *v)
+{
+    json_t *object = job_json(v->job);
+    bool ended = job_has_ended(v->job);
+
+    cli_json_int(object, "slots_left", ended ? 0 : v->all->n_left);
+    cli_json_int(object, "slots_under_way", ended ? 0 : v->all->n_begun);
+    cli_json_known(object, "seconds_left", v->seconds_left > 0, v->seconds_left);
+    cli_json_int(object, "pause_us", v->all->pause_us);
+    set_text(object, "why", ended || v->all->n_steps > 0 ? "" : v->all->why);
+    json_object_set_new(object, "steps", ended ? json_array() : steps_json(v->all));
+    return object;
+}
+
+/* ---- jobs -------------------------------------------------------------------------------- */
+
+static void show_time(uint64_t ms, char *ret, size_t size)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm;
+
+    if (!localtime_r(&seconds, &tm) || strftime(ret, size, "%Y-%m-%d %H:%M", &tm) == 0)
+        snprintf(ret, size, "?");
+}
+
+static void show_took(const struct quoit_job *job, char *ret, size_t size)
+{
+    if (job->ended_ms < job->begun_ms)
+        snprintf(ret, size, "-");
+    else
+        text_show_seconds((job->ended_ms - job->begun_ms) / 1000, ret, size);
+}
+
+/* "add n4 n5 (ann@desk), replaced by job 13" */
+static void show_what(const struct quoit_job *job, char *ret, size_t size)
+{
+    char what[300], by[80] = "", replaced[32] = "";
+
+    text_show(slice_str(job->text), what, sizeof(what));
+    if (*job->by)
+        snprintf(by, sizeof(by), " (%s)", job->by);
+    if (job->replaced_by)
+        snprintf(replaced, sizeof(replaced), ", replaced by job %u", job->replaced_by);
+    snprintf(ret, size, "%s%s%s", what, by, replaced);
+}
+
+static void print_jobs(const struct quoit_jobs *all)
+{
+    char begun[32], took[32], data[32], text[420];
+
+    printf("%4s  %-9s  %-16s  %-12s  %6s  %9s  %s\n", "JOB", "STATE", "BEGUN", "TOOK", "SLOTS",
+           "DATA", "WHAT");
+    for (size_t i = 0; i < all->n_jobs; i++) {
+        const struct quoit_job *job = &all->jobs[i];
+
+        show_time(job->begun_ms, begun, sizeof(begun));
+        show_took(job, took, sizeof(took));
+        text_show_bytes(job->n_bytes, data, sizeof(data));
+        show_what(job, text, sizeof(text));
+        printf("%4u  %-9s  %-16s  %-12s  %6u  %9s  %s\n", job->number, job_state_word(job), begun,
+               took, job->n_steps, data, text);
+    }
+}
+
+int cmd_admin_jobs(struct cli *cli)
+{
+    json_t *root, *list;
+    struct quoit_result r;
+    struct quoit *q;
+    int code = cli_connect(cli, &q);
+
+    if (code != CLI_OK)
+        return code;
+    if (quoit_job(q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) < 0) {
+        code = report_result(cli, "admin jobs", slice_of(NULL, 0), &r);
+    } else if (cli_is_json(cli)) {
+        root = json_object();
+        list = json_array();
+        for (size_t i = 0; i < r.jobs->n_jobs; i++)
+            json_array_append_new(list, job_json(&r.jobs->jobs[i]));
+        cli_json_int(root, "epoch", r.jobs->epoch);
+        json_object_set_new(root, "jobs", list);
+        code = cli_json_print(cli, root);
+    } else if (r.jobs->n_jobs > 0) {
+        print_jobs(r.jobs);
+    } else {
+        report("there has been no job yet: nobody has changed the cluster");
+    }
+    quoit_free(q);
+    return code;
+}
+
+/* ---- one job ----------------------------------------------------------------------------- */
+
+static void print_label(const char *label)
+{
+    printf("%-*s", LABEL_COLUMNS, label);
+}
+
+/* Steps with the same source and destination, or the same reason to wait, share a line. */
+static bool is_alike(const struct quoit_job_step *a, const struct quoit_job_step *b)
+{
+    if (*a->why || *b->why)
+        return !strcmp(a->why, b->why);
+    return a->kind == b->kind && !strcmp(a->from, b->from) && !strcmp(a->to, b->to);
+}
+
+static void print_group(const struct quoit_job_step *s, size_t n)
+{
+    char from[80], to[80], why[300];
+
+    text_show(slice_str(s->from), from, sizeof(from));
+    text_show(slice_str(s->to), to, sizeof(to));
+    text_show(slice_str(s->why), why, sizeof(why));
+    printf("%4zu  ", n);
+    if (*why)
+        cli_words(why, LABEL_COLUMNS + 6);
+    else if (*from)
+        printf("%s %s -> %s\n", kind_word(s), from, to);
+    else
+        printf("%s -> %s\n", kind_word(s), to);
+}
+
+static void print_steps(const struct quoit_jobs *all, bool waiting)
+{
+    size_t n_groups = 0, n, j;
+
+    for (size_t i = 0; i < all->n_steps && n_groups < GROUPS_SHOWN; i++) {
+        const struct quoit_job_step *s = &all->steps[i];
+
+        for (j = 0; j < i && !is_alike(&all->steps[j], s); j++)
+            ;
+        if (waiting != (*s->why != '\0') || j < i)
+            continue;
+        for (n = 0; j < all->n_steps; j++)
+            n += is_alike(&all->steps[j], s);
+        print_label(n_groups++ ? "" : waiting ? "Waiting" : "Under way");
+        print_group(s, n);
+    }
+}
+
+/* Prints the settings that were given. The limit is always printed, so that users learn that they
+ * can set one. */
+static void print_bounds(const struct quoit_job *job)
+{
+    print_label("Limit");
+    if (job->limit_mb_s)
+        printf("%u MB/s into each node\n", job->limit_mb_s);
+    else
+        puts("none: as much as requests allow");
+    if (job->least_mb_s) {
+        print_label("Least");
+        printf("%u MB/s into each node, however long requests wait\n", job->least_mb_s);
+    }
+    if (job->slots_at_once) {
+        print_label("At once");
+        printf("%u slot%s into each node\n", job->slots_at_once, text_plural(job->slots_at_once));
+    }
+}
+
+static void print_progress(const struct job_view *v)
+{
+    char text[256], pause[32];
+
+    job_show(v, text, sizeof(text));
+    if (v->job->state == QUOIT_JOB_CANCELLING) {
+        print_label("Slots");
+        puts(text);
+        return;
+    }
+    print_label("Data");
+    puts(text);
+    print_label("Slots");
+    printf("%u of %u %s changed hands, %u %s under way\n", v->n_done, v->job->n_steps,
+           v->n_done == 1 ? "has" : "have", v->all->n_begun, v->all->n_begun == 1 ? "is" : "are");
+    if (v->all->pause_us) {
+        text_show_us(v->all->pause_us, pause, sizeof(pause));
+        print_label("Pauses");
+        printf("%s (p99) when a slot changes hands\n", pause);
+    }
+    print_bounds(v->job);
+}
+
+static void print_job(const struct job_view *v)
+{
+    char asked[300], begun[32], took[32], drained[300];
+    bool ended = job_has_ended(v->job);
+
+    text_show(slice_str(v->job->text), asked, sizeof(asked));
+    show_time(v->job->begun_ms, begun, sizeof(begun));
+    show_took(v->job, took, sizeof(took));
+    printf("Job %u  %s   %s", v->job->number, asked, job_state_word(v->job));
+    if (!ended && v->fraction >= 0)
+        printf(", %.0f %%", v->fraction * 100);
+    printf("\n\n");
+    print_label("Begun");
+    printf("%s%s%s%s%s\n", begun, *v->job->by ? " by " : "", v->job->by, ended ? ", took " : "",
+           ended ? took : "");
+    if (v->job->replaced_by) {
+        print_label("Replaced");
+        printf("by job %u\n", v->job->replaced_by);
+    }
+    if (ended) {
+        char data[32];
+
+        text_show_bytes(v->job->n_bytes, data, sizeof(data));
+        print_label("Planned");
+        printf("%u slot%s, %s\n", v->job->n_steps, text_plural(v->job->n_steps), data);
+        if (job_drained(v->job, drained, sizeof(drained))) {
+            print_label("Left");
+            printf("%s: can be switched off\n", drained);
+        }
+        return;
+    }
+    print_progress(v);
+    if (v->all->n_steps == 0 && *v->all->why) {
+        print_label("Waiting");
+        cli_words(v->all->why, LABEL_COLUMNS);
+    }
+    print_steps(v->all, true);
+    print_steps(v->all, false);
+}
+
+/* ---- orders ------------------------------------------------------------------------------ */
+
+struct order {
+    const char *word;
+    enum quoit_job_order order;
+    const char *said;  /* message after the order succeeded */
+    const char *value; /* describes its argument; NULL: it takes none */
+};
+
+static const struct order orders[] = {
+    {"watch", QUOIT_JOB_LOOK, NULL, NULL},
+    {"pause", QUOIT_JOB_PAUSE,
+     "pauses: slots under way are finished, no others begin. Go on: quoit admin job resume", NULL},
+    {"resume", QUOIT_JOB_RESUME, "goes on. Follow it: quoit admin job watch", NULL},
+    {"cancel", QUOIT_JOB_CANCEL,
+     "ends early: slots under way are finished, the others stay where they are", NULL},
+    {"limit", QUOIT_JOB_LIMIT, "has its new limit", "MB/s into each node; 0: no limit"},
+    {"least", QUOIT_JOB_LEAST, "has its new minimum rate", "MB/s into each node; 0: the default"},
+    {"slots", QUOIT_JOB_SLOTS, "has its new number of slots at once",
+     "how many each node fills at a time; 0: the default"},
+};
+
+struct asked {
+    const struct order *order; /* NULL: only look */
+    uint32_t number, value;
+};
+
+static int read_number(const struct cli *cli, const char *text, uint64_t max, const char *what,
+                       uint32_t *ret)
+{
+    uint64_t value;
+
+    if (text_size(text, &value) < 0 || value > max)
+        return report_usage(cli, "%s: %s", text, what);
+    *ret = (uint32_t)value;
+    return CLI_OK;
+}
+
+/* [ID] [ORDER [VALUE]] */
+static int read_asked(const struct cli *cli, struct asked *ret)
+{
+    const char *const *args = &cli->opt.args[1];
+    int n = cli->opt.n_args - 1, code = CLI_OK;
+
+    *ret = (struct asked){0};
+    if (n > 0 && *args[0] >= '0' && *args[0] <= '9') {
+        code = read_number(cli, *args++, UINT32_MAX,
+                           "the number of a job, as listed by `quoit admin jobs`", &ret->number);
+        n--;
+    }
+    for (size_t i = 0; n > 0 && i < sizeof(orders) / sizeof(orders[0]); i++)
+        if (!strcmp(args[0], orders[i].word))
+            ret->order = &orders[i];
+    if (code != CLI_OK || n == 0)
+        return code;
+    if (!ret->order)
+        return report_usage(cli, "%s: it is watch, pause, resume, cancel, limit, least or slots",
+                            args[0]);
+    if (n > 1 + (ret->order->value != NULL))
+        return report_usage(cli, "too many arguments");
+    if (n == 1 && ret->order->value)
+        return report_usage(cli, "%s needs %s", ret->order->word, ret->order->value);
+    if (n == 2)
+        code = read_number(cli, args[1], VALUE_MAX, ret->order->value, &ret->value);
+    return code;
+}
+
+static int no_job(const struct asked *a)
+{
+    if (a->number)
+        report("admin job: job %u is not among the last ones; see `quoit admin jobs`", a->number);
+    else
+        report("admin job: there has been no job yet: nobody has changed the cluster");
+    return CLI_NOT_FOUND;
+}
+
+static int give_order(struct cli *cli, struct quoit *q, const struct asked *a)
+{
+    struct quoit_result r;
+    struct job_view v;
+    char what[64];
+
+    snprintf(what, sizeof(what), "admin job %s", a->order->word);
+    if (quoit_job(q, a->order->order, a->number, a->value, NULL, &r) < 0)
+        return report_change(cli, what, &r);
+    if (!job_view(r.jobs, a->number, NULL, &v))
+        return no_job(a);
+    if (cli_is_json(cli))
+        return cli_json_print(cli, view_json(&v));
+    if (!cli->quiet)
+        printf("Job %u %s.\n", v.job->number, a->order->said);
+    return CLI_OK;
+}
+
+static int look(struct cli *cli, struct quoit *q, const struct asked *a)
+{
+    bool watch = a->order != NULL,
+         once = watch || cli_is_json(cli); /* a script computes a rate itself */
+    struct pace pace = {0};
+    struct quoit_result r;
+    struct job_view v;
+    int code =
+        once ? quoit_job(q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) : job_look(q, a->number, &pace, &r);
+
+    if (code < 0)
+        return report_result(cli, "admin job", slice_of(NULL, 0), &r);
+    if (!job_view(r.jobs, a->number, &pace, &v))
+        return no_job(a);
+    if (watch)
+        return job_follow(cli, q, v.job->number);
+    if (cli_is_json(cli))
+        return cli_json_print(cli, view_json(&v));
+    if (!cli->quiet)
+        print_job(&v);
+    if (v.job->state == QUOIT_JOB_DONE)
+        job_advise_keys(cli, v.job->text);
+    return CLI_OK;
+}
+
+int cmd_admin_job(struct cli *cli)
+{
+    struct asked asked;
+    struct quoit *q;
+    int code = read_asked(cli, &asked);
+
+    if (code == CLI_OK)
+        code = cli_connect(cli, &q);
+    if (code != CLI_OK)
+        return code;
+    if (asked.order && asked.order->order != QUOIT_JOB_LOOK)
+        code = give_order(cli, q, &asked);
+    else
+        code = look(cli, q, &asked);
+    quoit_free(q);
+    return code;
+}

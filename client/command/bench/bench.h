@@ -1,0 +1,77 @@
+/* bench: the load that `quoit bench` makes, and what it measures.
+ *
+ * A client is one connection to each node, with `depth` operations in flight. Clients are spread
+ * over threads, each with its own handle; running threads share only the counter of inserted keys,
+ * and the versions for compare-and-set.
+ *
+ * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
+ * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its
+ * latency counts from its scheduled time. So a node that stalls for a second shows as a thousand
+ * slow operations, not as one (no coordinated omission).
+ *
+ * Operations count if they start inside the measuring window, and each is waited for. The rate is
+ * the number of successes divided by the window's length. In open loop the window extends to the
+ * last success, since a schedule that was not kept took longer. Failures never extend it: waiting
+ * for a time-out is not work.
+ */
+#ifndef QUOIT_CLIENT_BENCH_H
+#define QUOIT_CLIENT_BENCH_H
+
+#include <stdatomic.h>
+
+#include "client/command/bench/bench_keys.h"
+#include "client/command/cli.h"
+#include "client/command/histogram.h"
+
+#define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
+#define BENCH_ERROR_CODES 64
+
+enum bench_write {
+    BENCH_PUT,
+    BENCH_ADD,
+    BENCH_CAS /* a put on the condition that the key has the version which was seen last */
+};
+
+struct bench_config {
+    char mix;       /* a b c d f, or 0 */
+    uint64_t reads; /* percent */
+    uint64_t keys, value_size, clients, depth, threads, seed;
+    uint64_t rate; /* operations per second, 0 = closed loop */
+    uint64_t duration_us, warmup_us;
+    enum bench_distribution distribution;
+    enum bench_write write;
+    const char *prefix;
+    bool no_load, repeat;
+};
+
+struct bench_stats {
+    uint64_t errors, not_found, conflicts;
+    uint64_t error_codes[BENCH_ERROR_CODES];
+    struct histogram reads, writes; /* nanoseconds */
+    uint64_t last_ns;               /* of the last success that counts */
+};
+
+/* Shared by the threads. */
+struct bench {
+    struct cli *cli;
+    const struct bench_config *config;
+    struct bench_zipf zipf;
+    uint8_t *values;               /* random bytes; each value is a slice of them */
+    struct bench_inserts *inserts; /* the keys that exist */
+    atomic_uint_fast64_t *seen;    /* BENCH_CAS: for each key the hlc seen last; 0: absent */
+    uint64_t start_ns, stop_ns;    /* the window */
+    atomic_uint_fast64_t n_done;   /* for the progress line */
+};
+
+struct bench_thread;
+
+/* Makes thread `index` of config->threads. CLI_OK, or an exit code after a message. */
+int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **ret);
+void bench_thread_free(struct bench_thread *t);
+/* Stores keys [first, first + n). CLI_OK, or an exit code after a message. */
+int bench_thread_load(struct bench_thread *t, uint64_t first, uint64_t n);
+/* Runs until the window is over and everything is answered. */
+void bench_thread_run(struct bench_thread *t);
+const struct bench_stats *bench_thread_stats(const struct bench_thread *t);
+
+#endif

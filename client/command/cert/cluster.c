@@ -1,0 +1,71 @@
+/* cluster: see cluster.h. */
+#include "client/command/cert/cluster.h"
+
+#include "client/command/cert/folder.h"
+#include "proto/tls/tls_files.h"
+#include "proto/wire_access.h"
+
+static const struct quoit_options fail_fast = {.flags = QUOIT_FAIL_FAST};
+
+int cluster_order(struct cluster *c, enum quoit_access_order order,
+                  const struct quoit_access_change *change)
+{
+    bool lists = order == QUOIT_ACCESS_LIST;
+    const char *what = c->cli->verb->name;
+    struct quoit_result r;
+
+    c->status = NULL;
+    if (quoit_access(c->q, order, change, lists ? &c->access : NULL, &fail_fast, &r) == 0)
+        return CLI_OK;
+    if (r.code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
+        report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. It is safe to run "
+               "the command again.",
+               what, r.text);
+        return CLI_UNKNOWN;
+    }
+    return lists ? report_result(c->cli, what, slice_of(NULL, 0), &r)
+                 : report_change(c->cli, what, &r);
+}
+
+static int check_cluster(const struct cluster *c, const struct authority *a)
+{
+    char ours[33], theirs[33];
+
+    if (wire_id_is_zero(&a->cluster) ||
+        memcmp(a->cluster.b, c->status->cluster_id, WIRE_ID_BYTES) == 0)
+        return CLI_OK;
+    cli_id_hex(a->cluster.b, ours);
+    cli_id_hex(c->status->cluster_id, theirs);
+    report("refused, nothing was changed: the authority in %s is that of cluster %.6s, but the "
+           "node that answers belongs to cluster %.6s. Check --dir and --endpoints.",
+           a->dir, ours, theirs);
+    return CLI_SAFETY;
+}
+
+int cluster_open(struct cluster *c, struct cli *cli, const struct authority *a)
+{
+    static const struct identity root = {.kind = IDENTITY_USER, .name = ACCESS_ROOT};
+    struct quoit_result r;
+    int code;
+
+    *c = (struct cluster){.cli = cli, .access.size = sizeof(c->access)};
+    authority_folder_of(a, &root, c->root);
+    if (!cli->opt.of[OPT_TLS] && !cli->opt.of[OPT_USER] && folder_has(c->root, TLS_FILE_KEY))
+        cli->opt.of[OPT_TLS] = c->root;
+    code = cli_connect(cli, &c->q);
+    if (code == CLI_OK)
+        code = cluster_order(c, QUOIT_ACCESS_LIST, NULL);
+    if (code != CLI_OK)
+        return code;
+    if (quoit_status(c->q, false, &fail_fast, &r) < 0)
+        return report_result(cli, cli->verb->name, slice_of(NULL, 0), &r);
+    c->status = r.status;
+    return check_cluster(c, a);
+}
+
+void cluster_close(struct cluster *c)
+{
+    quoit_free(c->q);
+    if (c->cli && c->cli->opt.of[OPT_TLS] == c->root)
+        c->cli->opt.of[OPT_TLS] = NULL;
+}

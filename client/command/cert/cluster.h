@@ -1,0 +1,32 @@
+/* cluster: what the verbs for certificates ask of a running cluster. Functions that return an int
+ * return CLI_OK, or an exit code after a message. */
+#ifndef QUOIT_CLIENT_CERT_CLUSTER_H
+#define QUOIT_CLIENT_CERT_CLUSTER_H
+
+#include "client/command/cert/authority.h"
+#include "client/command/cli.h"
+#include "client/quoit_access.h"
+
+struct cluster {
+    struct cli *cli;
+    struct quoit *q;
+    const struct quoit_status *status; /* until the next request */
+    struct quoit_access access;        /* as the last QUOIT_ACCESS_LIST has told it */
+    char root[SECRET_PATH_BYTES];      /* stands in for --tls */
+};
+
+/* Connects, and lists. Without --tls and --user it logs in with root's folder in the authority's
+ * DIR, if there is one. Refuses a cluster that is not the authority's, if that has been read.
+ * cluster_close must follow, also after a failure; it accepts a struct that is all zero. */
+int cluster_open(struct cluster *c, struct cli *cli, const struct authority *a);
+void cluster_close(struct cluster *c);
+/* Ends c->status. */
+int cluster_order(struct cluster *c, enum quoit_access_order order,
+                  const struct quoit_access_change *change);
+
+static inline bool cluster_member_is_up(const struct quoit_member *m)
+{
+    return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
+}
+
+#endif

@@ -1,0 +1,111 @@
+/* cmd_crl: `quoit cert crl` writes the cluster's revoked keys into ca.crl.
+ *
+ * The cluster knows keys, and a list names certificates: issued/ leads from one to the other. What
+ * the last list had stays, also if this cluster has never heard of it.
+ */
+#include "client/command/cert/cert_view.h"
+#include "client/command/cert/cluster.h"
+#include "client/command/cert/cmd_cert.h"
+#include "client/command/cert/crl.h"
+#include "client/command/cert/issue.h"
+#include "client/command/text/text.h"
+#include "proto/tls/tls_files.h"
+
+struct task {
+    struct cli *cli;
+    struct authority a;
+    struct cluster cluster;
+    struct certificates listed;
+};
+
+/* Lists the certificates of the keys that the cluster has revoked. CLI_PARTIAL: some are not known
+ * here, and have been named. */
+static int add_revoked(struct task *t)
+{
+    int code = CLI_OK;
+
+    for (size_t i = 0; i < t->cluster.access.n_revoked; i++) {
+        const struct quoit_revoked *r = &t->cluster.access.revoked[i];
+        const struct certificate *c;
+        struct fingerprint key;
+
+        memcpy(key.b, r->key, sizeof(key.b));
+        c = certificates_find(&t->a.issued, &key);
+        if (c && !certificates_find(&t->listed, &key) && !certificates_add(&t->listed, c->x509)) {
+            report("out of memory");
+            return CLI_ERROR;
+        }
+        if (c || (r->expires_ms && r->expires_ms <= certificate_now_ms()))
+            continue;
+        report("a revoked key of %s is not in the list: its certificate was not made in %s. The "
+               "authority that made it must list it.",
+               r->name, t->a.dir);
+        code = CLI_PARTIAL;
+    }
+    return code;
+}
+
+static int tell(const struct task *t)
+{
+    char file[SECRET_PATH_BYTES];
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < t->listed.n; i++)
+        json_array_append_new(list, cert_view_json(&t->listed.list[i], NULL, NULL));
+    if (!cert_view_talks(t->cli))
+        return cert_view_finish(t->cli, list);
+    json_decref(list);
+    secret_file_path(t->a.folder, TLS_FILE_REVOKED, file);
+    cert_view_say(stdout, "Wrote %s, which lists %zu certificate%s.", file, t->listed.n,
+                  text_plural(t->listed.n));
+    if (t->listed.n > 0) {
+        putchar('\n');
+        cert_view_heading();
+    }
+    for (size_t i = 0; i < t->listed.n; i++)
+        cert_view_row(&t->listed.list[i], "revoked");
+    putchar('\n');
+    cert_view_say(stdout,
+                  "The folders in %s have it too. Next, copy it beside ca.crt on every client and "
+                  "every node; no restart is needed.",
+                  t->a.dir);
+    return CLI_OK;
+}
+
+static int run(struct task *t)
+{
+    int code = authority_open(&t->a), added, written;
+
+    if (code == CLI_OK && crl_is_foreign(t->a.folder)) {
+        report("refused, nothing was changed: %s has a " TLS_FILE_REVOKED " that this command has "
+               "not made. Go on making it with your authority's tools, or move it away.",
+               t->a.folder);
+        return CLI_SAFETY;
+    }
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
+    if (code == CLI_OK)
+        code = crl_find_listed(t->a.folder, &t->a.issued, &t->listed);
+    if (code == CLI_OK)
+        code = cluster_open(&t->cluster, t->cli, &t->a);
+    if (code != CLI_OK)
+        return code;
+    added = add_revoked(t);
+    written = added == CLI_ERROR ? added : authority_write_crl(&t->a, &t->listed);
+    if (written == CLI_ERROR || tell(t) != CLI_OK)
+        return CLI_ERROR;
+    return added == CLI_OK ? written : added;
+}
+
+int cmd_cert_crl(struct cli *cli)
+{
+    struct task t = {.cli = cli};
+    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+
+    if (code == CLI_OK)
+        code = run(&t);
+    cluster_close(&t.cluster);
+    certificates_deinit(&t.listed);
+    authority_deinit(&t.a);
+    return code;
+}

@@ -1,0 +1,399 @@
+/* cmd_make: `quoit cert init`, `authority`, `node` and `user`. They work without a cluster. Each
+ * tells what it has made, where and until when, and what to type next. */
+#include "client/command/cert/cert_view.h"
+#include "client/command/cert/cmd_cert.h"
+#include "client/command/cert/folder.h"
+#include "client/command/cert/issue.h"
+#include "proto/tls/secret.h"
+#include "proto/tls/tls_files.h"
+
+#define CLIENT_PORT 7400u
+#define PEER_PORT 7401u
+
+static const struct identity root_user = {.kind = IDENTITY_USER, .name = ACCESS_ROOT};
+
+struct task {
+    const struct cli *cli;
+    struct authority a;
+    struct wire_id cluster; /* of --cluster, else zero */
+    json_t *made;
+    bool talks;
+};
+
+static int run_task(const struct cli *cli, int (*run)(struct task *t))
+{
+    struct task t = {.cli = cli, .made = json_array(), .talks = cert_view_talks(cli)};
+    const char *id = cli->opt.of[OPT_CLUSTER];
+    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+
+    if (code == CLI_OK && id && !cluster_id_parse(slice_str(id), &t.cluster))
+        code = report_usage(cli,
+                            "--cluster %s: the whole id is needed, 32 hexadecimal digits. It is "
+                            "\"cluster\" in `quoit admin status -o json`",
+                            id);
+    if (code == CLI_OK)
+        code = run(&t);
+    authority_deinit(&t.a);
+    if (code == CLI_OK)
+        return cert_view_finish(cli, t.made);
+    json_decref(t.made);
+    return code;
+}
+
+static void tell(struct task *t, const char *what, const struct certificate *c, const char *path)
+{
+    const struct wire_id *cluster = c->is_authority ? &t->a.cluster : NULL;
+    char until[VIEW_TIME_BYTES];
+
+    json_array_append_new(t->made, cert_view_json(c, path, cluster));
+    if (!t->talks)
+        return;
+    cert_view_time(c->who.expires_ms, until);
+    cert_view_say(stdout, "%s, valid until %s.", what, until);
+    cert_view_details(c, path, cluster);
+}
+
+/* ---- the authority ------------------------------------------------------------------------ */
+
+static int refuse_second(const struct task *t)
+{
+    report("%s has an authority already, and it is never overwritten. Nothing was changed. "
+           "`quoit cert node` and `quoit cert user` make more certificates; another cluster needs "
+           "another --dir; `quoit cert authority --next` begins a change of the authority.",
+           t->a.dir);
+    return CLI_SAFETY;
+}
+
+/* The lock is held, and there is no authority that is ready. */
+static int create(struct task *t, uint64_t expires_ms)
+{
+    bool is_brought = authority_state(&t->a) == AUTHORITY_BROUGHT;
+    struct wire_id id = t->cluster;
+    int code;
+
+    if (wire_id_is_zero(&id) && secret_random(&id, sizeof(id)) < 0) {
+        report("the system gives no random numbers");
+        return CLI_ERROR;
+    }
+    code = authority_create(&t->a, &id, expires_ms);
+    if (code == CLI_OK)
+        tell(t, is_brought ? "Took your own authority" : "Made an authority",
+             t->a.signer.certificate, t->a.folder);
+    return code;
+}
+
+static void advise_key(const struct task *t)
+{
+    putchar('\n');
+    cert_view_say(stdout,
+                  "Whoever has %s/ca.key can do everything in the cluster. No node needs "
+                  "it: keep it off them, and keep a backup.",
+                  t->a.folder);
+}
+
+static int make_first(struct task *t, uint64_t expires_ms)
+{
+    char dir[VIEW_WORD_BYTES];
+    int code = authority_lock(&t->a);
+
+    if (code == CLI_OK)
+        code = authority_state(&t->a) == AUTHORITY_READY ? refuse_second(t) : create(t, expires_ms);
+    if (code != CLI_OK || !t->talks)
+        return code;
+    advise_key(t);
+    cert_view_dir(&t->a, dir);
+    printf("\nNext, a certificate for each node, and one for the first user:\n"
+           "  quoit cert node NAME HOST%s\n  quoit cert user root%s\n",
+           dir, dir);
+    return CLI_OK;
+}
+
+static int make_next(struct task *t, uint64_t expires_ms)
+{
+    char dir[VIEW_WORD_BYTES];
+    int code = authority_open(&t->a);
+
+    if (code == CLI_OK && authority_is_changing(&t->a)) {
+        report("a change of the authority is under way. Nothing was changed. End it first: `quoit "
+               "cert authority --retire`.");
+        return CLI_SAFETY;
+    }
+    if (code == CLI_OK)
+        code = authority_next(&t->a, expires_ms);
+    if (code == CLI_OK)
+        tell(t, "Made the next authority", t->a.signer.certificate, t->a.folder);
+    if (code != CLI_OK || !t->talks)
+        return code;
+    putchar('\n');
+    cert_view_say(stdout,
+                  "It signs from now on, and each ca.crt in %s holds both authorities. "
+                  "Next, in this order, and without a restart:",
+                  t->a.dir);
+    cert_view_dir(&t->a, dir);
+    printf("  1. Copy ca.crt, and nothing else, to every node and every client.\n"
+           "  2. Renew each node and user, and copy the new folders:\n"
+           "       quoit cert node NAME%s\n       quoit cert user NAME%s\n"
+           "  3. quoit cert authority --retire%s\n",
+           dir, dir, dir);
+    return CLI_OK;
+}
+
+/* Refuses while the last certificate of a holder is valid and from an old authority. */
+static int check_renewed(const struct task *t)
+{
+    char names[VIEW_WORD_BYTES] = "", holder[HOLDER_TEXT_BYTES];
+    const struct authority *a = &t->a;
+    size_t len = 0;
+
+    for (size_t i = 0; i < a->issued.n && len < sizeof(names); i++) {
+        const struct certificate *c = &a->issued.list[i];
+
+        if (c != issue_newest(a, &c->who) || c->who.expires_ms <= certificate_now_ms() ||
+            certificate_is_from(c, a->signer.certificate))
+            continue;
+        certificate_holder(c, holder);
+        len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s", len ? ", " : "", holder);
+    }
+    if (len == 0 || t->cli->opt.of[OPT_YES])
+        return CLI_OK;
+    report("refused, nothing was changed: these have no certificate of the new authority, and "
+           "would be locked out: %s. Renew them with `quoit cert node` and `quoit cert user`; or, "
+           "if they are no longer needed, add --yes.",
+           names);
+    return CLI_SAFETY;
+}
+
+static int retire(struct task *t)
+{
+    int code = authority_open(&t->a);
+
+    if (code == CLI_OK && !authority_is_changing(&t->a)) {
+        report("there is no old authority to retire. Nothing was changed. A change begins with "
+               "`quoit cert authority --next`.");
+        return CLI_SAFETY;
+    }
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
+    if (code == CLI_OK)
+        code = check_renewed(t);
+    if (code == CLI_OK)
+        code = authority_retire(&t->a);
+    if (code == CLI_OK)
+        tell(t, "Retired the old authority. This one is left", t->a.signer.certificate,
+             t->a.folder);
+    if (code != CLI_OK || !t->talks)
+        return code;
+    putchar('\n');
+    cert_view_say(stdout,
+                  "Next, once all nodes and users have their renewed folders: copy "
+                  "%s/ca.crt to every node and every client. From then on they refuse the old "
+                  "certificates.",
+                  t->a.folder);
+    return CLI_OK;
+}
+
+static int run_authority(struct task *t)
+{
+    const char *const *of = t->cli->opt.of;
+    uint64_t expires_ms = 0;
+    int code = issue_expiry(t->cli, ISSUE_AUTHORITY_MS, &expires_ms);
+
+    if (code != CLI_OK)
+        return code;
+    if (of[OPT_RETIRE] && (of[OPT_NEXT] || of[OPT_VALID]))
+        return report_usage(t->cli, "--retire makes no authority: it takes no --next or --valid");
+    if (of[OPT_CLUSTER] && (of[OPT_NEXT] || of[OPT_RETIRE]))
+        return report_usage(t->cli, "a change of the authority keeps the cluster: omit --cluster");
+    if (of[OPT_RETIRE])
+        return retire(t);
+    return of[OPT_NEXT] ? make_next(t, expires_ms) : make_first(t, expires_ms);
+}
+
+int cmd_cert_authority(struct cli *cli)
+{
+    return run_task(cli, run_authority);
+}
+
+/* ---- nodes and users ---------------------------------------------------------------------- */
+
+static int make_holder(struct task *t, const struct wish *wish)
+{
+    char folder[SECRET_PATH_BYTES], holder[HOLDER_TEXT_BYTES], what[HOLDER_TEXT_BYTES + 32];
+    bool renews = issue_newest(&t->a, &wish->who) != NULL;
+    int code = issue_to_folder(t->cli, &t->a, wish);
+    const struct certificate *c = issue_newest(&t->a, &wish->who);
+
+    if (code != CLI_OK)
+        return code;
+    authority_folder_of(&t->a, &wish->who, folder);
+    certificate_holder(c, holder);
+    snprintf(what, sizeof(what), "%s the certificate of %s", renews ? "Renewed" : "Made", holder);
+    tell(t, what, c, folder);
+    return CLI_OK;
+}
+
+static const char *folder_word(const struct task *t, const struct identity *who,
+                               char ret[VIEW_WORD_BYTES])
+{
+    char folder[SECRET_PATH_BYTES];
+
+    authority_folder_of(&t->a, who, folder);
+    return cert_view_word(folder, ret);
+}
+
+static void advise_start(const struct task *t, const struct identity *who)
+{
+    char folder[VIEW_WORD_BYTES], clients[VIEW_WORD_BYTES], peers[VIEW_WORD_BYTES];
+    const struct certificate *c = issue_newest(&t->a, who);
+
+    printf("\nNext, copy the node's folder to its machine, and start it there:\n"
+           "  quoitd --data /var/lib/quoit --tls %s \\\n"
+           "         --listen %s --peer-listen %s\n",
+           folder_word(t, who, folder), cert_view_address(c, CLIENT_PORT, clients),
+           cert_view_address(c, PEER_PORT, peers));
+}
+
+/* The address of the node whose certificate was made last. */
+static const char *endpoint(const struct task *t, char ret[VIEW_WORD_BYTES])
+{
+    for (size_t i = t->a.issued.n; i > 0; i--) {
+        if (t->a.issued.list[i - 1].who.kind == IDENTITY_NODE)
+            return cert_view_address(&t->a.issued.list[i - 1], CLIENT_PORT, ret);
+    }
+    return "HOST:7400";
+}
+
+/* Prints the beginning of a command of this user, up to the verb. */
+static void advise_as(const struct task *t, const struct identity *who)
+{
+    char folder[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
+
+    printf("  quoit --tls %s -e %s ", folder_word(t, who, folder), endpoint(t, address));
+}
+
+static void advise_renewed(const struct task *t, const struct identity *who)
+{
+    char name[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
+
+    printf("\nNext, copy the three files over the old ones; no restart is needed. The old key\n"
+           "stays valid until its own end, unless you then revoke it:\n"
+           "  quoit cert revoke %s %s --older -e %s%s\n",
+           who->kind == IDENTITY_NODE ? "node" : "user", cert_view_word(who->name, name),
+           endpoint(t, address), cert_view_dir(&t->a, dir));
+}
+
+static void advise_new(const struct task *t, const struct identity *who)
+{
+    if (who->kind == IDENTITY_NODE) {
+        advise_start(t, who);
+        printf("Add --cluster or --join, unless it is the only node.\n");
+        return;
+    }
+    if (strcmp(who->name, ACCESS_ROOT) != 0) {
+        printf("\nNext, unless the user exists, add it with a role such as reader or writer:\n");
+        advise_as(t, &root_user);
+        printf("\\\n        admin user add %s --role reader\nThen hand over the folder. With it:\n",
+               who->name);
+    } else {
+        printf("\nroot has all rights. Next:\n");
+    }
+    advise_as(t, who);
+    printf("whoami\n");
+}
+
+static int run_holder(struct task *t, enum identity_kind kind)
+{
+    struct wish wish;
+    int code = issue_wish(t->cli, kind, &wish);
+    bool renews;
+
+    if (code == CLI_OK)
+        code = authority_open(&t->a);
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
+    if (code != CLI_OK)
+        return code;
+    renews = issue_newest(&t->a, &wish.who) != NULL;
+    code = make_holder(t, &wish);
+    if (code == CLI_OK && t->talks)
+        (renews ? advise_renewed : advise_new)(t, &wish.who);
+    return code;
+}
+
+static int run_node(struct task *t)
+{
+    return run_holder(t, IDENTITY_NODE);
+}
+
+static int run_user(struct task *t)
+{
+    return run_holder(t, IDENTITY_USER);
+}
+
+int cmd_cert_node(struct cli *cli)
+{
+    return run_task(cli, run_node);
+}
+
+int cmd_cert_user(struct cli *cli)
+{
+    return run_task(cli, run_user);
+}
+
+/* ---- init --------------------------------------------------------------------------------- */
+
+/* Root's folder is made last. Without it an earlier init was cut short, and this one goes on. But
+ * if root is on record and this node is not, the folder has only been moved. */
+static int init_authority(struct task *t, const struct identity *node, const struct identity *root)
+{
+    char folder[SECRET_PATH_BYTES];
+    int code = authority_lock(&t->a);
+
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
+    if (code != CLI_OK)
+        return code;
+    if (authority_state(&t->a) != AUTHORITY_READY)
+        return create(t, certificate_now_ms() + ISSUE_AUTHORITY_MS);
+    authority_folder_of(&t->a, root, folder);
+    if (folder_has(folder, TLS_FILE_CERTIFICATE))
+        return refuse_second(t);
+    code = authority_open(&t->a);
+    if (code != CLI_OK)
+        return code;
+    if ((!wire_id_is_zero(&t->cluster) && !wire_id_equal(&t->cluster, &t->a.cluster)) ||
+        (issue_newest(&t->a, root) && !issue_newest(&t->a, node)))
+        return refuse_second(t);
+    return CLI_OK;
+}
+
+static int run_init(struct task *t)
+{
+    struct wish node, root = {.who = root_user};
+    int code = issue_wish(t->cli, IDENTITY_NODE, &node);
+    char dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
+
+    if (code != CLI_OK)
+        return code;
+    root.who.expires_ms = node.who.expires_ms;
+    code = init_authority(t, &node.who, &root.who);
+    if (code == CLI_OK)
+        code = make_holder(t, &node);
+    if (code == CLI_OK)
+        code = make_holder(t, &root);
+    if (code != CLI_OK || !t->talks)
+        return code;
+    advise_key(t);
+    advise_start(t, &node.who);
+    printf("Then use it as root:\n");
+    advise_as(t, &root.who);
+    printf("admin status\nAnother machine joins with a token:\n"
+           "  quoit cert token NAME HOST -e %s%s\n",
+           endpoint(t, address), cert_view_dir(&t->a, dir));
+    return CLI_OK;
+}
+
+int cmd_cert_init(struct cli *cli)
+{
+    return run_task(cli, run_init);
+}

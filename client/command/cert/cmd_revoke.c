@@ -1,0 +1,404 @@
+/* cmd_revoke: `quoit cert revoke` has the cluster refuse keys: those that issued/ has for a user or
+ * node, or that of one certificate.
+ *
+ * It refuses to lock out the one who runs it, root, or a running node, unless --force is given: a
+ * stolen key must be revocable whatever that costs. Which key a node runs with is asked of the
+ * node, because a renewed folder may not have been copied to it yet.
+ */
+#include <sys/stat.h>
+
+#include "client/command/ask.h"
+#include "client/command/cert/cert_view.h"
+#include "client/command/cert/cluster.h"
+#include "client/command/cert/cmd_cert.h"
+#include "client/command/cert/folder.h"
+#include "client/command/cert/issue.h"
+#include "client/command/text/text.h"
+#include "proto/tls/tls_call.h"
+
+/* Time for a node to show its certificate. */
+#define LOOK_MS 2000u
+
+struct task {
+    struct cli *cli;
+    struct authority a;
+    struct cluster cluster;
+    struct identity holder;
+    struct certificates chosen; /* to be revoked, the oldest first */
+    struct certificates own;    /* of --tls; empty if it has none */
+    char cluster_id[33];        /* of the cluster that answers */
+    bool is_dangerous;
+};
+
+/* ---- choosing ----------------------------------------------------------------------------- */
+
+static bool is_revoked(const struct task *t, const struct fingerprint *key)
+{
+    for (size_t i = 0; i < t->cluster.access.n_revoked; i++) {
+        if (memcmp(t->cluster.access.revoked[i].key, key->b, FINGERPRINT_BYTES) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_chosen(const struct task *t, const struct fingerprint *key)
+{
+    return certificates_find(&t->chosen, key) != NULL;
+}
+
+static bool is_in_force(const struct task *t, const struct certificate *c)
+{
+    return c->who.expires_ms > certificate_now_ms() && !is_revoked(t, &c->who.key);
+}
+
+static int read_file(struct task *t, const char *path, struct certificates *ret)
+{
+    char file[SECRET_PATH_BYTES];
+    struct stat st;
+    int code;
+
+    if (stat(path, &st) < 0 && !strpbrk(path, "./"))
+        return report_usage(t->cli,
+                            "cert revoke needs user NAME, node NAME, or a FILE that exists");
+    if (folder_has(path, TLS_FILE_CERTIFICATE) &&
+        secret_file_path(path, TLS_FILE_CERTIFICATE, file) == 0)
+        path = file;
+    code = certificates_read(ret, path);
+    if (code != CLI_OK)
+        return code;
+    t->holder = ret->list[0].who;
+    if (t->holder.kind != IDENTITY_OTHER)
+        return CLI_OK;
+    report("%s is the certificate of no node or user of quoit.%s", path,
+           ret->list[0].is_authority ? " An authority is not revoked, but changed: `quoit cert "
+                                       "authority --next`."
+                                     : "");
+    return CLI_ERROR;
+}
+
+static int read_holder(struct task *t, const char *kind, const char *name)
+{
+    bool is_node = !strcmp(kind, "node");
+    int code;
+
+    if (!is_node && strcmp(kind, "user") != 0)
+        return report_usage(t->cli, "cert revoke needs user NAME, node NAME, or one FILE");
+    code = issue_name(t->cli, is_node ? IDENTITY_NODE : IDENTITY_USER, name, &t->holder);
+    if (code == CLI_OK)
+        code = authority_read(&t->a);
+    if (code == CLI_OK)
+        code = issue_read_record(&t->a);
+    if (code != CLI_OK || issue_newest(&t->a, &t->holder))
+        return code;
+    report("the authority in %s has made no certificate for %s %s; `quoit cert show` lists them. "
+           "One from elsewhere is revoked by its file: `quoit cert revoke FILE`.",
+           t->a.dir, kind, name);
+    return CLI_NOT_FOUND;
+}
+
+/* Chooses among the holder's certificates in `from`. */
+static int choose(struct task *t, const struct certificates *from)
+{
+    const struct certificate *newest = issue_newest(&t->a, &t->holder);
+
+    for (size_t i = 0; i < from->n; i++) {
+        const struct certificate *c = &from->list[i];
+
+        if (!certificate_same_holder(&c->who, &t->holder) || !is_in_force(t, c) ||
+            (t->cli->opt.of[OPT_OLDER] && c == newest))
+            continue;
+        if (!certificates_add(&t->chosen, c->x509)) {
+            report("out of memory");
+            return CLI_ERROR;
+        }
+    }
+    return CLI_OK;
+}
+
+/* ---- dangers ------------------------------------------------------------------------------ */
+
+static void warn(struct task *t, const char *danger)
+{
+    t->is_dangerous = true;
+    fflush(stdout);
+    report("%s", danger);
+}
+
+static void check_own(struct task *t)
+{
+    const char *tls = t->cli->opt.of[OPT_TLS];
+    char file[SECRET_PATH_BYTES];
+
+    if (tls && folder_has(tls, TLS_FILE_CERTIFICATE) &&
+        secret_file_path(tls, TLS_FILE_CERTIFICATE, file) == 0 &&
+        certificates_read(&t->own, file) == CLI_OK && is_chosen(t, &t->own.list[0].who.key))
+        warn(t, "this command is logged in with one of these keys, and would lock itself out.");
+}
+
+static bool keeps_a_key(const struct task *t, const struct certificates *known)
+{
+    for (size_t i = 0; i < known->n; i++) {
+        const struct certificate *c = &known->list[i];
+
+        if (certificate_same_holder(&c->who, &t->holder) && is_in_force(t, c) &&
+            !is_chosen(t, &c->who.key))
+            return true;
+    }
+    return false;
+}
+
+/* False if the node does not show its certificate. */
+static bool look_at(const struct task *t, const struct quoit_member *m, struct fingerprint *ret)
+{
+    const char *tls = t->cli->opt.of[OPT_TLS];
+    const struct tls_expect expect = {.name = m->name};
+    char why[TLS_WHY_BYTES];
+    struct tls_files *files;
+    struct address address;
+    struct tls_call call;
+    bool has_shown;
+
+    if (!tls || t->cli->config.direct || address_parse(slice_str(m->client), 0, &address) < 0 ||
+        tls_files_open(tls, TLS_OF_CLIENT, &files, why) < 0)
+        return false;
+    has_shown = tls_call_open(&call, files, &address, &expect, LOOK_MS) == 0;
+    if (has_shown)
+        *ret = tls_session_other(call.session)->key;
+    tls_call_close(&call);
+    tls_files_close(files);
+    return has_shown;
+}
+
+/* --older is meant to spare the key in use, and the newest may be one that never reached the node.
+ * Without it, the keys of a node that is down or no member are revoked on purpose. */
+static void check_node(struct task *t)
+{
+    const struct quoit_status *s = t->cluster.status;
+    bool spares = t->cli->opt.of[OPT_OLDER];
+    struct fingerprint key;
+
+    for (size_t i = 0; i < s->n_members + (spares ? s->n_candidates : 0); i++) {
+        const struct quoit_member *m =
+            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+
+        if (strcmp(m->name, t->holder.name) != 0 || (!spares && !cluster_member_is_up(m)))
+            continue;
+        if (!look_at(t, m, &key))
+            warn(t, "the node cannot be asked which key it has. If it is one of these, the node "
+                    "would be cut off from the cluster: a newer one may never have reached it, or "
+                    "be that of an unused token.");
+        else if (is_chosen(t, &key))
+            warn(t, "the node is running with one of these keys, and would be cut off from the "
+                    "cluster. First copy a renewed folder to it (`quoit cert node`), or take it "
+                    "out (`quoit admin drain`).");
+    }
+}
+
+/* `chain` is a holder's certificate, and then the authorities above it. */
+static bool leads_to(const struct certificates *chain, const struct certificates *trusted)
+{
+    for (size_t i = 0; i < chain->n; i++) {
+        if (i > 0 && !certificate_is_from(&chain->list[i - 1], &chain->list[i]))
+            return false;
+        for (size_t j = 0; j < trusted->n; j++) {
+            if (certificate_is_from(&chain->list[i], &trusted->list[j]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A user's certificate names no cluster. Only a warning: the nodes may trust more authorities than
+ * this client does. */
+static void check_authority_of_user(const struct task *t, const struct certificates *chain)
+{
+    const char *tls = t->cli->opt.of[OPT_TLS];
+    struct certificates trusted = {0};
+    char file[SECRET_PATH_BYTES];
+
+    if (tls && secret_file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
+        certificates_read(&trusted, file) == CLI_OK && !leads_to(chain, &trusted))
+        report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
+               "cluster. The key stays valid in every other one: check --tls and --endpoints.",
+               file, t->cluster_id);
+    certificates_deinit(&trusted);
+}
+
+/* Otherwise the key would be called revoked, and still work in its own cluster. */
+static int check_cluster_of_node(const struct task *t)
+{
+    const uint8_t *asked = t->cluster.status->cluster_id;
+    char its[33];
+
+    if (t->holder.kind != IDENTITY_NODE || wire_id_is_zero(&t->holder.cluster) ||
+        memcmp(t->holder.cluster.b, asked, WIRE_ID_BYTES) == 0)
+        return CLI_OK;
+    cli_id_hex(t->holder.cluster.b, its);
+    report("refused, nothing was changed: the certificate is for cluster %.6s, but the node that "
+           "answers belongs to cluster %.6s. Check --dir and --endpoints.",
+           its, t->cluster_id);
+    return CLI_SAFETY;
+}
+
+static int check_dangers(struct task *t)
+{
+    check_own(t);
+    if (t->holder.kind == IDENTITY_NODE)
+        check_node(t);
+    else if (!strcmp(t->holder.name, ACCESS_ROOT) && !keeps_a_key(t, &t->a.issued) &&
+             !keeps_a_key(t, &t->own))
+        warn(t, "root would be left without a key. First make a new one (`quoit cert user root`), "
+                "then revoke the others with --older.");
+    if (!t->is_dangerous || t->cli->opt.of[OPT_FORCE])
+        return CLI_OK;
+    report("refused, nothing was changed. If the key is stolen, --force revokes it all the same.");
+    return CLI_SAFETY;
+}
+
+/* ---- revoking ----------------------------------------------------------------------------- */
+
+static int print_json(const struct task *t, bool is_done)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < t->chosen.n; i++)
+        json_array_append_new(list, cert_view_json(&t->chosen.list[i], NULL, NULL));
+    return cli_json_print(t->cli, json_pack("{s:o, s:b, s:s}", "certificates", list, "revoked",
+                                            (int)is_done, "cluster", t->cluster_id));
+}
+
+static void print_chosen(const struct task *t)
+{
+    const struct certificate *newest = issue_newest(&t->a, &t->holder);
+
+    printf("To be revoked, for good:\n\n");
+    cert_view_heading();
+    for (size_t i = 0; i < t->chosen.n; i++) {
+        const struct certificate *c = &t->chosen.list[i];
+
+        cert_view_row(c,
+                      newest && fingerprint_equal(&c->who.key, &newest->who.key) ? "newest" : "");
+    }
+}
+
+static bool is_own(const struct task *t, const struct certificate *c)
+{
+    return t->own.n > 0 && fingerprint_equal(&c->who.key, &t->own.list[0].who.key);
+}
+
+static int give_order(struct task *t, const struct certificate *c)
+{
+    char holder[HOLDER_TEXT_BYTES];
+    struct quoit_access_change change = {
+        .size = sizeof(change), .name = holder, .expires_ms = c->who.expires_ms};
+
+    certificate_holder(c, holder);
+    memcpy(change.key, c->who.key.b, sizeof(change.key));
+    return cluster_order(&t->cluster, QUOIT_ACCESS_KEY_REVOKE, &change);
+}
+
+/* The key in use goes last, since no order can follow it. */
+static int give_orders(struct task *t)
+{
+    const struct certificate *own = NULL;
+    size_t n_done = 0;
+    int code = CLI_OK;
+
+    for (size_t i = 0; code == CLI_OK && i < t->chosen.n; i++) {
+        if (is_own(t, &t->chosen.list[i]))
+            own = &t->chosen.list[i];
+        else if ((code = give_order(t, &t->chosen.list[i])) == CLI_OK)
+            n_done++;
+    }
+    if (code == CLI_OK && own)
+        code = give_order(t, own);
+    if (code == CLI_OK || n_done == 0)
+        return code;
+    report("%zu of the %zu keys are revoked; the same command revokes the rest.", n_done,
+           t->chosen.n);
+    return CLI_PARTIAL;
+}
+
+static void print_done(const struct task *t)
+{
+    const struct quoit_access *access = &t->cluster.access;
+    char reach[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES];
+
+    printf("\nRevoked %zu key%s in cluster %.6s. Connections that use %s end within a second.\n",
+           t->chosen.n, text_plural(t->chosen.n), t->cluster_id, t->chosen.n == 1 ? "it" : "them");
+    for (size_t i = 0; t->holder.kind == IDENTITY_USER && i < access->n_users; i++) {
+        if (access->users[i].has_password && !strcmp(access->users[i].name, t->holder.name))
+            cert_view_say(stdout,
+                          "%s can still log in by password; `quoit admin user drop` ends that.",
+                          t->holder.name);
+    }
+    if (authority_state(&t->a) == AUTHORITY_READY)
+        printf("Only this cluster knows that. Next, for clients and for any later cluster:\n"
+               "  quoit cert crl%s%s\n",
+               cert_view_reach(t->cli, reach), cert_view_dir(&t->a, dir));
+}
+
+static int revoke_chosen(struct task *t)
+{
+    bool talks = cert_view_talks(t->cli), is_dry = t->cli->opt.of[OPT_DRY_RUN];
+    int code;
+
+    if (t->chosen.n == 0) {
+        if (talks)
+            printf("Nothing to revoke: there is no such key, or it has expired or is revoked.\n");
+        return cli_is_json(t->cli) ? print_json(t, !is_dry) : CLI_OK;
+    }
+    if (talks)
+        print_chosen(t);
+    code = check_dangers(t);
+    if (code == CLI_OK && !is_dry)
+        code = ask(t->cli, t->chosen.n == 1 ? "Revoke this key?" : "Revoke these keys?");
+    if (code == CLI_OK && !is_dry)
+        code = give_orders(t);
+    if (code == CLI_OK && !is_dry && talks)
+        print_done(t);
+    return code == CLI_OK && cli_is_json(t->cli) ? print_json(t, !is_dry) : code;
+}
+
+static int run(struct task *t, struct certificates *of_file)
+{
+    const struct opt_values *opt = &t->cli->opt;
+    bool is_file = opt->n_args == 2;
+    int code;
+
+    if (is_file && opt->of[OPT_OLDER])
+        return report_usage(t->cli, "--older goes with user NAME or node NAME, not with a FILE");
+    code =
+        is_file ? read_file(t, opt->args[1], of_file) : read_holder(t, opt->args[1], opt->args[2]);
+    if (code == CLI_OK && is_file && authority_state(&t->a) == AUTHORITY_READY)
+        code = issue_read_record(&t->a);
+    if (code == CLI_OK)
+        code = ask_possible(t->cli, "revokes the keys", "lists them and changes nothing");
+    if (code == CLI_OK)
+        code = cluster_open(&t->cluster, t->cli, &t->a);
+    if (code != CLI_OK)
+        return code;
+    cli_id_hex(t->cluster.status->cluster_id, t->cluster_id);
+    if (is_file && t->holder.kind == IDENTITY_USER)
+        check_authority_of_user(t, of_file);
+    code = check_cluster_of_node(t);
+    if (code == CLI_OK)
+        code = choose(t, is_file ? of_file : &t->a.issued);
+    return code == CLI_OK ? revoke_chosen(t) : code;
+}
+
+int cmd_cert_revoke(struct cli *cli)
+{
+    struct certificates of_file = {0};
+    struct task t = {.cli = cli};
+    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+
+    if (code == CLI_OK)
+        code = run(&t, &of_file);
+    cluster_close(&t.cluster);
+    certificates_deinit(&of_file);
+    certificates_deinit(&t.chosen);
+    certificates_deinit(&t.own);
+    authority_deinit(&t.a);
+    return code;
+}

@@ -1,0 +1,159 @@
+/* cmd_show: `quoit cert show` tells what a file, a holder's folder or an authority's folder has.
+ * It asks no cluster, so it does not know what is revoked. */
+#include <sys/stat.h>
+
+#include "client/command/cert/cert_view.h"
+#include "client/command/cert/cmd_cert.h"
+#include "client/command/cert/folder.h"
+#include "client/command/cert/issue.h"
+#include "proto/tls/tls_files.h"
+#include "proto/wire.h"
+
+static bool expires_soon(const struct certificate *c)
+{
+    return c->who.expires_ms < certificate_now_ms() + LOAD_EXPIRES_MS;
+}
+
+static void show_one(const struct cli *cli, const struct certificate *c, const char *file,
+                     json_t *list)
+{
+    char holder[HOLDER_TEXT_BYTES], begins[VIEW_TIME_BYTES], until[VIEW_TIME_BYTES];
+    uint64_t now_ms = certificate_now_ms();
+
+    json_array_append_new(list, cert_view_json(c, file, NULL));
+    if (cli_is_json(cli))
+        return;
+    certificate_holder(c, holder);
+    cert_view_time(c->begins_ms, begins);
+    cert_view_time(c->who.expires_ms, until);
+    if (c->who.expires_ms <= now_ms)
+        cert_view_say(stdout, "%s: EXPIRED on %s", holder, until);
+    else if (c->begins_ms > now_ms)
+        cert_view_say(stdout, "%s: NOT YET VALID; from %s until %s", holder, begins, until);
+    else
+        cert_view_say(stdout, "%s: valid until %s%s", holder, until,
+                      expires_soon(c) ? "; EXPIRES SOON" : "");
+    cert_view_details(c, file, NULL);
+}
+
+/* Sets *ret_kind, unless that is NULL, to the kind of the first certificate. */
+static int show_file(const struct cli *cli, const char *file, json_t *list,
+                     enum identity_kind *ret_kind)
+{
+    struct certificates all = {0};
+    int code = certificates_read(&all, file);
+
+    for (size_t i = 0; code == CLI_OK && i < all.n; i++)
+        show_one(cli, &all.list[i], file, list);
+    if (code == CLI_OK && ret_kind)
+        *ret_kind = all.list[0].who.kind;
+    certificates_deinit(&all);
+    return code;
+}
+
+/* Opens the folder as a node or a client would. */
+static int check_usable(const char *dir, enum identity_kind kind)
+{
+    char why[TLS_WHY_BYTES] = "out of memory";
+    struct tls_files *files;
+
+    if (tls_files_open(dir, kind == IDENTITY_NODE ? TLS_OF_NODE : TLS_OF_CLIENT, &files, why) < 0) {
+        report("this folder cannot be used: %s", why);
+        return CLI_ERROR;
+    }
+    tls_files_close(files);
+    return CLI_OK;
+}
+
+static int show_holder(const struct cli *cli, const char *dir, json_t *list)
+{
+    enum identity_kind kind = IDENTITY_NONE;
+    char file[SECRET_PATH_BYTES];
+    int code = CLI_OK;
+
+    if (folder_has(dir, TLS_FILE_CERTIFICATE)) {
+        secret_file_path(dir, TLS_FILE_CERTIFICATE, file);
+        code = show_file(cli, file, list, &kind);
+    }
+    secret_file_path(dir, TLS_FILE_AUTHORITY, file);
+    if (code == CLI_OK)
+        code = show_file(cli, file, list, NULL);
+    fflush(stdout);
+    return code == CLI_OK ? check_usable(dir, kind) : code;
+}
+
+static const char *note_on(const struct authority *a, const struct certificate *c)
+{
+    const char *soon = expires_soon(c) ? "EXPIRES SOON" : "";
+
+    if (c->who.expires_ms <= certificate_now_ms())
+        return "EXPIRED";
+    for (size_t i = a->trusted.n; i > 0 && !c->is_authority; i--) {
+        if (certificate_is_from(c, &a->trusted.list[i - 1]))
+            return soon;
+    }
+    return c->is_authority ? soon : "AUTHORITY RETIRED";
+}
+
+static void list_one(const struct cli *cli, const struct authority *a, const struct certificate *c,
+                     json_t *list)
+{
+    char folder[SECRET_PATH_BYTES];
+    const char *path = a->folder;
+
+    if (!c->is_authority) {
+        authority_folder_of(a, &c->who, folder);
+        path = folder_has(folder, TLS_FILE_CERTIFICATE) ? folder : NULL;
+    }
+    json_array_append_new(list, cert_view_json(c, path, c->is_authority ? &a->cluster : NULL));
+    if (!cli_is_json(cli))
+        cert_view_row(c, note_on(a, c));
+}
+
+/* The authorities, and the last certificate of each holder. */
+static int show_authority(const struct cli *cli, const char *dir, json_t *list)
+{
+    struct authority a;
+    int code = authority_init(&a, dir);
+    char id[33];
+
+    if (code == CLI_OK)
+        code = authority_read(&a);
+    if (code == CLI_OK)
+        code = issue_read_record(&a);
+    if (code == CLI_OK && !cli_is_json(cli)) {
+        cli_id_hex(a.cluster.b, id);
+        cert_view_say(stdout, "Cluster %s, in %s", id, a.dir);
+        putchar('\n');
+        cert_view_heading();
+    }
+    for (size_t i = 0; code == CLI_OK && i < a.trusted.n; i++)
+        list_one(cli, &a, &a.trusted.list[i], list);
+    for (size_t i = 0; code == CLI_OK && i < a.issued.n; i++) {
+        if (&a.issued.list[i] == issue_newest(&a, &a.issued.list[i].who))
+            list_one(cli, &a, &a.issued.list[i], list);
+    }
+    authority_deinit(&a);
+    return code;
+}
+
+int cmd_cert_show(struct cli *cli)
+{
+    const char *path = cli->opt.n_args > 1 ? cli->opt.args[1] : NULL;
+    json_t *list = json_array();
+    struct stat st;
+    int code;
+
+    if (!path)
+        code = show_authority(cli, cli->opt.of[OPT_DIR], list);
+    else if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
+        code = show_file(cli, path, list, NULL);
+    else if (folder_has(path, "authority"))
+        code = show_authority(cli, path, list);
+    else
+        code = show_holder(cli, path, list);
+    if (code == CLI_OK)
+        return cert_view_finish(cli, list);
+    json_decref(list);
+    return code;
+}

@@ -1,0 +1,40 @@
+/* signer: makes keys and certificates.
+ *
+ * Keys are P-256. An authority may sign holders but no further authorities. A holder is named by
+ * the URI of identity.h; a node may serve and dial, a user only dial. The certificates keep to RFC
+ * 5280 as `openssl verify -x509_strict` reads it. All functions return CLI_OK, or CLI_ERROR after a
+ * message.
+ */
+#ifndef QUOIT_CLIENT_CERT_SIGNER_H
+#define QUOIT_CLIENT_CERT_SIGNER_H
+
+#include "client/command/cert/certificate.h"
+
+/* A certificate begins this long before it is made, for machines whose clocks are behind. */
+#define SIGNER_EARLY_MS 3600000u
+
+struct signer {
+    struct evp_pkey_st *key;
+    const struct certificates *trusted;
+    const struct certificate *certificate; /* the one of `trusted` that belongs to the key */
+};
+
+/* A new key with its certificate. All zero is empty. */
+struct pair {
+    struct certificates chain; /* its own first, then the authorities between it and a root */
+    struct buf chain_pem, key_pem;
+};
+
+/* Reads an authority's key; asks for its pass phrase if it has one. Borrows `trusted`. */
+int signer_open(struct signer *s, const char *key_file, const struct certificates *trusted);
+void signer_close(struct signer *s);
+/* True for the signer's certificate, and for the trusted ones from there up to a root. */
+bool signer_depends_on(const struct signer *s, const struct certificate *c);
+
+int signer_make_authority(uint64_t expires_ms, struct pair *ret);
+/* Reads kind, name, cluster and expires_ms of `who`. `hosts` is empty for a user. */
+int signer_make_holder(const struct signer *s, const struct identity *who,
+                       const struct hosts *hosts, struct pair *ret);
+void pair_deinit(struct pair *p);
+
+#endif

@@ -1,0 +1,559 @@
+/* cmd_import: `quoit import` stores the records of a file.
+ *
+ *   source --> text --> look (once) --> reader --> sender --> summary
+ *
+ * Text arrives in pieces. The start of the file is checked (look.h) before anything is stored, and
+ * then becomes the first piece. While the input is idle, replies are read; while the sender is
+ * full, the input waits. So memory is bounded by the longest record plus the records under way.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/command/import/look.h"
+#include "client/command/import/reader.h"
+#include "client/command/import/source.h"
+#include "client/command/import/summary.h"
+#include "client/command/login.h"
+#include "client/command/progress.h"
+#include "client/command/text/text.h"
+
+#define IMPORT_IN_FLIGHT_DEFAULT 512u
+#define IMPORT_IN_FLIGHT_MAX 65536u
+#define IMPORT_ERRORS_DEFAULT 20u
+#define IMPORT_ERRORS_MAX 10000u
+#define IMPORT_SHOWN 10u /* records that --dry-run prints */
+#define IMPORT_SHOWN_BYTES 60u
+#define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
+
+struct import {
+    struct cli *cli;
+    struct format_wish wish;
+    const char *name; /* of the input, for people */
+    int fd;
+    uint64_t file_bytes; /* 0: not known */
+    bool is_file;        /* a regular file, which can be read twice */
+    struct source source;
+    struct buf text;
+    bool is_end;
+    struct look look;
+    struct reader reader;
+    struct mistakes mistakes;
+    uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
+    struct sender sender;
+    struct repeats repeats;
+    bool is_strong;     /* the bucket's kind */
+    uint64_t n_skipped; /* expired records that were not put into it */
+    uint64_t n_tried,
+        n_tried_expired; /* records that --dry-run has seen; those that have expired */
+    uint64_t start_ns;
+    struct progress progress;
+};
+
+static bool is_trial(const struct import *im)
+{
+    return im->cli->opt.of[OPT_DRY_RUN] != NULL;
+}
+
+static bool had_enough(const struct import *im)
+{
+    return im->stop_after > 0 && mistakes_all(&im->mistakes) >= im->stop_after;
+}
+
+static bool goes_on(const struct import *im)
+{
+    return !im->sender.stopped && !interrupted() && !had_enough(im);
+}
+
+/* ---- input ------------------------------------------------------------------------------- */
+
+/* Waits for input, reading answers meanwhile. False: nothing more is to be read. */
+static bool wait_input(struct import *im)
+{
+    struct pollfd fds[2] = {{.fd = im->fd, .events = POLLIN},
+                            {.fd = is_trial(im) ? -1 : quoit_fd(im->sender.q), .events = POLLIN}};
+
+    for (;;) {
+        uint64_t since_ns;
+        int r;
+
+        if (!is_trial(im))
+            sender_poll(&im->sender, 0);
+        if (!goes_on(im))
+            return false;
+        since_ns = clock_ns();
+        r = poll(fds, 2, is_trial(im) ? -1 : quoit_wait_ms(im->sender.q));
+        if (im->sender.full_ns && im->sender.n_under_way == 0)
+            im->sender.full_ns += clock_ns() - since_ns; /* nothing was tried meanwhile */
+        if (r < 0 && errno != EINTR)
+            return true;
+        if (fds[0].revents)
+            return true;
+    }
+}
+
+/* Reads the next piece of text. False if the import is to end; a read error is reported. */
+static bool read_more(struct import *im, int *code)
+{
+    int r;
+
+    if (source_waits(&im->source) && !wait_input(im))
+        return false;
+    r = source_read(&im->source, &im->text);
+    im->is_end = r == 0;
+    if (r >= 0)
+        return true;
+    progress_clear(&im->progress);
+    report("import: cannot read%s%s: %s", im->wish.file ? " " : "", im->wish.file ? im->name : "",
+           im->source.why);
+    *code = CLI_ERROR;
+    return false;
+}
+
+static void show_progress(struct import *im)
+{
+    double seconds = (double)(clock_ns() - im->start_ns) / 1e9;
+
+    progress_show(&im->progress,
+                  im->file_bytes ? (double)im->source.bytes_read / (double)im->file_bytes : -1.0,
+                  im->sender.stored, seconds > 0 ? (double)im->sender.stored / seconds : 0);
+}
+
+static int read_all(struct import *im)
+{
+    int code = CLI_OK;
+
+    do {
+        if (!goes_on(im))
+            break;
+        buf_consume(&im->text, reader_take(&im->reader, buf_slice(&im->text), im->is_end));
+        if (!goes_on(im) || im->reader.lost || im->is_end)
+            break;
+        show_progress(im);
+    } while (read_more(im, &code));
+    if (!is_trial(im))
+        sender_finish(&im->sender);
+    progress_clear(&im->progress);
+    return code;
+}
+
+/* ---- records ------------------------------------------------------------------------------- */
+
+static bool has_expired(const struct line_record *r)
+{
+    struct timespec now;
+
+    return r->expires_ms && timespec_get(&now, TIME_UTC) &&
+           r->expires_ms <= (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
+{
+    struct import *im = ctx;
+
+    if (im->is_strong && has_expired(r)) {
+        im->n_skipped++; /* it would delete its key, which may be the lock of a later holder */
+    } else {
+        repeats_add(&im->repeats, line, r);
+        sender_add(&im->sender, line, r, source);
+    }
+    return goes_on(im);
+}
+
+static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice source)
+{
+    struct import *im = ctx;
+
+    mistakes_refused(&im->mistakes, line, why, source);
+    return goes_on(im);
+}
+
+static void on_heading(void *ctx, struct slice source)
+{
+    const struct import *im = ctx;
+
+    fwrite(source.data, 1, source.len, im->mistakes.rejects);
+}
+
+/* ---- without storing anything -------------------------------------------------------------- */
+
+static void show_record(const struct import *im, const struct line_record *r)
+{
+    char key[IMPORT_SHOWN_BYTES], sort[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES];
+    char moment[64] = "";
+    struct buf line = {0};
+
+    if (cli_is_json(im->cli)) {
+        if (line_write_json(r, &line) == 0)
+            cli_write_json(im->cli, buf_slice(&line)); /* cli_finish reports errors of stdout */
+        buf_deinit(&line);
+        return;
+    }
+    text_show(r->key, key, sizeof(key));
+    text_show(r->sort_key, sort, sizeof(sort));
+    text_show(r->value, value, sizeof(value));
+    if (r->expires_ms)
+        text_show_moment(r->expires_ms, moment, sizeof(moment));
+    printf("%s%s%s = %s%s%s\n", key, *sort ? " --sort " : "", sort, value,
+           *moment ? "   expires " : "", moment);
+}
+
+static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
+{
+    struct import *im = ctx;
+    const char *why = NULL;
+
+    if (r->key.len == 0)
+        why = quoit_error_text(QUOIT_ERR_KEY_EMPTY);
+    else if (r->key.len + r->sort_key.len > QUOIT_KEY_BYTES_MAX)
+        why = quoit_error_text(QUOIT_ERR_KEY_TOO_LARGE);
+    else if (r->value.len > QUOIT_VALUE_BYTES_MAX)
+        why = quoit_error_text(QUOIT_ERR_VALUE_TOO_LARGE);
+    if (why)
+        return on_mistake(ctx, line, why, source);
+    repeats_add(&im->repeats, line, r);
+    im->n_tried_expired += has_expired(r);
+    if (im->n_tried++ < IMPORT_SHOWN)
+        show_record(im, r);
+    return goes_on(im);
+}
+
+/* ---- the beginning ------------------------------------------------------------------------- */
+
+/* Scans the whole file in an extra pass: a CR before a newline is data unless every line has
+ * one. */
+static bool each_line_has_cr(const struct import *im)
+{
+    struct source source;
+    struct buf text = {0};
+    bool each = true;
+    int r = 1, fd = open(im->wish.file, O_RDONLY | O_CLOEXEC);
+
+    source_init(&source, fd, im->wish.file, im->cli->opt.of[OPT_ENCODING], false);
+    while (fd >= 0 && each && r == 1 && !interrupted()) {
+        const uint8_t *newline;
+
+        r = source_read(&source, &text);
+        newline = text.len ? memrchr(text.data, '\n', text.len) : NULL;
+        if (!newline)
+            continue;
+        each = format_lines_end_with_cr(buf_slice(&text));
+        buf_consume(&text, (size_t)(newline - text.data) + 1);
+    }
+    source_deinit(&source);
+    buf_deinit(&text);
+    if (fd >= 0)
+        close(fd);
+    return each;
+}
+
+static bool look_needs_more(const struct import *im, struct json_end *first)
+{
+    if (im->text.len >= LOOK_BYTES)
+        return look_is_within_first(&im->wish, buf_slice(&im->text), first);
+    return im->is_file || !look_is_enough(&im->wish, buf_slice(&im->text));
+}
+
+static int read_beginning(struct import *im)
+{
+    struct json_end first = {0};
+    int code = CLI_OK;
+
+    while (!im->is_end && look_needs_more(im, &first)) {
+        if (!read_more(im, &code))
+            return code;
+        im->wish.is_utf16 = im->source.is_utf16;
+    }
+    im->wish.cr_is_data = im->is_file && im->wish.file && !im->is_end &&
+                          im->wish.kind != FORMAT_EXPORT &&
+                          format_kind_of(&im->wish, buf_slice(&im->text)) == FORMAT_EXPORT &&
+                          format_lines_end_with_cr(buf_slice(&im->text)) && !each_line_has_cr(im);
+    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) < 0) {
+        report("import: %s: %s. Nothing was stored.", im->name, im->look.why);
+        return CLI_ERROR;
+    }
+    for (uint64_t i = 0; i < im->look.n_notes; i++) {
+        if (!im->cli->quiet || im->look.is_warning[i])
+            report("import: %s: %s.", im->name, im->look.notes[i]);
+    }
+    return CLI_OK;
+}
+
+static int empty_rejects(struct import *im)
+{
+    FILE *f = im->mistakes.rejects;
+
+    if (!f || ftruncate(fileno(f), 0) == 0 || errno == EINVAL) /* EINVAL: a pipe or a terminal */
+        return CLI_OK;
+    report("import: %s: %s", im->cli->opt.of[OPT_REJECTS], strerror(errno));
+    return CLI_ERROR;
+}
+
+static int run(struct import *im)
+{
+    struct reader_to to = {.record = is_trial(im) ? on_trial : on_record,
+                           .mistake = on_mistake,
+                           .heading = im->mistakes.rejects ? on_heading : NULL,
+                           .ctx = im};
+    struct summary summary = {.cli = im->cli,
+                              .sender = &im->sender,
+                              .mistakes = &im->mistakes,
+                              .repeats = &im->repeats,
+                              .remarks = &im->reader.remarks};
+    int code, said;
+
+    interrupt_catch();
+    progress_init(&im->progress, im->cli, "import");
+    im->start_ns = clock_ns();
+    code = read_beginning(im);
+    if (code == CLI_OK)
+        code = empty_rejects(im);
+    if (code != CLI_OK) {
+        im->mistakes.n_refused = im->look.n_bad > 0 ? im->look.n_bad : 1;
+        summary_print_nothing(&summary);
+        return code;
+    }
+    reader_init(&im->reader, &im->look.format, &to);
+    code = read_all(im);
+    summary.seconds = (double)(clock_ns() - im->start_ns) / 1e9;
+    summary.line = im->reader.line;
+    summary.n_skipped = im->n_skipped;
+    summary.has_columns = im->look.format.kind != FORMAT_EXPORT;
+    summary.is_json = im->look.format.kind == FORMAT_JSON;
+    summary.is_by_lines = !im->source.unpack && !im->source.decodes &&
+                          (im->look.format.kind == FORMAT_EXPORT ||
+                           (im->look.format.kind == FORMAT_JSON && !im->look.format.is_document));
+    summary.is_lost = im->reader.lost || code != CLI_OK;
+    summary.had_enough = had_enough(im);
+    summary.rejects_how = format_how(&im->look.format, &im->wish);
+    summary.is_decoded = im->source.decodes && im->source.encoding;
+    said = is_trial(im) ? summary_print_trial(&summary, im->n_tried, im->n_tried_expired)
+                        : summary_print(&summary);
+    return code == CLI_OK || im->sender.stored > 0 ? said : code;
+}
+
+/* ---- set-up ------------------------------------------------------------------------------ */
+
+static int open_input(struct import *im, const char *arg)
+{
+    struct stat st;
+
+    im->name = "standard input";
+    if (!strcmp(arg, "-")) {
+        im->fd = STDIN_FILENO;
+    } else {
+        im->wish.at_file = arg[0] == '@' && !im->cli->opt.of[OPT_ENCODING];
+        im->name = im->wish.file = arg[0] == '@' ? arg + 1 : arg;
+        im->fd = open(im->name, O_RDONLY | O_CLOEXEC);
+        if (im->fd < 0) {
+            report("import: %s: %s", im->name, strerror(errno));
+            return CLI_ERROR;
+        }
+    }
+    im->is_file = fstat(im->fd, &st) == 0 && S_ISREG(st.st_mode);
+    im->wish.is_stream = !im->is_file;
+    if (im->is_file)
+        im->file_bytes = (uint64_t)st.st_size;
+    source_init(&im->source, im->fd, im->wish.file, im->cli->opt.of[OPT_ENCODING],
+                im->wish.kind == FORMAT_EXPORT);
+    return CLI_OK;
+}
+
+static int take_wish(struct import *im)
+{
+    const struct opt_values *opt = &im->cli->opt;
+    const char *format = opt->of[OPT_FORMAT], *separator = opt->of[OPT_SEPARATOR];
+
+    im->wish.columns = (struct columns_wish){.key = opt->of[OPT_KEY],
+                                             .sort = opt->of[OPT_SORT],
+                                             .value = opt->of[OPT_VALUE],
+                                             .no_header = opt->of[OPT_NO_HEADER] != NULL};
+    if (opt->of[OPT_JSONL])
+        im->wish.kind = FORMAT_JSONL;
+    if (format) {
+        im->wish.kind = format_named(format);
+        if (im->wish.kind == FORMAT_UNKNOWN)
+            return report_usage(im->cli, "--format %s: it is one of export, csv, tsv, json",
+                                format);
+    }
+    if (separator && strlen(separator) != 1 && strcmp(separator, "\\t") != 0)
+        return report_usage(im->cli, "--separator %s: one character, or \\t for TAB", separator);
+    if (separator)
+        im->wish.columns.separator = separator[1] ? '\t' : separator[0];
+    return CLI_OK;
+}
+
+static int check_rejects(const struct import *im)
+{
+    const char *path = im->cli->opt.of[OPT_REJECTS];
+    struct stat in, out;
+
+    if (path && fstat(im->fd, &in) == 0 && stat(path, &out) == 0 && in.st_dev == out.st_dev &&
+        in.st_ino == out.st_ino)
+        return report_usage(im->cli, "--rejects %s: that is the file to import", path);
+    return CLI_OK;
+}
+
+/* Does not truncate: the rejects of an earlier import stay until this import really begins. */
+static int open_rejects(struct import *im)
+{
+    const char *path = im->cli->opt.of[OPT_REJECTS];
+    int fd;
+
+    if (!path)
+        return CLI_OK;
+    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    im->mistakes.rejects = fd >= 0 ? fdopen(fd, "w") : NULL;
+    if (im->mistakes.rejects)
+        return CLI_OK;
+    report("import: %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return CLI_ERROR;
+}
+
+static int close_rejects(struct import *im, int code)
+{
+    FILE *f = im->mistakes.rejects;
+    bool is_broken = f && ferror(f);
+
+    if (!f || (fclose(f) == 0 && !is_broken))
+        return code;
+    report("import: cannot write %s: it lacks lines that were refused",
+           im->cli->opt.of[OPT_REJECTS]);
+    return code == CLI_OK ? CLI_ERROR : code;
+}
+
+/* Checks that a node answers and fetches the ring, once before the first record. A user who may
+ * write no key is refused here, and not once for each line. */
+static int greet(struct import *im)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_result r;
+
+    if (im->cli->config.direct)
+        quoit_ping(im->sender.q, &options, &r);
+    else
+        quoit_ring(im->sender.q, &options, &r);
+    if (r.code < 0)
+        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
+    if (login_reach(im->cli, im->sender.q, QUOIT_RIGHT_WRITE) != LOGIN_REACH_NONE)
+        return CLI_OK;
+    report("import: you lack the right write for this bucket. Nothing was stored. " CLI_SEE_RIGHTS);
+    return CLI_DENIED;
+}
+
+/* False only if the bucket is known to have no record. */
+static bool may_have_records(const struct import *im)
+{
+    struct quoit_query query = {
+        .size = sizeof(query), .keys_only = true, .limit = 1, .deadline_ms = IMPORT_PEEK_MS};
+    struct quoit_options options = {.bucket = im->cli->bucket};
+    struct quoit_record record;
+    struct quoit_iter *it = NULL;
+    bool may = login_reach(im->cli, im->sender.q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL ||
+               quoit_iter_new(im->sender.q, &query, &options, &it) < 0 ||
+               quoit_iter_next(it, &record) != QUOIT_END;
+
+    quoit_iter_free(it);
+    return may;
+}
+
+/* Finds the kind of the bucket, and warns of what an import does to a strong one. */
+static int look_at_bucket(struct import *im)
+{
+    struct quoit_bucket bucket = {.name = im->cli->opt.of[OPT_BUCKET]};
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result r;
+
+    if (!bucket.name || !strcmp(bucket.name, "default"))
+        return CLI_OK;
+    if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &options, &r) < 0)
+        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
+    for (size_t i = 0; i < told.n_buckets; i++) {
+        if (told.buckets[i].id == im->cli->bucket)
+            im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
+    }
+    if (im->is_strong && !im->cli->quiet && may_have_records(im))
+        report(
+            "import: the strong bucket %s may be in use. An import puts without conditions, so it "
+            "may overwrite locks that are held, and set counters back.",
+            bucket.name);
+    return CLI_OK;
+}
+
+static int run_with_rejects(struct import *im)
+{
+    int code = open_rejects(im);
+
+    return code == CLI_OK ? close_rejects(im, run(im)) : code;
+}
+
+static int connect_and_run(struct import *im)
+{
+    int code;
+
+    if (is_trial(im))
+        return run_with_rejects(im);
+    code = cli_connect_bucket(im->cli, &im->sender.q);
+    if (code != CLI_OK)
+        return code;
+    im->sender.bucket = im->cli->bucket;
+    im->sender.life = im->cli->life;
+    code = greet(im);
+    if (code == CLI_OK)
+        code = look_at_bucket(im);
+    if (code == CLI_OK)
+        code = run_with_rejects(im);
+    quoit_free(im->sender.q);
+    return code;
+}
+
+static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
+{
+    int code = cli_number(im->cli, OPT_IN_FLIGHT, 1, IMPORT_IN_FLIGHT_MAX, in_flight);
+
+    if (code == CLI_OK)
+        code = cli_number(im->cli, OPT_MAX_ERRORS, 0, IMPORT_ERRORS_MAX, max_errors);
+    if (code == CLI_OK)
+        code = cli_number(im->cli, OPT_STOP_AFTER, 1, UINT64_MAX, &im->stop_after);
+    im->cli->config.max_requests = (uint32_t)*in_flight;
+    return code;
+}
+
+int cmd_import(struct cli *cli)
+{
+    struct import im = {.cli = cli, .fd = -1};
+    uint64_t in_flight = IMPORT_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
+    int code = numbers(&im, &in_flight, &max_errors);
+
+    if (code == CLI_OK)
+        code = take_wish(&im);
+    if (code == CLI_OK)
+        code = open_input(&im, cli->opt.args[1]);
+    if (code == CLI_OK &&
+        (mistakes_init(&im.mistakes, max_errors) < 0 || repeats_init(&im.repeats) < 0 ||
+         sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.mistakes) < 0)) {
+        report("import: out of memory");
+        code = CLI_ERROR;
+    }
+    if (code == CLI_OK)
+        code = check_rejects(&im);
+    if (code == CLI_OK)
+        code = connect_and_run(&im);
+    if (im.fd > STDIN_FILENO)
+        close(im.fd);
+    reader_deinit(&im.reader);
+    look_deinit(&im.look);
+    source_deinit(&im.source);
+    buf_deinit(&im.text);
+    sender_deinit(&im.sender);
+    repeats_deinit(&im.repeats);
+    mistakes_deinit(&im.mistakes);
+    return code;
+}

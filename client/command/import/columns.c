@@ -1,0 +1,587 @@
+/* columns: see columns.h. */
+#include "client/command/import/columns.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/command/text/text.h"
+#include "proto/err.h"
+
+#define LOOK_ROWS 100u  /* enough to tell separators apart */
+#define LOOK_TITLES 20u /* rows that may stand above a header */
+#define LOOK_CELLS 64u  /* cells of a row that are counted; further ones are not */
+#define LOOK_ROW_BYTES SIZE_MAX
+
+/* ---- a look at the first rows -------------------------------------------------------------- */
+
+struct rows {
+    struct csv csv;
+    struct slice rest;
+    bool is_all;
+};
+
+static void rows_begin(struct rows *rows, struct slice text, bool is_all, const struct columns *c)
+{
+    csv_init(&rows->csv, c->separator, LOOK_ROW_BYTES);
+    rows->csv.skips_blanks = c->skips_blanks;
+    rows->rest = text;
+    rows->is_all = is_all;
+}
+
+/* The next whole row. */
+static bool rows_next(struct rows *rows)
+{
+    int r = csv_read(&rows->csv, &rows->rest);
+
+    if (r == 0 && rows->is_all) {
+        rows->is_all = false;
+        r = csv_end(&rows->csv);
+    }
+    return r == 1;
+}
+
+static size_t n_filled(const struct csv *row)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < csv_n_cells(row); i++)
+        n += csv_cell(row, i).len > 0;
+    return n;
+}
+
+static struct slice trimmed(struct slice s)
+{
+    while (s.len > 0 && (s.data[0] == ' ' || s.data[0] == '\t'))
+        s = slice_of(s.data + 1, s.len - 1);
+    while (s.len > 0 && (s.data[s.len - 1] == ' ' || s.data[s.len - 1] == '\t'))
+        s.len--;
+    return s;
+}
+
+static bool is_blank(const struct csv *row)
+{
+    for (size_t i = 0; i < csv_n_cells(row); i++) {
+        if (trimmed(csv_cell(row, i)).len > 0)
+            return false;
+    }
+    return true;
+}
+
+static bool is_named(struct slice cell, const char *name)
+{
+    cell = trimmed(cell);
+    return cell.len == strlen(name) && strncasecmp((const char *)cell.data, name, cell.len) == 0;
+}
+
+/* How many cells have this name; *ret is the first of them. */
+static size_t find_cell(const struct csv *row, const char *name, size_t *ret)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < csv_n_cells(row); i++) {
+        if (is_named(csv_cell(row, i), name) && n++ == 0)
+            *ret = i;
+    }
+    return n;
+}
+
+static bool is_header(const struct csv *row, const struct columns_wish *wish)
+{
+    size_t at;
+
+    if (wish->no_header)
+        return false;
+    if (wish->key)
+        return find_cell(row, wish->key, &at) > 0;
+    return find_cell(row, "key", &at) > 0 &&
+           find_cell(row, wish->value ? wish->value : "value", &at) > 0;
+}
+
+/* ---- what separates cells ------------------------------------------------------------------ */
+
+struct shape {
+    bool has_header;
+    size_t n_cells; /* the number of cells that most rows have; 0: no row has more than one */
+    size_t n_rows;  /* rows with n_cells cells */
+};
+
+static struct shape shape_of(struct slice text, bool is_all, const struct columns *c,
+                             const struct columns_wish *wish)
+{
+    size_t counts[LOOK_CELLS + 1] = {0}, n;
+    struct shape shape = {0};
+    struct rows rows;
+
+    rows_begin(&rows, text, is_all, c);
+    for (size_t i = 0; i < LOOK_ROWS && rows_next(&rows); i++) {
+        n = csv_n_cells(&rows.csv);
+        n = n > LOOK_CELLS ? LOOK_CELLS : n;
+        counts[n]++;
+        shape.has_header = shape.has_header || (i < LOOK_TITLES && is_header(&rows.csv, wish));
+    }
+    csv_deinit(&rows.csv);
+    for (n = 2; n <= LOOK_CELLS; n++) {
+        if (counts[n] > 0 && counts[n] >= shape.n_rows) {
+            shape.n_cells = n;
+            shape.n_rows = counts[n];
+        }
+    }
+    return shape;
+}
+
+static bool is_better(const struct shape *a, const struct shape *b)
+{
+    if (a->has_header != b->has_header)
+        return a->has_header;
+    return a->n_rows > b->n_rows;
+}
+
+/* The first line of some files of Excel: "sep=;". */
+static char said_separator(struct slice text)
+{
+    if (text.len >= 6 && strncasecmp((const char *)text.data, "sep=", 4) == 0 &&
+        (text.data[5] == '\r' || text.data[5] == '\n'))
+        return (char)text.data[4];
+    return '\0';
+}
+
+static int find_separator(struct columns *c, const struct columns_wish *wish, struct slice text,
+                          bool is_all, char *why, size_t size)
+{
+    static const char candidates[] = {',', ';', '\t'};
+    struct shape best = {0}, shape;
+    bool tie = false;
+
+    c->separator = wish->separator ? wish->separator : said_separator(text);
+    if (c->separator)
+        return 0;
+    for (size_t i = 0; i < sizeof(candidates); i++) {
+        shape = shape_of(text, is_all, &(struct columns){.separator = candidates[i]}, wish);
+        if (shape.n_cells == 0)
+            continue;
+        if (!c->separator || is_better(&shape, &best)) {
+            best = shape;
+            c->separator = candidates[i];
+            tie = false;
+        } else if (!is_better(&best, &shape)) {
+            tie = true;
+        }
+    }
+    if (c->separator && !tie)
+        return 0;
+    snprintf(why, size, "%s",
+             tie ? "more than one character may separate its columns. Name the "
+                   "right one, as in --separator ';'"
+                 : "it has one column only, where a key and a value are needed");
+    return -ERR_BAD_REQUEST;
+}
+
+/* ---- which column is what ------------------------------------------------------------------ */
+
+static void list_names(const struct csv *row, char *ret, size_t size)
+{
+    struct buf names = {0};
+
+    for (size_t i = 0; i < csv_n_cells(row); i++) {
+        if (i > 0)
+            buf_append(&names, ", ", 2);
+        buf_append_slice(&names, trimmed(csv_cell(row, i)));
+    }
+    text_show(buf_slice(&names), ret, size);
+    buf_deinit(&names);
+}
+
+static int take_names(struct columns *c, const struct csv *row)
+{
+    struct slice cell;
+
+    c->names = calloc(csv_n_cells(row), sizeof(*c->names));
+    if (!c->names)
+        return -ERR_NO_MEMORY;
+    for (c->n_columns = 0; c->n_columns < csv_n_cells(row); c->n_columns++) {
+        cell = trimmed(csv_cell(row, c->n_columns));
+        c->names[c->n_columns] = calloc(1, cell.len + 1);
+        if (!c->names[c->n_columns])
+            return -ERR_NO_MEMORY;
+        if (cell.len > 0)
+            memcpy(c->names[c->n_columns], cell.data, cell.len);
+    }
+    return 0;
+}
+
+static int one_column(const struct csv *row, const char *name, size_t *ret, char *why, size_t size)
+{
+    char names[200];
+    size_t n = find_cell(row, name, ret);
+
+    if (n == 1)
+        return 0;
+    list_names(row, names, sizeof(names));
+    snprintf(why, size, "%s named %s. Its columns are %s",
+             n ? "several columns are" : "no column is", name, names);
+    return -ERR_BAD_REQUEST;
+}
+
+/* Refuses duplicate column names: they become member names of one JSON object. */
+static int no_name_twice(const struct columns *c, char *why, size_t size)
+{
+    json_t *seen = json_object();
+    char name[100];
+    int r = seen ? 0 : -ERR_NO_MEMORY;
+
+    for (size_t i = 0; r == 0 && i < c->n_columns; i++) {
+        if (*c->names[i] && json_object_get(seen, c->names[i])) {
+            text_show(slice_str(c->names[i]), name, sizeof(name));
+            snprintf(why, size,
+                     "several columns are named %s, so the row cannot be stored as JSON: rename "
+                     "one, or name the column to store with --value",
+                     name);
+            r = -ERR_BAD_REQUEST;
+        }
+        json_object_set_new(seen, c->names[i], json_true());
+    }
+    json_decref(seen);
+    return r;
+}
+
+static int take_header(struct columns *c, const struct csv *row, const struct columns_wish *wish,
+                       char *why, size_t size)
+{
+    const char *value = wish->value || wish->key ? wish->value : "value";
+    int r = take_names(c, row);
+
+    if (r == 0)
+        r = one_column(row, wish->key ? wish->key : "key", &c->key, why, size);
+    if (r == 0 && wish->sort)
+        r = one_column(row, wish->sort, &c->sort, why, size);
+    c->value = COLUMNS_ROW;
+    if (r == 0 && value)
+        r = one_column(row, value, &c->value, why, size);
+    return r == 0 && !value ? no_name_twice(c, why, size) : r;
+}
+
+static int column_number(const char *text, size_t otherwise, size_t n_cells, size_t *ret)
+{
+    char *end;
+    unsigned long n = text ? strtoul(text, &end, 10) : otherwise;
+
+    if ((text && (*end || *text < '0' || *text > '9')) || n < 1 || n > n_cells)
+        return -ERR_BAD_REQUEST;
+    *ret = n - 1;
+    return 0;
+}
+
+static int take_numbers(struct columns *c, const struct csv *row, const struct columns_wish *wish,
+                        char *why, size_t size)
+{
+    size_t n = csv_n_cells(row);
+
+    if ((n == 2 || (wish->key && wish->value)) && column_number(wish->key, 1, n, &c->key) == 0 &&
+        column_number(wish->value, 2, n, &c->value) == 0 &&
+        (!wish->sort || column_number(wish->sort, 0, n, &c->sort) == 0))
+        return 0;
+    snprintf(why, size,
+             "it has %zu columns and no header: give their numbers, as in --key 1 "
+             "--value 2",
+             n);
+    return -ERR_BAD_REQUEST;
+}
+
+static bool is_number(struct slice cell)
+{
+    char text[64], *end;
+
+    cell = trimmed(cell);
+    if (cell.len == 0 || cell.len >= sizeof(text))
+        return false;
+    memcpy(text, cell.data, cell.len);
+    text[cell.len] = '\0';
+    strtod(text, &end);
+    return *end == '\0';
+}
+
+/* True if the row cannot be a header: a cell is a number or empty, or it is the only row. */
+static bool must_be_data(const struct csv *row, bool is_only_row)
+{
+    for (size_t i = 0; i < csv_n_cells(row); i++) {
+        if (is_number(csv_cell(row, i)) || trimmed(csv_cell(row, i)).len == 0)
+            return true;
+    }
+    return is_only_row;
+}
+
+static int ask_for_names(const struct csv *row, const struct columns_wish *wish, char *why,
+                         size_t size)
+{
+    char names[200];
+
+    list_names(row, names, sizeof(names));
+    if (wish->key)
+        snprintf(why, size, "no column is named %s. The first row is %s", wish->key, names);
+    else
+        snprintf(why, size,
+                 "which column is the key? The first row is %s. If that is the header, name the "
+                 "column with --key, and with --value the one to store; without --value the row is "
+                 "stored as JSON. If it is a record, say --no-header",
+                 names);
+    return -ERR_BAD_REQUEST;
+}
+
+/* No header was found: the first row with more than one cell decides. */
+static int take_first_row(struct columns *c, const struct csv *row, const struct columns_wish *wish,
+                          bool is_only_row, char *why, size_t size)
+{
+    if (wish->no_header ||
+        (!wish->key && !wish->value && csv_n_cells(row) == 2 && must_be_data(row, is_only_row)))
+        return take_numbers(c, row, wish, why, size);
+    return ask_for_names(row, wish, why, size);
+}
+
+static int refuse_separator(char separator, char *why, size_t size)
+{
+    char shown[8] = "TAB";
+
+    if (separator != '\t')
+        text_show(slice_of(&separator, 1), shown, sizeof(shown));
+    snprintf(why, size,
+             "%s separates no columns in it: --separator names the character that does, and "
+             "without it the separator is detected",
+             shown);
+    return -ERR_BAD_REQUEST;
+}
+
+/* Finds the header row, or else the row of the first record. Clears skips_blanks unless that row
+ * has a blank behind each separator. */
+static int find_first(struct columns *c, const struct columns_wish *wish, struct slice text,
+                      bool is_all, char *why, size_t size)
+{
+    struct shape shape = shape_of(text, is_all, c, wish);
+    size_t n_titles = 0;
+    struct rows rows;
+    bool is_found = false, has_text = false;
+    int r = 0;
+
+    c->has_sep_line = said_separator(text) != '\0';
+    rows_begin(&rows, text, is_all, c);
+    for (; r == 0 && rows_next(&rows); c->n_skip++) {
+        if ((c->n_skip == 0 && c->has_sep_line) || is_blank(&rows.csv))
+            continue;
+        has_text = true;
+        if (shape.has_header && is_header(&rows.csv, wish)) {
+            is_found = true;
+            r = take_header(c, &rows.csv, wish, why, size);
+            c->n_skip++;
+            break;
+        }
+        if (shape.has_header && n_filled(&rows.csv) < shape.n_cells && ++n_titles < LOOK_TITLES)
+            continue;
+        if (!shape.has_header && csv_n_cells(&rows.csv) < 2)
+            continue; /* a title */
+        is_found = true;
+        r = take_first_row(c, &rows.csv, wish, is_all && shape.n_rows == 1, why, size);
+        break;
+    }
+    if (!is_found || rows.csv.n_padded == 0 || rows.csv.n_padded + 1 < n_filled(&rows.csv))
+        c->skips_blanks = false;
+    csv_deinit(&rows.csv);
+    return r == 0 && has_text && !is_found ? refuse_separator(c->separator, why, size) : r;
+}
+
+int columns_find(struct columns *c, const struct columns_wish *wish, struct slice text, bool is_all,
+                 char *why, size_t size)
+{
+    int r;
+
+    *c = (struct columns){.sort = COLUMNS_NONE, .value = 1};
+    if (text.len == 0)
+        return 0; /* an empty file has no records, and needs no columns */
+    r = find_separator(c, wish, text, is_all, why, size);
+    if (r < 0)
+        return r;
+    if (!wish->separator) {
+        struct columns padded = *c;
+
+        padded.skips_blanks = true;
+        r = find_first(&padded, wish, text, is_all, why, size);
+        if (padded.skips_blanks) {
+            *c = padded;
+            return r;
+        }
+        columns_deinit(&padded);
+    }
+    return find_first(c, wish, text, is_all, why, size);
+}
+
+void columns_deinit(struct columns *c)
+{
+    for (size_t i = 0; c->names && i < c->n_columns; i++)
+        free(c->names[i]);
+    free(c->names);
+    c->names = NULL;
+}
+
+/* ---- records ------------------------------------------------------------------------------- */
+
+/* The cells that a short row lacks are empty. */
+static struct slice cell_at(const struct csv *row, size_t i)
+{
+    return i < csv_n_cells(row) ? csv_cell(row, i) : slice_str("");
+}
+
+/* Cells stay text: what looks like a number may be a postcode. */
+static int row_as_json(const struct columns *c, const struct csv *row, struct buf *scratch,
+                       const char **ret_why)
+{
+    json_t *object = json_object();
+    struct slice cell;
+    char *text;
+    int r;
+
+    for (size_t i = 0; object && i < c->n_columns; i++) {
+        cell = cell_at(row, i);
+        if (!*c->names[i] && cell.len == 0)
+            continue; /* a separator at the end of each line */
+        if (!*c->names[i] && json_object_get(object, "")) {
+            json_decref(object);
+            *ret_why = "several cells in columns without a name";
+            return -ERR_BAD_REQUEST;
+        }
+        json_object_set_new(object, c->names[i],
+                            json_stringn(cell.len ? (const char *)cell.data : "", cell.len));
+    }
+    text = object ? json_dumps(object, JSON_COMPACT) : NULL;
+    json_decref(object);
+    *ret_why = "out of memory";
+    r = text ? buf_append(scratch, text, strlen(text)) : -ERR_NO_MEMORY;
+    free(text);
+    return r;
+}
+
+/* The last column that is stored. */
+static size_t last_stored(const struct columns *c)
+{
+    size_t last = c->value == COLUMNS_ROW ? c->n_columns - 1 : c->value;
+
+    if (c->sort != COLUMNS_NONE && c->sort > last)
+        last = c->sort;
+    return c->key > last ? c->key : last;
+}
+
+/* True for the header of a second file that was appended. */
+static bool is_header_again(const struct columns *c, const struct csv *row)
+{
+    for (size_t i = 0; i < c->n_columns; i++) {
+        if (!slice_equal(trimmed(cell_at(row, i)), slice_str(c->names[i])))
+            return false;
+    }
+    return c->n_columns > 0;
+}
+
+/* Why the row gives no record, or NULL. A row may leave out its last cells if the header tells how
+ * many there are. But a single cell is rather a footer, or a piece of the row above. */
+static const char *fault_of(const struct columns *c, const struct csv *row)
+{
+    size_t n = csv_n_cells(row), last = last_stored(c);
+
+    if (row->stray <= last)
+        return "text behind a closing quote: put the cell in quotes, and double those in it";
+    if (n <= last && (n == 1 || c->n_columns == 0))
+        return "too few cells";
+    if (n <= last && row->lacks_end)
+        return "too few cells, and no newline at its end: cut off?";
+    for (size_t i = c->n_columns; c->n_columns > 0 && i < n; i++) {
+        if (csv_cell(row, i).len > 0)
+            return "more cells than the header has: a separator without quotes?";
+    }
+    if (!text_is_utf8(buf_slice(&row->text)))
+        return "not UTF-8: --encoding names what it is, as in windows-1252";
+    if (is_header_again(c, row))
+        return "the header again";
+    return cell_at(row, c->key).len == 0 ? "no key" : NULL;
+}
+
+bool columns_is_torn(const struct columns *c, const struct csv *row)
+{
+    size_t n = csv_n_cells(row);
+
+    return row->last_line > row->row_line && n < c->n_columns && !csv_is_blank(row) &&
+           (n <= last_stored(c) || memchr(row->text.data, row->separator, row->text.len));
+}
+
+/* True if most lines that begin inside a cell have as many separators as the header. So it is when
+ * two quotes in one column were meant as characters. Empty lines do not count. */
+static bool looks_like_rows(const struct columns *c, const struct csv *row)
+{
+    size_t n_cells = csv_n_cells(row), n_wanted = (c->n_columns ? c->n_columns : n_cells) - 1;
+    size_t n_lines = 0, n_like = 0;
+
+    for (size_t i = 0; row->last_line > row->row_line && i < n_cells; i++) {
+        struct slice cell = csv_cell(row, i);
+        size_t begin = 0, n = 0; /* of the line: its offset in the cell, its separators */
+
+        for (size_t at = 0; at <= cell.len; at++) {
+            if (at < cell.len && cell.data[at] != '\n' && cell.data[at] != '\r') {
+                n += cell.data[at] == (uint8_t)row->separator;
+                continue;
+            }
+            if (begin > 0 && at > begin) {
+                n_lines++;
+                n_like += n > 0 && n + (at == cell.len ? n_cells - 1 - i : 0) == n_wanted;
+            }
+            begin = at + 1;
+            n = 0;
+        }
+    }
+    return 2 * n_like > n_lines;
+}
+
+/* Columns that have a name are told of before the import begins. */
+static void remark_left_out(const struct columns *c, const struct csv *row, struct remarks *remarks)
+{
+    bool any = false;
+    char name[32];
+
+    for (size_t i = 0; c->value != COLUMNS_ROW && i < csv_n_cells(row); i++) {
+        if (i == c->key || i == c->sort || i == c->value || csv_cell(row, i).len == 0 ||
+            (i < c->n_columns && *c->names[i]))
+            continue;
+        snprintf(name, sizeof(name), "column %zu", i + 1);
+        remarks_name(remarks, REMARK_LEFT_OUT, slice_str(name));
+        any = true;
+    }
+    if (any)
+        remarks_add(remarks, REMARK_LEFT_OUT);
+}
+
+static void remark_on(const struct columns *c, const struct csv *row, const struct line_record *r,
+                      struct remarks *remarks)
+{
+    if (csv_n_cells(row) <= last_stored(c))
+        remarks_add(remarks, REMARK_SHORT);
+    if (looks_like_rows(c, row))
+        remarks_add(remarks, REMARK_SWALLOWED);
+    if (trimmed(r->key).len < r->key.len || trimmed(r->sort_key).len < r->sort_key.len)
+        remarks_add(remarks, REMARK_BLANK);
+    remark_left_out(c, row, remarks);
+}
+
+int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
+                   struct remarks *remarks, struct line_record *ret, const char **ret_why)
+{
+    int r = 0;
+
+    if (is_blank(row))
+        return 1;
+    *ret_why = fault_of(c, row);
+    if (*ret_why)
+        return -ERR_BAD_REQUEST;
+    scratch->len = 0;
+    *ret = (struct line_record){.key = csv_cell(row, c->key), .sort_key = cell_at(row, c->sort)};
+    if (c->value == COLUMNS_ROW)
+        r = row_as_json(c, row, scratch, ret_why);
+    ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : cell_at(row, c->value);
+    if (r == 0)
+        remark_on(c, row, ret, remarks);
+    return r;
+}

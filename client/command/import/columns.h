@@ -1,0 +1,51 @@
+/* columns: which cells of a row are the key, the sort key and the value. Pure.
+ *
+ * The separator and the header are detected from the first rows. Columns named key and value need
+ * no option. Otherwise the user must name the columns: a wrong guess would store records under keys
+ * that nobody finds.
+ */
+#ifndef QUOIT_CLIENT_COLUMNS_H
+#define QUOIT_CLIENT_COLUMNS_H
+
+#include "client/command/import/csv.h"
+#include "client/command/import/remarks.h"
+#include "client/command/text/lines.h"
+
+/* The options from the command line. The strings must outlive the struct columns made from them. */
+struct columns_wish {
+    const char *key, *sort, *value; /* column name, or number without a header; NULL: not given */
+    bool no_header;
+    char separator; /* '\0': detect it */
+};
+
+#define COLUMNS_ROW SIZE_MAX  /* as `value`: store the whole row as a JSON object */
+#define COLUMNS_NONE SIZE_MAX /* as `sort`: records have no sort key */
+
+struct columns {
+    char separator;
+    bool skips_blanks; /* the first row has a blank behind each separator */
+    bool has_sep_line; /* the first line names the separator */
+    uint64_t n_skip;   /* rows before the records: titles and the header */
+    size_t n_columns;  /* of the header, or 0 */
+    char **names;      /* from the header */
+    size_t key, sort, value;
+};
+
+/* Finds separator, header and columns. `text` is the start of the file, or all of it (is_all). 0;
+ * -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a sentence in `why` that names the option to give. */
+int columns_find(struct columns *c, const struct columns_wish *wish, struct slice text, bool is_all,
+                 char *why, size_t size);
+void columns_deinit(struct columns *c);
+
+/* True if the row spans lines and is shorter than the header, as when a quote that was meant as a
+ * character has swallowed rows. Not so if it has all cells that are stored, and no separator in
+ * any. */
+bool columns_is_torn(const struct columns *c, const struct csv *row);
+
+/* Makes a record of a row; its bytes are in the row or in `scratch`. 0; 1: the row is blank and
+ * gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until the
+ * next call. */
+int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
+                   struct remarks *remarks, struct line_record *ret, const char **ret_why);
+
+#endif

@@ -1,0 +1,367 @@
+/* json_record: see json_record.h. */
+#include "client/command/import/json_record.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/command/import/json_text.h"
+#include "client/command/text/text.h"
+#include "client/quoit.h"
+#include "proto/err.h"
+
+/* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */
+#define JSON_FLAGS (JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)
+
+/* The earliest moment that is believed, in 1973. A smaller number is a count of seconds or a time
+ * to live; taken as a moment, it would delete the key. */
+#define MOMENT_MS_MIN 1e11
+
+struct member {
+    const json_t *value; /* NULL: there is none */
+    struct slice text;   /* the value's text in the file */
+};
+
+static bool is_name(struct slice quoted, const char *name, size_t len)
+{
+    json_t *string;
+    bool is;
+
+    if (!memchr(quoted.data, '\\', quoted.len))
+        return quoted.len == len + 2 && memcmp(quoted.data + 1, name, len) == 0;
+    string =
+        json_loadb((const char *)quoted.data, quoted.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    is = string && json_string_length(string) == len &&
+         memcmp(json_string_value(string), name, len) == 0;
+    json_decref(string);
+    return is;
+}
+
+static struct slice text_of(struct slice object, const char *name, size_t len)
+{
+    struct slice member, value;
+
+    while (json_next_member(&object, &member, &value)) {
+        if (is_name(member, name, len))
+            return value;
+    }
+    return slice_of(NULL, 0);
+}
+
+static struct member find(const struct member *object, const char *path)
+{
+    struct member found = {.value = json_object_get(object->value, path)};
+    const char *dot = strchr(path, '.');
+
+    if (found.value) {
+        if (!json_is_string(found.value))
+            found.text = text_of(object->text, path, strlen(path));
+        return found;
+    }
+    if (!dot)
+        return found;
+    found.value = json_object_getn(object->value, path, (size_t)(dot - path));
+    if (!json_is_object(found.value))
+        return (struct member){0};
+    found.text = text_of(object->text, path, (size_t)(dot - path));
+    return find(&found, dot + 1);
+}
+
+static int take_member(const struct member *m, struct buf *scratch)
+{
+    if (json_is_string(m->value))
+        return buf_append(scratch, json_string_value(m->value), json_string_length(m->value));
+    return buf_append_slice(scratch, m->text);
+}
+
+static int take_base64(const json_t *string, struct buf *scratch, const char **ret_why)
+{
+    *ret_why = "a _b64 field that is not base64";
+    if (!json_is_string(string))
+        return -ERR_BAD_REQUEST;
+    return text_base64_decode(slice_of(json_string_value(string), json_string_length(string)),
+                              scratch);
+}
+
+/* What take_part has found. */
+enum {
+    PART_NONE,
+    PART_TAKEN,
+    PART_NULL /* a _b64 member that is null, as jq writes what is missing */
+};
+
+/* One of `name` and `name`_b64, appended to scratch. */
+static int take_part(const struct member *object, const char *name, struct buf *scratch,
+                     const char **ret_why)
+{
+    struct member plain = find(object, name);
+    const json_t *b64;
+    char name_b64[32];
+    int r;
+
+    snprintf(name_b64, sizeof(name_b64), "%s_b64", name);
+    b64 = json_object_get(object->value, name_b64);
+    if (!plain.value && (!b64 || json_is_null(b64)))
+        return b64 ? PART_NULL : PART_NONE;
+    if (plain.value && b64) {
+        *ret_why = "both the plain and the _b64 form of a field";
+        return -ERR_BAD_REQUEST;
+    }
+    r = plain.value ? take_member(&plain, scratch) : take_base64(b64, scratch, ret_why);
+    return r < 0 ? r : PART_TAKEN;
+}
+
+static int missing(const char *what, const char **ret_why)
+{
+    *ret_why = what;
+    return -ERR_BAD_REQUEST;
+}
+
+static bool can_be_key(const struct member *m)
+{
+    return m->value && !json_is_object(m->value) && !json_is_array(m->value) &&
+           !json_is_null(m->value);
+}
+
+static int take_key(const struct member *object, const char *name, struct buf *scratch,
+                    const char **ret_why)
+{
+    struct member m = find(object, name);
+
+    if (m.value && !can_be_key(&m))
+        return missing("a key that is null, an object or an array", ret_why);
+    return m.value ? take_member(&m, scratch) : 0;
+}
+
+/* The lengths of key and sort key; the rest of the scratch is the value. */
+struct parts {
+    size_t key_len, sort_len;
+    bool lacks_value; /* it is taken as empty */
+};
+
+static int take_sort(const struct member *object, const char *name, struct buf *scratch,
+                     const char **ret_why)
+{
+    struct member m = find(object, name);
+
+    if (!m.value)
+        return missing("it lacks the member of --sort", ret_why);
+    if (!can_be_key(&m))
+        return missing("a sort key that is null, an object or an array", ret_why);
+    return take_member(&m, scratch);
+}
+
+static int take_named(const struct member *object, const struct json_names *names,
+                      struct buf *scratch, struct parts *ret, const char **ret_why)
+{
+    struct member value;
+    int r = take_key(object, names->key, scratch, ret_why);
+
+    if (r < 0)
+        return r;
+    if (!find(object, names->key).value)
+        return missing("no such key", ret_why);
+    ret->key_len = scratch->len;
+    r = names->sort ? take_sort(object, names->sort, scratch, ret_why) : 0;
+    if (r < 0)
+        return r;
+    ret->sort_len = scratch->len - ret->key_len;
+    if (!names->value)
+        return buf_append_slice(scratch, object->text);
+    value = find(object, names->value);
+    return value.value ? take_member(&value, scratch) : missing("no such value", ret_why);
+}
+
+static int take_exported(const struct member *object, const struct json_names *names,
+                         struct buf *scratch, struct parts *ret, const char **ret_why)
+{
+    struct member key = {.value = json_object_get(object->value, "key")};
+    int r;
+
+    if (key.value && !can_be_key(&key))
+        return missing("a key that is null, an object or an array", ret_why);
+    r = take_part(object, "key", scratch, ret_why);
+    if (r != PART_TAKEN)
+        return r < 0 ? r : missing("no key", ret_why);
+    ret->key_len = scratch->len;
+    if (names->sort)
+        r = take_sort(object, names->sort, scratch, ret_why);
+    else if (json_object_get(object->value, "sort_key") &&
+             !json_object_get(object->value, "sort_key_b64"))
+        r = take_sort(object, "sort_key", scratch, ret_why);
+    else
+        r = take_part(object, "sort_key", scratch, ret_why);
+    if (r < 0 || r == PART_NULL)
+        return r < 0 ? r : missing("a sort key that is null, an object or an array", ret_why);
+    ret->sort_len = scratch->len - ret->key_len;
+    r = take_part(object, names->value ? names->value : "value", scratch, ret_why);
+    ret->lacks_value = r == PART_NULL;
+    return r < 0 ? r : r == PART_NONE ? missing("no value", ret_why) : 0;
+}
+
+static int take_foreign(const struct member *object, enum json_origin origin, struct buf *scratch,
+                        struct parts *ret, const char **ret_why)
+{
+    struct member key = {.value = json_object_get(object->value, "key")};
+    const json_t *value = json_object_get(object->value, "value");
+    int r;
+
+    if (!json_is_string(key.value))
+        return missing("no key", ret_why);
+    r = origin == JSON_ORIGIN_ETCD ? take_base64(key.value, scratch, ret_why)
+                                   : take_member(&key, scratch);
+    ret->key_len = scratch->len;
+    ret->lacks_value = !value || json_is_null(value);
+    if (r == 0 && !ret->lacks_value)
+        r = take_base64(value, scratch, ret_why);
+    if (r != -ERR_BAD_REQUEST)
+        return r;
+    return missing("not base64, as the first records are: --value value keeps the text", ret_why);
+}
+
+/* A string of digits counts as a number: some programs write 64-bit integers so. */
+static int take_moment(const json_t *member, uint64_t *ret, const char **ret_why)
+{
+    const char *digits = json_string_value(member);
+    double ms = json_number_value(member);
+
+    if (!member || json_is_null(member))
+        return 0;
+    if (digits && *digits && strspn(digits, "0123456789") == json_string_length(member))
+        ms = strtod(digits, NULL);
+    if (!(ms >= MOMENT_MS_MIN && ms <= (double)QUOIT_EXPIRES_MS_MAX) || ms != (double)(uint64_t)ms)
+        return missing("expires_ms is not whole milliseconds since 1970, like 1800000000000; "
+                       "multiply seconds by 1000",
+                       ret_why);
+    *ret = (uint64_t)ms;
+    return 0;
+}
+
+/* The members that make up a record. Those of an object within share their first `at` bytes. */
+struct used {
+    const char *paths[4];
+    size_t n, at;
+    bool has_b64; /* each may end in _b64 */
+};
+
+/* True if all of the member is used. Otherwise *ret has the paths that lead into it. */
+static bool is_used(const struct used *used, const char *name, struct used *ret)
+{
+    size_t len = strlen(name);
+
+    *ret = (struct used){.at = used->at + len + 1};
+    for (size_t i = 0; i < used->n; i++) {
+        const char *path = used->paths[i] + used->at;
+        size_t n = strlen(path);
+
+        if (!strncmp(name, path, n) && (len == n || (used->has_b64 && !strcmp(name + n, "_b64"))))
+            return true;
+        if (!strncmp(name, path, len) && path[len] == '.')
+            ret->paths[ret->n++] = used->paths[i];
+    }
+    return false;
+}
+
+/* Names the members that are not used. True if there is one. */
+static bool name_left_out(json_t *object, const struct used *used, struct remarks *remarks)
+{
+    char path[REMARK_NAMES_BYTES];
+    const char *name;
+    struct used within;
+    json_t *value;
+    bool any = false;
+
+    json_object_foreach(object, name, value)
+    {
+        if (is_used(used, name, &within))
+            continue;
+        if (within.n > 0 && json_is_object(value)) {
+            any = name_left_out(value, &within, remarks) || any;
+            continue;
+        }
+        snprintf(path, sizeof(path), "%.*s%s", (int)used->at, used->paths[0], name);
+        remarks_name(remarks, REMARK_LEFT_OUT, slice_str(path));
+        any = true;
+    }
+    return any;
+}
+
+static void remark_left_out(json_t *object, const struct json_names *names, struct remarks *remarks)
+{
+    struct used used = {
+        .paths = {names->key ? names->key : "key", names->value ? names->value : "value"},
+        .n = 2,
+        .has_b64 = !names->key};
+
+    if (names->key && !names->value)
+        return; /* the whole object is stored */
+    if (names->sort || (!names->key && !names->origin))
+        used.paths[used.n++] = names->sort ? names->sort : "sort_key";
+    if (!names->key)
+        used.paths[used.n++] = "expires_ms";
+    if (name_left_out(object, &used, remarks))
+        remarks_add(remarks, REMARK_LEFT_OUT);
+}
+
+int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
+                struct remarks *remarks, struct line_record *ret, const char **ret_why)
+{
+    json_t *value = json_loadb(text.len ? (const char *)text.data : "", text.len, JSON_FLAGS, NULL);
+    struct member object = {.value = value, .text = text};
+    struct parts parts = {0};
+    uint64_t expires_ms = 0;
+    size_t value_at;
+    int r;
+
+    scratch->len = 0;
+    if (!json_is_object(value))
+        r = missing(value                ? "not a JSON object"
+                    : text_is_utf8(text) ? "not JSON"
+                                         : "not UTF-8",
+                    ret_why);
+    else if (names->origin)
+        r = take_foreign(&object, names->origin, scratch, &parts, ret_why);
+    else if (names->key)
+        r = take_named(&object, names, scratch, &parts, ret_why);
+    else
+        r = take_exported(&object, names, scratch, &parts, ret_why);
+    if (r == 0 && !names->key)
+        r = take_moment(json_object_get(value, "expires_ms"), &expires_ms, ret_why);
+    if (r == 0)
+        remark_left_out(value, names, remarks);
+    json_decref(value);
+    if (r < 0)
+        return r;
+    if (parts.lacks_value)
+        remarks_add(remarks, REMARK_NO_VALUE);
+    value_at = parts.key_len + parts.sort_len;
+    ret->expires_ms = expires_ms;
+    ret->key = slice_of(scratch->data, parts.key_len);
+    ret->sort_key = slice_of(scratch->data + parts.key_len, parts.sort_len);
+    ret->value = slice_of(scratch->data + value_at, scratch->len - value_at);
+    return 0;
+}
+
+void json_member_names(struct slice text, char *ret, size_t size)
+{
+    struct slice name, value;
+    struct buf names = {0};
+
+    while (json_next_member(&text, &name, &value) && name.len >= 2) {
+        if (names.len > 0)
+            buf_append(&names, ", ", 2);
+        buf_append(&names, name.data + 1, name.len - 2);
+    }
+    text_show(buf_slice(&names), ret, size);
+    buf_deinit(&names);
+}
+
+enum json_origin json_origin_of(const char *members)
+{
+    if (strstr(members, "key, create_revision, mod_revision") == members)
+        return JSON_ORIGIN_ETCD;
+    if (!strcmp(members, "key, flags, value") ||
+        strstr(members, "key, flags, value, namespace") == members)
+        return JSON_ORIGIN_CONSUL;
+    return JSON_ORIGIN_NONE;
+}

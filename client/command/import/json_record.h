@@ -1,0 +1,41 @@
+/* json_record: makes a record of a JSON object. Pure.
+ *
+ * By default the members are those of `quoit export --jsonl`: key, value and sort_key, or key_b64
+ * and so on, and expires_ms. With json_names, any members can be the key and the sort key, and
+ * another member or the whole object the value; such a record has no moment. The name `_id.$oid`
+ * means member $oid of member _id, unless a member has exactly that name.
+ *
+ * A string gives its characters. Any other value gives its text as written in the file, so that no
+ * number is changed by the import.
+ */
+#ifndef QUOIT_CLIENT_JSON_RECORD_H
+#define QUOIT_CLIENT_JSON_RECORD_H
+
+#include "client/command/import/remarks.h"
+#include "client/command/text/lines.h"
+
+/* Other stores whose exports have members key and value, but in base64. */
+enum json_origin {
+    JSON_ORIGIN_NONE,
+    JSON_ORIGIN_CONSUL, /* the value */
+    JSON_ORIGIN_ETCD    /* both; an empty value is left out */
+};
+
+struct json_names {
+    const char *key;         /* NULL: as in an export */
+    const char *sort;        /* NULL: none, if a key is named */
+    const char *value;       /* NULL: the whole object, if a key is named */
+    enum json_origin origin; /* only if no member is named */
+};
+
+/* The record's bytes are in `scratch` (emptied first) or in `text`. 0; -ERR_NO_MEMORY;
+ * -ERR_BAD_REQUEST with a static reason in *ret_why. */
+int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
+                struct remarks *remarks, struct line_record *ret, const char **ret_why);
+
+/* Lists the object's member names, as "_id, name, age"; "" if the text is not an object. */
+void json_member_names(struct slice text, char *ret, size_t size);
+/* The store that writes objects with these members, as json_member_names lists them. */
+enum json_origin json_origin_of(const char *members);
+
+#endif

@@ -1,0 +1,81 @@
+/* mistakes: see mistakes.h. */
+#include "client/command/import/mistakes.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/text/text.h"
+#include "proto/err.h"
+
+#define MISTAKES_COLUMNS 80u
+#define MISTAKES_INDENT 7u /* strlen("quoit: ") */
+
+int mistakes_init(struct mistakes *m, uint64_t max_named)
+{
+    *m = (struct mistakes){.max_named = max_named};
+    m->named = calloc(max_named + 1, sizeof(*m->named));
+    return m->named ? 0 : -ERR_NO_MEMORY;
+}
+
+void mistakes_deinit(struct mistakes *m)
+{
+    free(m->named);
+    m->named = NULL;
+}
+
+static void add(struct mistakes *m, uint64_t line, const char *why, struct slice source)
+{
+    struct mistake *mistake;
+
+    m->rejects_lack = m->rejects_lack || (m->rejects && source.len == 0);
+    if (m->rejects && source.len > 0) {
+        fwrite(source.data, 1, source.len, m->rejects);
+        if (source.data[source.len - 1] != '\n')
+            fputc('\n', m->rejects);
+    }
+    if (m->n_named == m->max_named)
+        return;
+    mistake = &m->named[m->n_named++];
+    mistake->line = line;
+    text_show(slice_str(why), mistake->text, sizeof(mistake->text));
+}
+
+void mistakes_refused(struct mistakes *m, uint64_t line, const char *why, struct slice source)
+{
+    m->n_refused++;
+    add(m, line, why, source);
+}
+
+void mistakes_unknown(struct mistakes *m, uint64_t line, const char *why, struct slice source)
+{
+    char text[MISTAKE_TEXT_BYTES];
+
+    m->n_unknown++;
+    snprintf(text, sizeof(text), "OUTCOME UNKNOWN, it may be stored: %s", why);
+    add(m, line, text, source);
+}
+
+void mistakes_print(const struct mistakes *m)
+{
+    char item[MISTAKE_TEXT_BYTES + 64], line[32];
+    size_t column = 0, len;
+
+    for (uint64_t i = 0; i < m->n_named; i++) {
+        text_show_count(m->named[i].line, line, sizeof(line));
+        len = (size_t)snprintf(item, sizeof(item), "line %s: %s%s", line, m->named[i].text,
+                               i + 1 < m->n_named ? ";" : "");
+        if (column == 0 || column + 2 + len > MISTAKES_COLUMNS) {
+            fprintf(stderr, "%s%*s", column ? "\n" : "", (int)MISTAKES_INDENT, "");
+            column = MISTAKES_INDENT;
+        } else {
+            fputs("  ", stderr);
+            column += 2;
+        }
+        fputs(item, stderr);
+        column += len;
+    }
+    if (mistakes_all(m) > m->n_named)
+        fprintf(stderr, "%sand %" PRIu64 " more", column ? ";  " : "       ",
+                mistakes_all(m) - m->n_named);
+    fputs(".\n", stderr);
+}

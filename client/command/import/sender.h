@@ -1,0 +1,87 @@
+/* sender: stores the records of an import, with many puts in flight at once.
+ *
+ * A *flight* is one record from sender_add until its outcome is known.
+ *
+ *   add --> under way --> stored | refused | unknown | left
+ *    |          ^
+ *    '-> held --'         behind an earlier record of the same key
+ *
+ * Two records with the same key are never under way together, so the one added last wins. The later
+ * record is held until the earlier has its outcome; records with other keys overtake it.
+ *
+ * A *window* limits the records under way, since the cluster or the network may not handle them all
+ * within the time-out. When a put times out, the window is halved, and the put is retried as long
+ * as other records get stored. The window grows by one after each full window of stored records. A
+ * put that found too few replicas up is retried too; the library has already paused between its
+ * attempts.
+ *
+ * When nothing has been stored for one time-out, the sender stops: going on would leave gaps that
+ * nobody could list. The remaining records are *left*, and the first line among them is noted. A
+ * record that a full node refuses is an ordinary mistake, because other nodes may have room; if
+ * none has, the sender stops as well.
+ *
+ * A record with a moment of expiry is stored with exactly that moment, also if it has passed. Other
+ * records get `life`.
+ *
+ * Memory: the library's limits on bytes and requests bound the records under way; SENDER_HELD_MAX
+ * and SENDER_HELD_BYTES_MAX bound the held ones.
+ */
+#ifndef QUOIT_CLIENT_SENDER_H
+#define QUOIT_CLIENT_SENDER_H
+
+#include "client/command/histogram.h"
+#include "client/command/import/mistakes.h"
+#include "client/command/text/lines.h"
+#include "client/quoit.h"
+
+#define SENDER_HELD_MAX 16384u
+#define SENDER_HELD_BYTES_MAX (16u << 20)
+
+struct flight;
+
+struct sender {
+    struct quoit *q;
+    struct mistakes *mistakes;
+    uint32_t bucket;        /* id; 0: the default */
+    struct quoit_life life; /* of records without a moment */
+    uint64_t timeout_ns;
+    struct flight *flights, *free;
+    struct flight *ready;    /* to be put as soon as the library takes them */
+    struct flight **buckets; /* those under way, by the hash of their key */
+    uint64_t n_buckets;      /* a power of two */
+    uint64_t n_flights;
+    uint64_t in_flight;           /* upper limit of the window */
+    uint64_t n_under_way, window; /* records under way; the present limit on them */
+    uint64_t held_bytes;          /* of records that are held back */
+    /* When the window was last halved; puts stored since it last changed. */
+    uint64_t eased_ns, n_in_time;
+    uint64_t stored, stored_bytes; /* records, and bytes of keys and values */
+    uint64_t n_expired;            /* stored records whose own moment had passed */
+    uint64_t n_bucket_ttl;         /* stored records that got their bucket's time to live */
+    uint64_t n_denied;             /* records for which the user lacks the right */
+    uint64_t stored_ns;            /* when the last record was stored */
+    uint64_t full_ns;          /* first refusal for lack of space since the last success; 0: none */
+    struct histogram *latency; /* nanoseconds */
+    bool stopped;              /* the sender has given up */
+    int stop_code;             /* the error that stopped it */
+    char stop_text[MISTAKE_TEXT_BYTES]; /* the same in words */
+    uint64_t n_left, n_left_unknown;    /* records left; those of them that may be stored */
+    /* First line to import again: left, or refused for space and not named; 0: none. */
+    uint64_t first_left;
+};
+
+/* 0 or -ERR_NO_MEMORY. `mistakes` and the handle in s->q must outlive the sender. */
+int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
+                struct mistakes *mistakes);
+void sender_deinit(struct sender *s);
+
+/* Copies the record; blocks while there is no room. `source` is the record's text in the file, kept
+ * only for --rejects. */
+void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
+                struct slice source);
+/* Reads replies like quoit_poll. Use it in place of quoit_poll on the sender's handle. */
+void sender_poll(struct sender *s, int timeout_ms);
+/* Waits until each record has its outcome. */
+void sender_finish(struct sender *s);
+
+#endif

@@ -1,0 +1,296 @@
+/* summary: see summary.h. */
+#include "client/command/import/summary.h"
+
+#include <inttypes.h>
+
+#include "client/command/progress.h"
+#include "client/command/text/text.h"
+
+/* The warning that goes with any advice to import again. */
+#define AGAIN                                                                                      \
+    "importing a line twice does no harm, unless somebody has written its key since: that is "     \
+    "overwritten"
+
+static void report_mistakes(const struct summary *s)
+{
+    const struct mistakes *m = s->mistakes;
+    char stored[32], all[32], refused[32], unknown[64] = "";
+
+    text_show_count(s->sender->stored, stored, sizeof(stored));
+    text_show_count(s->sender->stored + mistakes_all(m), all, sizeof(all));
+    text_show_count(m->n_refused, refused, sizeof(refused));
+    if (m->n_unknown > 0)
+        snprintf(unknown, sizeof(unknown), ", %" PRIu64 " of unknown outcome", m->n_unknown);
+    report("import: %s of %s line%s stored, %s refused%s:", stored, all,
+           text_plural(s->sender->stored + mistakes_all(m)), refused, unknown);
+    mistakes_print(m);
+}
+
+static void report_end(const struct summary *s)
+{
+    if (s->is_lost)
+        report("From line %" PRIu64 " on nothing was read.", s->line + 1);
+    if (s->had_enough)
+        report("Ended at line %" PRIu64 ", because of --stop-after.", s->line);
+}
+
+/* The --rejects file lacks lines that were not read, or whose text is not known. */
+static void report_advice(const struct summary *s)
+{
+    bool is_all = !s->is_lost && !s->had_enough && !s->mistakes->rejects_lack &&
+                  !s->sender->stopped && !interrupted();
+
+    if (s->mistakes->rejects && is_all)
+        report("Correct what --rejects has written, and import that%s%s.", s->rejects_how,
+               s->is_decoded ? ", without --encoding: it is UTF-8" : "");
+    else
+        report("Correct that%s and run it again: " AGAIN ".",
+               s->mistakes->rejects
+                   ? " in the file itself (--rejects lacks some of the missing lines)"
+                   : "");
+}
+
+static void report_stop(const struct summary *s)
+{
+    const struct sender *sender = s->sender;
+    char from[80] = "Run it again";
+
+    if (s->is_by_lines)
+        snprintf(from, sizeof(from), "Go on from there (`tail -n +%" PRIu64 "`), or run it again",
+                 sender->first_left);
+    report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: " AGAIN ".",
+           sender->stop_text, sender->first_left,
+           mistakes_all(s->mistakes) > 0 ? ", or named above" : "",
+           sender->n_left_unknown > 0 ? "Some lines after it may be stored, too. " : "", from);
+}
+
+/* Records that will vanish although neither the file nor --ttl says so are told of with -q too. */
+static void report_lives(const struct summary *s)
+{
+    char count[32];
+
+    text_show_count(s->sender->n_expired, count, sizeof(count));
+    if (s->sender->n_expired > 0 && !s->cli->quiet)
+        report("import: %s record%s had expired already; such a record deletes its key.", count,
+               text_plural(s->sender->n_expired));
+    text_show_count(s->n_skipped, count, sizeof(count));
+    if (s->n_skipped > 0 && !s->cli->quiet)
+        report("import: %s record%s skipped: expired already, by this machine's clock. In a strong "
+               "bucket such a record leaves its key as it is.",
+               count, text_plural(s->n_skipped));
+    text_show_count(s->sender->n_bucket_ttl, count, sizeof(count));
+    if (s->sender->n_bucket_ttl > 0)
+        report(
+            "import: %s record%s without a moment got the bucket's time to live, and will expire. "
+            "To keep such records for ever, import again with --ttl never.",
+            count, text_plural(s->sender->n_bucket_ttl));
+}
+
+/* Told with -q too: a wrong key column would pass for a complete import. */
+static void report_repeats(const struct summary *s, uint64_t n_records, bool is_trial)
+{
+    const struct repeats *r = s->repeats;
+    char count[32], line[32], rest[32], remain[80] = "";
+
+    if (r->n == 0)
+        return;
+    text_show_count(r->n, count, sizeof(count));
+    text_show_count(r->first_line, line, sizeof(line));
+    text_show_count(n_records - r->n, rest, sizeof(rest));
+    if (!r->has_forgotten && n_records > r->n &&
+        (is_trial || (mistakes_all(s->mistakes) + s->sender->n_left == 0 && !interrupted())))
+        snprintf(remain, sizeof(remain), ", which leaves %s record%s", rest,
+                 text_plural(n_records - r->n));
+    report(
+        "import: %s%s %s the same key as an earlier one and %s it%s. The first is in line %s, key "
+        "%s.%s",
+        r->has_forgotten ? "at least " : "", count, r->n == 1 ? "row has" : "rows have",
+        is_trial ? "would replace" : "replaced", remain, line, r->first_key,
+        s->has_columns ? " To keep all rows, name a --key that is unique, or with --sort the "
+                         "column that tells the rows of a key apart."
+                       : "");
+}
+
+static void report_left_out(const struct summary *s, const char *count, const char *line)
+{
+    const struct remark *r = &s->remarks->of[REMARK_LEFT_OUT];
+    bool are_many = strstr(r->names, ", ") != NULL;
+    const char *noun = are_many ? "the members " : "the member ";
+
+    report("import: %s%s %s left out of %s record%s (%sin line %s).", s->is_json ? noun : "",
+           r->names, are_many ? "were" : "was", count, text_plural(r->n),
+           r->n > 1 ? "the first " : "", line);
+}
+
+/* Short rows and swallowed ones are told of with -q too: data may be lost. */
+static void report_remarks(const struct summary *s)
+{
+    static const struct {
+        const char *what, *noun, *advice;
+    } texts[REMARK_KINDS] = {
+        [REMARK_TITLE] = {"taken for a title, and not stored: ", "row", ""},
+        [REMARK_OUTER] = {"beside the array, and not stored: ", "member", ""},
+        [REMARK_SHORT] = {"fewer cells than the header has", "row",
+                          " The last ones are taken as empty."},
+        [REMARK_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
+                              " They are stored in that cell. If they are rows, a quote is not "
+                              "closed."},
+        [REMARK_BLANK] = {"a key or sort key begins or ends with a blank", "row",
+                          " The blank is a part of it."},
+        [REMARK_NO_VALUE] = {"no value, or null in place of base64", "record",
+                             " The value is taken as empty."},
+    };
+    char count[32], line[32];
+
+    for (size_t i = 0; i < REMARK_KINDS; i++) {
+        const struct remark *r = &s->remarks->of[i];
+
+        if (r->n == 0 || (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED))
+            continue;
+        text_show_count(r->n, count, sizeof(count));
+        text_show_count(r->first_line, line, sizeof(line));
+        if (i == REMARK_LEFT_OUT)
+            report_left_out(s, count, line);
+        else
+            report("import: %s%s (%s %s%s, %sin line %s).%s", texts[i].what, r->names, count,
+                   texts[i].noun, text_plural(r->n), r->n > 1 ? "the first " : "", line,
+                   texts[i].advice);
+    }
+}
+
+static int summary_json(const struct summary *s)
+{
+    json_t *o = json_object();
+
+    json_object_set_new(o, "records", json_integer((json_int_t)s->sender->stored));
+    json_object_set_new(o, "bytes", json_integer((json_int_t)s->sender->stored_bytes));
+    if (s->sender->n_expired + s->n_skipped > 0)
+        cli_json_int(o, "records_expired", s->sender->n_expired + s->n_skipped);
+    if (s->n_skipped > 0)
+        cli_json_int(o, "records_skipped", s->n_skipped);
+    if (s->repeats->n > 0)
+        cli_json_int(o, "records_replaced", s->repeats->n);
+    if (s->remarks->of[REMARK_SHORT].n > 0)
+        cli_json_int(o, "records_short", s->remarks->of[REMARK_SHORT].n);
+    if (s->remarks->of[REMARK_SWALLOWED].n > 0)
+        cli_json_int(o, "records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n);
+    if (s->sender->n_bucket_ttl > 0)
+        cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
+    json_object_set_new(o, "seconds", json_real(s->seconds));
+    json_object_set_new(o, "ops_per_s", json_real((double)s->sender->stored / s->seconds));
+    json_object_set_new(
+        o, "errors",
+        json_integer((json_int_t)mistakes_all(s->mistakes) + (json_int_t)s->sender->n_left));
+    json_object_set_new(o, "p50_us",
+                        json_real((double)histogram_quantile(s->sender->latency, 0.5) / 1e3));
+    json_object_set_new(o, "p99_us",
+                        json_real((double)histogram_quantile(s->sender->latency, 0.99) / 1e3));
+    json_object_set_new(o, "max_us", json_real((double)s->sender->latency->max / 1e3));
+    return cli_json_print(s->cli, o);
+}
+
+static void summary_line(const struct summary *s)
+{
+    char count[32], rate[32], p50[32], p99[32];
+
+    text_show_count(s->sender->stored, count, sizeof(count));
+    text_show_count((uint64_t)((double)s->sender->stored / s->seconds), rate, sizeof(rate));
+    text_show_us(histogram_quantile(s->sender->latency, 0.5) / 1000, p50, sizeof(p50));
+    text_show_us(histogram_quantile(s->sender->latency, 0.99) / 1000, p99, sizeof(p99));
+    report("import: %s record%s, %.1f MB in %.1f s\n%s/s, p50 %s, p99 %s", count,
+           text_plural(s->sender->stored), (double)s->sender->stored_bytes / 1e6, s->seconds, rate,
+           p50, p99);
+}
+
+static int exit_code(const struct summary *s)
+{
+    const struct sender *sender = s->sender;
+
+    if (mistakes_all(s->mistakes) + sender->n_left == 0 && !s->is_lost)
+        return CLI_OK;
+    if (sender->stored > 0)
+        return CLI_PARTIAL;
+    if (s->mistakes->n_unknown + sender->n_left_unknown > 0)
+        return CLI_UNKNOWN;
+    if (sender->n_denied > 0)
+        return CLI_DENIED;
+    /* past its deadline: it was not sent */
+    return sender->stopped && sender->stop_code != -QUOIT_ERR_DEADLINE
+               ? exit_of_code(sender->stop_code)
+               : CLI_ERROR;
+}
+
+int summary_print(const struct summary *s)
+{
+    if (cli_is_json(s->cli))
+        summary_json(s);
+    if (!s->cli->quiet)
+        summary_line(s);
+    report_repeats(s, s->sender->stored, false);
+    report_remarks(s);
+    report_lives(s);
+    if (mistakes_all(s->mistakes) > 0)
+        report_mistakes(s);
+    report_end(s);
+    if (mistakes_all(s->mistakes) > 0)
+        report_advice(s);
+    if (s->sender->n_denied > 0)
+        report(CLI_SEE_RIGHTS);
+    if (s->sender->stopped) {
+        report_stop(s);
+        report_access_advice(s->cli, s->sender->stop_code);
+    }
+    if (interrupted()) {
+        report("interrupted at line %" PRIu64 ". Run it again: " AGAIN ".", s->line);
+        return CLI_INTERRUPTED;
+    }
+    return exit_code(s);
+}
+
+void summary_print_nothing(const struct summary *s)
+{
+    struct summary none = *s;
+
+    none.seconds = 1; /* there is a rate, and it is 0 */
+    if (cli_is_json(s->cli) && !s->cli->opt.of[OPT_DRY_RUN])
+        summary_json(&none);
+}
+
+/* What a dry run cannot see, or what an import would delete. */
+static void report_trial_lives(const struct summary *s, uint64_t n_expired)
+{
+    char count[32];
+
+    text_show_count(n_expired, count, sizeof(count));
+    if (n_expired > 0)
+        report("import: %s record%s expired already; such a record deletes its key, but a strong "
+               "bucket skips it.",
+               count, n_expired == 1 ? " has" : "s have");
+    if (s->cli->opt.of[OPT_BUCKET] && !s->cli->quiet)
+        report(
+            "import: a dry run asks no node, so the bucket and its time to live were not checked.");
+}
+
+int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired)
+{
+    char records[32], refused[32];
+
+    text_show_count(n_records, records, sizeof(records));
+    text_show_count(s->mistakes->n_refused, refused, sizeof(refused));
+    if (!s->cli->quiet || s->mistakes->n_refused > 0)
+        report("import: %s record%s can be stored, %s cannot; nothing was stored", records,
+               text_plural(n_records), refused);
+    report_repeats(s, n_records, true);
+    report_remarks(s);
+    report_trial_lives(s, n_expired);
+    if (s->mistakes->n_refused > 0)
+        mistakes_print(s->mistakes);
+    report_end(s);
+    if (interrupted()) {
+        report("interrupted at line %" PRIu64 ": what follows was not looked at.", s->line);
+        return CLI_INTERRUPTED;
+    }
+    if (s->mistakes->n_refused == 0)
+        return CLI_OK;
+    return n_records > 0 ? CLI_PARTIAL : CLI_ERROR;
+}

@@ -1,0 +1,37 @@
+/* summary: the result of an import, as messages, as JSON and as exit code. */
+#ifndef QUOIT_CLIENT_SUMMARY_H
+#define QUOIT_CLIENT_SUMMARY_H
+
+#include "client/command/cli.h"
+#include "client/command/import/remarks.h"
+#include "client/command/import/repeats.h"
+#include "client/command/import/sender.h"
+
+struct summary {
+    const struct cli *cli;
+    const struct sender *sender;
+    const struct mistakes *mistakes;
+    const struct repeats *repeats;
+    const struct remarks *remarks;
+    uint64_t n_skipped; /* expired records that were not put into a strong bucket */
+    bool has_columns;   /* the format has columns or members that --sort can name */
+    bool is_json;       /* the format has members */
+    double seconds;
+    uint64_t line;    /* the last line that was read */
+    bool is_by_lines; /* the file can be cut at any line */
+    bool is_lost;     /* the input after `line` cannot be read */
+    bool had_enough;  /* --stop-after ended the import */
+    /* How to import the --rejects file, as " with --format csv". is_decoded: the input was
+     * converted from --encoding, so that file is UTF-8. */
+    const char *rejects_how;
+    bool is_decoded;
+};
+
+/* Prints the summary. Returns an enum cli_exit. */
+int summary_print(const struct summary *s);
+/* For a refused file: prints the JSON object if JSON output was asked for. */
+void summary_print_nothing(const struct summary *s);
+/* The summary of --dry-run. Returns an enum cli_exit. */
+int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired);
+
+#endif

@@ -1,0 +1,252 @@
+/* update: see update.h. */
+#include "client/command/keys/update.h"
+
+#include "client/command/condition.h"
+#include "client/command/keys/kv_view.h"
+#include "client/command/progress.h"
+#include "client/command/text/life.h"
+#include "client/command/text/text.h"
+
+#define SHOWN_VALUE_BYTES 200
+
+struct outcome {
+    struct cli *cli;
+    const char *what;
+    struct slice key;
+    const struct quoit_update *update;
+    struct quoit_result r;
+    struct quoit_expiry expiry;
+    enum quoit_existed before; /* after a lost answer it may not be known */
+    bool existed;
+};
+
+/* ---- the command line ---------------------------------------------------------------------- */
+
+int update_refuse_many(const struct cli *cli, const char *many)
+{
+    const char *name = condition_option(&cli->opt);
+
+    if (!name && cli->opt.of[OPT_WITH_VERSION])
+        return report_usage(cli,
+                            "%s takes --with-version for one key, not for %s; -o jsonl tells the "
+                            "version of each",
+                            cli->verb->name, many);
+    if (name)
+        return report_usage(cli, "%s takes --%s for one key, not for %s: run it once for each key",
+                            cli->verb->name, name, many);
+    return CLI_OK;
+}
+
+static int parse_if_value(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
+{
+    const char *text = cli->opt.of[OPT_IF_VALUE];
+    struct slice value = slice_str(text);
+
+    if (cli->opt.of[OPT_HEX_VALUE]) {
+        if (text_hex_decode(value, bytes) < 0)
+            return report_usage(cli,
+                                "--if-value %s: with --hex-value it is pairs of hexadecimal "
+                                "digits, like 00ff10",
+                                text);
+        value = buf_slice(bytes);
+    }
+    u->if_value = value.data;
+    u->if_value_len = value.len;
+    return CLI_OK;
+}
+
+/* `bytes` gets what u->if_value points to. */
+static int parse_condition(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
+{
+    static const enum opt_id options[] = {[QUOIT_IF_ABSENT] = OPT_IF_ABSENT,
+                                          [QUOIT_IF_PRESENT] = OPT_IF_PRESENT,
+                                          [QUOIT_IF_VERSION] = OPT_IF_VERSION,
+                                          [QUOIT_IF_VALUE] = OPT_IF_VALUE};
+    const char *version = cli->opt.of[OPT_IF_VERSION];
+
+    for (enum quoit_condition c = QUOIT_IF_ABSENT; c <= QUOIT_IF_VALUE; c++) {
+        if (!cli->opt.of[options[c]])
+            continue;
+        if (u->condition != QUOIT_IF_ANY)
+            return report_usage(cli, "a write has one condition: --%s or --%s, not both",
+                                opt_find(options[u->condition])->name, opt_find(options[c])->name);
+        u->condition = c;
+    }
+    if (version && !*version)
+        return report_usage(cli, "--if-version is empty. A key that does not exist has no version: "
+                                 "its condition is --if-absent");
+    if (version && !condition_parse_version(version, &u->if_version))
+        return report_usage(cli,
+                            "--if-version %s: a version as `quoit get --with-version` prints it, "
+                            "or a fencing token in decimal",
+                            version);
+    return u->condition == QUOIT_IF_VALUE ? parse_if_value(cli, u, bytes) : CLI_OK;
+}
+
+/* ---- the outcome --------------------------------------------------------------------------- */
+
+static struct slice value_of(const struct outcome *o)
+{
+    return slice_of(o->r.value, o->r.value_len);
+}
+
+static json_t *outcome_json(const struct outcome *o)
+{
+    struct quoit_result r = o->r;
+    bool is_done = r.code == 0;
+    json_t *object;
+
+    if (!is_done && !o->existed)
+        r.version = (struct quoit_version){0}; /* that of a deletion is no use in a condition */
+    object = kv_view_write_json(o->cli, o->key, &r, &o->expiry);
+    json_object_set_new(object, "done", json_boolean(is_done));
+    if (o->before != QUOIT_EXISTED_NOT_KNOWN)
+        json_object_set_new(object, "existed", json_boolean(o->existed));
+    if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
+        cli_json_bytes(object, "value", value_of(o));
+    else if (is_done && o->existed && o->update->gives_old)
+        cli_json_bytes(object, "old_value", value_of(o));
+    return object;
+}
+
+static int print_raw(const struct outcome *o)
+{
+    bool is_done = o->r.code == 0, with_version = o->cli->opt.of[OPT_WITH_VERSION] != NULL;
+    bool has_value = is_done ? o->update->kind != QUOIT_UPDATE_DEL : o->existed;
+    int code = CLI_OK;
+
+    kv_view_version_line(o->cli, has_value ? &o->r.version : NULL);
+    if (is_done && o->update->kind == QUOIT_UPDATE_ADD) {
+        code = kv_view_value(o->cli, value_of(o));
+        if (!o->cli->out_tty)
+            putchar('\n');
+    } else if (o->existed && (o->update->gives_old || (!is_done && with_version))) {
+        code = kv_view_value(o->cli, value_of(o));
+    }
+    return code;
+}
+
+static void say_conflict(const struct outcome *o, const char *key)
+{
+    static const char *const reasons[] = {[QUOIT_IF_ABSENT] = "the key exists",
+                                          [QUOIT_IF_VERSION] = "the key has another version",
+                                          [QUOIT_IF_VALUE] = "the key has another value"};
+    const char *reason = reasons[o->update->condition];
+    char value[SHOWN_VALUE_BYTES], version[CONDITION_VERSION_BYTES];
+
+    if (!o->existed || !reason) {
+        report("%s %s: refused, nothing was written: the key does not exist.", o->what, key);
+        return;
+    }
+    text_show(value_of(o), value, sizeof(value));
+    condition_show_version(&o->r.version, version);
+    report("%s %s: refused, nothing was written: %s.\nversion %s\nvalue   \"%s\"", o->what, key,
+           reason, version, value);
+}
+
+static int tell(const struct outcome *o)
+{
+    char key[CLI_SHOWN_KEY_BYTES];
+    int code = cli_is_json(o->cli) ? cli_json_print(o->cli, outcome_json(o)) : print_raw(o);
+
+    if (o->r.code == 0) {
+        /* Exit code 1 would say that nothing was written. */
+        if (fflush(stdout) != 0 || ferror(stdout) || code != CLI_OK) {
+            report("%s: the write is done, but its result could not be printed.", o->what);
+            return CLI_PARTIAL;
+        }
+        if (o->update->kind != QUOIT_UPDATE_ADD || o->cli->verbose)
+            kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry, o->before);
+        return CLI_OK;
+    }
+    cli_show_key(o->cli, o->key, key);
+    fflush(stdout);
+    if (o->r.code == QUOIT_NOT_FOUND) {
+        if (!o->cli->quiet)
+            report("%s %s: not found; nothing was written", o->what, key);
+        return CLI_NOT_FOUND;
+    }
+    if (!o->cli->quiet && !cli_is_json(o->cli))
+        say_conflict(o, key);
+    return CLI_CONFLICT;
+}
+
+static int send_update(struct outcome *o, struct quoit *q)
+{
+    struct quoit_options options = cli_key_options(o->cli);
+
+    interrupt_in_write(true);
+    quoit_update(q, o->key.data, o->key.len, o->update, &options, &o->r);
+    interrupt_in_write(false);
+    if (o->r.code < 0)
+        return report_result(o->cli, o->what, o->key, &o->r);
+    quoit_expiry(q, &o->expiry);
+    o->before = quoit_existed(q);
+    o->existed = o->before == QUOIT_EXISTED_YES;
+    return tell(o);
+}
+
+int update_run(struct cli *cli, const char *what, struct quoit_update *update)
+{
+    struct outcome o = {
+        .cli = cli, .what = what, .update = update, .expiry.size = sizeof(o.expiry)};
+    struct buf key = {0}, if_value = {0};
+    struct quoit *q = NULL;
+    int code = parse_condition(cli, update, &if_value);
+
+    update->size = sizeof(*update);
+    update->gives_old = cli->opt.of[OPT_GET] != NULL;
+    update->keeps_life = cli->opt.of[OPT_KEEP_TTL] != NULL;
+    if (cli->life.ttl_ms || cli->life.forever)
+        update->life = &cli->life;
+    if (code == CLI_OK && cli->opt.of[OPT_REPEAT])
+        code = report_usage(cli,
+                            "--repeat does not go with --%s: such a write is sent again by "
+                            "itself, and never done twice",
+                            condition_option(&cli->opt));
+    if (code == CLI_OK)
+        code = cli_key(cli, cli->opt.args[1], &key);
+    if (code == CLI_OK)
+        code = cli_connect_bucket(cli, &q);
+    o.key = buf_slice(&key);
+    if (code == CLI_OK)
+        code = send_update(&o, q);
+    if (code == CLI_OK && update->kind == QUOIT_UPDATE_DEL)
+        hint_sort_keys(cli, q);
+    quoit_free(q);
+    buf_deinit(&key);
+    buf_deinit(&if_value);
+    return code;
+}
+
+/* ---- add, expire, persist ------------------------------------------------------------------ */
+
+int cmd_add(struct cli *cli)
+{
+    struct quoit_update update = {.kind = QUOIT_UPDATE_ADD};
+
+    if (cli->opt.n_args != 3 || !condition_parse_amount(cli->opt.args[2], &update.amount))
+        return report_usage(cli, "add needs KEY and N, a whole number of 64 bits like 1 or -5. "
+                                 "Nodes are added with `quoit admin add NODE...`");
+    return update_run(cli, "add", &update);
+}
+
+int cmd_expire(struct cli *cli)
+{
+    const char *text = cli->opt.args[2];
+
+    if (life_parse(text, &cli->life))
+        return report_usage(cli,
+                            "expire: '%s' is no time to live: write one number and its unit (ms, "
+                            "s, m, h or d), from 1ms to 100 years. `quoit persist` keeps a key for "
+                            "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
+                            "with the value: `quoit put --ttl 10m KEY VALUE`",
+                            text);
+    return update_run(cli, "expire", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
+}
+
+int cmd_persist(struct cli *cli)
+{
+    cli->life.forever = true;
+    return update_run(cli, "persist", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
+}

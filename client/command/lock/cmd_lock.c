@@ -1,0 +1,355 @@
+/* cmd_lock: `quoit lock NAME -- COMMAND` waits for the lock, renews it while the command runs, and
+ * releases it. Requests block here; keeper.h says who stops the command meanwhile.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/command/cli.h"
+#include "client/command/lock/keeper.h"
+#include "client/command/text/life.h"
+#include "client/command/text/text.h"
+
+#define TTL_MS_DEFAULT 15000u
+#define PAUSE_MS_FIRST 10u /* between two tries to take the lock; it doubles */
+#define PAUSE_MS_MAX 320u
+#define RENEW_PAUSE_MS 100u /* after a renewal that failed */
+#define NAP_MS_MAX 1000u    /* poll does not count the time for which the machine is suspended */
+#define FOR_EVER UINT64_MAX
+
+struct lock {
+    struct cli *cli;
+    const char *name;
+    uint64_t wait_ms;
+    struct lease lease;
+    struct keeper keeper;
+    bool had_answer, had_failure; /* while waiting */
+    bool is_lost;                 /* the cluster has said that the key is not ours */
+    char why[400];                /* that the lease was lost, or that the last renewal failed */
+};
+
+/* ---- signals ------------------------------------------------------------------------------- */
+
+static const struct keeper *_Atomic running; /* while the command runs */
+static atomic_int early_signal;              /* that came while it did not */
+
+static void on_signal(int number, siginfo_t *info, void *context)
+{
+    const struct keeper *keeper = running;
+    int errno_before = errno;
+
+    (void)context;
+    if (!keeper && atomic_exchange(&early_signal, number) != 0)
+        _exit(128 + number); /* the second one does not wait for a request */
+    /* The terminal sends Ctrl-C to the command too, but a hangup only to a session's leader. */
+    if (keeper && (info->si_code != SI_KERNEL || number == SIGHUP))
+        keeper_signal(keeper, number);
+    errno = errno_before;
+}
+
+static void catch_signals(void)
+{
+    struct sigaction action = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_RESTART};
+    sigset_t passed;
+
+    sigemptyset(&action.sa_mask);
+    keeper_passed_signals(&passed);
+    for (int number = 1; number < NSIG; number++) {
+        if (sigismember(&passed, number) == 1)
+            sigaction(number, &action, NULL);
+    }
+}
+
+/* Sleeps until the moment, a signal or NAP_MS_MAX. True if the keeper has ended. */
+static bool nap(const struct lock *l, uint64_t until_ms)
+{
+    struct pollfd keeper = {.fd = l->keeper.socket, .events = POLLIN};
+    uint64_t now_ms = lease_now_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 0;
+
+    return poll(&keeper, 1, (int)(left_ms < NAP_MS_MAX ? left_ms : NAP_MS_MAX)) > 0;
+}
+
+/* ---- taking the lock ----------------------------------------------------------------------- */
+
+static struct lease_moments moments_of(const struct lock *l)
+{
+    return lease_moments(l->lease.since_ms, l->lease.ttl_ms);
+}
+
+/* Of a conflict: "ann@desk pid 4711 9f3c...", and a warning if that key is no lease. */
+static void show_holder(const struct lock *l, const struct quoit_result *r, char *ret, size_t size)
+{
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    char value[200];
+
+    quoit_expiry(l->lease.q, &expiry);
+    text_show(slice_of(r->value, r->value_len), value, sizeof(value));
+    snprintf(ret, size, "\"%s\"%s", value,
+             expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
+}
+
+/* Says once for whom it waits, and once that requests fail. */
+static void say_waiting(struct lock *l, const struct quoit_result *r)
+{
+    char holder[300];
+
+    if (r->code == QUOIT_CONFLICT && !l->had_answer && !l->cli->quiet) {
+        show_holder(l, r, holder, sizeof(holder));
+        report("lock %s: waiting for %s", l->name, holder);
+    } else if (r->code != QUOIT_CONFLICT && !l->had_failure && !l->cli->quiet) {
+        report("lock %s: %s; trying again", l->name, r->text);
+    }
+    l->had_answer |= r->code == QUOIT_CONFLICT;
+    l->had_failure |= r->code != QUOIT_CONFLICT;
+}
+
+static int give_up(const struct lock *l, const struct quoit_result *r)
+{
+    char holder[300], waited[64];
+
+    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
+        report("lock %s: %s. The command was not run. If the lock was taken, it expires by itself.",
+               l->name, r->text);
+        return CLI_UNKNOWN;
+    }
+    if (r->code != QUOIT_CONFLICT)
+        return report_result(l->cli, "lock", l->lease.key, r);
+    show_holder(l, r, holder, sizeof(holder));
+    life_show(l->wait_ms, waited, sizeof(waited));
+    if (!l->cli->quiet)
+        report("lock %s: %sheld by %s%s%s. The command was not run.", l->name,
+               l->wait_ms ? "still " : "", holder, l->wait_ms ? " after " : "",
+               l->wait_ms ? waited : "");
+    return CLI_CONFLICT;
+}
+
+/* Like lease_take, but 0 means that enough of the lease is left to start the command. */
+static int take_fresh(struct lock *l, struct quoit_result *r)
+{
+    if (lease_take(&l->lease, r) != 0 || lease_now_ms() < moments_of(l).renew_ms)
+        return r->code;
+    if (lease_renew(&l->lease, FOR_EVER, r) == 0 && lease_now_ms() < moments_of(l).stop_ms)
+        return 0;
+    r->code = -QUOIT_ERR_UNKNOWN_OUTCOME;
+    r->text = "the cluster answers too slowly for this --ttl";
+    return r->code;
+}
+
+/* A cluster that has answered once is waited for like a holder. */
+static bool may_pass(const struct lock *l, int code)
+{
+    int exit_code = exit_of_code(code);
+
+    if (code == QUOIT_CONFLICT || code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return true;
+    return l->had_answer && (exit_code == CLI_UNREACHABLE || exit_code == CLI_UNKNOWN ||
+                             exit_code == CLI_NO_QUORUM || code == -QUOIT_ERR_OVERLOADED ||
+                             code == -QUOIT_ERR_NOT_YET || code == -QUOIT_ERR_NOT_OWNER ||
+                             code == -QUOIT_ERR_TERM || code == -QUOIT_ERR_CLOCK);
+}
+
+/* CLI_OK with the lock or after a signal, or an exit code after a message. */
+static int take(struct lock *l)
+{
+    uint64_t end_ms = l->wait_ms == FOR_EVER ? FOR_EVER : lease_now_ms() + l->wait_ms;
+    uint64_t pause_ms = PAUSE_MS_FIRST;
+    struct quoit_result r;
+
+    while (!early_signal && take_fresh(l, &r) != 0 && !early_signal) {
+        uint64_t now_ms = lease_now_ms();
+        uint64_t next_ms = now_ms + pause_ms / 2 + (l->lease.random ^ now_ms) % (pause_ms / 2);
+
+        if (!may_pass(l, r.code) || now_ms >= end_ms)
+            return give_up(l, &r);
+        say_waiting(l, &r);
+        if (nap(l, next_ms < end_ms ? next_ms : end_ms)) {
+            report("lock %s: its process lock-keeper was killed. The command was not run.",
+                   l->name);
+            return CLI_ERROR;
+        }
+        pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
+    }
+    return CLI_OK;
+}
+
+/* ---- holding it ---------------------------------------------------------------------------- */
+
+static void note_loss(struct lock *l, const struct quoit_result *r)
+{
+    char holder[300];
+
+    l->is_lost = true;
+    if (r->code != QUOIT_CONFLICT) {
+        snprintf(l->why, sizeof(l->why), "its bucket was dropped");
+    } else if (quoit_existed(l->lease.q) == QUOIT_EXISTED_YES) {
+        show_holder(l, r, holder, sizeof(holder));
+        snprintf(l->why, sizeof(l->why), "it is held by %s now", holder);
+    } else {
+        snprintf(l->why, sizeof(l->why), "its key was deleted, or has expired");
+    }
+}
+
+/* Returns the moment for the next renewal. One whose outcome is unknown counts as not done. */
+static uint64_t renew(struct lock *l)
+{
+    struct lease_moments m = moments_of(l);
+    struct quoit_result r;
+
+    if (lease_renew(&l->lease, m.stop_ms, &r) == 0) {
+        l->why[0] = '\0';
+        m = moments_of(l);
+        keeper_set(&l->keeper, &m);
+        return m.renew_ms;
+    }
+    if (r.code == QUOIT_CONFLICT || r.code == -QUOIT_ERR_UNKNOWN_BUCKET) {
+        uint64_t kill_ms = lease_now_ms() + (m.kill_ms - m.stop_ms);
+
+        keeper_set(&l->keeper,
+                   &(struct lease_moments){.kill_ms = kill_ms < m.kill_ms ? kill_ms : m.kill_ms});
+        note_loss(l, &r);
+    } else {
+        snprintf(l->why, sizeof(l->why), "it could not be renewed in time (%s)", r.text);
+    }
+    return lease_now_ms() + RENEW_PAUSE_MS;
+}
+
+static struct keeper_end hold(struct lock *l)
+{
+    uint64_t next_ms = moments_of(l).renew_ms;
+
+    while (!l->is_lost && !nap(l, next_ms) && lease_now_ms() < moments_of(l).stop_ms) {
+        if (lease_now_ms() >= next_ms)
+            next_ms = renew(l);
+    }
+    return keeper_wait(&l->keeper);
+}
+
+/* Starts the command, unless a signal has come. */
+static bool start(struct lock *l)
+{
+    struct lease_moments m = moments_of(l);
+    sigset_t all, before;
+
+    if (l->cli->verbose && !early_signal)
+        report("lock %s: taken; the fencing token is %" PRIu64, l->name, l->lease.version.hlc);
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
+    if (!early_signal) {
+        keeper_start(&l->keeper, &l->lease.version, &m);
+        running = &l->keeper;
+    }
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    return running != NULL;
+}
+
+static int finish(struct lock *l, struct keeper_end end)
+{
+    struct quoit_result r = {0};
+
+    if (!end.was_stopped && !l->is_lost && lease_release(&l->lease, &r) == QUOIT_CONFLICT &&
+        lease_now_ms() < moments_of(l).kill_ms)
+        note_loss(l, &r);
+    if (end.was_stopped) {
+        report("lock %s: LOST: %s. The command was stopped; its work may be half done.", l->name,
+               *l->why ? l->why : "it was not renewed in time, as this process was held up");
+        return CLI_LOCK_LOST;
+    }
+    if (l->is_lost) {
+        report("lock %s: LOST: %s. The command has ended with exit code %d, but another may have "
+               "run beside it.",
+               l->name, l->why, end.exit_code);
+        return CLI_LOCK_LOST;
+    }
+    if (r.code < 0)
+        report("lock %s: the command has ended, but the lock could not be released (%s). It "
+               "expires by itself.",
+               l->name, r.text);
+    return end.exit_code;
+}
+
+static int run(struct lock *l)
+{
+    struct quoit_result r;
+    int code;
+
+    catch_signals();
+    code = take(l);
+    if (code == CLI_OK && start(l)) {
+        struct keeper_end end = hold(l);
+
+        running = NULL;
+        return finish(l, end);
+    }
+    if (code == CLI_OK) {
+        code = 128 + early_signal;
+        report("lock %s: interrupted. The command was not run.", l->name);
+    }
+    if (l->lease.may_hold)
+        lease_release(&l->lease, &r);
+    return code;
+}
+
+/* ---- the verb ------------------------------------------------------------------------------ */
+
+static int parse(struct lock *l)
+{
+    const struct cli *cli = l->cli;
+    const char *wait = cli->opt.of[OPT_WAIT];
+    uint64_t wait_us = 0;
+
+    if (cli->opt.n_plain != 2)
+        return report_usage(cli, "lock needs one NAME, then `--`, then the command");
+    l->lease.ttl_ms = cli->opt.of[OPT_TTL] ? cli->life.ttl_ms : TTL_MS_DEFAULT;
+    if (l->lease.ttl_ms < LEASE_TTL_MS_MIN)
+        return report_usage(cli,
+                            "--ttl %s: a lock needs a time of at least 3s. It is renewed while the "
+                            "command runs, and frees the lock after a crash",
+                            cli->opt.of[OPT_TTL]);
+    if (wait && cli->opt.of[OPT_NO_WAIT])
+        return report_usage(cli, "lock takes --wait or --no-wait, not both");
+    if (cli_duration_us(cli, OPT_WAIT, &wait_us) != CLI_OK)
+        return CLI_USAGE;
+    l->wait_ms = wait || cli->opt.of[OPT_NO_WAIT] ? wait_us / 1000 : FOR_EVER;
+    return CLI_OK;
+}
+
+static int prepare(struct lock *l)
+{
+    size_t n_words = (size_t)l->cli->opt.n_args - 2;
+    char **argv = (char **)calloc(n_words + 1, sizeof(*argv));
+    int r = argv ? lease_name_holder(&l->lease) : -ENOMEM;
+
+    if (argv && r == 0) {
+        memcpy((void *)argv, (const void *)(l->cli->opt.args + 2), n_words * sizeof(*argv));
+        r = keeper_init(&l->keeper, l->name, argv);
+    }
+    free((void *)argv);
+    if (r < 0)
+        report("lock %s: %s. The command was not run.", l->name, strerror(-r));
+    return r < 0 ? CLI_ERROR : CLI_OK;
+}
+
+int cmd_lock(struct cli *cli)
+{
+    struct lock l = {.cli = cli, .name = cli->opt.args[1]};
+    int code = parse(&l);
+
+    if (code == CLI_OK)
+        code = prepare(&l);
+    if (code == CLI_OK)
+        code = cli_connect_bucket(cli, &l.lease.q);
+    if (code == CLI_OK) {
+        l.lease.key = slice_str(l.name);
+        l.lease.options = cli_key_options(cli);
+        l.lease.options.level = QUOIT_QUORUM; /* a read at `one` may show a lock that is gone */
+        l.lease.options.timeout_ms = cli->config.timeout_ms;
+        code = run(&l);
+    }
+    quoit_free(l.lease.q);
+    keeper_deinit(&l.keeper);
+    return code;
+}

@@ -1,0 +1,58 @@
+/* keeper: a process between `quoit lock` and its command, which ends the command in time.
+ *
+ * `quoit` talks to the cluster, so it may hang, be stopped or be killed. The keeper only waits: for
+ * the command, for orders, and for the moments that it was last told. At the first moment it sends
+ * TERM to the command and all its descendants, at the second KILL. If `quoit` dies it sends KILL at
+ * once, and if the keeper dies the kernel kills the command.
+ *
+ * A command that ends after HUP, INT, QUIT or TERM, or is killed by any signal, may leave a step of
+ * its work running. Its descendants then get TERM and CONT, and it counts as running until they
+ * have gone.
+ *
+ * All three stay in one process group, so the command has the terminal and gets its signals. A
+ * signal to that group must not be passed on as well. The kernel does not say whom a signal was
+ * for, so the keeper concludes it, with the help of an idle twin in another group, the witness:
+ *
+ *   sent to                                   quoit  keeper  witness    passed on
+ *   quoit                                       x                       yes
+ *   the group                                   x      x                no
+ *   all of that name (pkill -f, pidof)          x      x        x       yes
+ */
+#ifndef QUOIT_CLIENT_KEEPER_H
+#define QUOIT_CLIENT_KEEPER_H
+
+#include <signal.h>
+#include <sys/types.h>
+
+#include "client/command/lock/lease.h"
+
+struct keeper {
+    pid_t pid, witness;
+    int socket; /* readable when the command has ended */
+};
+
+struct keeper_end {
+    int exit_code;    /* of the command, as a shell gives it */
+    bool was_stopped; /* the moment to stop came before its end */
+};
+
+/* The signals that are passed on, without those that this process ignores, as under nohup. */
+void keeper_passed_signals(sigset_t *ret);
+
+/* Forks the keeper, which waits for keeper_start. Call it before a handle is made or a signal is
+ * caught: the command inherits this process as it is now. `name` and `argv` (ended by NULL) are for
+ * the command. 0, or -errno. */
+int keeper_init(struct keeper *k, const char *name, char *const *argv);
+/* Ends the keeper, and a command that still runs. */
+void keeper_deinit(struct keeper *k);
+
+void keeper_start(const struct keeper *k, const struct quoit_version *version,
+                  const struct lease_moments *moments);
+/* New moments. Once TERM was sent, they can only bring KILL nearer. */
+void keeper_set(const struct keeper *k, const struct lease_moments *moments);
+/* Passes a signal on to the command. May be called in a signal handler. */
+void keeper_signal(const struct keeper *k, int number);
+/* Waits for the end of the command. */
+struct keeper_end keeper_wait(const struct keeper *k);
+
+#endif

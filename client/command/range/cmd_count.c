@@ -1,0 +1,65 @@
+/* cmd_count: `quoit count` and `quoit scan --count` print the number of records. */
+#include <inttypes.h>
+
+#include "client/command/range/ending.h"
+#include "client/command/range/meter.h"
+
+static int print_count(const struct ending *e)
+{
+    json_t *object;
+
+    if (!cli_is_json(e->cli)) {
+        /* A 0 would look like an answer where nothing was read. */
+        if (e->code == 0 || ending_is_partial(e))
+            printf("%" PRIu64 "\n", e->progress.n_records);
+        return CLI_OK;
+    }
+    object = json_object();
+    cli_json_int(object, "records", e->progress.n_records);
+    ending_json(e, object);
+    cli_json_text(object, "page", e->progress.page);
+    return cli_json_print(e->cli, object);
+}
+
+static int count(const struct cli *cli, const struct selection *selection)
+{
+    struct ending e = ending_of(cli, selection);
+    struct meter meter;
+    int code, printed;
+
+    interrupt_catch();
+    meter_init(&meter, cli, "count");
+    e.code = quoit_count(selection->q, &selection->asked, &selection->options, meter_tell, &meter,
+                         &e.progress);
+    progress_clear(&meter.progress);
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (ending_is_refusal(&e))
+        return ending_report(&e);
+    printed = print_count(&e);
+    fflush(stdout); /* the number comes before what is said about it */
+    code = ending_report(&e);
+    if (!cli_is_json(cli))
+        ending_tell_page(&e, "to count the rest later");
+    if (code == CLI_OK && e.progress.n_records == 0)
+        selection_hint_nothing(selection, cli);
+    return code == CLI_OK ? printed : code;
+}
+
+int cmd_count_of(struct cli *cli, const char *key, const char *prefix)
+{
+    struct selection selection = {0};
+    int code = selection_read(&selection, cli, key, prefix);
+
+    if (code == CLI_OK)
+        code = selection_connect(&selection, cli);
+    if (code == CLI_OK)
+        code = count(cli, &selection);
+    selection_deinit(&selection);
+    return code;
+}
+
+int cmd_count(struct cli *cli)
+{
+    return cmd_count_of(cli, NULL, cli->opt.n_args > 1 ? cli->opt.args[1] : NULL);
+}

@@ -1,0 +1,233 @@
+/* cmd_del_range: `quoit del --prefix P` deletes the records of all keys that have a prefix, and
+ * `quoit del KEY` with bounds or --all those of one key.
+ *
+ * The first form counts and asks. It asks after a count of 0 too: a count at quorum reads two of
+ * three replicas, and the delete also finds records that only the third holds. With --yes nothing
+ * is counted, which would read all keys of the cluster once more.
+ */
+#include "client/command/ask.h"
+#include "client/command/login.h"
+#include "client/command/range/ending.h"
+#include "client/command/range/meter.h"
+#include "client/command/text/text.h"
+
+static bool talks(const struct cli *cli)
+{
+    return !cli_is_json(cli) && !cli->quiet;
+}
+
+/* "1 record", "1,200 records" */
+static void show_records(uint64_t n, char ret[48])
+{
+    char count[32];
+
+    text_show_count(n, count, sizeof(count));
+    snprintf(ret, 48, "%s record%s", count, text_plural(n));
+}
+
+static bool lacks_quorum(const struct ending *e)
+{
+    for (size_t i = 0; i < e->progress.n_gaps; i++) {
+        if (e->progress.gaps[i].code == -QUOIT_ERR_NO_QUORUM)
+            return true;
+    }
+    return e->code == -QUOIT_ERR_NO_QUORUM;
+}
+
+/* ---- the count ----------------------------------------------------------------------------- */
+
+static void print_loss(const struct ending *e)
+{
+    const struct selection *selection = e->selection;
+    const char *bucket = e->cli->opt.of[OPT_BUCKET];
+    char records[48], shown[200], text[512];
+
+    show_records(e->progress.n_records, records);
+    text_show(buf_slice(selection->key.len ? &selection->key : &selection->prefix), shown,
+              sizeof(shown));
+    snprintf(text, sizeof(text), "This would delete %s%s of %s %s%s%s.",
+             e->code < 0 ? "at least " : "", records,
+             selection->key.len ? "the key" : "keys that begin with", shown,
+             bucket ? " in bucket " : "", bucket ? bucket : "");
+    cli_words(text, 0);
+    fflush(stdout);
+}
+
+static int print_count_json(const struct ending *e)
+{
+    json_t *object = json_object();
+
+    cli_json_int(object, "records", e->progress.n_records);
+    ending_json(e, object);
+    return cli_json_print(e->cli, object);
+}
+
+static int count(const struct cli *cli, const struct selection *selection)
+{
+    struct ending e = ending_of(cli, selection);
+    struct meter meter;
+    int code, printed = CLI_OK;
+
+    meter_init(&meter, cli, "count");
+    e.code = quoit_count(selection->q, &selection->asked, &selection->options, meter_tell, &meter,
+                         &e.progress);
+    progress_clear(&meter.progress);
+    if (interrupted()) {
+        report("nothing was changed");
+        return CLI_INTERRUPTED;
+    }
+    if (cli_is_json(cli) && !ending_is_refusal(&e))
+        printed = print_count_json(&e);
+    else if (talks(cli) && (e.code == 0 || ending_is_partial(&e)))
+        print_loss(&e);
+    code = ending_report(&e);
+    if (code == CLI_NO_QUORUM)
+        report("Nothing was deleted. Run the command again when all nodes are up.");
+    if (code == CLI_OK && e.progress.n_records == 0)
+        selection_hint_nothing(selection, cli);
+    return code == CLI_OK ? printed : code;
+}
+
+/* ---- the delete ---------------------------------------------------------------------------- */
+
+static int print_deleted(const struct ending *e)
+{
+    const struct quoit_progress *p = &e->progress;
+    char deleted[48], newer[48];
+
+    if (cli_is_json(e->cli)) {
+        json_t *object = json_object();
+
+        cli_json_int(object, "deleted", p->n_records);
+        cli_json_int(object, "newer", p->n_newer);
+        cli_json_int(object, "failed", p->n_failed);
+        cli_json_text(object, "unheard", p->unheard && *p->unheard ? p->unheard : NULL);
+        ending_json(e, object);
+        return cli_json_print(e->cli, object);
+    }
+    if (!talks(e->cli))
+        return CLI_OK;
+    show_records(p->n_records, deleted);
+    show_records(p->n_newer, newer);
+    printf("Deleted %s.\n", deleted);
+    if (p->n_newer > 0)
+        printf("Kept %s, written after the delete began.\n", newer);
+    return CLI_OK;
+}
+
+/* Says what is left to do after a delete that is not complete. Returns the exit code. */
+static int report_rest(const struct ending *e)
+{
+    const struct quoit_progress *p = &e->progress;
+    const char *what = e->selection->what;
+    bool has_unheard = p->unheard && *p->unheard;
+    char failed[48];
+    int code = ending_report(e);
+
+    show_records(p->n_failed, failed);
+    if (code == CLI_INTERRUPTED)
+        report("%s: interrupted; deletes that were on their way may be done too.", what);
+    else if (p->n_failed > 0)
+        report("%s: the delete of %s failed, or may have.", what, failed);
+    if (has_unheard)
+        report("%s: INCOMPLETE: the replicas on %s were not read. A record that only they hold "
+               "comes back with them.",
+               what, p->unheard);
+    report("It is safe to run the command again%s; that also deletes what has been written since.",
+           has_unheard || lacks_quorum(e) ? ". Do so when all nodes are up" : "");
+    if (code == CLI_OK)
+        return CLI_PARTIAL;
+    /* From codes like 8, a script would conclude that nothing was deleted. */
+    return p->n_failed > 0 && code != CLI_INTERRUPTED && code != CLI_PARTIAL ? CLI_UNKNOWN : code;
+}
+
+static int report_denied(const struct selection *selection, const char *which)
+{
+    report("%s: you lack the right %s. Nothing was deleted. " CLI_SEE_RIGHTS, selection->what,
+           which);
+    return CLI_DENIED;
+}
+
+static int delete_records(const struct cli *cli, const struct selection *selection,
+                          bool has_counted)
+{
+    struct ending e = ending_of(cli, selection);
+    struct meter meter;
+    int printed;
+
+    meter_init(&meter, cli, "del");
+    e.code = quoit_del_range(selection->q, &selection->asked, &selection->options, meter_tell,
+                             &meter, &e.progress);
+    progress_clear(&meter.progress);
+    if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
+        return report_denied(selection, "read or write for these records; both are needed");
+    if (ending_is_refusal(&e))
+        return ending_report(&e);
+    printed = print_deleted(&e);
+    fflush(stdout); /* the number comes before what is said about it */
+    if (e.code != 0)
+        return report_rest(&e);
+    if (e.progress.n_records == 0 && !has_counted)
+        selection_hint_nothing(selection, cli);
+    return printed;
+}
+
+/* ---- the verb ------------------------------------------------------------------------------ */
+
+static int run(const struct cli *cli, const struct selection *selection)
+{
+    bool asks = selection->key.len == 0 && !cli->opt.of[OPT_YES];
+    int code = CLI_OK;
+
+    interrupt_catch();
+    if (cli->opt.of[OPT_DRY_RUN])
+        return count(cli, selection);
+    if (login_reach(cli, selection->q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
+        return report_denied(selection, "write for this bucket");
+    if (asks)
+        code = count(cli, selection);
+    if (asks && (code == CLI_OK || code == CLI_PARTIAL))
+        code = ask(cli, "Delete for good?");
+    return code == CLI_OK ? delete_records(cli, selection, asks) : code;
+}
+
+static int check_line(const struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+    bool has_key = cli->opt.n_args > 1;
+
+    if (cli->opt.n_args > 2 || cli_is_dash_alone(cli))
+        return report_usage(cli, "del: --from, --to, --prefix and --all take one KEY, not a list; "
+                                 "run del once for each key");
+    if (of[OPT_SORT])
+        return report_usage(cli, "del: --sort names one record, and --from, --to, --prefix and "
+                                 "--all a range of them: give one or the other");
+    if (of[OPT_ALL] && !has_key)
+        return report_usage(cli, "del --all needs the KEY whose records it deletes; "
+                                 "`quoit del --prefix P` deletes all keys that begin with P");
+    if (of[OPT_ALL] && (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX]))
+        return report_usage(cli, "del: --all means every record of KEY: leave out either --all, or "
+                                 "--from, --to and --prefix");
+    if (!has_key && !of[OPT_PREFIX])
+        return report_usage(cli, "del: --from and --to bound sort keys, so they need a KEY, or "
+                                 "--prefix with the start of the keys");
+    return CLI_OK;
+}
+
+int cmd_del_range(struct cli *cli)
+{
+    const char *key = cli->opt.n_args > 1 ? cli->opt.args[1] : NULL;
+    struct selection selection = {0};
+    int code = check_line(cli);
+
+    if (code == CLI_OK)
+        code = selection_read(&selection, cli, key, cli->opt.of[OPT_PREFIX]);
+    if (code == CLI_OK && !key)
+        code = ask_possible(cli, "deletes the records", "counts them and changes nothing");
+    if (code == CLI_OK)
+        code = selection_connect(&selection, cli);
+    if (code == CLI_OK)
+        code = run(cli, &selection);
+    selection_deinit(&selection);
+    return code;
+}

@@ -1,0 +1,295 @@
+/* cmd_export: `quoit export` prints all records of a bucket, partition by partition and page by
+ * page.
+ *
+ * A window of partitions is read ahead so that round trips overlap. Only the first of them prints;
+ * each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until its turn. So memory is
+ * bounded, and two exports of the same data are equal byte for byte.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/command/cli.h"
+#include "client/command/login.h"
+#include "client/command/progress.h"
+#include "client/command/text/lines.h"
+#include "client/command/text/text.h"
+
+#define EXPORT_WINDOW 16u
+#define EXPORT_AHEAD_BYTES (1u << 20)
+#define EXPORT_ERRORS_SHOWN 3u
+#define EXPORT_NAMES_BYTES 240u /* of the list of other buckets: three lines */
+/* The export gives up after this many partitions fail in a row, rather than wait for the time-out
+ * of each remaining one. */
+#define EXPORT_FAILURES_MAX (2 * EXPORT_WINDOW)
+
+struct export;
+
+struct reader {
+    struct export *export;
+    uint32_t partition;
+    bool active, asking, done;
+    struct buf cursor, ahead;
+};
+
+struct export
+{
+    struct cli *cli;
+    struct quoit *q;
+    uint32_t n_partitions, next; /* next partition without a reader */
+    uint32_t first;              /* the partition that is being printed */
+    struct reader readers[EXPORT_WINDOW];
+    uint64_t records, failed, failed_in_row, unprintable;
+    uint64_t n_moments_lost; /* records that were printed without their moment */
+    bool has_begun;          /* something was printed */
+    bool broken;             /* stdout does not take more */
+    bool is_refused;         /* by TLS, login or rights: so would every partition be */
+    int code;                /* of the first failure */
+    uint64_t start_ns;
+    struct progress progress;
+};
+
+static struct reader *reader_of(struct export *ex, uint32_t partition)
+{
+    return &ex->readers[partition % EXPORT_WINDOW];
+}
+
+static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx);
+
+static void ask(struct reader *rd)
+{
+    struct export *ex = rd->export;
+    struct quoit_options options = {.bucket = ex->cli->bucket};
+    int r = quoit_scan_async(ex->q, rd->partition, rd->cursor.data, rd->cursor.len, 0, &options,
+                             on_page, rd);
+
+    if (r == 0) {
+        rd->asking = true;
+        return;
+    }
+    rd->done = true;
+    ex->failed++;
+    if (ex->code == CLI_OK)
+        ex->code = exit_of_code(r);
+}
+
+static bool is_json(const struct export *ex)
+{
+    return ex->cli->opt.of[OPT_JSONL] || cli_is_json(ex->cli);
+}
+
+static void write_out(struct export *ex, struct buf *b)
+{
+    if (b->len > 0 && !ex->has_begun && line_misleads(buf_slice(b)))
+        putchar('\n');
+    ex->has_begun = ex->has_begun || b->len > 0;
+    /* After a failed write, print nothing more: the next line would join the cut-off one. */
+    if (!ex->broken && (is_json(ex) ? cli_write_json : cli_write)(ex->cli, buf_slice(b)) < 0)
+        ex->broken = true;
+    b->len = 0;
+}
+
+static int add_record(struct export *ex, struct buf *out, const struct quoit_record *from,
+                      uint64_t expires_ms)
+{
+    struct line_record record = {.key = slice_of(from->key, from->key_len),
+                                 .sort_key = slice_of(from->sort_key, from->sort_key_len),
+                                 .value = slice_of(from->value, from->value_len),
+                                 .expires_ms = expires_ms};
+
+    if (is_json(ex))
+        return line_write_json(&record, out);
+    if (record.sort_key.len > 0) {
+        ex->unprintable++;
+        return 0;
+    }
+    ex->n_moments_lost += expires_ms > 0;
+    return line_write_raw(&record, out);
+}
+
+static void page_failed(struct reader *rd, const struct quoit_result *r)
+{
+    struct export *ex = rd->export;
+    bool is_refusal = exit_of_code(r->code) == CLI_DENIED;
+    char what[64];
+
+    snprintf(what, sizeof(what), "export: partition %u", rd->partition);
+    rd->done = true;
+    ex->failed_in_row++;
+    if (!ex->is_refused && (is_refusal || ex->failed < EXPORT_ERRORS_SHOWN)) {
+        progress_clear(&ex->progress);
+        report_result(ex->cli, is_refusal ? "export" : what, slice_of(NULL, 0), r);
+    }
+    ex->failed++;
+    ex->is_refused |= is_refusal;
+    if (ex->code == CLI_OK)
+        ex->code = exit_of_code(r->code);
+}
+
+static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    struct reader *rd = ctx;
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    size_t i;
+
+    quoit_expiry(q, &expiry);
+    rd->asking = false;
+    if (r->code == -QUOIT_ERR_CLOSED)
+        return; /* we are leaving */
+    if (r->code < 0) {
+        page_failed(rd, r);
+        return;
+    }
+    for (i = 0; i < r->n_records; i++) {
+        size_t whole = rd->ahead.len;
+
+        if (add_record(rd->export, &rd->ahead, &r->records[i], expiry.records_expires_ms[i]) < 0) {
+            struct quoit_result full = {.code = -QUOIT_ERR_NO_MEMORY,
+                                        .text = quoit_error_text(QUOIT_ERR_NO_MEMORY),
+                                        .node = ""};
+
+            rd->ahead.len = whole; /* a part of a line would be joined with the next one */
+            page_failed(rd, &full);
+            return;
+        }
+    }
+    rd->export->records += r->n_records;
+    rd->export->failed_in_row = 0;
+    rd->cursor.len = 0;
+    buf_append(&rd->cursor, r->cursor, r->cursor_len);
+    rd->done = r->cursor_len == 0;
+}
+
+/* Starts readers, prints what is first, asks for more. */
+static void step(struct export *ex)
+{
+    struct reader *rd;
+    uint32_t p;
+
+    while (ex->next < ex->n_partitions && ex->next - ex->first < EXPORT_WINDOW) {
+        rd = reader_of(ex, ex->next);
+        rd->partition = ex->next++;
+        rd->done = rd->asking = false;
+        rd->cursor.len = rd->ahead.len = 0;
+    }
+    while (ex->first < ex->next) {
+        rd = reader_of(ex, ex->first);
+        write_out(ex, &rd->ahead);
+        if (!rd->done)
+            break;
+        ex->first++;
+    }
+    for (p = ex->first; p < ex->next; p++) {
+        rd = reader_of(ex, p);
+        if (!rd->asking && !rd->done && rd->ahead.len < EXPORT_AHEAD_BYTES)
+            ask(rd);
+    }
+}
+
+static int finish(struct export *ex)
+{
+    progress_clear(&ex->progress);
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (ex->broken)
+        return CLI_ERROR; /* cli_finish says why; how far the readers had got means nothing */
+    if (ex->unprintable > 0)
+        report("export: %" PRIu64 " %s left out; --jsonl has %s", ex->unprintable,
+               ex->unprintable == 1 ? "record has a sort key and was"
+                                    : "records have a sort key and were",
+               ex->unprintable == 1 ? "it" : "them");
+    if (ex->n_moments_lost > 0 && !ex->cli->quiet)
+        report("export: this format has no place for the moment of expiry, which %" PRIu64
+               " record%s; "
+               "an import would not restore it. --jsonl keeps it.",
+               ex->n_moments_lost, ex->n_moments_lost == 1 ? " has" : "s have");
+    if (ex->is_refused && !ex->has_begun)
+        return CLI_DENIED;
+    if (ex->is_refused || ex->failed_in_row >= EXPORT_FAILURES_MAX)
+        report("export: INCOMPLETE: given up after %u of %u partitions", ex->first,
+               ex->n_partitions);
+    else if (ex->failed > 0)
+        report("export: INCOMPLETE: %" PRIu64 " of %u partitions could not be read to their end",
+               ex->failed, ex->n_partitions);
+    if (ex->failed == 0 && ex->unprintable == 0)
+        return CLI_OK;
+    return ex->records > 0 ? CLI_PARTIAL : ex->code;
+}
+
+static int export_all(struct export *ex)
+{
+    double seconds;
+
+    ex->start_ns = clock_ns();
+    while (ex->first < ex->n_partitions && !ex->broken && !ex->is_refused && !interrupted() &&
+           ex->failed_in_row < EXPORT_FAILURES_MAX) {
+        step(ex);
+        if (quoit_pending(ex->q) > 0)
+            quoit_poll(ex->q, -1);
+        seconds = (double)(clock_ns() - ex->start_ns) / 1e9;
+        progress_show(&ex->progress, (double)ex->first / ex->n_partitions, ex->records,
+                      seconds > 0 ? (double)ex->records / seconds : 0);
+    }
+    return finish(ex);
+}
+
+/* Also with -q: an export for which no bucket was named would pass for a backup of all. */
+static void report_other_buckets(const struct export *ex)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct buf names = {0};
+    struct quoit_result r;
+    char shown[EXPORT_NAMES_BYTES];
+
+    if (quoit_buckets(ex->q, QUOIT_BUCKET_LIST, NULL, &told, &options, &r) < 0 ||
+        told.n_buckets < 2)
+        return;
+    for (size_t i = 1; i < told.n_buckets; i++) { /* by id, so default is the first */
+        buf_append_slice(&names, slice_str(i > 1 ? ", " : ""));
+        buf_append_slice(&names, slice_str(told.buckets[i].name));
+    }
+    text_show(buf_slice(&names), shown, sizeof(shown));
+    buf_deinit(&names);
+    report(
+        "this export holds only the bucket default, and not %s. Export each bucket with --bucket "
+        "NAME; with --bucket default this is not said.",
+        shown);
+}
+
+int cmd_export(struct cli *cli)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct export ex = {.cli = cli};
+    struct quoit_result r;
+    int code = cli_connect_bucket(cli, &ex.q);
+    uint32_t i;
+
+    if (code != CLI_OK)
+        return code;
+    if (quoit_ring(ex.q, &options, &r) < 0) {
+        code = report_result(cli, "export", slice_of(NULL, 0), &r);
+    } else {
+        ex.n_partitions = r.n_partitions;
+        /* Also with -q: such an export would pass for a backup. */
+        if (login_reach(cli, ex.q, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
+            report("this export holds only the keys that you may read; `quoit whoami` shows them.");
+        for (i = 0; i < EXPORT_WINDOW; i++)
+            ex.readers[i].export = &ex;
+        interrupt_catch();
+        progress_init(&ex.progress, cli, "export");
+        ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
+        code = export_all(&ex);
+        if ((code == CLI_OK || code == CLI_PARTIAL) && !cli->opt.of[OPT_BUCKET]) {
+            fflush(stdout); /* the records come before what is said about them */
+            report_other_buckets(&ex);
+        }
+    }
+    quoit_free(ex.q); /* runs the callbacks of what is under way */
+    for (i = 0; i < EXPORT_WINDOW; i++) {
+        buf_deinit(&ex.readers[i].cursor);
+        buf_deinit(&ex.readers[i].ahead);
+    }
+    return code;
+}

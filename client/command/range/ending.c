@@ -1,0 +1,177 @@
+/* ending: see ending.h. */
+#include "client/command/range/ending.h"
+
+#include "client/command/progress.h"
+#include "client/command/text/text.h"
+
+#define ENDING_REASONS_MAX 4u /* reasons that stderr names; the JSON has all */
+#define ENDING_GAPS_MAX 8u    /* gaps that are named for one reason */
+
+struct ending ending_of(const struct cli *cli, const struct selection *selection)
+{
+    return (struct ending){.cli = cli,
+                           .selection = selection,
+                           .progress = {.size = sizeof(struct quoit_progress), .text = ""}};
+}
+
+bool ending_is_partial(const struct ending *e)
+{
+    return e->code < 0 && (e->progress.n_records > 0 || e->progress.n_done > 0);
+}
+
+bool ending_is_refusal(const struct ending *e)
+{
+    if (e->code == -QUOIT_ERR_BAD_REQUEST && e->progress.n_records == 0)
+        return true;
+    if (exit_of_code(e->code) == CLI_DENIED && !ending_is_partial(e))
+        return true;
+    return e->code < 0 && !ending_is_partial(e) && e->progress.n_gaps == 0 &&
+           e->progress.n_failed == 0 && !interrupted();
+}
+
+/* ---- for people ---------------------------------------------------------------------------- */
+
+/* Names the longest of the parts that count together with the key, or with the keys' prefix. */
+static void report_too_long(const struct selection *s)
+{
+    bool has_key = s->key.len > 0;
+    size_t key_len = has_key ? s->key.len : s->prefix.len;
+    size_t len = s->from.len > s->to.len ? s->from.len : s->to.len;
+    const char *name = s->from.len > s->to.len ? "--from" : "--to";
+    const char *key = has_key ? "key" : "prefix";
+
+    if (has_key && s->prefix.len > len) {
+        len = s->prefix.len;
+        name = "--prefix";
+    }
+    if (len == 0 || key_len > QUOIT_KEY_BYTES_MAX)
+        report("%s: the %s is too long: it has %zu bytes, and a key has at most %u bytes.", s->what,
+               key, key_len, QUOIT_KEY_BYTES_MAX);
+    else
+        report("%s: %s is too long: %s and %s together have at most %u bytes, and these have %zu.",
+               s->what, name, key, name, QUOIT_KEY_BYTES_MAX, key_len + len);
+}
+
+static int report_refusal(const struct ending *e)
+{
+    const char *what = e->selection->what, *text = e->progress.text;
+
+    if (e->code == -QUOIT_ERR_BAD_REQUEST && e->selection->asked.page)
+        return report_usage(e->cli,
+                            "%s: the token of --page is damaged, or belongs to another query. "
+                            "Give it with the same cluster, bucket, key or prefix, --from, --to "
+                            "and --reverse as the command that printed it",
+                            what);
+    if (exit_of_code(e->code) == CLI_DENIED && e->progress.n_gaps > 0)
+        text = e->progress.gaps[0].text; /* it is about the user, not about partitions */
+    if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)
+        report_too_long(e->selection);
+    else
+        report("%s: %s.", what, *text ? text : quoit_error_text(e->code));
+    report_access_advice(e->cli, e->code);
+    return exit_of_code(e->code);
+}
+
+static bool is_first_of_its_reason(const struct quoit_progress *p, size_t at)
+{
+    for (size_t i = 0; i < at; i++) {
+        if (!strcmp(p->gaps[i].text, p->gaps[at].text))
+            return false;
+    }
+    return true;
+}
+
+/* Names the partitions of gap `first`, and those of later gaps with the same reason. */
+static void report_reason(const struct quoit_progress *p, size_t first)
+{
+    char list[ENDING_GAPS_MAX * 24 + 32] = "";
+    uint32_t n_gaps = 0, n_named = 0, n_more = 0;
+    int len = 0;
+
+    for (const struct quoit_gap *g = &p->gaps[first]; g < p->gaps + p->n_gaps; g++) {
+        if (strcmp(g->text, p->gaps[first].text) != 0)
+            continue;
+        if (n_gaps++ >= ENDING_GAPS_MAX) {
+            n_more += g->last - g->first + 1;
+            continue;
+        }
+        n_named += g->last - g->first + 1;
+        len += snprintf(list + len, sizeof(list) - (size_t)len, "%s%u", len ? ", " : "", g->first);
+        if (g->last > g->first)
+            len += snprintf(list + len, sizeof(list) - (size_t)len, "-%u", g->last);
+    }
+    if (n_more > 0)
+        snprintf(list + len, sizeof(list) - (size_t)len, " and %u more", n_more);
+    report("partition%s %s: %s.", text_plural(n_named), list, p->gaps[first].text);
+}
+
+static void report_gaps(const struct ending *e)
+{
+    const struct quoit_progress *p = &e->progress;
+    uint32_t n_missing = 0, n_reasons = 0;
+
+    if (e->selection->key.len > 0) {
+        report("%s: INCOMPLETE: could not read to the end of the key, in partition %u: %s.",
+               e->selection->what, e->selection->partition, p->gaps[0].text);
+        return;
+    }
+    for (size_t i = 0; i < p->n_gaps; i++)
+        n_missing += p->gaps[i].last - p->gaps[i].first + 1;
+    report("%s: INCOMPLETE: %u of %u partitions could not be read to their end.",
+           e->selection->what, n_missing, p->n_partitions);
+    for (size_t i = 0; i < p->n_gaps && n_reasons <= ENDING_REASONS_MAX; i++) {
+        if (!is_first_of_its_reason(p, i))
+            continue;
+        if (n_reasons++ < ENDING_REASONS_MAX)
+            report_reason(p, i);
+        else
+            report("other partitions have other reasons; -o json names all.");
+    }
+}
+
+int ending_report(const struct ending *e)
+{
+    if (e->code >= 0)
+        return CLI_OK;
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (ending_is_refusal(e))
+        return report_refusal(e);
+    if (e->progress.n_gaps > 0)
+        report_gaps(e);
+    else
+        report("%s: INCOMPLETE: %s.", e->selection->what,
+               *e->progress.text ? e->progress.text : quoit_error_text(e->code));
+    report_access_advice(e->cli, e->code);
+    return ending_is_partial(e) ? CLI_PARTIAL : exit_of_code(e->code);
+}
+
+void ending_tell_page(const struct ending *e, const char *sentence)
+{
+    if (!e->progress.page)
+        return;
+    report("%s: %s: the same command with", e->selection->what, sentence);
+    /* report() would cut a long token. */
+    fprintf(stderr, "       --page %s\n", e->progress.page);
+}
+
+/* ---- for scripts --------------------------------------------------------------------------- */
+
+void ending_json(const struct ending *e, json_t *object)
+{
+    json_t *missing = json_array();
+
+    for (size_t i = 0; i < e->progress.n_gaps; i++) {
+        const struct quoit_gap *g = &e->progress.gaps[i];
+        json_t *gap = json_object();
+
+        /* For the library, the query of a key has the one partition 0. */
+        cli_json_int(gap, "first", e->selection->partition + g->first);
+        cli_json_int(gap, "last", e->selection->partition + g->last);
+        cli_json_text(gap, "error", quoit_error_name(g->code));
+        cli_json_bytes(gap, "text", slice_str(g->text));
+        json_array_append_new(missing, gap);
+    }
+    json_object_set_new(object, "complete", json_boolean(e->code == 0));
+    json_object_set_new(object, "missing", missing);
+}

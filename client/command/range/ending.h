@@ -1,0 +1,31 @@
+/* ending: how a query ended: what is missing and why, the token for the rest, and the exit code.
+ *
+ * A query that has failed is *partial* if it gave a record or read a partition to its end. Its exit
+ * code is 10 then, and otherwise that of the failure, as with one key.
+ */
+#ifndef QUOIT_CLIENT_ENDING_H
+#define QUOIT_CLIENT_ENDING_H
+
+#include "client/command/range/selection.h"
+
+struct ending {
+    const struct cli *cli;
+    const struct selection *selection;
+    int code; /* of the library's call; negative: it has failed */
+    struct quoit_progress progress;
+};
+
+struct ending ending_of(const struct cli *cli, const struct selection *selection);
+
+/* True if the query was refused as a whole: there is no result, and nothing to go on from. */
+bool ending_is_refusal(const struct ending *e);
+bool ending_is_partial(const struct ending *e);
+/* Says on stderr why the query has failed, if it has, and which partitions are missing. Returns the
+ * exit code. */
+int ending_report(const struct ending *e);
+/* Tells the token on stderr, if there is one, behind a sentence. */
+void ending_tell_page(const struct ending *e, const char *sentence);
+/* Sets complete and missing. */
+void ending_json(const struct ending *e, json_t *object);
+
+#endif

@@ -1,0 +1,106 @@
+/* rows: see rows.h. */
+#include "client/command/range/rows.h"
+
+#include "client/command/text/text.h"
+
+#define ROWS_FLUSH_BYTES (64u << 10)
+#define ROWS_COLUMN_WIDTH 24u /* a longer key pushes the rest of its row aside */
+#define ROWS_VALUE_BYTES 60u  /* of a value in a table */
+
+void rows_deinit(struct rows *rows)
+{
+    buf_deinit(&rows->lines);
+}
+
+static int add_raw(struct rows *rows, const struct line_record *record)
+{
+    struct slice cells[3];
+    size_t n = 0;
+    int r = 0;
+
+    if (rows->has_keys)
+        cells[n++] = record->key;
+    if (!rows->has_keys || rows->has_values || record->sort_key.len > 0)
+        cells[n++] = record->sort_key;
+    if (rows->has_values)
+        cells[n++] = record->value;
+    if (rows->has_keys && rows->n_rows == 0 && line_misleads(record->key))
+        r = buf_append(&rows->lines, "\n", 1);
+    for (size_t i = 0; i < n && r == 0; i++) {
+        r = text_escape(cells[i], &rows->lines);
+        if (r == 0)
+            r = buf_append(&rows->lines, i + 1 < n ? "\t" : "\n", 1);
+    }
+    return r;
+}
+
+/* Appends a cell that is not the last of its row. */
+static int add_cell(struct buf *out, struct slice bytes)
+{
+    char shown[4 * QUOIT_KEY_BYTES_MAX + ROWS_COLUMN_WIDTH + 8];
+    size_t len = 0, width = 0;
+
+    text_show(bytes, shown, sizeof(shown) - ROWS_COLUMN_WIDTH);
+    for (; shown[len]; len++)
+        width += ((unsigned char)shown[len] & 0xc0) != 0x80;
+    for (; width < ROWS_COLUMN_WIDTH; width++)
+        shown[len++] = ' ';
+    shown[len++] = ' ';
+    shown[len++] = ' ';
+    return buf_append(out, shown, len);
+}
+
+static int add_cells(struct rows *rows, const struct line_record *record, const char *expires)
+{
+    char last[ROWS_VALUE_BYTES + 4];
+    int r = rows->has_keys ? add_cell(&rows->lines, record->key) : 0;
+
+    if (r == 0)
+        r = add_cell(&rows->lines, record->sort_key);
+    if (r == 0 && rows->has_values)
+        r = add_cell(&rows->lines, slice_str(expires));
+    text_show(rows->has_values ? record->value : slice_str(expires), last, sizeof(last));
+    if (r == 0)
+        r = buf_append_slice(&rows->lines, slice_str(last));
+    return r < 0 ? r : buf_append(&rows->lines, "\n", 1);
+}
+
+static int add_table(struct rows *rows, const struct line_record *record)
+{
+    struct line_record heading = {
+        .key = slice_str("KEY"), .sort_key = slice_str("SORT KEY"), .value = slice_str("VALUE")};
+    char expires[64] = "never";
+    int r = rows->n_rows == 0 ? add_cells(rows, &heading, "EXPIRES") : 0;
+
+    if (record->expires_ms)
+        text_show_moment(record->expires_ms, expires, sizeof(expires));
+    return r < 0 ? r : add_cells(rows, record, expires);
+}
+
+int rows_add(struct rows *rows, const struct line_record *record)
+{
+    size_t whole = rows->lines.len;
+    int r;
+
+    if (cli_is_json(rows->cli))
+        r = (rows->has_values ? line_write_json : line_write_json_keys)(record, &rows->lines);
+    else if (rows->cli->output == OUTPUT_TABLE)
+        r = add_table(rows, record);
+    else
+        r = add_raw(rows, record);
+    if (r < 0) {
+        rows->lines.len = whole;
+        return r;
+    }
+    rows->n_rows++;
+    return rows->cli->out_tty || rows->lines.len >= ROWS_FLUSH_BYTES ? rows_flush(rows) : 0;
+}
+
+int rows_flush(struct rows *rows)
+{
+    struct slice lines = buf_slice(&rows->lines);
+    int r = (cli_is_json(rows->cli) ? cli_write_json : cli_write)(rows->cli, lines);
+
+    rows->lines.len = 0;
+    return r == 0 && fflush(stdout) != 0 ? -QUOIT_ERR_IO : r;
+}

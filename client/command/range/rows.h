@@ -1,0 +1,29 @@
+/* rows: prints the records of a scan, one line each: raw, as JSON, or as a table.
+ *
+ *   raw of scan     sort key TAB value; or the sort key alone
+ *   raw of ls       key, and TAB sort key if there is one; with values: key TAB sort key TAB value
+ *
+ * Lines are collected, and written out together. So stdout ends with a whole line whenever no
+ * function of this file is running, and the process may end at any such time.
+ */
+#ifndef QUOIT_CLIENT_ROWS_H
+#define QUOIT_CLIENT_ROWS_H
+
+#include "client/command/cli.h"
+#include "client/command/text/lines.h"
+
+struct rows {
+    const struct cli *cli;
+    bool has_keys; /* the records are of many keys */
+    bool has_values;
+    uint64_t n_rows;
+    struct buf lines; /* not written yet */
+};
+
+void rows_deinit(struct rows *rows);
+
+/* Both return 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_IO if stdout takes no more. */
+int rows_add(struct rows *rows, const struct line_record *record);
+int rows_flush(struct rows *rows);
+
+#endif

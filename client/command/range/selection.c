@@ -1,0 +1,152 @@
+/* selection: see selection.h. */
+#include "client/command/range/selection.h"
+
+#include "client/command/text/text.h"
+
+void selection_deinit(struct selection *selection)
+{
+    quoit_free(selection->q);
+    buf_deinit(&selection->key);
+    buf_deinit(&selection->prefix);
+    buf_deinit(&selection->from);
+    buf_deinit(&selection->to);
+}
+
+/* Reads a prefix or a bound, if it is given. */
+static int read_part(const struct cli *cli, enum opt_id id, const char *text, struct buf *out)
+{
+    int code = text ? cli_key(cli, text, out) : CLI_OK;
+
+    if (code != CLI_OK || !text || out->len > 0 || cli->verb->run != cmd_del)
+        return code;
+    return report_usage(cli,
+                        "del: --%s is empty (an unset variable?), so nothing was deleted. "
+                        "`quoit del KEY --all` deletes all records of a key, and "
+                        "`quoit admin bucket drop NAME` those of a bucket",
+                        opt_find(id)->name);
+}
+
+static int read_key(const struct cli *cli, const char *text, struct buf *out)
+{
+    int code = text ? cli_key(cli, text, out) : CLI_OK;
+
+    if (code != CLI_OK || !text || out->len > 0)
+        return code;
+    return report_usage(cli, "%s: KEY is empty (an unset variable?); `quoit ls` lists the keys",
+                        cli->verb->name);
+}
+
+static int read_bounds(struct selection *selection, const struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+    int code = read_part(cli, OPT_FROM, of[OPT_FROM], &selection->from);
+
+    if (code == CLI_OK)
+        code = read_part(cli, OPT_TO, of[OPT_TO], &selection->to);
+    if (code != CLI_OK || selection->to.len == 0 ||
+        slice_compare(buf_slice(&selection->from), buf_slice(&selection->to)) <= 0)
+        return code;
+    return report_usage(cli,
+                        "--from %s is above --to %s. --from is the lower bound%s: swap them. "
+                        "Sort keys compare byte by byte, so 10 is below 9, and 09 below 10",
+                        of[OPT_FROM], of[OPT_TO], of[OPT_REVERSE] ? ", also with --reverse" : "");
+}
+
+static int read_deadline(const struct cli *cli, uint64_t *ret_ms)
+{
+    const char *text = cli->opt.of[OPT_DEADLINE];
+    uint64_t us = 0;
+
+    if (text && (text_duration_us(text, &us) < 0 || us < 1000))
+        return report_usage(cli, "--deadline %s: a time of at least 1ms, like 30s or 5m", text);
+    *ret_ms = us / 1000;
+    return CLI_OK;
+}
+
+int selection_read(struct selection *selection, const struct cli *cli, const char *key,
+                   const char *prefix)
+{
+    const char *const *of = cli->opt.of;
+    uint64_t limit = 0, deadline_ms = 0;
+    char shown[200];
+    int code = read_key(cli, key, &selection->key);
+
+    if (code == CLI_OK)
+        code = read_part(cli, OPT_PREFIX, prefix, &selection->prefix);
+    if (code == CLI_OK)
+        code = read_bounds(selection, cli);
+    if (code == CLI_OK)
+        code = cli_number(cli, OPT_LIMIT, 1, 1000000000000ull, &limit);
+    if (code == CLI_OK)
+        code = read_deadline(cli, &deadline_ms);
+    if (code != CLI_OK)
+        return code;
+    selection->asked = (struct quoit_query){
+        .size = sizeof(selection->asked),
+        .key = selection->key.data,
+        .key_len = selection->key.len,
+        .prefix = selection->prefix.data,
+        .prefix_len = selection->prefix.len,
+        .from = selection->from.data,
+        .from_len = selection->from.len,
+        .to = selection->to.data,
+        .to_len = selection->to.len,
+        .reverse = of[OPT_REVERSE] != NULL,
+        .limit = limit,
+        .deadline_ms = deadline_ms,
+        .page = of[OPT_PAGE] && *of[OPT_PAGE] ? of[OPT_PAGE] : NULL,
+    };
+    text_show(buf_slice(key ? &selection->key : &selection->prefix), shown, sizeof(shown));
+    snprintf(selection->what, sizeof(selection->what), "%s%s%s%s", cli->verb->name,
+             !key && of[OPT_PREFIX] ? " --prefix" : "", *shown ? " " : "", shown);
+    return CLI_OK;
+}
+
+int selection_connect(struct selection *selection, struct cli *cli)
+{
+    struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_place place;
+    struct quoit_result r;
+    int code = cli_connect_bucket(cli, &selection->q);
+
+    if (code != CLI_OK)
+        return code;
+    selection->options = (struct quoit_options){.bucket = cli->bucket};
+    if (quoit_ring(selection->q, &at_once, &r) < 0)
+        return report_result(cli, selection->what, slice_of(NULL, 0), &r);
+    if (quoit_locate(selection->q, selection->key.data, selection->key.len, &selection->options,
+                     &place) == 0)
+        selection->partition = place.partition;
+    return CLI_OK;
+}
+
+/* Bytes in front of the first * or ?; all of them if there is neither. */
+static size_t before_wildcard(const struct buf *text)
+{
+    size_t n = 0;
+
+    while (n < text->len && text->data[n] != '*' && text->data[n] != '?')
+        n++;
+    return n;
+}
+
+void selection_hint_nothing(const struct selection *selection, const struct cli *cli)
+{
+    const struct buf *key = &selection->key, *prefix = &selection->prefix;
+    bool in_key = before_wildcard(key) < key->len;
+    const struct buf *typed = in_key ? key : prefix;
+    char start[200];
+
+    if (cli->quiet || cli->opt.of[OPT_HEX] || selection->asked.page ||
+        before_wildcard(typed) == typed->len)
+        return;
+    text_show(slice_of(typed->data, before_wildcard(typed)), start, sizeof(start));
+    if (in_key || key->len == 0)
+        report("%s: no record; * and ? are no wildcards here. `quoit ls%s%s` lists %s.",
+               selection->what, *start ? " " : "", start,
+               *start ? "the keys with that prefix" : "all keys");
+    else
+        report("%s: no record; * and ? are no wildcards here. --prefix takes the start of the "
+               "sort keys as it is.",
+               selection->what);
+}

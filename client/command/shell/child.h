@@ -1,0 +1,14 @@
+/* child: runs a verb in a process of its own. So a verb behaves exactly as it does outside the
+ * shell, and Ctrl-C ends the verb and not the shell.
+ */
+#ifndef QUOIT_CLIENT_CHILD_H
+#define QUOIT_CLIENT_CHILD_H
+
+#include "client/command/cli.h"
+#include "client/command/shell/input.h"
+
+/* Returns the exit code of `run`, or 128 plus the signal that has killed it. Sets `ret_signal` if a
+ * signal asks the shell to end; the child has got it too. */
+int child_run(struct input *input, int (*run)(struct cli *cli), struct cli *cli, int *ret_signal);
+
+#endif

@@ -1,0 +1,282 @@
+/* shell: `quoit` without a verb, on a terminal. Reads commands and runs them: the few words of the
+ * shell itself here, and every verb through the dispatch of main.
+ */
+#include <stdlib.h>
+
+#include "client/command/shell/child.h"
+#include "client/command/shell/editor.h"
+#include "client/command/shell/history.h"
+#include "client/command/shell/secret.h"
+#include "client/command/text/text.h"
+#include "proto/bucket.h"
+
+struct shell {
+    struct cli *start; /* the options that hold for each line */
+    int (*dispatch)(struct cli *cli);
+    struct input input;
+    struct editor *editor;
+    struct history_file history;
+    char bucket[128]; /* of `use` */
+    bool is_done;
+    int signal; /* that ends the shell */
+};
+
+/* Stand in for a verb where cli.c wants one. */
+static const struct verb verb_shell = {.name = "[OPTIONS]", .usage = "[VERB]"};
+static const struct verb verb_use = {.name = "use", .usage = "BUCKET"};
+
+/* ---- history ------------------------------------------------------------------------------- */
+
+static void recall_file(struct shell *s)
+{
+    struct buf text = {0};
+
+    history_file_init(&s->history, getenv("QUOIT_HISTORY"), getenv("XDG_STATE_HOME"),
+                      getenv("HOME"));
+    history_file_read(&s->history, &text);
+    for (size_t begin = 0, at = 0; at < text.len; at++) {
+        if (text.data[at] == '\n') {
+            editor_remember(s->editor, slice_of(text.data + begin, at - begin));
+            begin = at + 1;
+        }
+    }
+    buf_deinit(&text);
+}
+
+static bool is_private(struct slice text)
+{
+    return text.len == 0 || text.data[0] == ' ';
+}
+
+/* Writes the words to the file; a comment may say anything, and is left out. */
+static void keep(struct shell *s, struct slice text, const struct words *w)
+{
+    int r = is_private(text) ? 0 : history_file_add(&s->history, slice_of(text.data, w->end));
+
+    if (r < 0 && getenv("QUOIT_HISTORY")) {
+        report("no history is kept in %s (QUOIT_HISTORY): %s", s->history.path, strerror(-r));
+        s->history = (struct history_file){0};
+    }
+}
+
+/* ---- commands ------------------------------------------------------------------------------ */
+
+static int find_bucket(struct cli *cli)
+{
+    struct quoit *q = NULL;
+    int code = cli_connect_bucket(cli, &q);
+
+    quoit_free(q);
+    return code;
+}
+
+static bool use(struct shell *s, const struct words *w, size_t first)
+{
+    struct cli cli = *s->start;
+
+    if (w->n != first + 2 || !bucket_name_is_valid(w->of[first + 1])) {
+        report("use takes the name of one bucket; `admin bucket list` shows them");
+        return false;
+    }
+    cli.verb = &verb_use;
+    cli.opt.of[OPT_BUCKET] = words_text(w, first + 1);
+    cli.opt.from_env[OPT_BUCKET] = false;
+    if (child_run(&s->input, find_bucket, &cli, &s->signal) != CLI_OK)
+        return false;
+    snprintf(s->bucket, sizeof(s->bucket), "%s", words_text(w, first + 1));
+    s->start->opt.of[OPT_BUCKET] = s->bucket;
+    s->start->opt.from_env[OPT_BUCKET] = false;
+    return true;
+}
+
+static void run_verb(struct shell *s, struct slice text, const struct words *w)
+{
+    struct line l;
+
+    if (line_parse(w, &s->start->opt, &l) < 0) {
+        report("%s", l.why);
+    } else {
+        struct password own = {0}; /* only the child fills it */
+        struct cli cli = {.opt = l.opt,
+                          .password = l.has_own_login ? &own : s->start->password,
+                          .in_shell = true,
+                          .shell_bucket = s->start->opt.of[OPT_BUCKET]};
+
+        if (!secret_may_be_in(&l))
+            keep(s, text, w);
+        child_run(&s->input, s->dispatch, &cli, &s->signal);
+    }
+    line_deinit(&l);
+}
+
+static bool is_own_word(const struct words *w, size_t index)
+{
+    return words_is(w, index, "use") || words_is(w, index, "clear") || words_is(w, index, "exit") ||
+           words_is(w, index, "quit");
+}
+
+static void run_words(struct shell *s, struct slice text, struct words *w)
+{
+    size_t first = words_pasted(w);
+
+    line_lower_verb(w);
+    if (w->drops_inner_quotes && !s->start->quiet)
+        report("the quotes inside a word are dropped, as in a Unix shell. For quotes that are "
+               "data write \\\" and \\', or put the word in quotes of the other kind");
+    if (words_is(w, first, "help") && (w->n == first + 1 || is_own_word(w, first + 1))) {
+        if (w->n == first + 1)
+            help_main(NULL);
+        help_shell_words();
+    } else if (!is_own_word(w, first)) {
+        run_verb(s, text, w);
+    } else if (words_is(w, first, "use")) {
+        if (use(s, w, first))
+            keep(s, text, w);
+        else if (input_drop(&s->input))
+            report("the lines behind `use` were not run: they were meant for another bucket");
+    } else if (w->n > first + 1) {
+        report("%s takes no arguments", words_text(w, first));
+    } else if (words_is(w, first, "clear")) {
+        const char *term = getenv("TERM");
+
+        fputs(term && strcmp(term, "dumb") != 0 ? "\033[H\033[2J" : "", stdout);
+    } else {
+        s->is_done = true;
+    }
+}
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+/* "n1:7400/orders> ", and with more endpoints "n1:7400,.../orders> " */
+static void show_prompt(const struct shell *s, char *ret, size_t size)
+{
+    const char *endpoints = s->start->config.endpoints, *bucket = s->start->opt.of[OPT_BUCKET];
+    size_t len = strcspn(endpoints, ",");
+    char first[64];
+
+    text_show(slice_of(endpoints, len), first, sizeof(first));
+    snprintf(ret, size, "%s%s/%s> ", first, endpoints[len] ? ",..." : "",
+             bucket ? bucket : "default");
+}
+
+/* Reads lines until no quote or JSON is open. `w` has their words if the outcome is EDITOR_LINE. */
+static enum editor_outcome read_command(struct shell *s, struct buf *text, struct words *w)
+{
+    char prompt[256];
+    bool is_cut = false;
+
+    show_prompt(s, prompt, sizeof(prompt));
+    for (;;) {
+        size_t begin = text->len;
+        enum editor_outcome outcome = editor_read(s->editor, prompt, text, &s->signal);
+
+        if (outcome != EDITOR_LINE && outcome != EDITOR_CUT)
+            return outcome;
+        is_cut |= outcome == EDITOR_CUT;
+        /* A long value is not split anew for each of its lines. */
+        if (!w->open || w->open == '\\' || memchr(text->data + begin, w->open, text->len - begin)) {
+            words_deinit(w);
+            if (words_split(buf_slice(text), w) != WORDS_OPEN)
+                return is_cut ? EDITOR_CUT : EDITOR_LINE;
+        }
+        if (begin == 0 && w->open != '\\' && input_ahead(&s->input).len == 0)
+            report("the %s is still open: close it with %c, or drop the line with Ctrl-C",
+                   strchr("]}", w->open) ? "JSON" : "quote", w->open);
+        snprintf(prompt, sizeof(prompt), "%c> ", w->open);
+        if (buf_append(text, "\n", 1) < 0)
+            return EDITOR_END;
+    }
+}
+
+static void run_command(struct shell *s)
+{
+    struct buf text = {0};
+    struct words w = {0};
+    enum editor_outcome outcome = read_command(s, &text, &w);
+
+    if (outcome == EDITOR_CUT) {
+        report("the line was not run: the terminal may have cut it at 4,095 bytes, as it does "
+               "while a verb runs. Paste it again at the prompt, or use `put KEY @FILE`.");
+    } else if (outcome != EDITOR_LINE) {
+        putchar('\n');
+        s->is_done = outcome == EDITOR_END;
+        if (s->is_done && w.open)
+            report("the last line was not run: its closing %c was missing", w.open);
+    } else {
+        if (!is_private(buf_slice(&text)) && text.len <= WORDS_LINE_BYTES_MAX)
+            editor_remember(s->editor, buf_slice(&text));
+        if (*w.why)
+            report("%s", w.why);
+        else if (w.n > 0)
+            run_words(s, buf_slice(&text), &w);
+    }
+    fflush(stdout);
+    words_deinit(&w);
+    buf_deinit(&text);
+}
+
+/* A node that does not answer is no reason to end: the shell may wait for it. */
+static int check_password(const struct cli *cli, struct quoit *q)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_result r;
+
+    if (exit_of_code(quoit_whoami(q, NULL, &options, &r)) != CLI_DENIED)
+        return CLI_OK;
+    return report_result(cli, "login", slice_of(NULL, 0), &r);
+}
+
+/* A mistake in the options is told now, and not at each line. The password is read now, once. */
+static int check_options(struct cli *cli)
+{
+    const char *bucket = cli->opt.of[OPT_BUCKET];
+    struct quoit *q = NULL;
+    int code;
+
+    for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
+        if (cli->opt.of[id] && !opt_find(id)->env)
+            return report_usage(NULL,
+                                "a verb is missing: --%s belongs to a verb, and cannot hold for a "
+                                "whole shell",
+                                opt_find(id)->name);
+    }
+    cli->verb = &verb_shell;
+    code = cli_setup(cli);
+    if (code == CLI_OK && bucket)
+        code = cli_bucket_name(cli, bucket);
+    if (code == CLI_OK)
+        code = cli_connect(cli, &q);
+    if (code == CLI_OK && cli->opt.of[OPT_USER])
+        code = check_password(cli, q);
+    quoit_free(q);
+    return code;
+}
+
+int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
+{
+    struct shell s = {.start = start, .dispatch = dispatch};
+    int code = check_options(start), r;
+
+    if (code != CLI_OK)
+        return code;
+    r = input_init(&s.input);
+    if (r < 0) {
+        report("cannot start the shell: %s", strerror(-r));
+        return CLI_ERROR;
+    }
+    s.editor = editor_new(&s.input, start);
+    if (!s.editor) {
+        report("cannot start the shell: out of memory");
+        input_deinit(&s.input);
+        return CLI_ERROR;
+    }
+    start->in_shell = true;
+    recall_file(&s);
+    if (!start->quiet)
+        report("version %s; `help` lists the verbs, Ctrl-D leaves", quoit_version_string());
+    while (!s.is_done && !s.signal)
+        run_command(&s);
+    editor_free(s.editor);
+    input_deinit(&s.input);
+    return s.signal ? 128 + s.signal : CLI_OK;
+}

@@ -1,0 +1,533 @@
+/* text: see text.h. */
+#include "client/command/text/text.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "proto/err.h"
+
+#define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
+
+/* ---- numbers ----------------------------------------------------------------------------- */
+
+struct unit {
+    const char *name;
+    double factor;
+};
+
+/* Parses a number and its unit, which must make up the whole text. The result is well below
+ * 2^63. */
+static int parse_unit(const char *text, const struct unit *units, size_t n_units, uint64_t *ret)
+{
+    char *end;
+    double value;
+    size_t i;
+
+    if ((*text < '0' || *text > '9') && *text != '.')
+        return -ERR_CONFIG; /* strtod takes more than people mean: nan, inf, 0x, blanks, signs */
+    if (text[0] == '0' && (text[1] == 'x' || text[1] == 'X'))
+        return -ERR_CONFIG;
+    value = strtod(text, &end);
+    if (end == text)
+        return -ERR_CONFIG;
+    for (i = 0; i < n_units; i++) {
+        if (strcmp(end, units[i].name) == 0)
+            break;
+    }
+    if (i == n_units || !(value * units[i].factor < 1e18))
+        return -ERR_CONFIG;
+    *ret = (uint64_t)(value * units[i].factor + 0.5);
+    return 0;
+}
+
+int text_duration_us(const char *text, uint64_t *ret)
+{
+    static const struct unit units[] = {{"us", 1},   {"ms", 1e3},   {"s", 1e6},   {"", 1e6},
+                                        {"m", 60e6}, {"min", 60e6}, {"h", 3600e6}};
+
+    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+}
+
+int text_duration_ms(const char *text, uint64_t *ret)
+{
+    static const struct unit units[] = {{"ms", 1},     {"s", 1e3},    {"m", 60e3},
+                                        {"min", 60e3}, {"h", 3600e3}, {"d", 86400e3}};
+
+    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+}
+
+int text_size(const char *text, uint64_t *ret)
+{
+    static const struct unit units[] = {
+        {"", 1},          {"k", 1e3},          {"K", 1e3},  {"M", 1e6},  {"G", 1e9},
+        {"kB", 1e3},      {"KB", 1e3},         {"MB", 1e6}, {"GB", 1e9}, {"KiB", 1024},
+        {"MiB", 1048576}, {"GiB", 1073741824}, {"B", 1}};
+
+    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+}
+
+/* ---- hex --------------------------------------------------------------------------------- */
+
+static int hex_digit(uint8_t c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    if (c >= 'a' && c <= 'f')
+        return c - 'a' + 10;
+    if (c >= 'A' && c <= 'F')
+        return c - 'A' + 10;
+    return -1;
+}
+
+int text_hex_decode(struct slice hex, struct buf *out)
+{
+    size_t i = 0, start = out->len;
+    int high, low, r;
+    uint8_t byte;
+
+    while (i < hex.len) {
+        if (hex.data[i] == ' ' || hex.data[i] == ':') {
+            i++;
+            continue;
+        }
+        high = hex_digit(hex.data[i]);
+        low = i + 1 < hex.len ? hex_digit(hex.data[i + 1]) : -1;
+        if (high < 0 || low < 0) {
+            out->len = start;
+            return -ERR_BAD_REQUEST;
+        }
+        byte = (uint8_t)(high << 4 | low);
+        r = buf_append(out, &byte, 1);
+        if (r < 0)
+            return r;
+        i += 2;
+    }
+    return 0;
+}
+
+int text_hex_encode(struct slice bytes, struct buf *out)
+{
+    static const char digits[] = "0123456789abcdef";
+    int r = buf_reserve(out, 2 * bytes.len);
+    size_t i;
+
+    if (r < 0)
+        return r;
+    for (i = 0; i < bytes.len; i++) {
+        out->data[out->len++] = (uint8_t)digits[bytes.data[i] >> 4];
+        out->data[out->len++] = (uint8_t)digits[bytes.data[i] & 15];
+    }
+    return 0;
+}
+
+/* ---- escapes ----------------------------------------------------------------------------- */
+
+static char escape_letter(uint8_t c)
+{
+    return c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : c == '\\' ? '\\' : '\0';
+}
+
+int text_escape(struct slice bytes, struct buf *out)
+{
+    int r = buf_reserve(out, 2 * bytes.len);
+    size_t i;
+    char letter;
+
+    if (r < 0)
+        return r;
+    for (i = 0; i < bytes.len; i++) {
+        letter = escape_letter(bytes.data[i]);
+        if (letter) {
+            out->data[out->len++] = '\\';
+            out->data[out->len++] = (uint8_t)letter;
+        } else {
+            out->data[out->len++] = bytes.data[i];
+        }
+    }
+    return 0;
+}
+
+int text_unescape(struct slice text, struct buf *out)
+{
+    size_t i, start = out->len;
+    int r = buf_reserve(out, text.len);
+    uint8_t c;
+
+    if (r < 0)
+        return r;
+    for (i = 0; i < text.len; i++) {
+        c = text.data[i];
+        if (c == '\\') {
+            i++;
+            c = i < text.len ? text.data[i] : 0;
+            c = c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : c == '\\' ? '\\' : 0;
+            if (!c) {
+                out->len = start;
+                return -ERR_BAD_REQUEST;
+            }
+        }
+        out->data[out->len++] = c;
+    }
+    return 0;
+}
+
+/* ---- base64 ------------------------------------------------------------------------------ */
+
+static const char base64_digits[] =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+int text_base64_encode(struct slice bytes, struct buf *out)
+{
+    int r = buf_reserve(out, (bytes.len + 2) / 3 * 4);
+    uint32_t three;
+    size_t i, n;
+
+    if (r < 0)
+        return r;
+    for (i = 0; i < bytes.len; i += 3) {
+        n = bytes.len - i < 3 ? bytes.len - i : 3;
+        three = (uint32_t)bytes.data[i] << 16;
+        three |= n > 1 ? (uint32_t)bytes.data[i + 1] << 8 : 0;
+        three |= n > 2 ? bytes.data[i + 2] : 0;
+        out->data[out->len++] = (uint8_t)base64_digits[three >> 18];
+        out->data[out->len++] = (uint8_t)base64_digits[three >> 12 & 63];
+        out->data[out->len++] = n > 1 ? (uint8_t)base64_digits[three >> 6 & 63] : '=';
+        out->data[out->len++] = n > 2 ? (uint8_t)base64_digits[three & 63] : '=';
+    }
+    return 0;
+}
+
+static int base64_value(uint8_t c)
+{
+    const char *at = c ? strchr(base64_digits, c) : NULL;
+
+    return at ? (int)(at - base64_digits) : -1;
+}
+
+int text_base64_decode(struct slice text, struct buf *out)
+{
+    uint32_t bits = 0, n_bits = 0;
+    size_t i, start = out->len, len = text.len;
+    int r = buf_reserve(out, text.len), v;
+
+    if (r < 0)
+        return r;
+    while (len > 0 && text.len - len < 2 && text.data[len - 1] == '=')
+        len--;
+    if (len % 4 == 1 || (len != text.len && text.len % 4 != 0))
+        goto bad;
+    for (i = 0; i < len; i++) {
+        v = base64_value(text.data[i]);
+        if (v < 0)
+            goto bad;
+        bits = bits << 6 | (uint32_t)v;
+        n_bits += 6;
+        if (n_bits >= 8) {
+            n_bits -= 8;
+            out->data[out->len++] = (uint8_t)(bits >> n_bits);
+            bits &= (1u << n_bits) - 1;
+        }
+    }
+    if (bits == 0)
+        return 0;
+bad:
+    out->len = start;
+    return -ERR_BAD_REQUEST;
+}
+
+/* ---- UTF-8 ------------------------------------------------------------------------------- */
+
+/* Length of the well-formed sequence at the front, or 0 (Unicode 15, table 3-7). */
+static size_t utf8_length(struct slice s)
+{
+    const uint8_t *b = s.data;
+    uint8_t low = 0x80, high = 0xbf;
+    size_t n, i;
+
+    if (b[0] < 0x80)
+        return 1;
+    n = b[0] >= 0xc2 && b[0] <= 0xdf   ? 2
+        : b[0] >= 0xe0 && b[0] <= 0xef ? 3
+        : b[0] >= 0xf0 && b[0] <= 0xf4 ? 4
+                                       : 0;
+    if (n == 0 || s.len < n)
+        return 0;
+    if (b[0] == 0xe0)
+        low = 0xa0;
+    else if (b[0] == 0xed)
+        high = 0x9f;
+    else if (b[0] == 0xf0)
+        low = 0x90;
+    else if (b[0] == 0xf4)
+        high = 0x8f;
+    if (b[1] < low || b[1] > high)
+        return 0;
+    for (i = 2; i < n; i++) {
+        if ((b[i] & 0xc0) != 0x80)
+            return 0;
+    }
+    return n;
+}
+
+bool text_is_utf8(struct slice bytes)
+{
+    size_t n;
+
+    while (bytes.len > 0) {
+        n = utf8_length(bytes);
+        if (n == 0)
+            return false;
+        bytes.data += n;
+        bytes.len -= n;
+    }
+    return true;
+}
+
+/* ---- for people -------------------------------------------------------------------------- */
+
+/* The code point of a well-formed sequence of n bytes. */
+static uint32_t code_point(const uint8_t *bytes, size_t n)
+{
+    uint32_t code = n > 1 ? bytes[0] & (0x7fu >> n) : bytes[0];
+
+    for (size_t i = 1; i < n; i++)
+        code = code << 6 | (bytes[i] & 0x3fu);
+    return code;
+}
+
+/* Controls, separators of lines, and Unicode 15's Default_Ignorable_Code_Point, without the
+ * joiners. */
+bool text_is_unseen(uint32_t code)
+{
+    static const uint32_t ranges[][2] = {
+        {0x00, 0x1f},       {0x7f, 0x9f},       {0xad, 0xad},      {0x34f, 0x34f},
+        {0x61c, 0x61c},     {0x115f, 0x1160},   {0x17b4, 0x17b5},  {0x200b, 0x200b},
+        {0x200e, 0x200f},   {0x2028, 0x202e},   {0x2060, 0x206f},  {0x3164, 0x3164},
+        {0xfeff, 0xfeff},   {0xffa0, 0xffa0},   {0xfff0, 0xfffb},  {0x1bca0, 0x1bca3},
+        {0x1d173, 0x1d17a}, {0xe0000, 0xe00ff}, {0xe01f0, 0xe0fff}};
+
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]) && code >= ranges[i][0]; i++) {
+        if (code <= ranges[i][1])
+            return true;
+    }
+    return false;
+}
+
+/* Joiners and variation selectors are invisible too, but emoji and several scripts need them. */
+static bool is_joiner(uint32_t code)
+{
+    return code == 0x200c || code == 0x200d || (code >= 0x180b && code <= 0x180f) ||
+           (code >= 0xfe00 && code <= 0xfe0f) || (code >= 0xe0100 && code <= 0xe01ef);
+}
+
+/* Length of the first character; 0 if it is not valid UTF-8 or cannot be seen. A character beyond
+ * ASCII includes the joiners behind it. */
+static size_t plain_length(struct slice s)
+{
+    size_t n = utf8_length(s);
+
+    if (n == 0 || text_is_unseen(code_point(s.data, n)) ||
+        (n > 1 && is_joiner(code_point(s.data, n))))
+        return 0;
+    for (int i = 0; i < JOINERS_MAX && n > 1 && n < s.len; i++) {
+        size_t next = utf8_length(slice_of(s.data + n, s.len - n));
+
+        if (next == 0 || !is_joiner(code_point(s.data + n, next)))
+            break;
+        n += next;
+    }
+    return n;
+}
+
+/* How many bytes at the front can be shown as they are, line ends included. */
+static size_t plain_lines(struct slice s)
+{
+    size_t at = 0, n;
+
+    while (at < s.len) {
+        n = plain_length(slice_of(s.data + at, s.len - at));
+        if (s.data[at] == '\n' || s.data[at] == '\t')
+            n = 1;
+        else if (s.data[at] == '\r' && at + 1 < s.len && s.data[at + 1] == '\n')
+            n = 2;
+        if (n == 0)
+            break;
+        at += n;
+    }
+    return at;
+}
+
+/* Writes the escape of the first byte or, in JSON, character. Returns the number of its bytes. */
+static size_t show_escape(struct slice s, bool is_json, char ret[16])
+{
+    size_t n = is_json ? utf8_length(s) : 0;
+    uint32_t code = n > 0 ? code_point(s.data, n) : s.data[0];
+
+    if (!is_json)
+        snprintf(ret, 16, "\\x%02x", code);
+    else if (code < 0x10000)
+        snprintf(ret, 16, "\\u%04x", code);
+    else /* a pair of surrogates */
+        snprintf(ret, 16, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10 & 0x7ff), 0xdc00 + (code & 0x3ff));
+    return n > 0 ? n : 1;
+}
+
+static int show_lines(struct slice bytes, bool is_json, struct buf *out)
+{
+    char code[16];
+    size_t n;
+    int r = 0;
+
+    while (r == 0 && bytes.len > 0) {
+        n = plain_lines(bytes);
+        r = buf_append(out, bytes.data, n);
+        if (r == 0 && n < bytes.len) {
+            n += show_escape(slice_of(bytes.data + n, bytes.len - n), is_json, code);
+            r = buf_append_slice(out, slice_str(code));
+        }
+        bytes.data += n;
+        bytes.len -= n;
+    }
+    return r;
+}
+
+int text_show_lines(struct slice bytes, struct buf *out)
+{
+    return show_lines(bytes, false, out);
+}
+
+int text_show_json(struct slice json, struct buf *out)
+{
+    return show_lines(json, true, out);
+}
+
+void text_show(struct slice bytes, char *ret, size_t size)
+{
+    size_t at = 0, n;
+    bool plain;
+
+    while (bytes.len > 0) {
+        n = plain_length(bytes);
+        plain = n > 0;
+        if (at + (plain ? n : 4) + 4 > size) {
+            at += (size_t)snprintf(ret + at, size - at, "...");
+            break;
+        }
+        if (plain) {
+            memcpy(ret + at, bytes.data, n);
+            at += n;
+        } else {
+            n = 1;
+            at += (size_t)snprintf(ret + at, size - at, "\\x%02x", bytes.data[0]);
+        }
+        bytes.data += n;
+        bytes.len -= n;
+    }
+    ret[at < size ? at : size - 1] = '\0';
+}
+
+const char *text_plural(uint64_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+void text_show_bytes(uint64_t n, char *ret, size_t size)
+{
+    static const char *const names[] = {"KiB", "MiB", "GiB", "TiB"};
+    double value = (double)n / 1024;
+    int i = 0;
+
+    if (n < 1024) {
+        snprintf(ret, size, "%" PRIu64 " bytes", n);
+        return;
+    }
+    while (value >= 1024 && i < 3) {
+        value /= 1024;
+        i++;
+    }
+    if (value == (double)(uint64_t)value)
+        snprintf(ret, size, "%.0f %s", value, names[i]);
+    else
+        snprintf(ret, size, "%.1f %s", value, names[i]);
+}
+
+/* Four digits at most, one behind the point where there is room. */
+static void show_in_unit(uint64_t n, int unit, char *ret, size_t size)
+{
+    double value = (double)n;
+
+    for (int i = 0; i < unit; i++)
+        value /= 1024;
+    snprintf(ret, size, n == 0 || unit == 0 || value >= 99.95 ? "%.0f" : "%.1f", value);
+}
+
+void text_show_sizes(uint64_t a, const char *between, uint64_t b, char *ret, size_t size)
+{
+    static const char *const names[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
+    uint64_t larger = a > b ? a : b;
+    char first[32], second[32];
+    int unit = 0;
+
+    while (larger >= 1024 && unit < 4) {
+        larger /= 1024;
+        unit++;
+    }
+    show_in_unit(a, unit, first, sizeof(first));
+    show_in_unit(b, unit, second, sizeof(second));
+    snprintf(ret, size, "%s%s%s %s", first, between, second, names[unit]);
+}
+
+void text_show_count(uint64_t n, char *ret, size_t size)
+{
+    char digits[24];
+    int len = snprintf(digits, sizeof(digits), "%" PRIu64, n), i;
+    size_t at = 0;
+
+    for (i = 0; i < len && at + 2 < size; i++) {
+        if (i > 0 && (len - i) % 3 == 0)
+            ret[at++] = ',';
+        ret[at++] = digits[i];
+    }
+    ret[at] = '\0';
+}
+
+void text_show_us(uint64_t us, char *ret, size_t size)
+{
+    if (us < 1000)
+        snprintf(ret, size, "%" PRIu64 " us", us);
+    else if (us < 1000000)
+        snprintf(ret, size, "%.1f ms", (double)us / 1e3);
+    else
+        snprintf(ret, size, "%.1f s", (double)us / 1e6);
+}
+
+void text_show_seconds(uint64_t seconds, char *ret, size_t size)
+{
+    static const struct {
+        uint64_t seconds;
+        const char *unit;
+    } units[] = {{86400, "d"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+    uint64_t rest;
+    size_t i = 0;
+
+    while (i < 3 && seconds < units[i].seconds)
+        i++;
+    rest = i < 3 ? seconds % units[i].seconds / units[i + 1].seconds : 0;
+    if (rest)
+        snprintf(ret, size, "%" PRIu64 " %s %" PRIu64 " %s", seconds / units[i].seconds,
+                 units[i].unit, rest, units[i + 1].unit);
+    else
+        snprintf(ret, size, "%" PRIu64 " %s", seconds / units[i].seconds, units[i].unit);
+}
+
+void text_show_moment(uint64_t ms, char *ret, size_t size)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+
+    gmtime_r(&seconds, &tm);
+    snprintf(ret, size, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900, tm.tm_mon + 1,
+             tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(ms % 1000));
+}

@@ -1,0 +1,267 @@
+/* cmd_role: `quoit admin role` lists, adds and drops roles, and grants and revokes their rights.
+ *
+ * A grant without --bucket is for all buckets. Where QUOIT_BUCKET or the shell has chosen a bucket,
+ * the user may mean that one or all, so the command line must say which.
+ */
+#include "client/command/text/text.h"
+#include "client/command/users/order.h"
+#include "client/command/users/rights.h"
+#include "client/command/users/view.h"
+
+static const struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
+
+/* ---- the grant of the command line --------------------------------------------------------- */
+
+struct typed_grant {
+    struct quoit_grant grant;
+    const char *bucket; /* NULL: all */
+    uint8_t prefix[QUOIT_KEY_BYTES_MAX];
+    char text[VIEW_GRANT_BYTES];
+};
+
+static int choose_bucket(const struct order *o, struct typed_grant *t)
+{
+    const struct cli *cli = o->cli;
+    const char *named = cli->opt.of[OPT_BUCKET];
+    const char *current = cli->shell_bucket ? cli->shell_bucket : named;
+
+    t->bucket = cli->opt.from_env[OPT_BUCKET] ? NULL : named;
+    if (t->bucket && cli->opt.of[OPT_ALL_BUCKETS])
+        return report_usage(cli, "give --bucket or --all-buckets, not both");
+    if (t->bucket || !current || cli->opt.of[OPT_ALL_BUCKETS] ||
+        t->grant.rights == QUOIT_RIGHT_MONITOR)
+        return CLI_OK;
+    return report_usage(cli,
+                        "%s: %s the bucket %s, but rights do not follow that. Say which is meant: "
+                        "--bucket %s, or --all-buckets",
+                        o->what, cli->shell_bucket ? "the shell is in" : "QUOIT_BUCKET names",
+                        current, current);
+}
+
+static int read_prefix(const struct order *o, struct typed_grant *t)
+{
+    struct buf prefix = {0};
+    int code = cli_key(o->cli, o->cli->opt.of[OPT_PREFIX], &prefix);
+
+    /* An empty one may be an unset variable, and would be all keys. */
+    if (code == CLI_OK && (prefix.len == 0 || prefix.len > sizeof(t->prefix))) {
+        code = report_usage(o->cli, "--prefix has 1 to %u bytes; leave it out for all keys",
+                            QUOIT_KEY_BYTES_MAX);
+    } else if (code == CLI_OK) {
+        memcpy(t->prefix, prefix.data, prefix.len);
+        t->grant.prefix = t->prefix;
+        t->grant.prefix_len = prefix.len;
+    }
+    buf_deinit(&prefix);
+    return code;
+}
+
+static int find_bucket(struct order *o, struct typed_grant *t)
+{
+    struct quoit_result r;
+    int code = cli_bucket_name(o->cli, t->bucket);
+
+    if (code == CLI_OK)
+        code = order_connect(o);
+    if (code != CLI_OK || quoit_bucket_id(o->q, t->bucket, &t->grant.bucket, &at_once, &r) == 0)
+        return code;
+    if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_change(o->cli, o->what, &r);
+    report_no_bucket(o->cli, t->bucket, cli_bucket_meant(o->q, t->bucket));
+    return CLI_NOT_FOUND;
+}
+
+/* Puts the grant into the change. */
+static int read_grant(struct order *o, struct typed_grant *t)
+{
+    const char *prefix = o->cli->opt.of[OPT_PREFIX], *misfit;
+    int code;
+
+    if (!rights_parse(o->more[0], &t->grant.rights))
+        return report_usage(o->cli,
+                            "%s: '%s' is no list of rights. There are read, write, admin and "
+                            "monitor; several have commas between them",
+                            o->what, o->more[0]);
+    code = choose_bucket(o, t);
+    misfit = rights_misfit(t->grant.rights, t->bucket != NULL, prefix != NULL);
+    if (code == CLI_OK && misfit)
+        code = report_usage(o->cli, "%s: %s", o->what, misfit);
+    if (code == CLI_OK && prefix)
+        code = read_prefix(o, t);
+    if (code == CLI_OK && t->bucket)
+        code = find_bucket(o, t);
+    if (code != CLI_OK)
+        return code;
+    view_grant(&t->grant, t->bucket, t->text);
+    o->change.grants = &t->grant;
+    o->change.n_grants = 1;
+    return CLI_OK;
+}
+
+/* ---- actions ------------------------------------------------------------------------------- */
+
+static int print_roles(struct order *o, const struct quoit_role *roles, size_t n)
+{
+    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    struct quoit_result r;
+    json_t *object;
+
+    if (quoit_buckets(o->q, QUOIT_BUCKET_LIST, NULL, &buckets, &at_once, &r) < 0)
+        return report_result(o->cli, o->what, slice_of(NULL, 0), &r);
+    if (!cli_is_json(o->cli)) {
+        view_roles(roles, n, &buckets);
+        return CLI_OK;
+    }
+    object = json_object();
+    cli_json_int(object, "epoch", o->list.epoch);
+    json_object_set_new(object, "roles", view_roles_json(roles, n, &buckets));
+    return cli_json_print(o->cli, object);
+}
+
+static int list(struct order *o)
+{
+    int code = order_list(o);
+
+    return code == CLI_OK ? print_roles(o, o->list.roles, o->list.n_roles) : code;
+}
+
+static int give_grant(struct order *o, enum quoit_access_order order)
+{
+    struct typed_grant t = {0};
+    int code = read_grant(o, &t);
+
+    if (code == CLI_OK)
+        code = order_give(o, order);
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "Role %s has %s now.", o->change.name, t.text);
+    if (t.grant.prefix_len > 0 && t.prefix[t.grant.prefix_len - 1] == '*' && !o->cli->quiet)
+        report("* is no wildcard here: the keys must begin with exactly these characters.");
+    return order_end(o, view_grant_json(&t.grant, t.bucket));
+}
+
+static int grant_rights(struct order *o)
+{
+    return give_grant(o, QUOIT_ACCESS_ROLE_GRANT);
+}
+
+static int add(struct order *o)
+{
+    const struct opt_values *v = &o->cli->opt;
+    int code;
+
+    if (o->n_more > 0)
+        return give_grant(o, QUOIT_ACCESS_ROLE_ADD);
+    if (v->of[OPT_PREFIX] || v->of[OPT_ALL_BUCKETS] ||
+        (v->of[OPT_BUCKET] && !v->from_env[OPT_BUCKET]))
+        return report_usage(o->cli, "%s: a bucket or prefix needs RIGHTS, such as read,write",
+                            o->what);
+    code = order_give(o, QUOIT_ACCESS_ROLE_ADD);
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "Role %s is ready. `quoit admin role grant %s RIGHTS` gives it rights.",
+              o->change.name, o->change.name);
+    return order_end(o, NULL);
+}
+
+/* True if the role has some of the rights for exactly this bucket and prefix. */
+static bool has_grant(const struct quoit_role *role, const struct quoit_grant *wanted)
+{
+    for (size_t i = 0; role && i < role->n_grants; i++) {
+        const struct quoit_grant *g = &role->grants[i];
+
+        if ((g->rights & wanted->rights) && g->bucket == wanted->bucket &&
+            slice_equal(slice_of(g->prefix, g->prefix_len),
+                        slice_of(wanted->prefix, wanted->prefix_len)))
+            return true;
+    }
+    return false;
+}
+
+/* Another grant may give the same right, so what is left is shown. The revoke is done, whether
+ * that works or not. */
+static void print_rest(struct order *o)
+{
+    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    const struct quoit_role *role;
+
+    if (o->cli->quiet || cli_is_json(o->cli) ||
+        quoit_access(o->q, QUOIT_ACCESS_LIST, NULL, &o->list, &at_once, NULL) < 0 ||
+        quoit_buckets(o->q, QUOIT_BUCKET_LIST, NULL, &buckets, &at_once, NULL) < 0)
+        return;
+    role = order_find_role(o);
+    if (!role || o->list.epoch < o->epoch)
+        return;
+    printf("It still has:\n\n");
+    view_roles(role, 1, &buckets);
+}
+
+static int revoke_rights(struct order *o)
+{
+    struct typed_grant t = {0};
+    int code = read_grant(o, &t);
+
+    if (code == CLI_OK)
+        code = order_list(o);
+    if (code == CLI_OK)
+        code = order_take(o, QUOIT_ACCESS_ROLE_REVOKE,
+                          has_grant(order_find_role(o), &t.grant)
+                              ? NULL
+                              : "the role has no such grant with exactly this bucket and prefix");
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "Role %s has lost its grant of %s.", o->change.name, t.text);
+    print_rest(o);
+    return order_end(o, view_grant_json(&t.grant, t.bucket));
+}
+
+static size_t count_holders(const struct order *o)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < o->list.n_users; i++) {
+        for (size_t j = 0; j < o->list.users[i].n_roles; j++)
+            n += !strcmp(o->list.users[i].roles[j], o->change.name);
+    }
+    return n;
+}
+
+static int drop(struct order *o)
+{
+    const struct quoit_role *role;
+    char loss[256];
+    size_t n;
+    int code = order_list(o);
+
+    if (code != CLI_OK)
+        return code;
+    role = order_find_role(o);
+    if (!role)
+        return order_drop(o, QUOIT_ACCESS_ROLE_DROP, NULL);
+    n = count_holders(o);
+    if (n > 0) { /* the nodes would refuse it too, but only after the question */
+        report("%s: refused, nothing was changed: %zu user%s this role. `quoit admin user list` "
+               "shows who, and `quoit admin user revoke NAME %s` takes it away.",
+               o->what, n, n == 1 ? " has" : "s have", role->name);
+        return CLI_SAFETY;
+    }
+    snprintf(loss, sizeof(loss), "Role %s has %zu grant%s, and no user has the role.", role->name,
+             role->n_grants, text_plural(role->n_grants));
+    return order_drop(o, QUOIT_ACCESS_ROLE_DROP, loss);
+}
+
+#define OF_A_GRANT OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX
+#define WITH_RIGHTS "NAME and RIGHTS, such as read,write (without a blank)"
+
+int cmd_admin_role(struct cli *cli)
+{
+    static const struct order_action actions[] = {
+        {"list", "no argument", 0, 0, list, {OPT_END}},
+        {"add", "NAME, or " WITH_RIGHTS, 1, 2, add, {OF_A_GRANT}},
+        {"drop", "one NAME", 1, 1, drop, {OPT_YES, OPT_DRY_RUN}},
+        {"grant", WITH_RIGHTS, 2, 2, grant_rights, {OF_A_GRANT}},
+        {"revoke", WITH_RIGHTS, 2, 2, revoke_rights, {OF_A_GRANT}},
+    };
+
+    return order_run(cli, "role", actions, sizeof(actions) / sizeof(actions[0]));
+}

@@ -1,0 +1,323 @@
+/* cmd_user: `quoit admin user` lists, adds and drops users, and sets their passwords, roles and
+ * limits. */
+#include <limits.h>
+
+#include "client/command/login.h"
+#include "client/command/text/text.h"
+#include "client/command/users/order.h"
+#include "client/command/users/view.h"
+#include "proto/wire.h"
+
+#define ROLES_TEXT_BYTES (ACCESS_USER_ROLES_MAX * (LIMIT_NAME_BYTES + 2))
+
+/* ---- roles --------------------------------------------------------------------------------- */
+
+struct roles {
+    char names[ACCESS_USER_ROLES_MAX][LIMIT_NAME_BYTES + 2]; /* a name that is cut stays too long */
+    const char *list[ACCESS_USER_ROLES_MAX];
+    char text[ROLES_TEXT_BYTES]; /* "a, b" */
+};
+
+static bool has_name(const char *const *names, size_t n, const char *name)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!strcmp(names[i], name))
+            return true;
+    }
+    return false;
+}
+
+static void join_names(const char *const *names, size_t n, char ret[ROLES_TEXT_BYTES])
+{
+    size_t len = 0;
+
+    ret[0] = '\0';
+    for (size_t i = 0; i < n && len < ROLES_TEXT_BYTES; i++)
+        len += (size_t)snprintf(ret + len, ROLES_TEXT_BYTES - len, "%s%s", i ? ", " : "", names[i]);
+}
+
+/* Puts the roles of some words, each "a" or "a,b", into the change. */
+static int read_roles(struct order *o, const char *const *words, size_t n_words, struct roles *r)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < n_words; i++) {
+        const char *at = words[i];
+
+        do {
+            int len = (int)strcspn(at, ",");
+
+            if (n == ACCESS_USER_ROLES_MAX)
+                return report_usage(o->cli, "a user has at most %u roles", ACCESS_USER_ROLES_MAX);
+            snprintf(r->names[n], sizeof(r->names[n]), "%.*s", len, at);
+            if (login_check_name(o->cli, "role", r->names[n]) != CLI_OK)
+                return CLI_USAGE;
+            r->list[n] = r->names[n];
+            n += !has_name(r->list, n, r->names[n]);
+            at += len;
+        } while (*at++ == ',');
+    }
+    o->change.roles = r->list;
+    o->change.n_roles = n;
+    join_names(r->list, n, r->text);
+    return CLI_OK;
+}
+
+static int grant_roles(struct order *o)
+{
+    struct roles roles;
+    int code = read_roles(o, o->more, o->n_more, &roles);
+
+    if (code == CLI_OK)
+        code = order_give(o, QUOIT_ACCESS_USER_GRANT);
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "User %s has the role%s %s now.", o->change.name, text_plural(o->change.n_roles),
+              roles.text);
+    return order_end(o, NULL);
+}
+
+/* The first role of the change that the user lacks, or NULL. *ret_n: how many it has. */
+static const char *lacking_role(const struct order *o, size_t *ret_n)
+{
+    const struct quoit_user *user = order_find_user(o);
+    const char *lacking = NULL;
+
+    *ret_n = 0;
+    for (size_t i = 0; i < o->change.n_roles; i++) {
+        if (user && has_name(user->roles, user->n_roles, o->change.roles[i]))
+            ++*ret_n;
+        else if (!lacking)
+            lacking = o->change.roles[i];
+    }
+    return lacking;
+}
+
+static int revoke_roles(struct order *o)
+{
+    struct roles roles;
+    const char *lacking;
+    size_t n_held;
+    int code = read_roles(o, o->more, o->n_more, &roles);
+
+    if (code == CLI_OK)
+        code = order_list(o);
+    if (code != CLI_OK)
+        return code;
+    lacking = lacking_role(o, &n_held);
+    code = order_take(o, QUOIT_ACCESS_USER_REVOKE, n_held ? NULL : "the user has no such role");
+    if (code != CLI_OK)
+        return code;
+    if (lacking && n_held > 0) {
+        report("%s: the user had no role %s; those that it had of these are revoked.", o->what,
+               lacking);
+        order_end(o, NULL);
+        return CLI_PARTIAL;
+    }
+    order_say(o, "User %s no longer has the role%s %s.", o->change.name,
+              text_plural(o->change.n_roles), roles.text);
+    return order_end(o, NULL);
+}
+
+/* ---- passwords ----------------------------------------------------------------------------- */
+
+static int check_new(const struct order *o, const struct password *p)
+{
+    const char *why = password_check_new(p);
+
+    return why ? report_usage(NULL, "%s: the new password is refused: %s. Nothing was changed.",
+                              o->what, why)
+               : CLI_OK;
+}
+
+static int ask_twice(const struct order *o, struct password *ret)
+{
+    struct password again = {0};
+    char prompt[128];
+    int code;
+
+    snprintf(prompt, sizeof(prompt), "New password of %s: ", o->change.name);
+    code = password_from_terminal(prompt, ret);
+    if (code == CLI_OK)
+        code = check_new(o, ret);
+    if (code == CLI_OK)
+        code = password_from_terminal("The same again: ", &again);
+    if (code == CLI_OK && strcmp(ret->text, again.text) != 0)
+        code = report_usage(NULL, "%s: the two passwords differ. Nothing was changed.", o->what);
+    password_wipe(&again);
+    if (code == PASSWORD_NO_TERMINAL)
+        return report_usage(o->cli, "there is no terminal to ask for the new password: give "
+                                    "--new-password-file FILE");
+    return code;
+}
+
+/* Logs in first, so that nobody types a password twice for a node that cannot be reached. */
+static int read_new_password(struct order *o, struct password *ret)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    const char *file = o->cli->opt.of[OPT_NEW_PASSWORD_FILE];
+    struct quoit_result r;
+    int code;
+
+    if (file && o->cli->opt.of[OPT_ASK_PASSWORD])
+        return report_usage(o->cli, "give --ask-password or --new-password-file, not both");
+    o->change.password = ret->text;
+    if (file) {
+        code = password_from_file("--new-password-file", file, ret);
+        return code == CLI_OK ? check_new(o, ret) : code;
+    }
+    code = order_connect(o);
+    if (code == CLI_OK && quoit_whoami(o->q, NULL, &options, &r) < 0)
+        code = report_change(o->cli, o->what, &r);
+    return code == CLI_OK ? ask_twice(o, ret) : code;
+}
+
+static int give_with_password(struct order *o, enum quoit_access_order order, bool has_password)
+{
+    struct password password = {0};
+    int code = has_password ? read_new_password(o, &password) : CLI_OK;
+
+    if (code == CLI_OK)
+        code = order_give(o, order);
+    password_wipe(&password);
+    o->change.password = NULL;
+    return code;
+}
+
+static bool names_password(const struct order *o)
+{
+    return o->cli->opt.of[OPT_ASK_PASSWORD] || o->cli->opt.of[OPT_NEW_PASSWORD_FILE];
+}
+
+/* Root is built in, and the nodes would refuse only after the questions. */
+static int refuse_root(const struct order *o, const char *why)
+{
+    if (strcmp(o->change.name, ACCESS_ROOT) != 0)
+        return CLI_OK;
+    report("%s: refused, nothing was changed: %s.", o->what, why);
+    return CLI_SAFETY;
+}
+
+static int set_password(struct order *o)
+{
+    const char *self = o->cli->opt.of[OPT_USER];
+    bool is_none = o->cli->opt.of[OPT_NONE] != NULL;
+    int code;
+
+    if (!o->change.name && !self)
+        return report_usage(o->cli, "%s needs a NAME; without one it is that of --user", o->what);
+    if (is_none && names_password(o))
+        return report_usage(o->cli, "--none removes the password, so it takes no new one");
+    o->change.name = o->change.name ? o->change.name : self;
+    code = refuse_root(o, "root logs in by certificate only; add a user with the role admin");
+    if (code == CLI_OK)
+        code = give_with_password(o, QUOIT_ACCESS_USER_PASSWORD, !is_none);
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "User %s has %s.", o->change.name,
+              is_none ? "no password now, and logs in by certificate only" : "a new password");
+    if (o->cli->in_shell && self && !strcmp(self, o->change.name))
+        report("if this shell has logged in with the old password, start it again.");
+    return order_end(o, NULL);
+}
+
+/* ---- users --------------------------------------------------------------------------------- */
+
+static int list(struct order *o)
+{
+    int code = order_list(o);
+
+    if (code == CLI_OK && cli_is_json(o->cli))
+        return cli_json_print(o->cli, view_users_json(&o->list));
+    if (code == CLI_OK)
+        view_users(&o->list);
+    return code;
+}
+
+static int add(struct order *o)
+{
+    const char *const *role = &o->cli->opt.of[OPT_ROLE], *name = o->change.name;
+    struct roles roles;
+    int code = read_roles(o, role, *role ? 1 : 0, &roles);
+
+    if (code == CLI_OK)
+        code =
+            refuse_root(o, "root is built in; `quoit cert user root` makes a certificate for it");
+    if (code == CLI_OK)
+        code = give_with_password(o, QUOIT_ACCESS_USER_ADD, names_password(o));
+    if (code != CLI_OK)
+        return code;
+    if (*role)
+        order_say(o, "User %s is ready, with the role%s %s.", name, text_plural(o->change.n_roles),
+                  roles.text);
+    else
+        order_say(o,
+                  "User %s is ready. It may do nothing until it has a role: `quoit admin user "
+                  "grant %s ROLE`.",
+                  name, name);
+    if (names_password(o))
+        order_say(o, "It logs in with --user %s and its password.", name);
+    else
+        order_say(o, "It logs in by certificate; `quoit cert user %s` makes one.", name);
+    return order_end(o, NULL);
+}
+
+static int drop(struct order *o)
+{
+    const char *name = o->change.name;
+    char loss[512];
+    int code = refuse_root(o, "root is built in; `quoit cert revoke` ends a certificate of it");
+
+    if (code == CLI_OK)
+        code = order_list(o);
+    if (code != CLI_OK)
+        return code;
+    snprintf(loss, sizeof(loss),
+             "Dropping user %s ends its access at once, on open connections too. Its certificates "
+             "would work again for a new user of that name, unless they are revoked: `quoit cert "
+             "revoke user %s`.",
+             name, name);
+    return order_drop(o, QUOIT_ACCESS_USER_DROP, order_find_user(o) ? loss : NULL);
+}
+
+static int limit(struct order *o)
+{
+    uint64_t n = 0;
+    int code;
+
+    /* 0 is refused: it would read as "none", and mean the default. */
+    if (strcmp(o->more[0], "default") != 0 &&
+        (text_size(o->more[0], &n) < 0 || n == 0 || n > UINT32_MAX))
+        return report_usage(o->cli, "%s: the limit is a number of connections from 1, or `default`",
+                            o->what);
+    o->change.connections = (uint32_t)n;
+    code = order_give(o, QUOIT_ACCESS_USER_LIMIT);
+    if (code != CLI_OK)
+        return code;
+    if (n > 0)
+        order_say(o, "User %s may have %u connection%s to each node.", o->change.name,
+                  o->change.connections, text_plural(n));
+    else
+        order_say(o, "User %s has the nodes' default limit of connections.", o->change.name);
+    return order_end(o, NULL);
+}
+
+int cmd_admin_user(struct cli *cli)
+{
+    static const struct order_action actions[] = {
+        {"list", "no argument", 0, 0, list, {OPT_END}},
+        {"add", "NAME", 1, 1, add, {OPT_ROLE, OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE}},
+        {"drop", "one NAME", 1, 1, drop, {OPT_YES, OPT_DRY_RUN}},
+        {"password",
+         "NAME",
+         0,
+         1,
+         set_password,
+         {OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE, OPT_NONE}},
+        {"grant", "NAME ROLE...", 2, INT_MAX, grant_roles, {OPT_END}},
+        {"revoke", "NAME ROLE...", 2, INT_MAX, revoke_roles, {OPT_END}},
+        {"limit", "NAME and a number of connections, or `default`", 2, 2, limit, {OPT_END}},
+    };
+
+    return order_run(cli, "user", actions, sizeof(actions) / sizeof(actions[0]));
+}

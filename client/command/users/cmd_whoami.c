@@ -1,0 +1,77 @@
+/* cmd_whoami: `quoit whoami` tells who is logged in, how, and with which rights. */
+#include "client/command/text/text.h"
+#include "client/command/users/view.h"
+
+static const char *by_word(enum quoit_login_by by)
+{
+    return by == QUOIT_LOGIN_BY_CERTIFICATE ? "certificate"
+           : by == QUOIT_LOGIN_BY_PASSWORD  ? "password"
+                                            : "other";
+}
+
+static int print(const struct cli *cli, const struct quoit_whoami *who,
+                 const struct quoit_buckets *buckets)
+{
+    bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
+    char name[80];
+
+    if (cli_is_json(cli)) {
+        json_t *object = json_object();
+
+        cli_json_text(object, "user", is_nobody ? NULL : who->user);
+        cli_json_text(object, "by", is_nobody ? NULL : by_word(who->by));
+        json_object_set_new(object, "roles", view_roles_json(who->roles, who->n_roles, buckets));
+        return cli_json_print(cli, object);
+    }
+    if (is_nobody) {
+        printf("Nobody is logged in: this node serves plain text to everybody who reaches it.\n");
+        return CLI_OK;
+    }
+    text_show(slice_str(who->user), name, sizeof(name));
+    printf("You are %s, logged in by %s.\n", name, by_word(who->by));
+    if (who->n_roles == 0) {
+        cli_words("You have no role, and so no rights; an admin gives one with `quoit admin user "
+                  "grant`.",
+                  0);
+        return CLI_OK;
+    }
+    putchar('\n');
+    view_roles(who->roles, who->n_roles, buckets);
+    return CLI_OK;
+}
+
+/* Root is known to a node without a ring too, which can list no buckets. */
+static bool names_bucket(const struct quoit_whoami *who)
+{
+    for (size_t i = 0; i < who->n_roles; i++) {
+        for (size_t j = 0; j < who->roles[i].n_grants; j++) {
+            if (who->roles[i].grants[j].bucket != 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+int cmd_whoami(struct cli *cli)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
+    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    struct quoit_whoami who = {.size = sizeof(who)};
+    struct quoit_result r;
+    struct quoit *q;
+    int code = cli_connect(cli, &q);
+
+    if (code != CLI_OK)
+        return code;
+    if (quoit_whoami(q, &who, &options, &r) == 0 && names_bucket(&who))
+        quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &buckets, &options, &r);
+    if (r.code == -QUOIT_ERR_UNSUPPORTED) {
+        report("whoami: %s runs an older quoitd, which has no users.", r.node);
+        code = CLI_ERROR;
+    } else {
+        code = r.code < 0 ? report_result(cli, "whoami", slice_of(NULL, 0), &r)
+                          : print(cli, &who, &buckets);
+    }
+    quoit_free(q);
+    return code;
+}

@@ -1,0 +1,255 @@
+/* order: see order.h. */
+#include "client/command/users/order.h"
+
+#include <stdarg.h>
+
+#include "client/command/ask.h"
+#include "client/command/login.h"
+#include "client/command/users/view.h"
+
+static const struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
+
+/* ---- the command line ---------------------------------------------------------------------- */
+
+static bool takes(const struct order_action *action, enum opt_id id)
+{
+    const enum opt_id *at = action->options;
+
+    while (*at != OPT_END && *at != id)
+        at++;
+    return *at == id;
+}
+
+/* Elsewhere the last of two equal options wins. Here a right would be lost without a word. */
+static int check_options(const struct order *o)
+{
+    const struct cli *cli = o->cli;
+    char message[256];
+
+    if (opt_check(&cli->opt, o->what, o->action->options, message, sizeof(message)) < 0)
+        return report_usage(cli, "%s", message);
+    if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET] &&
+        !takes(o->action, OPT_ALL_BUCKETS))
+        return report_usage(cli,
+                            "%s does not take --bucket; `quoit admin role grant` gives rights for "
+                            "one bucket",
+                            o->what);
+    if (cli->opt.is_repeated[OPT_ROLE])
+        return report_usage(cli, "%s takes one --role; it may name several: --role a,b", o->what);
+    if (cli->opt.is_repeated[OPT_BUCKET] || cli->opt.is_repeated[OPT_PREFIX])
+        return report_usage(cli, "%s takes one --bucket and one --prefix; run it once for each",
+                            o->what);
+    return CLI_OK;
+}
+
+/* No message repeats an argument that is too many: it may be a password. */
+static int check_arguments(struct order *o)
+{
+    const struct cli *cli = o->cli;
+    int n = cli->opt.n_args > 2 ? cli->opt.n_args - 2 : 0;
+    size_t len = strlen(o->what);
+
+    if (n > o->action->max_args && takes(o->action, OPT_NEW_PASSWORD_FILE))
+        return report_usage(cli,
+                            "%s takes one NAME. A password never stands on the command line, where "
+                            "others see it: give --ask-password or --new-password-file FILE%s",
+                            o->what, takes(o->action, OPT_ROLE) ? ". Roles go behind --role" : "");
+    if (n < o->action->min_args || n > o->action->max_args)
+        return report_usage(cli, "%s takes %s", o->what, o->action->usage);
+    if (n == 0)
+        return CLI_OK;
+    o->change.name = cli->opt.args[2];
+    o->more = cli->opt.args + 3;
+    o->n_more = (size_t)n - 1;
+    snprintf(o->what + len, sizeof(o->what) - len, " %s", o->change.name);
+    return login_check_name(cli, o->kind, o->change.name);
+}
+
+int order_run(struct cli *cli, const char *kind, const struct order_action *actions, size_t n)
+{
+    const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : actions[0].word;
+    struct order o = {
+        .cli = cli, .kind = kind, .change.size = sizeof(o.change), .list.size = sizeof(o.list)};
+    int code;
+
+    for (size_t i = 0; i < n; i++) {
+        if (!strcmp(actions[i].word, word))
+            o.action = &actions[i];
+    }
+    if (!o.action)
+        return report_usage(cli, "admin %s %s: there is no such action", kind, word);
+    snprintf(o.what, sizeof(o.what), "admin %s %s", kind, word);
+    code = check_options(&o);
+    if (code == CLI_OK)
+        code = check_arguments(&o);
+    if (code == CLI_OK && takes(o.action, OPT_YES))
+        code = ask_possible(cli, "drops it", "tells what would be lost");
+    if (code == CLI_OK)
+        code = o.action->run(&o);
+    if (code == CLI_OK && !cli->opt.of[OPT_TLS] && !cli->quiet) {
+        fflush(stdout);
+        report("this node takes plain text, so nobody has to log in there. Users and rights "
+               "protect a cluster once its nodes run with --tls, and without --plain-until.");
+    }
+    quoit_free(o.q);
+    return code;
+}
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
+int order_connect(struct order *o)
+{
+    return o->q ? CLI_OK : cli_connect(o->cli, &o->q);
+}
+
+static int report_failure(const struct order *o, const struct quoit_result *r)
+{
+    const char *advice = "It is safe to run the command again.";
+
+    if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_change(o->cli, o->what, r);
+    if (o->change.password && takes(o->action, OPT_ROLE)) /* a new salt makes it another user */
+        advice = "`quoit admin user list` shows whether the user exists.";
+    else if (o->change.password)
+        advice = "Either password may hold now; try the new one first.";
+    report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. %s", o->what, r->text,
+           advice);
+    return CLI_UNKNOWN;
+}
+
+int order_list(struct order *o)
+{
+    struct quoit_result r;
+    int code = order_connect(o);
+
+    if (code != CLI_OK || quoit_access(o->q, QUOIT_ACCESS_LIST, NULL, &o->list, &at_once, &r) == 0)
+        return code;
+    if (r.code == -QUOIT_ERR_UNSUPPORTED)
+        return report_failure(o, &r);
+    return report_result(o->cli, o->what, slice_of(NULL, 0), &r);
+}
+
+static int send_order(struct order *o, enum quoit_access_order order, struct quoit_result *ret)
+{
+    struct quoit_access told = {.size = sizeof(told)};
+    int r = quoit_access(o->q, order, &o->change, &told, &at_once, ret);
+
+    o->epoch = told.epoch;
+    return r;
+}
+
+int order_give(struct order *o, enum quoit_access_order order)
+{
+    struct quoit_result r;
+    int code = order_connect(o);
+
+    return code == CLI_OK && send_order(o, order, &r) < 0 ? report_failure(o, &r) : code;
+}
+
+/* The user or role of the list that may have been meant; NULL also if the name is right. */
+static const char *name_meant(const struct order *o)
+{
+    bool is_user = !strcmp(o->kind, "user");
+    const char *meant = NULL;
+
+    for (size_t i = 0; i < (is_user ? o->list.n_users : o->list.n_roles); i++) {
+        const char *names[] = {is_user ? o->list.users[i].name : o->list.roles[i].name, meant};
+
+        if (!strcmp(names[0], o->change.name))
+            return NULL;
+        meant = opt_suggest(o->change.name, names, meant ? 2 : 1);
+    }
+    return meant;
+}
+
+/* `meant` may be NULL. */
+static int report_missing(const struct order *o, const char *missing, const char *meant)
+{
+    report("%s: %s%s%s%s, so nothing was changed; see `quoit admin %s list`.", o->what, missing,
+           meant ? " (did you mean " : "", meant ? meant : "", meant ? "?)" : "", o->kind);
+    return CLI_NOT_FOUND;
+}
+
+/* The list may be a moment old, so the order is given in any case. One that changes nothing leaves
+ * the epoch as it is. */
+int order_take(struct order *o, enum quoit_access_order order, const char *missing)
+{
+    struct quoit_result r;
+    int e = send_order(o, order, &r);
+
+    if (e < 0)
+        return report_failure(o, &r);
+    return missing && o->epoch == o->list.epoch ? report_missing(o, missing, NULL) : CLI_OK;
+}
+
+int order_drop(struct order *o, enum quoit_access_order order, const char *loss)
+{
+    char missing[32], question[128];
+    int code;
+
+    snprintf(missing, sizeof(missing), "there is no such %s", o->kind);
+    if (!loss)
+        return report_missing(o, missing, name_meant(o));
+    order_say(o, "%s", loss);
+    if (o->cli->opt.of[OPT_DRY_RUN])
+        return order_end(o, NULL);
+    snprintf(question, sizeof(question), "Drop %s %s?", o->kind, o->change.name);
+    code = ask(o->cli, question);
+    if (code == CLI_OK)
+        code = order_give(o, order);
+    if (code != CLI_OK)
+        return code;
+    order_say(o, "The %s %s is dropped.", o->kind, o->change.name);
+    return order_end(o, NULL);
+}
+
+const struct quoit_user *order_find_user(const struct order *o)
+{
+    for (size_t i = 0; i < o->list.n_users; i++) {
+        if (!strcmp(o->list.users[i].name, o->change.name))
+            return &o->list.users[i];
+    }
+    return NULL;
+}
+
+const struct quoit_role *order_find_role(const struct order *o)
+{
+    for (size_t i = 0; i < o->list.n_roles; i++) {
+        if (!strcmp(o->list.roles[i].name, o->change.name))
+            return &o->list.roles[i];
+    }
+    return NULL;
+}
+
+/* ---- results ------------------------------------------------------------------------------- */
+
+void order_say(const struct order *o, const char *format, ...)
+{
+    char text[VIEW_GRANT_BYTES + 256];
+    va_list args;
+
+    if (o->cli->quiet || cli_is_json(o->cli))
+        return;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    cli_words(text, 0);
+    fflush(stdout); /* before the notes on stderr */
+}
+
+int order_end(const struct order *o, json_t *grant)
+{
+    json_t *object;
+
+    if (!cli_is_json(o->cli)) {
+        json_decref(grant);
+        return CLI_OK;
+    }
+    object = json_object();
+    cli_json_text(object, o->kind, o->change.name);
+    cli_json_text(object, "action", o->action->word);
+    cli_json_known(object, "epoch", !o->cli->opt.of[OPT_DRY_RUN], o->epoch);
+    if (grant)
+        json_object_set_new(object, "grant", grant);
+    return cli_json_print(o->cli, object);
+}
