@@ -1,5 +1,7 @@
 """Copies the manual into a package: `pages.py SOURCE DESTINATION`.
 
+The manual includes the schemas of the client protocol, which explain the fields of its messages.
+
 The pages also link to source files and to pages for developers, which no package has. Such a link
 becomes plain text that names the file.
 """
@@ -9,7 +11,8 @@ import re
 import sys
 from pathlib import Path
 
-PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "client/README.md", "proto/README.md"]
+PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "client/README.md", "proto/README.md",
+         "proto/quoit.proto", "proto/ring.proto"]
 LINK = re.compile(r"\[([^\[\]]+)\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)")
 
 
