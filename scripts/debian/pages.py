@@ -11,8 +11,8 @@ import re
 import sys
 from pathlib import Path
 
-PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "client/README.md", "proto/README.md",
-         "proto/quoit.proto", "proto/ring.proto"]
+PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "proto/README.md", "proto/quoit.proto",
+         "proto/ring.proto"]
 LINK = re.compile(r"\[([^\[\]]+)\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)")
 
 

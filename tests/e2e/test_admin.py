@@ -760,7 +760,7 @@ def names_of_nodes_stay_text():
 
 
 def the_json_is_what_the_page_says():
-    page = (ROOT / "client/README.md").read_text()
+    page = (ROOT / "docs/json.md").read_text()
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}
 
     def walk(rows, seen, value, path):
@@ -792,7 +792,7 @@ def the_json_is_what_the_page_says():
                 "jobs": quoit(node, "jobs", "-o", "json").stdout}
     told = {f"### {name}": text for name, text in told.items()}
     with Levels(n1=(1, 2, ""), n2=(0, 0, "")).node() as node:
-        told["## Levels as JSON"] = quoit(node, "upgrade", "-o", "json").stdout
+        told["## Levels"] = quoit(node, "upgrade", "-o", "json").stdout
     for name, text in told.items():
         table = re.split(r"\n##", page.split(f"\n{name}\n")[1])[0]
         rows, seen = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", table, re.M)), set()

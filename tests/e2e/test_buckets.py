@@ -207,7 +207,7 @@ def many_keys_and_bench_take_bucket_and_time(_, c):
 
 
 def the_json_is_what_the_page_says(one, _):
-    page = (ROOT / "client/README.md").read_text()
+    page = (ROOT / "docs/json.md").read_text()
     names = set(re.findall(r"^\| `buckets\[\]\.(\w+)` \|", page, re.M))
     equal(set(bucket(one, "create", "listed", "--ttl", "30d")), names)
     quoit(one, "put", "-b", "listed", "key", "value")

@@ -2,7 +2,7 @@
 """What operators see of real nodes: `quoit admin status` as a screen, as JSON and for monitors;
 what /metrics, /healthz and /readyz say.
 
-Three nodes; one is killed, comes back, and is stopped politely. The table of client/README.md is
+Three nodes; one is killed, comes back, and is stopped politely. The table of docs/json.md is
 held against the JSON in both directions. The page of metrics is read line by line by a small parser
 that is strict about what Prometheus asks for; promtool reads it as well where there is one.
 
@@ -217,7 +217,7 @@ def loads_travel_by_gossip(c):
 
 
 def the_json_is_what_the_page_says(c):
-    page = (ROOT / "client/README.md").read_text().split("## Status as JSON")[1].split("\n## ")[0]
+    page = (ROOT / "docs/json.md").read_text().split("## Status")[1].split("\n## ")[0]
     rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
     check(len(rows) > 40, f"{len(rows)} rows read")
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}

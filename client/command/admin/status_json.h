@@ -1,4 +1,4 @@
-/* status_json: `quoit admin status -o json`, with the names of client/README.md. Also the words
+/* status_json: `quoit admin status -o json`, with the names of docs/json.md. Also the words
  * that the JSON and the table share. */
 #ifndef QUOIT_CLIENT_STATUS_JSON_H
 #define QUOIT_CLIENT_STATUS_JSON_H
