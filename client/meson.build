@@ -41,77 +41,8 @@ import('pkgconfig').generate(
   libraries_private: ['-luv', '-lprotobuf-c', '-lmurmurhash', '-lssl', '-lcrypto', '-lpthread',
     '-ldl', '-lrt'])
 
-# The command uses the library through quoit.h only; cli_dep is for tests of its helpers.
-jansson_dep = dependency('jansson')
-math_dep = cc.find_library('m')
-cli_lib = static_library('quoitcli', [
-    'command/admin/job_view.c', 'command/admin/pace.c', 'command/bench/bench_assert.c',
-    'command/bench/bench_keys.c', 'command/cli.c', 'command/condition.c', 'command/histogram.c',
-    'command/keys/kv_view.c', 'command/login.c', 'command/opt.c', 'command/password.c',
-    'command/progress.c', 'command/report.c', 'command/text/life.c', 'command/text/lines.c',
-    'command/text/magic.c', 'command/text/text.c'],
-  dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
-  include_directories: root_inc)
-
-# What the verb import is made of, for its tests.
-zlib_dep = dependency('zlib')
-import_lib = static_library('quoitimport', [
-    'command/import/columns.c', 'command/import/csv.c', 'command/import/format.c',
-    'command/import/json_record.c', 'command/import/json_text.c', 'command/import/look.c',
-    'command/import/mistakes.c', 'command/import/reader.c', 'command/import/remarks.c',
-    'command/import/repeats.c', 'command/import/sender.c', 'command/import/source.c',
-    'command/import/summary.c', 'command/import/unpack.c'],
-  dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
-import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
-  include_directories: root_inc)
-
-# What get, put and del of many keys are made of, for their tests.
-many_lib = static_library('quoitmany', [
-    'command/many/batch.c', 'command/many/listing.c', 'command/many/outcomes.c'],
-  dependencies: cli_dep, include_directories: root_inc)
-many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
-
-# What the shell is made of, for its tests. Only the command links libedit.
-shell_lib = static_library('quoitshell', [
-    'command/shell/child.c', 'command/shell/complete.c', 'command/shell/editor.c',
-    'command/shell/history.c', 'command/shell/input.c', 'command/shell/line.c',
-    'command/shell/secret.c', 'command/shell/shell.c', 'command/shell/wide.c',
-    'command/shell/words.c'],
-  dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
-shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
-
-# The verbs for certificates.
-cert_lib = static_library('quoitcert', [
-    'command/cert/authority.c', 'command/cert/cert_view.c', 'command/cert/certificate.c',
-    'command/cert/cluster.c', 'command/cert/cmd_crl.c', 'command/cert/cmd_make.c',
-    'command/cert/cmd_revoke.c', 'command/cert/cmd_show.c', 'command/cert/cmd_token.c',
-    'command/cert/crl.c', 'command/cert/folder.c', 'command/cert/hosts.c', 'command/cert/issue.c',
-    'command/cert/signer.c', 'command/cert/verbs_cert.c'],
-  dependencies: [cli_dep, tls_dep], include_directories: root_inc)
-cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
-
-# How users and rights are read and shown, for their tests.
-users_lib = static_library('quoitusers', [
-    'command/users/rights.c', 'command/users/view.c'],
-  dependencies: cli_dep, include_directories: root_inc)
-users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)
-
-quoit_exe = executable('quoit', [
-    'command/admin/bucket_view.c', 'command/admin/cmd_bucket.c', 'command/admin/cmd_change.c',
-    'command/admin/cmd_job.c', 'command/admin/cmd_ping.c', 'command/admin/cmd_recover.c',
-    'command/admin/cmd_status.c', 'command/admin/cmd_upgrade.c', 'command/admin/cmd_where.c',
-    'command/admin/endpoints.c', 'command/admin/job.c', 'command/admin/plan_view.c',
-    'command/admin/status_json.c', 'command/ask.c', 'command/bench/bench_run.c',
-    'command/bench/cmd_bench.c', 'command/help.c', 'command/import/cmd_import.c',
-    'command/keys/cmd_kv.c', 'command/keys/update.c', 'command/lock/cmd_lock.c',
-    'command/lock/family.c', 'command/lock/keeper.c', 'command/lock/lease.c',
-    'command/many/cmd_many.c', 'command/quoit.c', 'command/range/cmd_count.c',
-    'command/range/cmd_del_range.c', 'command/range/cmd_export.c', 'command/range/cmd_scan.c',
-    'command/range/ending.c', 'command/range/meter.c', 'command/range/rows.c',
-    'command/range/selection.c', 'command/users/cmd_role.c', 'command/users/cmd_user.c',
-    'command/users/cmd_whoami.c', 'command/users/order.c', 'command/verbs.c',
-    'command/verbs_admin.c', 'command/verbs_data.c', 'command/verbs_users.c'],
+subdir('command')
+quoit_exe = executable('quoit', quoit_sources,
   dependencies: [cert_dep, users_dep, shell_dep, many_dep, import_dep, client_dep, threads_dep],
   include_directories: root_inc, install: true)
 

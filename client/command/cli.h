@@ -9,8 +9,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "client/command/opt.h"
 #include "client/command/password.h"
+#include "client/command/verbs.h"
 #include "client/quoit.h"
 #include "proto/slice.h"
 
@@ -40,12 +40,9 @@ enum cli_output {
     OUTPUT_TABLE
 };
 
-#define CLI_CHANGE_ARGS_MAX 259 /* arguments of an admin verb; a plan names 256 nodes at most */
 #define CLI_SHOWN_KEY_BYTES 320
 #define CLI_HINT_TIMEOUT_MS 500u /* of a request that only serves a hint; a person waits for it */
 #define CLI_SEE_RIGHTS "`quoit whoami` shows your rights."
-
-struct verb;
 
 struct cli {
     const struct verb *verb;
@@ -63,6 +60,11 @@ struct cli {
     bool verbose, quiet;
     bool out_tty, err_tty;
 };
+
+static inline bool cli_is_verb(const struct cli *cli, const char *name)
+{
+    return !strcmp(cli->verb->name, name);
+}
 
 static inline bool cli_is_json(const struct cli *cli)
 {
@@ -89,72 +91,16 @@ static inline bool cli_fails_every_key(int code)
            code == -QUOIT_ERR_LOGIN || code == -QUOIT_ERR_TLS;
 }
 
-struct verb {
-    const char *name;    /* one word, or two: "admin status" */
-    const char *alias;   /* a second name, or NULL */
-    const char *usage;   /* the arguments after the name */
-    const char *summary; /* one line */
-    const char *about;   /* paragraphs, wrapped by the author at 80 columns */
-    const char *examples;
-    const char *outputs;        /* formats of -o, or NULL */
-    const enum opt_id *options; /* the verb's own options, ended by OPT_END */
-    const enum opt_id *common;  /* the common options that its help lists */
-    const char *exits;
-    const char *see_also;
-    int min_args, max_args;      /* number of arguments after the verb */
-    int (*run)(struct cli *cli); /* returns enum cli_exit */
-};
+/* ---- what one room hands to another, which it knows by name only ---- */
 
-/* verbs.c */
-const struct verb *verb_at(size_t index);       /* in the order of the help; NULL behind the last */
-const struct verb *verb_find(const char *name); /* by its name or alias */
-/* What to do instead of a word that is a verb in other stores, or NULL. */
-const char *verb_hint(const char *word);
-const char *verb_suggest(const char *word);
-bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
-
-/* help.c */
-void verb_help(const struct verb *verb);
-int help_main(const char *topic); /* `quoit help [TOPIC]` */
-void help_shell_words(void);
-/* Prints the verb and option tables as JSON, for the generator of man pages and completions. */
-int help_dump(void);
-
-/* The verbs, each in its file. */
-int cmd_get(struct cli *cli);
-int cmd_put(struct cli *cli);
-int cmd_del(struct cli *cli);
-int cmd_ttl(struct cli *cli);
-int cmd_add(struct cli *cli);
-int cmd_expire(struct cli *cli);
-int cmd_persist(struct cli *cli);
-int cmd_lock(struct cli *cli);
 /* Get, put or del of the keys that are arguments, or of the lines of standard input. */
 int cmd_many(struct cli *cli, bool from_input);
 /* Tells of the records with sort keys that a get, ttl or del has passed over. The arguments are the
  * keys, and are known to be valid. */
 void hint_sort_keys(const struct cli *cli, struct quoit *q);
-int cmd_scan(struct cli *cli);
-int cmd_ls(struct cli *cli);
-int cmd_count(struct cli *cli);
 /* Counts the records of a key, or without one (NULL) those of all keys. `prefix` may be NULL. */
 int cmd_count_of(struct cli *cli, const char *key, const char *prefix);
 int cmd_del_range(struct cli *cli); /* del with --from, --to, --prefix or --all */
-int cmd_ping(struct cli *cli);
-int cmd_where(struct cli *cli);
-int cmd_import(struct cli *cli);
-int cmd_export(struct cli *cli);
-int cmd_bench(struct cli *cli);
-int cmd_admin_status(struct cli *cli);
-int cmd_admin_change(struct cli *cli); /* add, drain, remove, replace, weight, balance */
-int cmd_admin_bucket(struct cli *cli);
-int cmd_admin_jobs(struct cli *cli);
-int cmd_admin_recover(struct cli *cli);
-int cmd_admin_job(struct cli *cli);
-int cmd_admin_upgrade(struct cli *cli);
-int cmd_admin_user(struct cli *cli);
-int cmd_admin_role(struct cli *cli);
-int cmd_whoami(struct cli *cli);
 /* The shell, with the options of `start`. `dispatch` runs one line. Returns the exit code. */
 int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 

@@ -73,9 +73,9 @@ void verb_help(const struct verb *verb)
     else
         printf("Usage: %s\n%s\n\n", usage, verb->summary);
     printf("%s\n%s\n", verb->about, verb->examples);
-    for (id = verb->options; *id != OPT_END; id++)
+    for (id = verb->options; id && *id != OPT_END; id++)
         print_option(*id, verb->outputs);
-    for (id = verb->common; *id != OPT_END; id++)
+    for (id = verb->common; id && *id != OPT_END; id++)
         print_option(*id, verb->outputs);
     printf("Common options can be set in the environment: see `quoit help environment`.\n"
            "With TLS or users (exit 7 if refused): --tls, --user; see `quoit help login`.\n"
@@ -198,7 +198,7 @@ static json_t *dump_ids(const enum opt_id *ids)
 {
     json_t *list = json_array();
 
-    for (; *ids != OPT_END; ids++)
+    for (; ids && *ids != OPT_END; ids++)
         json_array_append_new(list, json_string(opt_find(*ids)->name));
     return list;
 }

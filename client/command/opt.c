@@ -7,110 +7,25 @@
 #include <string.h>
 
 static const struct opt options[] = {
-    {OPT_ENDPOINTS, 'e', "endpoints", "HOST:PORT,...", "QUOIT_ENDPOINTS",
-     "nodes to connect to [127.0.0.1:7400]"},
-    {OPT_BUCKET, 'b', "bucket", "NAME", "QUOIT_BUCKET", "the bucket of the keys [default]"},
-    {OPT_TIMEOUT, 't', "timeout", "5s", "QUOIT_TIMEOUT", "give up after this long [5s]"},
-    {OPT_CONSISTENCY, 'c', "consistency", "one|quorum|all", "QUOIT_CONSISTENCY",
-     "replicas that must answer [quorum]"},
-    {OPT_OUTPUT, 'o', "output", "FORMAT", "QUOIT_OUTPUT", "format of the results"},
-    {OPT_DIRECT, 0, "direct", NULL, "QUOIT_DIRECT", "use exactly the endpoints given"},
-    {OPT_TLS, 0, "tls", "DIR", "QUOIT_TLS", "encrypt, with the certificates in DIR"},
-    {OPT_USER, 0, "user", "NAME", "QUOIT_USER", "log in with a password; asks for it"},
-    {OPT_PASSWORD_FILE, 0, "password-file", "FILE", "QUOIT_PASSWORD_FILE",
-     "read the password from FILE"},
-    {OPT_PASSWORD_FD, 0, "password-fd", "N", "QUOIT_PASSWORD_FD",
-     "read the password from descriptor N"},
-    {OPT_VERBOSE, 'v', "verbose", NULL, "QUOIT_VERBOSE", "say on stderr what was done"},
-    {OPT_QUIET, 'q', "quiet", NULL, "QUOIT_QUIET", "no progress, no notes; errors only"},
-    {OPT_HELP, 'h', "help", NULL, NULL, "explain the verb"},
-    {OPT_VERSION, 0, "version", NULL, NULL, "print the version"},
-    {OPT_HEX, 0, "hex", NULL, NULL, "keys, sort keys and bounds are hexadecimal"},
-    {OPT_HEX_VALUE, 0, "hex-value", NULL, NULL, "values are hexadecimal: no @ and no -"},
-    {OPT_VALUE, 0, "value", "TEXT", NULL, "put: literal value; import: its column"},
-    {OPT_TTL, 0, "ttl", "TIME", NULL, "time to live: 90s, 10m, 12h, 30d or never"},
-    {OPT_REPEAT, 0, "repeat", NULL, NULL, "retry a lost write; it may be done twice"},
-    {OPT_IF_ABSENT, 0, "if-absent", NULL, NULL, "only if the key does not exist"},
-    {OPT_IF_PRESENT, 0, "if-present", NULL, NULL, "only if the key exists"},
-    {OPT_IF_VERSION, 0, "if-version", "V", NULL, "only if it has this version, or token"},
-    {OPT_IF_VALUE, 0, "if-value", "TEXT", NULL, "only if it has exactly this value"},
-    {OPT_GET, 0, "get", NULL, NULL, "print the value that the key had"},
-    {OPT_KEEP_TTL, 0, "keep-ttl", NULL, NULL, "a key that exists keeps its time to live"},
-    {OPT_WITH_VERSION, 0, "with-version", NULL, NULL, "print the key's version as a first line"},
-    {OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]"},
-    {OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held"},
-    {OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]"},
-    {OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column"},
-    {OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT"},
-    {OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT"},
-    {OPT_ALL, 0, "all", NULL, NULL, "all records of KEY, whatever the sort key"},
-    {OPT_REVERSE, 0, "reverse", NULL, NULL, "highest sort key first"},
-    {OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records"},
-    {OPT_KEYS_ONLY, 0, "keys-only", NULL, NULL, "print no values"},
-    {OPT_VALUES, 0, "values", NULL, NULL, "print the values too"},
-    {OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records"},
-    {OPT_PAGE, 0, "page", "TOKEN", NULL, "go on where an earlier command ended"},
-    {OPT_DEADLINE, 0, "deadline", "TIME", NULL, "end after TIME, and say what is missing"},
-    {OPT_JSONL, 0, "jsonl", NULL, NULL, "JSON lines instead of key<TAB>value"},
-    {OPT_IN_FLIGHT, 0, "in-flight", "N", NULL, "requests in flight at once [512]"},
-    {OPT_MAX_ERRORS, 0, "max-errors", "N", NULL, "bad lines to name on stderr [20]"},
-    {OPT_FORMAT, 0, "format", "export|csv|tsv|json", NULL, "format of the file [by its name]"},
-    {OPT_KEY, 0, "key", "COLUMN", NULL, "column or member that is the key [key]"},
-    {OPT_NO_HEADER, 0, "no-header", NULL, NULL, "the first row is a record, too"},
-    {OPT_SEPARATOR, 0, "separator", "CHAR", NULL, "column separator [detects , ; or TAB]"},
-    {OPT_ENCODING, 0, "encoding", "NAME", NULL, "character encoding, as in windows-1252"},
-    {OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "end after this many bad lines"},
-    {OPT_REJECTS, 0, "rejects", "FILE", NULL, "write lines that were not stored to FILE"},
-    {OPT_MIX, 0, "mix", "a|b|c|d|f", NULL, "YCSB workload"},
-    {OPT_READS, 0, "reads", "PERCENT", NULL, "share of reads; the rest are writes [50]"},
-    {OPT_WRITE, 0, "write", "put|add|cas", NULL, "what a write is [put]"},
-    {OPT_KEYS, 0, "keys", "N", NULL, "number of keys, loaded first [100000]"},
-    {OPT_VALUE_SIZE, 0, "value-size", "BYTES", NULL, "size of each value [100]"},
-    {OPT_CLIENTS, 0, "clients", "N", NULL, "connections to each node [50]"},
-    {OPT_DEPTH, 0, "depth", "N", NULL, "requests in flight per client [1]"},
-    {OPT_DISTRIBUTION, 0, "distribution", "uniform|zipf|latest", NULL,
-     "key choice [uniform, or the mix's]"},
-    {OPT_RATE, 0, "rate", "OPS", NULL, "open loop: operations per second to start"},
-    {OPT_DURATION, 0, "duration", "5s", NULL, "how long to measure [5s]"},
-    {OPT_WARMUP, 0, "warmup", "1s", NULL, "how long to run before measuring [1s]"},
-    {OPT_THREADS, 0, "threads", "N", NULL, "threads to spread the clients over [1]"},
-    {OPT_SEED, 0, "seed", "N", NULL, "seed of the random choices [1]"},
-    {OPT_PREFIX, 0, "prefix", "TEXT", NULL, "start of (sort) keys; in bench [bench:]"},
-    {OPT_NO_LOAD, 0, "no-load", NULL, NULL, "reuse the keys of an earlier run"},
-    {OPT_ASSERT, 0, "assert", "'p99_us<5000,...'", NULL, "exit 11 unless all assertions hold"},
-    {OPT_DIR, 0, "dir", "DIR", NULL, "folder of the authority [quoit-certs]"},
-    {OPT_VALID, 0, "valid", "TIME", NULL, "12h, 90d, 2y [1y; an authority 10y]"},
-    {OPT_CLUSTER, 0, "cluster", "ID", NULL, "id of a running cluster [a new one]"},
-    {OPT_NEXT, 0, "next", NULL, NULL, "make a second authority, to change over"},
-    {OPT_RETIRE, 0, "retire", NULL, NULL, "drop the old authority after a change"},
-    {OPT_FILE, 0, "file", "FILE", NULL, "write the token to FILE [stdout]"},
-    {OPT_DROP, 0, "drop", NULL, NULL, "withdraw the token of this node"},
-    {OPT_OLDER, 0, "older", NULL, NULL, "spare the newest key"},
-    {OPT_FORCE, 0, "force", NULL, NULL, "even a key that is needed"},
-    {OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless it is HEALTHY, for monitors"},
-    {OPT_YES, 'y', "yes", NULL, NULL, "do it without asking"},
-    {OPT_DRY_RUN, 0, "dry-run", NULL, NULL, "show what would be done, change nothing"},
-    {OPT_DETACH, 0, "detach", NULL, NULL, "do not wait for the end of the job"},
-    {OPT_ROLE, 0, "role", "ROLE,...", NULL, "add: the roles of the new user"},
-    {OPT_ASK_PASSWORD, 0, "ask-password", NULL, NULL, "ask for a new password, twice"},
-    {OPT_NEW_PASSWORD_FILE, 0, "new-password-file", "FILE", NULL,
-     "read the new password from FILE"},
-    {OPT_NONE, 0, "none", NULL, NULL, "password: remove it"},
-    {OPT_ALL_BUCKETS, 0, "all-buckets", NULL, NULL, "the grant is for every bucket"},
-    {OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: who holds each partition"},
+#define X(...) {__VA_ARGS__},
+    OPT_TABLE(X)
+#undef X
 };
 
 #define N_OPTIONS (sizeof(options) / sizeof(options[0]))
 
 const struct opt *opt_find(enum opt_id id)
 {
-    size_t i;
+    return id > OPT_END && id < OPT_COUNT ? &options[id - 1] : NULL;
+}
 
-    for (i = 0; i < N_OPTIONS; i++) {
-        if (options[i].id == id)
-            return &options[i];
+bool opt_is_listed(const enum opt_id *ids, enum opt_id id)
+{
+    for (; ids && *ids != OPT_END; ids++) {
+        if (*ids == id)
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 /* ---- did you mean ------------------------------------------------------------------------ */
@@ -379,17 +294,11 @@ static int not_taken(const char *verb, const struct opt *o, char *message, size_
 int opt_check(const struct opt_values *v, const char *verb, const enum opt_id *allowed,
               char *message, size_t size)
 {
-    const enum opt_id *a;
-    size_t i;
+    for (const struct opt *o = options; o < options + N_OPTIONS; o++) {
+        bool is_common = o->env || o->id == OPT_HELP || o->id == OPT_VERSION;
 
-    for (i = 0; i < N_OPTIONS; i++) {
-        if (!v->of[options[i].id] || options[i].env || options[i].id == OPT_HELP ||
-            options[i].id == OPT_VERSION)
-            continue;
-        for (a = allowed; *a != OPT_END && *a != options[i].id; a++)
-            ;
-        if (*a == OPT_END)
-            return not_taken(verb, &options[i], message, size);
+        if (v->of[o->id] && !is_common && !opt_is_listed(allowed, o->id))
+            return not_taken(verb, o, message, size);
     }
     return 0;
 }

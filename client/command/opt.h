@@ -1,7 +1,7 @@
 /* opt: parses the command line by one table.
  *
- * Every option has one entry in the table in opt.c, and each verb lists the options it takes. Help,
- * man page and completions are generated from the same table, so they cannot go out of date.
+ * Every option has one row in opt_table.h, and each verb lists the options it takes. Help, man page
+ * and completions are generated from the same table, so they cannot go out of date.
  * Options may come before or after the verb; `--` ends them; a lone `-` is an argument, and so is a
  * negative number behind the key of add, put and expire. A common option that is not given is taken
  * from the environment.
@@ -13,95 +13,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/command/opt_table.h"
+
+#define OPT_ID_OF(id, ...) id,
+
 enum opt_id {
-    OPT_END = 0, /* ends a verb's list */
-    OPT_ENDPOINTS,
-    OPT_BUCKET,
-    OPT_TIMEOUT,
-    OPT_CONSISTENCY,
-    OPT_OUTPUT,
-    OPT_DIRECT,
-    OPT_TLS,
-    OPT_USER,
-    OPT_PASSWORD_FILE,
-    OPT_PASSWORD_FD,
-    OPT_VERBOSE,
-    OPT_QUIET,
-    OPT_HELP,
-    OPT_VERSION,
-    OPT_HEX,
-    OPT_HEX_VALUE,
-    OPT_VALUE,
-    OPT_TTL,
-    OPT_REPEAT,
-    OPT_IF_ABSENT,
-    OPT_IF_PRESENT,
-    OPT_IF_VERSION,
-    OPT_IF_VALUE,
-    OPT_GET,
-    OPT_KEEP_TTL,
-    OPT_WITH_VERSION,
-    OPT_WAIT,
-    OPT_NO_WAIT,
-    OPT_KIND,
-    OPT_SORT,
-    OPT_FROM,
-    OPT_TO,
-    OPT_ALL,
-    OPT_REVERSE,
-    OPT_LIMIT,
-    OPT_KEYS_ONLY,
-    OPT_VALUES,
-    OPT_COUNT_ONLY,
-    OPT_PAGE,
-    OPT_DEADLINE,
-    OPT_JSONL,
-    OPT_IN_FLIGHT,
-    OPT_MAX_ERRORS,
-    OPT_FORMAT,
-    OPT_KEY,
-    OPT_NO_HEADER,
-    OPT_SEPARATOR,
-    OPT_ENCODING,
-    OPT_STOP_AFTER,
-    OPT_REJECTS,
-    OPT_MIX,
-    OPT_READS,
-    OPT_WRITE,
-    OPT_KEYS,
-    OPT_VALUE_SIZE,
-    OPT_CLIENTS,
-    OPT_DEPTH,
-    OPT_DISTRIBUTION,
-    OPT_RATE,
-    OPT_DURATION,
-    OPT_WARMUP,
-    OPT_THREADS,
-    OPT_SEED,
-    OPT_PREFIX,
-    OPT_NO_LOAD,
-    OPT_ASSERT,
-    OPT_DIR,
-    OPT_VALID,
-    OPT_CLUSTER,
-    OPT_NEXT,
-    OPT_RETIRE,
-    OPT_FILE,
-    OPT_DROP,
-    OPT_OLDER,
-    OPT_FORCE,
-    OPT_CHECK,
-    OPT_VNODES,
-    OPT_YES,
-    OPT_DRY_RUN,
-    OPT_DETACH,
-    OPT_ROLE,
-    OPT_ASK_PASSWORD,
-    OPT_NEW_PASSWORD_FILE,
-    OPT_NONE,
-    OPT_ALL_BUCKETS,
-    OPT_COUNT
+    OPT_END = 0, /* ends a list */
+    OPT_TABLE(OPT_ID_OF) OPT_COUNT
 };
+
+/* A list of options, ended by OPT_END. */
+#define OPTIONS(...) ((const enum opt_id[]){__VA_ARGS__, OPT_END})
 
 struct opt {
     enum opt_id id;
@@ -120,7 +42,8 @@ struct opt_values {
     int n_args, n_plain;         /* all of them; those before `--` */
 };
 
-const struct opt *opt_find(enum opt_id id); /* NULL if out of range */
+const struct opt *opt_find(enum opt_id id);                 /* NULL if out of range */
+bool opt_is_listed(const enum opt_id *ids, enum opt_id id); /* `ids` may be NULL: none */
 
 /* Fills *ret from argv[1..] and the environment; args[0] is the verb. The arguments are moved to
  * the front of argv[1..], so there may be any number. 0, or -1 with a sentence in `message`.

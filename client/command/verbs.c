@@ -1,20 +1,19 @@
-/* verbs: finds a verb in the tables, and says what to type instead of a word that is no verb. */
+/* verbs: finds a verb in the list, and says what to type instead of a word that is no verb. */
 #include "client/command/verbs.h"
 
 #include <string.h>
 #include <strings.h>
 
+#include "client/command/verb_list.h"
+
+extern const struct verb VERB_LIST_NAMES;
+static const struct verb *const verbs[] = {VERB_LIST_ADDRESSES};
+
+#define N_VERBS (sizeof(verbs) / sizeof(verbs[0]))
+
 const struct verb *verb_at(size_t index)
 {
-    static const struct verb_table *const tables[] = {&verbs_data, &verbs_admin, &verbs_users,
-                                                      &verbs_cert};
-
-    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-        if (index < tables[i]->n_verbs)
-            return &tables[i]->verbs[index];
-        index -= tables[i]->n_verbs;
-    }
-    return NULL;
+    return index < N_VERBS ? verbs[index] : NULL;
 }
 
 const struct verb *verb_find(const char *name)
@@ -90,14 +89,12 @@ const char *verb_hint(const char *word)
 
 const char *verb_suggest(const char *word)
 {
-    const char *names[VERBS_MAX + 1];
-    const struct verb *verb;
-    size_t n;
+    const char *names[N_VERBS + 1];
 
-    for (n = 0; n < VERBS_MAX && (verb = verb_at(n)); n++)
-        names[n] = verb->name;
-    names[n] = "help";
-    return opt_suggest(word, names, n + 1);
+    for (size_t i = 0; i < N_VERBS; i++)
+        names[i] = verbs[i]->name;
+    names[N_VERBS] = "help";
+    return opt_suggest(word, names, N_VERBS + 1);
 }
 
 bool verb_is_group(const char *word)

@@ -1,24 +1,53 @@
-/* verbs: the tables of verbs. Parser, help, man page and completions all read them, through verb_at
- * and verb_find of cli.h. Their texts are wrapped by hand at 80 columns.
+/* verbs: what a verb is, and how one is found.
+ *
+ * Each verb is a `const struct verb verb_NAME` at the end of the file that runs it. The list of
+ * verbs in meson.build names both, and gives the order of the help. Parser, help, shell, man page
+ * and completions read these structs and nothing else. Their texts are wrapped by hand at 80
+ * columns.
  */
 #ifndef QUOIT_CLIENT_VERBS_H
 #define QUOIT_CLIENT_VERBS_H
 
-#include "client/command/cli.h"
+#include <limits.h>
 
-#define VERBS_MAX 64u /* in all tables together */
+#include "client/command/opt.h"
 
-#define OPTIONS(...)                                                                               \
-    (const enum opt_id[])                                                                          \
-    {                                                                                              \
-        __VA_ARGS__                                                                                \
-    }
+/* Options that several verbs list together. */
+#define OPTS_OF_REQUEST OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT
+#define OPTS_OF_RECORDS OPT_BUCKET, OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT
+#define OPTS_OF_CONDITION OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE
 
-struct verb_table {
-    const struct verb *verbs; /* in the order of `quoit help` */
-    size_t n_verbs;
+struct cli;
+
+struct verb {
+    const char *name;    /* one word, or two: "admin status" */
+    const char *alias;   /* a second name, or NULL */
+    const char *usage;   /* the arguments after the name */
+    const char *summary; /* one line */
+    const char *about;   /* paragraphs, wrapped by the author at 80 columns */
+    const char *examples;
+    const char *outputs;        /* formats of -o, or NULL */
+    const enum opt_id *options; /* the verb's own options, or NULL */
+    const enum opt_id *common;  /* the common options that its help lists */
+    const char *exits;
+    const char *see_also;
+    int min_args, max_args;      /* number of arguments after the verb */
+    int (*run)(struct cli *cli); /* returns enum cli_exit */
 };
 
-extern const struct verb_table verbs_data, verbs_admin, verbs_users, verbs_cert;
+/* verbs.c */
+const struct verb *verb_at(size_t index);       /* in the order of the help; NULL behind the last */
+const struct verb *verb_find(const char *name); /* by its name or alias */
+/* What to do instead of a word that is a verb in other stores, or NULL. */
+const char *verb_hint(const char *word);
+const char *verb_suggest(const char *word);
+bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
+
+/* help.c */
+void verb_help(const struct verb *verb);
+int help_main(const char *topic); /* `quoit help [TOPIC]` */
+void help_shell_words(void);
+/* Prints the verb and option tables as JSON, for the generator of man pages and completions. */
+int help_dump(void);
 
 #endif

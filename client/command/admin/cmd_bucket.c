@@ -300,7 +300,7 @@ static int parse_kind(struct task *t)
     return CLI_OK;
 }
 
-int cmd_admin_bucket(struct cli *cli)
+static int cmd_admin_bucket(struct cli *cli)
 {
     const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : "list";
     const struct action *action = find_action(word);
@@ -323,3 +323,35 @@ int cmd_admin_bucket(struct cli *cli)
     quoit_free(t.q);
     return code;
 }
+
+const struct verb verb_admin_bucket = {
+    .name = "admin bucket",
+    .usage = "[list|create|show|set|drop] [NAME]",
+    .summary = "Make, list, change and drop buckets: named key spaces.",
+    .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
+             "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
+             "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
+             "is the time to live of values that are put without one; `set` changes it for\n"
+             "later puts only. Creating a bucket that exists, with the same options, succeeds.\n"
+             "`drop` tells how many records it deletes, and asks; only `drop` takes --yes and\n"
+             "--dry-run. Until a purge, counts include expired records, and sizes also\n"
+             "deleted keys.\n"
+             "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
+             "kind strong takes the requests for a key in turn, and has conditions, counters\n"
+             "and locks. A kind cannot be changed.",
+    .examples = "  quoit admin bucket create orders\n"
+                "  quoit admin bucket create cache --ttl 30d\n"
+                "  quoit admin bucket create accounts --kind strong\n"
+                "  quoit admin bucket list\n"
+                "  quoit admin bucket show cache -o json\n"
+                "  quoit admin bucket set cache --ttl never\n"
+                "  quoit admin bucket drop cache --yes\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_YES, OPT_DRY_RUN),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
+             "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
+    .see_also = "quoit put, quoit ttl",
+    .max_args = 2,
+    .run = cmd_admin_bucket,
+};

@@ -23,9 +23,9 @@
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
 
-#define CHANGES_MAX CLI_CHANGE_ARGS_MAX /* each has one argument at least */
-#define WEIGHT_MAX 65535u               /* as of --weight of quoitd */
-#define ASKED_BYTES 1024                /* the request in words; a longer one is cut */
+#define CHANGES_MAX 259 /* also of arguments, since each has one; a plan names 256 nodes at most */
+#define WEIGHT_MAX 65535u /* as of --weight of quoitd */
+#define ASKED_BYTES 1024  /* the request in words; a longer one is cut */
 
 struct change {
     struct cli *cli;
@@ -261,7 +261,7 @@ static int plan_and_commit(struct change *c)
     return code == CLI_OK ? commit(c, epoch, n_steps) : code;
 }
 
-int cmd_admin_change(struct cli *cli)
+static int cmd_admin_change(struct cli *cli)
 {
     struct change *c = calloc(1, sizeof(*c));
     int code;
@@ -285,3 +285,102 @@ int cmd_admin_change(struct cli *cli)
     free(c);
     return code;
 }
+
+/* What the verbs that change the cluster have in common. */
+#define ABOUT_CHANGE                                                                               \
+    "The command first shows the plan: what each node will hold, how much is copied\n"             \
+    "and how long that takes. Nothing changes until you confirm. Keys can be read\n"               \
+    "and written throughout. Ctrl-C leaves the job running. One plan can combine:\n"               \
+    "add NODE... drain NODE... remove NODE... replace DEAD NEW weight NODE WEIGHT\n"               \
+    "Only one job runs at a time: a new plan replaces the running job, and shows how\n"            \
+    "far that job got."
+#define CHANGE_TAKES                                                                               \
+    .outputs = "table|json|jsonl", .options = OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_DETACH),           \
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),                                                 \
+    .exits = "0 done, 1 not confirmed, 5 no node reachable, 6 outcome unknown,\n"                  \
+             "      9 refused or out of date: nothing was changed, 10 cancelled or replaced,\n"    \
+             "      130 Ctrl-C: a job that was committed goes on",                                 \
+    .run = cmd_admin_change
+
+const struct verb verb_admin_add = {
+    .name = "admin add",
+    .usage = "NODE...",
+    .summary = "Give new nodes their share of the data.",
+    .about = ABOUT_CHANGE,
+    .examples = "  quoit admin add n4                  shows the plan, asks, follows the job\n"
+                "  quoit admin add n4 n5 drain n1      one plan: no slot moves twice\n"
+                "  quoit admin add n4 --dry-run        only the plan\n"
+                "  quoit admin add n4 --yes --detach   for scripts\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin job, quoit admin status",
+    .min_args = 1,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_drain = {
+    .name = "admin drain",
+    .usage = "NODE...",
+    .summary = "Move all data off nodes that are up; then they leave.",
+    .about = ABOUT_CHANGE,
+    .examples = "  quoit admin drain n1\n"
+                "  quoit admin drain n1 add n4         one plan: no slot moves twice\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin remove, quoit admin job",
+    .min_args = 1,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_remove = {
+    .name = "admin remove",
+    .usage = "NODE...",
+    .summary = "Give up nodes that are down for good.",
+    .about =
+        "Their data is copied from the other replicas to the remaining nodes.\n"
+        "To put a new node in the place of a lost one, use quoit admin replace.\n" ABOUT_CHANGE,
+    .examples = "  quoit admin remove n4 --dry-run\n"
+                "  quoit admin remove n4\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin replace, quoit admin drain",
+    .min_args = 1,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_replace = {
+    .name = "admin replace",
+    .usage = "DEAD NEW",
+    .summary = "Put a new node in the place of one that is lost.",
+    .about = "NEW gets exactly what DEAD held, copied from the other replicas.\n" ABOUT_CHANGE,
+    .examples = "  quoit admin replace n4 n9 --dry-run\n"
+                "  quoit admin replace n4 n9\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin remove, quoit admin status",
+    .min_args = 2,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_weight = {
+    .name = "admin weight",
+    .usage = "NODE WEIGHT",
+    .summary = "Give a node more or less of the data than others.",
+    .about = "A node of weight 2 holds twice as much as one of weight 1, as far as zones\n"
+             "allow.\n" ABOUT_CHANGE,
+    .examples = "  quoit admin weight n4 2\n"
+                "  quoit admin weight n4 2 n5 2 --dry-run\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin add, quoit admin balance",
+    .min_args = 2,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_balance = {
+    .name = "admin balance",
+    .usage = "",
+    .summary = "Even out the data across the nodes.",
+    .about = "Seldom needed, since every other change balances too. Use it after a\n"
+             "replacement or a cancelled job, or to reach the wanted number of replicas once\n"
+             "there are enough nodes.\n" ABOUT_CHANGE,
+    .examples = "  quoit admin balance --dry-run\n"
+                "  quoit admin balance\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin weight, quoit admin status",
+};

@@ -137,7 +137,7 @@ static void print_jobs(const struct quoit_jobs *all)
     }
 }
 
-int cmd_admin_jobs(struct cli *cli)
+static int cmd_admin_jobs(struct cli *cli)
 {
     json_t *root, *list;
     struct quoit_result r;
@@ -415,7 +415,7 @@ static int look(struct cli *cli, struct quoit *q, const struct asked *a)
     return CLI_OK;
 }
 
-int cmd_admin_job(struct cli *cli)
+static int cmd_admin_job(struct cli *cli)
 {
     struct asked asked;
     struct quoit *q;
@@ -432,3 +432,59 @@ int cmd_admin_job(struct cli *cli)
     quoit_free(q);
     return code;
 }
+
+#define ABOUT_JOBS                                                                                 \
+    "One line per job, oldest first: the change, who asked for it, when it began,\n"               \
+    "how long it took and how much data it moved. Changes of buckets are no jobs:\n"               \
+    "each node's log has them."
+#define JOBS_TAKE                                                                                  \
+    .outputs = "table|json|jsonl", .common = OPTIONS(OPTS_OF_REQUEST),                             \
+    .exits = "0 shown, 5 no node reachable, 6 timed out", .run = cmd_admin_jobs
+
+const struct verb verb_admin_job = {
+    .name = "admin job",
+    .usage = "[ID] [watch|pause|resume|cancel|limit N|least N|slots N]",
+    .summary = "Show or control a job: a change of the cluster.",
+    .about = "Without ID, the newest job is meant; only one runs at a time. After pause or\n"
+             "cancel, slots that are being moved are finished, and moved slots stay. Only\n"
+             "slots that were being rebuilt on a node that is down are given up. Cancelling\n"
+             "also withdraws the request: nodes that were to leave stay.\n"
+             "\n"
+             "A job slows down when client requests begin to wait. `limit` is the most MB/s\n"
+             "that each node takes in, and overrides all else. `least` is the MB/s that each\n"
+             "node takes in however long requests wait, so that the job ends. `slots` is how\n"
+             "many slots each node fills at a time, at most 32. 0 restores a default.",
+    .examples = "  quoit admin job                     how far, how fast, what waits and why\n"
+                "  quoit admin job watch               follow it to its end\n"
+                "  quoit admin job limit 50            50 MB/s into each node at most\n"
+                "  quoit admin job slots 4             4 slots into each node at a time\n"
+                "  quoit admin job 12 pause\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .exits = "0 shown, or done; 3 no such job, 5 no node reachable, 6 outcome unknown,\n"
+             "      10 watched, and it was cancelled or replaced, 130 Ctrl-C: the job goes on",
+    .see_also = "quoit admin jobs, quoit admin add",
+    .max_args = 3,
+    .run = cmd_admin_job,
+};
+
+const struct verb verb_admin_jobs = {
+    .name = "admin jobs",
+    .usage = "",
+    .summary = "List the recent changes of the cluster.",
+    .about = ABOUT_JOBS,
+    .examples = "  quoit admin jobs\n"
+                "  quoit admin jobs -o json | jq '.jobs[-1].state'\n",
+    JOBS_TAKE,
+    .see_also = "quoit admin job",
+};
+
+const struct verb verb_admin_history = {
+    .name = "admin history",
+    .usage = "",
+    .summary = "Who changed the cluster, and when; the same as admin jobs.",
+    .about = ABOUT_JOBS,
+    .examples = "  quoit admin history\n",
+    JOBS_TAKE,
+    .see_also = "quoit admin jobs",
+};

@@ -93,7 +93,7 @@ static int ping_one(struct cli *cli, struct slice entry, json_t *list)
     return code;
 }
 
-int cmd_ping(struct cli *cli)
+static int cmd_ping(struct cli *cli)
 {
     bool json = cli_is_json(cli);
     json_t *list = json ? json_array() : NULL;
@@ -120,3 +120,17 @@ int cmd_ping(struct cli *cli)
         cli_json_print(cli, list);
     return first_bad == CLI_OK ? CLI_OK : n_ok > 0 ? CLI_PARTIAL : first_bad;
 }
+
+const struct verb verb_ping = {
+    .name = "ping",
+    .usage = "",
+    .summary = "Ask each endpoint whether it is up and serving.",
+    .about = "One line per endpoint: address, node, software, state, time of a round trip.",
+    .examples = "  quoit ping\n"
+                "  quoit ping -e n1:7400,n2:7400,n3:7400\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPTS_OF_REQUEST),
+    .exits = "0 all serve, 10 some do, 5 none does",
+    .see_also = "quoit where",
+    .run = cmd_ping,
+};

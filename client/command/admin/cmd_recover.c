@@ -108,7 +108,7 @@ static void explain_silence(const struct voters *v)
            v->away);
 }
 
-int cmd_admin_recover(struct cli *cli)
+static int cmd_admin_recover(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_upgrade levels = {.size = sizeof(levels)};
@@ -140,3 +140,16 @@ int cmd_admin_recover(struct cli *cli)
     quoit_free(q);
     return code;
 }
+
+const struct verb verb_admin_recover = {
+    .name = "admin recover",
+    .usage = "",
+    .summary = "How to go on when most voters are lost for good.",
+    .about = "Changes nothing. Tells whether a majority of the voters is up and, if not, what\n"
+             "to do on which machine.",
+    .examples = "  quoit admin recover\n",
+    .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS),
+    .exits = "0 shown, 5 no node reachable, 6 timed out",
+    .see_also = "quoit admin status, quoitd(8)",
+    .run = cmd_admin_recover,
+};

@@ -598,7 +598,7 @@ static const struct quoit_status *with_counts(const struct cli *cli, struct quoi
     return quoit_status(q, true, &options, &r) == 0 ? r.status : s;
 }
 
-int cmd_admin_status(struct cli *cli)
+static int cmd_admin_status(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     bool json = cli_is_json(cli);
@@ -618,3 +618,24 @@ int cmd_admin_status(struct cli *cli)
     quoit_free(q);
     return code;
 }
+
+const struct verb verb_admin_status = {
+    .name = "admin status",
+    .usage = "[NODE]",
+    .summary = "Is the cluster healthy? If not, what to do.",
+    .about = "The first word is the verdict. HEALTHY: every key has all its replicas.\n"
+             "DEGRADED: something is wrong, but every key can be read and written at quorum.\n"
+             "UNAVAILABLE: some keys cannot. Any node can answer, and gives its own view.\n"
+             "With NODE (a name, or the start of an id), only that node is shown.",
+    .examples = "  quoit admin status\n"
+                "  quoit admin status n4\n"
+                "  quoit admin status --check -q       for a monitor: only the exit code\n"
+                "  quoit admin status -o json | jq '.nodes[] | select(.state != \"up\")'\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_CHECK, OPT_VNODES),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .exits = "0 shown, 3 no such node, 5 no node reachable, 11 with --check: not healthy",
+    .see_also = "quoit ping, quoit where",
+    .max_args = 1,
+    .run = cmd_admin_status,
+};

@@ -348,7 +348,7 @@ static int read_level(const struct cli *cli, uint32_t *ret)
     return ask_possible(cli, "raises the level", "shows what follows and changes nothing");
 }
 
-int cmd_admin_upgrade(struct cli *cli)
+static int cmd_admin_upgrade(struct cli *cli)
 {
     struct upgrade u = {.cli = cli, .told.size = sizeof(u.told)};
     int code = read_level(cli, &u.wanted);
@@ -364,3 +364,27 @@ int cmd_admin_upgrade(struct cli *cli)
     quoit_free(u.q);
     return code;
 }
+
+const struct verb verb_admin_upgrade = {
+    .name = "admin upgrade",
+    .usage = "[LEVEL]",
+    .summary = "Show the nodes' versions, or raise the cluster's level.",
+    .about = "A cluster's level says which formats and messages all its nodes know. To\n"
+             "upgrade, start the new version on one node after another. Until the level is\n"
+             "raised, each node can go back to the older version.\n"
+             "\n"
+             "Without LEVEL, shows which levels each node knows and what to do next. With\n"
+             "LEVEL, raises the cluster to it. After that no older version starts on these\n"
+             "nodes' data directories; the only way back is a backup.",
+    .examples = "  quoit admin upgrade                 each node's levels, and what to do next\n"
+                "  quoit admin upgrade 2               shows the consequences, asks, raises\n"
+                "  quoit admin upgrade 2 --yes         for scripts\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_YES, OPT_DRY_RUN),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .exits = "0 shown, raised, or already at that level; 1 not confirmed, or timed out;\n"
+             "      5 no node reachable, 6 outcome unknown, 8 no quorum, 9 refused",
+    .see_also = "quoit admin status",
+    .max_args = 1,
+    .run = cmd_admin_upgrade,
+};

@@ -75,7 +75,25 @@ static int where(struct cli *cli, struct quoit *q, struct slice key)
     return where_table(key, &place);
 }
 
-int cmd_where(struct cli *cli)
+static int cmd_where(struct cli *cli)
 {
     return cli_with_key(cli, where);
 }
+
+const struct verb verb_where = {
+    .name = "where",
+    .usage = "KEY",
+    .summary = "Show which nodes hold KEY, whether it exists or not.",
+    .about = "Computed from the ring of the first endpoint that answers. The same nodes hold\n"
+             "all records of KEY, whatever their sort keys.",
+    .examples = "  quoit where user:42\n"
+                "  quoit where user:42 -o json\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_HEX),
+    .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST),
+    .exits = "0 shown, 5 no node reachable or none in a ring, 6 timed out",
+    .see_also = "quoit get, quoit ping",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_where,
+};

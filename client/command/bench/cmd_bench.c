@@ -494,7 +494,7 @@ static int measure(struct team *team)
     return print_result(team);
 }
 
-int cmd_bench(struct cli *cli)
+static int cmd_bench(struct cli *cli)
 {
     struct bench_config config = {.reads = 50,
                                   .keys = 100000,
@@ -527,3 +527,33 @@ int cmd_bench(struct cli *cli)
     free(team.stats);
     return code;
 }
+
+const struct verb verb_bench = {
+    .name = "bench",
+    .usage = "",
+    .summary = "Put load on the cluster and measure it.",
+    .about = "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
+             "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
+             "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
+             "the distribution latest, the others zipf.\n"
+             "Without --rate, a client sends its next request when a reply arrives. With\n"
+             "--rate, requests start on a schedule and latency counts from the scheduled\n"
+             "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
+             "with --rate, that time extends to the last success, but never to a failure.\n"
+             "The keys begin with `bench:`, unless --prefix gives another start.\n"
+             "In a strong bucket, --write add adds 1 to keys that are loaded as 0. --write cas\n"
+             "puts if the key has the version that bench saw last; where another client came\n"
+             "first, that counts among the conflicts and not among the operations.",
+    .examples = "  quoit bench\n"
+                "  quoit bench --mix b --clients 16 --duration 30s\n"
+                "  quoit bench -b accounts --reads 0 --write cas     only compare-and-set\n"
+                "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
+                       OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS,
+                       OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked",
+    .see_also = "quoit ping",
+    .run = cmd_bench,
+};

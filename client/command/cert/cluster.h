@@ -29,4 +29,9 @@ static inline bool cluster_member_is_up(const struct quoit_member *m)
     return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
 }
 
+/* For the help of the verbs that ask the cluster. */
+#define CLUSTER_OPTIONS OPTIONS(OPT_TLS, OPT_ENDPOINTS, OPT_TIMEOUT, OPT_OUTPUT, OPT_QUIET)
+#define CLUSTER_ABOUT_LOGIN                                                                        \
+    "It needs the right admin. Without --tls and --user it logs in as DIR/users/root."
+
 #endif

@@ -5,7 +5,6 @@
  */
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"
-#include "client/command/cert/cmd_cert.h"
 #include "client/command/cert/crl.h"
 #include "client/command/cert/issue.h"
 #include "client/command/text/text.h"
@@ -97,7 +96,7 @@ static int run(struct task *t)
     return added == CLI_OK ? written : added;
 }
 
-int cmd_cert_crl(struct cli *cli)
+static int cmd_cert_crl(struct cli *cli)
 {
     struct task t = {.cli = cli};
     int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
@@ -109,3 +108,23 @@ int cmd_cert_crl(struct cli *cli)
     authority_deinit(&t.a);
     return code;
 }
+
+const struct verb verb_cert_crl = {
+    .name = "cert crl",
+    .usage = "",
+    .summary = "Write the revoked keys into ca.crl, for clients.",
+    .about = "Only the cluster knows which keys it has revoked. Without ca.crl a client still\n"
+             "trusts a revoked node, and a new cluster with the same DIR lets everybody in\n"
+             "again. This signs the list, and writes it into DIR/authority and the folders of\n"
+             "all nodes and users. Copy it to them, and run it again after each revoke. The\n"
+             "list only grows, and holds as long as the authority.\n" CLUSTER_ABOUT_LOGIN,
+    .examples = "  quoit cert crl\n"
+                "  quoit cert crl && scp quoit-certs/authority/ca.crl app1:/etc/app/tls\n",
+    .outputs = "table|json|jsonl",
+    .common = CLUSTER_OPTIONS,
+    .options = OPTIONS(OPT_DIR),
+    .exits = "0 written, 5 no node reachable, 7 not allowed, 9 refused,\n"
+             "      10 written, but without some keys, or not into every folder",
+    .see_also = "quoit cert revoke",
+    .run = cmd_cert_crl,
+};

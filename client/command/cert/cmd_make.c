@@ -1,7 +1,6 @@
 /* cmd_make: `quoit cert init`, `authority`, `node` and `user`. They work without a cluster. Each
  * tells what it has made, where and until when, and what to type next. */
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/cmd_cert.h"
 #include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
 #include "proto/tls/secret.h"
@@ -209,7 +208,7 @@ static int run_authority(struct task *t)
     return of[OPT_NEXT] ? make_next(t, expires_ms) : make_first(t, expires_ms);
 }
 
-int cmd_cert_authority(struct cli *cli)
+static int cmd_cert_authority(struct cli *cli)
 {
     return run_task(cli, run_authority);
 }
@@ -330,12 +329,12 @@ static int run_user(struct task *t)
     return run_holder(t, IDENTITY_USER);
 }
 
-int cmd_cert_node(struct cli *cli)
+static int cmd_cert_node(struct cli *cli)
 {
     return run_task(cli, run_node);
 }
 
-int cmd_cert_user(struct cli *cli)
+static int cmd_cert_user(struct cli *cli)
 {
     return run_task(cli, run_user);
 }
@@ -393,7 +392,95 @@ static int run_init(struct task *t)
     return CLI_OK;
 }
 
-int cmd_cert_init(struct cli *cli)
+static int cmd_cert_init(struct cli *cli)
 {
     return run_task(cli, run_init);
 }
+
+#define ABOUT_CLUSTER                                                                              \
+    "For a cluster that runs already, give its whole id with --cluster. `quoit admin\n"            \
+    "status` shows only the beginning; with -o json, \"cluster\" has all 32 digits."
+#define ABOUT_RENEWAL                                                                              \
+    "Running it again renews: the folder gets a new key and certificate, and the old\n"            \
+    "key stays valid until it expires or is revoked. No certificate outlives its\n"                \
+    "authority."
+
+const struct verb verb_cert_init = {
+    .name = "cert init",
+    .usage = "NAME HOST...",
+    .summary = "Make all certificates that a first node needs.",
+    .about =
+        "Makes an authority, the certificate of the node NAME, and that of the user\n"
+        "root, who has all rights. Then it tells how to start the node. --valid is for\n"
+        "the node and root; the authority holds for ten years.\n" HOSTS_ABOUT "\n" ABOUT_CLUSTER,
+    .examples = "  quoit cert init n1 10.0.0.1\n"
+                "  quoit cert init n1 db1.example.com 10.0.0.1 --dir ~/quoit-certs\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
+    .options = OPTIONS(OPT_DIR, OPT_VALID, OPT_CLUSTER),
+    .exits = "0 made, 9 the folder has an authority already",
+    .see_also = "quoit cert token, quoit cert user, quoitd(8)",
+    .min_args = 2,
+    .max_args = 1 + HOSTS_GIVEN_MAX,
+    .run = cmd_cert_init,
+};
+
+const struct verb verb_cert_authority = {
+    .name = "cert authority",
+    .usage = "",
+    .summary = "Make or change the authority that signs certificates.",
+    .about = "The authority is a key in DIR/authority. It stays with you; no node needs it.\n"
+             "An authority is never overwritten. To use your own, put its ca.crt and ca.key\n"
+             "there before you run this.\n" ABOUT_CLUSTER "\n"
+             "To change the authority, --next makes a second one. Copy the new ca.crt, which\n"
+             "holds both, to all nodes and clients; then renew all certificates; then drop\n"
+             "the old one with --retire, and copy ca.crt again. --retire refuses while a node\n"
+             "or user has not been renewed, unless --yes is given.",
+    .examples = "  quoit cert authority\n"
+                "  quoit cert authority --cluster $(quoit admin status -o json | jq -r .cluster)\n"
+                "  quoit cert authority --next\n"
+                "  quoit cert authority --retire\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
+    .options = OPTIONS(OPT_DIR, OPT_VALID, OPT_CLUSTER, OPT_NEXT, OPT_RETIRE, OPT_YES),
+    .exits = "0 done, 9 refused: nothing was changed",
+    .see_also = "quoit cert init, quoit cert node, quoit cert user",
+    .run = cmd_cert_authority,
+};
+
+const struct verb verb_cert_node = {
+    .name = "cert node",
+    .usage = "NAME [HOST...]",
+    .summary = "Make or renew the certificate of a node.",
+    .about = "Writes DIR/nodes/NAME, a folder for `quoitd --tls`.\n" HOSTS_ABOUT
+             " Without a\nHOST, those of its last certificate are taken.\n" ABOUT_RENEWAL,
+    .examples = "  quoit cert node n2 db2.example.com 10.0.0.2\n"
+                "  quoit cert node n2                  renew it, for the same hosts\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
+    .options = OPTIONS(OPT_DIR, OPT_VALID),
+    .exits = "0 made, 9 the authority has expired",
+    .see_also = "quoit cert token, quoit cert revoke, quoitd(8)",
+    .min_args = 1,
+    .max_args = 1 + HOSTS_GIVEN_MAX,
+    .run = cmd_cert_node,
+};
+
+const struct verb verb_cert_user = {
+    .name = "cert user",
+    .usage = "NAME",
+    .summary = "Make or renew the certificate of a user.",
+    .about = "Writes DIR/users/NAME, a folder for `quoit --tls`. The certificate only says\n"
+             "who its holder is: rights come from `quoit admin user`. root has all "
+             "rights.\n" ABOUT_RENEWAL,
+    .examples = "  quoit cert user ann\n"
+                "  quoit cert user guest --valid 12h\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
+    .options = OPTIONS(OPT_DIR, OPT_VALID),
+    .exits = "0 made, 9 the authority has expired",
+    .see_also = "quoit admin user, quoit cert revoke",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_cert_user,
+};

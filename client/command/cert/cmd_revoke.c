@@ -10,7 +10,6 @@
 #include "client/command/ask.h"
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"
-#include "client/command/cert/cmd_cert.h"
 #include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
 #include "client/command/text/text.h"
@@ -387,7 +386,7 @@ static int run(struct task *t, struct certificates *of_file)
     return code == CLI_OK ? revoke_chosen(t) : code;
 }
 
-int cmd_cert_revoke(struct cli *cli)
+static int cmd_cert_revoke(struct cli *cli)
 {
     struct certificates of_file = {0};
     struct task t = {.cli = cli};
@@ -402,3 +401,28 @@ int cmd_cert_revoke(struct cli *cli)
     authority_deinit(&t.a);
     return code;
 }
+
+const struct verb verb_cert_revoke = {
+    .name = "cert revoke",
+    .usage = "user NAME | node NAME | FILE",
+    .summary = "Have the cluster refuse the keys of a user or node.",
+    .about = "Lists the keys and asks. With a NAME these are all that the authority in DIR\n"
+             "has made for it; with a FILE, the key of that certificate. Open connections end\n"
+             "within a second. It cannot be undone, but a new certificate can be made.\n"
+             "Only with --force does it revoke the key with which it is logged in, the last\n"
+             "key of root, or the key with which a member is running. With --older a member\n"
+             "that cannot be asked for its key needs --force too.\n" CLUSTER_ABOUT_LOGIN,
+    .examples = "  quoit cert revoke user ann\n"
+                "  quoit cert revoke node n2 --older   after a renewal: all but the newest\n"
+                "  quoit cert revoke ann.crt --yes\n",
+    .outputs = "table|json|jsonl",
+    .common = CLUSTER_OPTIONS,
+    .options = OPTIONS(OPT_OLDER, OPT_FORCE, OPT_YES, OPT_DRY_RUN, OPT_DIR),
+    .exits = "0 done, 1 not confirmed, 3 no such certificate, 5 no node reachable,\n"
+             "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused,\n"
+             "      10 some of the keys were revoked",
+    .see_also = "quoit cert crl, quoit cert show, quoit admin user",
+    .min_args = 1,
+    .max_args = 2,
+    .run = cmd_cert_revoke,
+};

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/cmd_cert.h"
 #include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
 #include "proto/tls/tls_files.h"
@@ -137,7 +136,7 @@ static int show_authority(const struct cli *cli, const char *dir, json_t *list)
     return code;
 }
 
-int cmd_cert_show(struct cli *cli)
+static int cmd_cert_show(struct cli *cli)
 {
     const char *path = cli->opt.n_args > 1 ? cli->opt.args[1] : NULL;
     json_t *list = json_array();
@@ -157,3 +156,22 @@ int cmd_cert_show(struct cli *cli)
     json_decref(list);
     return code;
 }
+
+const struct verb verb_cert_show = {
+    .name = "cert show",
+    .usage = "[DIR|FILE]",
+    .summary = "Show whose certificates these are, and when they end.",
+    .about = "Without an argument, lists the authority and the last certificate of each node\n"
+             "and user. For the folder of a node or user, also checks that its files can be\n"
+             "used together. A key is shown as the SHA-256 of its public half.",
+    .examples = "  quoit cert show\n"
+                "  quoit cert show /etc/quoit/tls\n"
+                "  quoit cert show tls.crt -o json\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_DIR),
+    .common = OPTIONS(OPT_OUTPUT),
+    .exits = "0 shown, 1 the files cannot be read or used",
+    .see_also = "quoit cert node, quoit cert user",
+    .max_args = 1,
+    .run = cmd_cert_show,
+};

@@ -12,7 +12,6 @@
 
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"
-#include "client/command/cert/cmd_cert.h"
 #include "client/command/cert/issue.h"
 #include "client/command/text/text.h"
 #include "proto/err.h"
@@ -314,7 +313,7 @@ static int drop(struct task *t)
     return CLI_NOT_FOUND;
 }
 
-int cmd_cert_token(struct cli *cli)
+static int cmd_cert_token(struct cli *cli)
 {
     struct task t = {.cli = cli, .file = cli->opt.of[OPT_FILE]};
     int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
@@ -327,3 +326,27 @@ int cmd_cert_token(struct cli *cli)
     secret_wipe(&t, sizeof(t));
     return code;
 }
+
+const struct verb verb_cert_token = {
+    .name = "cert token",
+    .usage = "NAME [HOST...]",
+    .summary = "Make a token with which a new machine joins.",
+    .about = "On the new machine, `quoitd --data DIR --join-token FILE` fetches the node's\n"
+             "certificates, listens on the first HOST, and joins. The token works once, and\n"
+             "for an hour; until then it is as secret as a key. A new token for the same\n"
+             "NAME replaces the old one. The certificate is signed here: the cluster only\n"
+             "keeps it, sealed, and no node gets the authority's key.\n" HOSTS_ABOUT
+             "\n" CLUSTER_ABOUT_LOGIN,
+    .examples = "  quoit cert token n2 10.0.0.2 --file n2.token\n"
+                "  quoit cert token n2 10.0.0.2 | ssh 10.0.0.2 'umask 077; cat > n2.token'\n"
+                "  quoit cert token n2 --drop          withdraw a token\n",
+    .outputs = "table|json|jsonl",
+    .common = CLUSTER_OPTIONS,
+    .options = OPTIONS(OPT_FILE, OPT_DROP, OPT_DIR, OPT_VALID),
+    .exits = "0 done, 3 no token to drop, 5 no node reachable, 6 outcome unknown,\n"
+             "      7 not allowed, 8 no quorum, 9 refused",
+    .see_also = "quoit admin add, quoit cert node, quoitd(8)",
+    .min_args = 1,
+    .max_args = 1 + HOSTS_GIVEN_MAX,
+    .run = cmd_cert_token,
+};

@@ -526,7 +526,7 @@ static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
     return code;
 }
 
-int cmd_import(struct cli *cli)
+static int cmd_import(struct cli *cli)
 {
     struct import im = {.cli = cli, .fd = -1};
     uint64_t in_flight = IMPORT_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
@@ -557,3 +557,50 @@ int cmd_import(struct cli *cli)
     mistakes_deinit(&im.mistakes);
     return code;
 }
+
+const struct verb verb_import = {
+    .name = "import",
+    .usage = "FILE|-",
+    .summary = "Store many records, read from a file or standard input.",
+    .about = "The name of FILE, or --format, gives the format; .gz and .zst are unpacked.\n"
+             "*.csv    columns named key and value, or those named by --key and --value; with\n"
+             "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
+             "         may be quoted. In csv and tsv a backslash is data\n"
+             "*.json   objects with members key and value, or those named by --key and\n"
+             "         --value; one per line (*.jsonl), in any other layout, or in an array,\n"
+             "         also inside an object. Exports of etcd and Consul are decoded\n"
+             "@FILE    read as an export whatever its name, unless --format, --key or a\n"
+             "         similar option is given\n"
+             "Other names, and standard input, are read as an export (`quoit export`): one\n"
+             "record per line, as key, TAB, value. TAB, newline, CR and backslash in them are\n"
+             "written \\t, \\n, \\r and \\\\; all other bytes stand for themselves. The last line\n"
+             "needs its newline too, or it counts as cut off.\n"
+             "A file with no readable record is refused. Otherwise bad lines are listed on\n"
+             "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
+             "import stops and names the line to go on from. Of several lines with the same\n"
+             "key and sort key, the last wins, and the import says how many it replaced.\n"
+             "Run an interrupted import again; that overwrites what others have written to\n"
+             "the same keys since, locks and counters too, as may the retry of a lost request.\n"
+             "--sort names the column or member that is the sort key; without --key it is\n"
+             "the member sort_key, or the column sort_key if keys repeat in the first rows.\n"
+             "Columns and members that are not stored are named.\n"
+             "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
+             "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
+             "the time to live of the bucket.",
+    .examples = "  quoit import people.csv --key email --dry-run\n"
+                "  quoit import prices.csv --key symbol --sort date --value price\n"
+                "  quoit import backup.tsv.gz\n"
+                "  quoit export | quoit -e other:7400 import -\n"
+                "  quoit import --format json -o json - < people\n",
+    .outputs = "json|jsonl|raw",
+    .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
+                       OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL, OPT_TTL,
+                       OPT_IN_FLIGHT, OPT_MAX_ERRORS),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
+             "      6 outcome unknown, 8 no quorum (none stored)",
+    .see_also = "quoit export",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_import,
+};

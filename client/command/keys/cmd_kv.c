@@ -88,7 +88,7 @@ static void report_sort_keys(const struct cli *cli, const char *key)
 {
     const char *const *of = cli->opt.of;
     const char *bucket = of[OPT_BUCKET];
-    bool is_del = cli->verb->run == cmd_del;
+    bool is_del = cli_is_verb(cli, "del");
 
     report("the key %s records with sort keys:\n`quoit %s %s%s%s%s%s%s` %s them.",
            is_del ? "still has" : "has", is_del ? "del" : "scan", bucket ? "-b " : "",
@@ -103,7 +103,7 @@ void hint_sort_keys(const struct cli *cli, struct quoit *q)
     int has = 0;
 
     if (cli->quiet || cli_is_json(cli) || cli->opt.of[OPT_SORT] ||
-        (!cli->err_tty && cli->verb->run != cmd_del))
+        (!cli->err_tty && !cli_is_verb(cli, "del")))
         return;
     /* A scan that is denied would stand in the audit log. */
     if (!cli->err_tty && login_reach(cli, q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL)
@@ -131,7 +131,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
     if (r.code < 0)
         return report_result(cli, cli->verb->name, key, &r);
     e = expiry_of(q);
-    code = cli->verb->run == cmd_ttl ? print_ttl(cli, key, &r, &e) : print_get(cli, key, &r, &e);
+    code = cli_is_verb(cli, "ttl") ? print_ttl(cli, key, &r, &e) : print_get(cli, key, &r, &e);
     if (r.code != QUOIT_NOT_FOUND)
         return code;
     if (!cli->quiet) {
@@ -153,12 +153,12 @@ static int many(struct cli *cli, bool from_input)
     return code == CLI_OK ? cmd_many(cli, from_input) : code;
 }
 
-int cmd_get(struct cli *cli)
+static int cmd_get(struct cli *cli)
 {
     return cli->opt.n_args > 2 ? many(cli, false) : cli_with_key(cli, get);
 }
 
-int cmd_ttl(struct cli *cli)
+static int cmd_ttl(struct cli *cli)
 {
     return cli_with_key(cli, get);
 }
@@ -169,7 +169,7 @@ static int print_written(struct cli *cli, const struct quoit *q, const char *wha
                          const struct quoit_result *r)
 {
     struct quoit_expiry e = expiry_of(q);
-    bool is_del = cli->verb->run == cmd_del;
+    bool is_del = cli_is_verb(cli, "del");
     enum quoit_existed existed = is_del ? quoit_existed(q) : QUOIT_EXISTED_NOT_KNOWN;
 
     if (cli_is_json(cli)) {
@@ -229,7 +229,7 @@ static int put_argument(struct cli *cli, struct buf *value)
     return CLI_OK;
 }
 
-int cmd_put(struct cli *cli)
+static int cmd_put(struct cli *cli)
 {
     struct buf key, value;
     struct quoit *q = NULL;
@@ -266,7 +266,7 @@ static bool input_may_be_list(void)
     return fstat(STDIN_FILENO, &st) == 0 && !S_ISCHR(st.st_mode);
 }
 
-int cmd_del(struct cli *cli)
+static int cmd_del(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
 
@@ -290,3 +290,138 @@ int cmd_del(struct cli *cli)
         return update_run(cli, "del", &(struct quoit_update){.kind = QUOIT_UPDATE_DEL});
     return cli_with_key(cli, del);
 }
+
+const struct verb verb_get = {
+    .name = "get",
+    .usage = "KEY...",
+    .summary = "Print the value of each KEY.",
+    .about = "The bytes go to stdout exactly as stored. On a terminal, unprintable bytes are\n"
+             "shown in hexadecimal and a newline is added.\n"
+             "With several keys, each that is found gives one line, in the order of the keys:\n"
+             "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
+             "just one key uses -o jsonl, which prints one line for each key in any case.\n"
+             "Without --sort, get reads only the record that has no sort key.",
+    .examples = "  quoit get user:42\n"
+                "  quoit get photo:7 > photo.jpg\n"
+                "  quoit get user:42 user:43 user:44\n"
+                "  quoit get room:7 --sort 10:00       one of the records of a key\n"
+                "  quoit get --hex 00ff10              a key that is not text\n"
+                "  quoit get -o json user:42           value, version, replicas that answered\n"
+                "  quoit get --with-version user:42    a line with the version, then the value\n"
+                "  quoit get -- --odd                  a key that starts with a dash\n",
+    .outputs = "raw|json|jsonl|table",
+    .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_WITH_VERSION),
+    .common = OPTIONS(OPTS_OF_RECORDS),
+    .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
+             "      10 some keys were answered and some failed",
+    .see_also = "quoit put, quoit scan, quoit where, `quoit help exit-codes`",
+    .min_args = 1,
+    .max_args = INT_MAX,
+    .run = cmd_get,
+};
+
+const struct verb verb_put = {
+    .name = "put",
+    .alias = "set",
+    .usage = "KEY VALUE|-|@FILE",
+    .summary = "Store VALUE under KEY, replacing what was there.",
+    .about = "Success means that the replicas required by --consistency have synced the value\n"
+             "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
+             "With --sort a key has many records, which `quoit scan` reads in order. The\n"
+             "sort key counts towards the 400 bytes.\n"
+             "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
+             "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
+             "same key, the last wins. `quoit set` is another name for put.\n"
+             "After --ttl the key is not found any more. Without --ttl the value gets the time\n"
+             "to live of its bucket, whatever time the value before it had.\n"
+             "The --if options, --get and --keep-ttl need a strong bucket, and one key. After\n"
+             "a condition that does not hold, stderr tells the present value and version;\n"
+             "--get prints that value on stdout, and --with-version both.",
+    .examples = "  quoit put user:42 Ada\n"
+                "  quoit put --ttl 10m code:ann 4711   gone in ten minutes\n"
+                "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
+                "  quoit put -b orders 1001 paid       in the bucket orders\n"
+                "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
+                "  date | quoit put now -              standard input, newline included\n"
+                "  quoit put at --value @home          literally: no @ and no -\n"
+                "  quoit put --hex-value flags 00ff    bytes that are not text\n"
+                "  quoit put - < pairs.tsv             many keys, one per line\n"
+                "  quoit put -c all user:42 Ada        only if every replica has it\n"
+                "  quoit put -b seats 14C Ada --if-absent            only if the seat is free\n"
+                "  quoit put -b seats 14C Bob --if-value Ada         compare and set\n"
+                "  quoit put -b seats 14C Eve --get                  prints Bob\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_IF_ABSENT,
+                       OPTS_OF_CONDITION, OPT_GET, OPT_KEEP_TTL, OPT_WITH_VERSION, OPT_REPEAT),
+    .common = OPTIONS(OPTS_OF_RECORDS),
+    .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
+             "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
+             "      9 the cluster's level is too low for it (not stored),\n"
+             "      4 the condition does not hold (not stored)",
+    .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
+    .min_args = 1,
+    .max_args = 2,
+    .run = cmd_put,
+};
+
+const struct verb verb_del = {
+    .name = "del",
+    .alias = "delete",
+    .usage = "KEY...|-|--prefix P",
+    .summary = "Delete each KEY, or a range of records.",
+    .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
+             "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
+             "as `quoit export` writes them. `quoit delete` is another name for del.\n"
+             "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
+             "Without --sort it says if the key has more records; -q saves that request.\n"
+             "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
+             "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
+             "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
+             "records, and asks. A range is no transaction: its records go one by one, and\n"
+             "those written after the start stay. If a node was away, run the command again.\n"
+             "--dry-run is for ranges only.\n"
+             "In a strong bucket, del tells whether a key existed (on a terminal, with\n"
+             "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
+    .examples = "  quoit del user:42\n"
+                "  quoit del user:43 user:44\n"
+                "  quoit del room:7 --sort 10:00       one of the records of a key\n"
+                "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
+                "  quoit del room:7 --all              all records of the key\n"
+                "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
+                "  quoit ls user: | grep -a :old$ | quoit del -\n"
+                "                                      only for records without sort keys\n"
+                "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
+                "  quoit del -- -                      the key that is a dash\n"
+                "  quoit del --hex 00ff10              a key that is not text\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_ALL, OPT_YES, OPT_DRY_RUN,
+                       OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_GET,
+                       OPT_WITH_VERSION, OPT_REPEAT),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
+             "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"
+             "      was away during the delete of a range, 4 the condition does not hold",
+    .see_also = "quoit put, quoit scan, quoit ls, `quoit help exit-codes`",
+    .max_args = INT_MAX,
+    .run = cmd_del,
+};
+
+const struct verb verb_ttl = {
+    .name = "ttl",
+    .usage = "KEY",
+    .summary = "Print the time until KEY expires, or `never`.",
+    .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
+             "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a strong bucket,\n"
+             "`quoit expire` and `quoit persist` change the time alone.",
+    .examples = "  quoit ttl code:ann\n"
+                "  quoit ttl code:ann -o json          milliseconds left, and the moment\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS),
+    .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
+             "      8 no quorum",
+    .see_also = "quoit put, quoit expire, quoit admin bucket",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_ttl,
+};

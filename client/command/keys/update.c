@@ -221,7 +221,7 @@ int update_run(struct cli *cli, const char *what, struct quoit_update *update)
 
 /* ---- add, expire, persist ------------------------------------------------------------------ */
 
-int cmd_add(struct cli *cli)
+static int cmd_add(struct cli *cli)
 {
     struct quoit_update update = {.kind = QUOIT_UPDATE_ADD};
 
@@ -231,7 +231,7 @@ int cmd_add(struct cli *cli)
     return update_run(cli, "add", &update);
 }
 
-int cmd_expire(struct cli *cli)
+static int cmd_expire(struct cli *cli)
 {
     const char *text = cli->opt.args[2];
 
@@ -245,8 +245,73 @@ int cmd_expire(struct cli *cli)
     return update_run(cli, "expire", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
 }
 
-int cmd_persist(struct cli *cli)
+static int cmd_persist(struct cli *cli)
 {
     cli->life.forever = true;
     return update_run(cli, "persist", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
 }
+
+#define EXITS_OF_EXPIRE                                                                            \
+    "0 done, 3 not found, 4 the condition does not hold, 6 outcome unknown;\n"                     \
+    "      not done: 5 no node reachable, 8 no quorum, 1 other refusals"
+
+const struct verb verb_expire = {
+    .name = "expire",
+    .usage = "KEY TIME",
+    .summary = "Let KEY expire after TIME; needs a strong bucket.",
+    .about = "The value stays, and gets a new version. TIME counts from now, and is one number\n"
+             "with ms, s, m, h or d. In a bucket of the kind lww a new time comes only with\n"
+             "the value: `quoit put --ttl 10m KEY VALUE`.",
+    .examples = "  quoit expire -b seats 14C 10m\n"
+                "  quoit expire -b seats 14C 10m --if-value Ada      only if it is Ada's\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = EXITS_OF_EXPIRE,
+    .see_also = "quoit persist, quoit ttl, quoit put",
+    .min_args = 2,
+    .max_args = 2,
+    .run = cmd_expire,
+};
+
+const struct verb verb_persist = {
+    .name = "persist",
+    .usage = "KEY",
+    .summary = "Let KEY never expire; needs a strong bucket.",
+    .about = "The value stays, and gets a new version. In a bucket of the kind lww a new time\n"
+             "comes only with the value: `quoit put --ttl never KEY VALUE`.",
+    .examples = "  quoit persist -b seats 14C\n"
+                "  quoit persist -b seats 14C --if-value Ada         only if it is Ada's\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = EXITS_OF_EXPIRE,
+    .see_also = "quoit expire, quoit ttl, quoit put",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_persist,
+};
+
+const struct verb verb_add = {
+    .name = "add",
+    .usage = "KEY N",
+    .summary = "Add N to a counter and print the sum; needs a strong bucket.",
+    .about = "A counter is a value in decimal, of 64 bits with a sign; a missing key counts\n"
+             "as 0. Another value, and a sum that does not fit, are refused. Without --ttl a\n"
+             "counter keeps its time to live, and a new one gets that of its bucket. --ttl\n"
+             "sets the time anew, and with --keep-ttl it is for a new counter only.\n"
+             "A request that is lost is sent again, and never counts twice.\n"
+             "Nodes are added to the cluster with `quoit admin add`.",
+    .examples = "  quoit add -b counters visits 1\n"
+                "  quoit add -b counters stock -5\n"
+                "  quoit add -b counters calls:ann 1 --ttl 1m --keep-ttl     calls in a minute\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_KEEP_TTL, OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION,
+                       OPT_WITH_VERSION),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = "0 added, 4 the condition does not hold, 6 outcome unknown; not added:\n"
+             "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",
+    .see_also = "quoit get, quoit put, quoit admin bucket",
+    .max_args = INT_MAX, /* cmd_add counts them: it has a hint for those who mean `admin add` */
+    .run = cmd_add,
+};

@@ -333,7 +333,7 @@ static int prepare(struct lock *l)
     return r < 0 ? CLI_ERROR : CLI_OK;
 }
 
-int cmd_lock(struct cli *cli)
+static int cmd_lock(struct cli *cli)
 {
     struct lock l = {.cli = cli, .name = cli->opt.args[1]};
     int code = parse(&l);
@@ -353,3 +353,33 @@ int cmd_lock(struct cli *cli)
     keeper_deinit(&l.keeper);
     return code;
 }
+
+const struct verb verb_lock = {
+    .name = "lock",
+    .usage = "NAME -- COMMAND [ARG...]",
+    .summary = "Run COMMAND while holding a lock; needs a strong bucket.",
+    .about = "The lock is the key NAME, with a time to live (--ttl, at least 3s) [15s]. Its\n"
+             "value names the holder. It is renewed after each third of that time, deleted\n"
+             "when COMMAND ends, and expires if this machine fails. If it cannot be renewed,\n"
+             "COMMAND and its children get TERM, then KILL, before it expires.\n"
+             "COMMAND has the terminal, and signals are passed on to it. If a signal ends it,\n"
+             "its children get TERM, and the lock is held until they end. Its environment has\n"
+             "QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN: a decimal number\n"
+             "that is higher for each later holder.\n"
+             "A lock does not stop a machine that was paused, or a request that is on its way,\n"
+             "from acting late. Where that matters, hand the token to what COMMAND writes to,\n"
+             "and let that refuse tokens below the highest it has seen.",
+    .examples = "  quoit lock -b locks backup -- ./backup.sh         waits for its turn\n"
+                "  quoit lock -b locks cron --no-wait -- ./hourly    exits 4 if it is held\n"
+                "  quoit get -b locks backup                         who holds it\n",
+    .outputs = "raw",
+    .options = OPTIONS(OPT_TTL, OPT_WAIT, OPT_NO_WAIT),
+    .common = OPTIONS(OPT_BUCKET, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_DIRECT, OPT_QUIET),
+    .exits = "that of COMMAND (128 + a signal, 126 cannot be run, 127 not found), or\n"
+             "      12 the lock was lost while it ran; COMMAND was not run: 4 the lock is\n"
+             "      held, 5 no node reachable, 6 no answer, 8 no quorum, 1 other refusals",
+    .see_also = "quoit put, quoit admin bucket",
+    .min_args = 2,
+    .max_args = INT_MAX,
+    .run = cmd_lock,
+};

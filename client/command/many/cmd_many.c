@@ -105,14 +105,14 @@ static int run_input(const struct cli *cli, struct batch *b)
 
 /* ---- the verb ------------------------------------------------------------------------------ */
 
-static enum many_op op_of(const struct verb *verb)
+static enum many_op op_of(const struct cli *cli)
 {
-    return verb->run == cmd_get ? MANY_GET : verb->run == cmd_put ? MANY_PUT : MANY_DEL;
+    return cli_is_verb(cli, "get") ? MANY_GET : cli_is_verb(cli, "put") ? MANY_PUT : MANY_DEL;
 }
 
 int cmd_many(struct cli *cli, bool from_input)
 {
-    struct outcomes outcomes = {.cli = cli, .op = op_of(cli->verb), .from_input = from_input};
+    struct outcomes outcomes = {.cli = cli, .op = op_of(cli), .from_input = from_input};
     struct batch *b = calloc(1, sizeof(*b));
     int code;
 

@@ -59,7 +59,27 @@ int cmd_count_of(struct cli *cli, const char *key, const char *prefix)
     return code;
 }
 
-int cmd_count(struct cli *cli)
+static int cmd_count(struct cli *cli)
 {
     return cmd_count_of(cli, NULL, cli->opt.n_args > 1 ? cli->opt.args[1] : NULL);
 }
+
+const struct verb verb_count = {
+    .name = "count",
+    .usage = "[PREFIX]",
+    .summary = "Count the records whose keys begin with PREFIX.",
+    .about = "Like `quoit ls`, it reads all keys of the cluster, but only numbers are sent to\n"
+             "the command. Each sort key of a key counts as a record. If some partitions\n"
+             "cannot be read, the number is that of the others, and --page counts the rest.\n"
+             "`quoit scan KEY --count` counts the records of one key, and is cheap.",
+    .examples = "  quoit count orders:\n"
+                "  quoit count -b orders               all records of a bucket\n"
+                "  quoit count room: --from 2026-12    by sort key, in all rooms\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = ENDING_EXITS,
+    .see_also = "quoit ls, quoit scan, quoit admin bucket",
+    .max_args = 1,
+    .run = cmd_count,
+};

@@ -258,7 +258,7 @@ static void report_other_buckets(const struct export *ex)
         shown);
 }
 
-int cmd_export(struct cli *cli)
+static int cmd_export(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct export ex = {.cli = cli};
@@ -293,3 +293,27 @@ int cmd_export(struct cli *cli)
     }
     return code;
 }
+
+const struct verb verb_export = {
+    .name = "export",
+    .usage = "",
+    .summary = "Print a bucket's records, in a format that import reads.",
+    .about = "Reads partition by partition, each at --consistency. Records written during the\n"
+             "export may or may not be in it. Two exports of one cluster have the same\n"
+             "order. -o json prints the same as -o jsonl: one object per line.\n"
+             "Only --jsonl keeps sort keys, and the moments at which records expire. Without\n"
+             "it, records that have a sort key are left out, and the exit code is 10. One\n"
+             "export has one bucket: the default one, unless --bucket names another. Without\n"
+             "--bucket it names the buckets that it leaves out.",
+    .examples = "  quoit export > backup.tsv\n"
+                "  quoit export -b orders --jsonl > orders.jsonl\n"
+                "  quoit export --jsonl | jq .key\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_JSONL),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = "0 all printed, 10 incomplete, 1 the output took no more (a full disk, or\n"
+             "      a reader like `head` that has ended); if nothing could be read:\n"
+             "      5 no node reachable, 6 timed out, 8 no quorum",
+    .see_also = "quoit import",
+    .run = cmd_export,
+};

@@ -28,4 +28,9 @@ void ending_tell_page(const struct ending *e, const char *sentence);
 /* Sets complete and missing. */
 void ending_json(const struct ending *e, json_t *object);
 
+/* For the help of the verbs that end with ending_report. */
+#define ENDING_EXITS                                                                               \
+    "0 done, also without a record; 10 incomplete; if nothing could be read:\n"                    \
+    "      5 no node reachable, 6 timed out, 8 no quorum"
+
 #endif

@@ -17,7 +17,7 @@ static int read_part(const struct cli *cli, enum opt_id id, const char *text, st
 {
     int code = text ? cli_key(cli, text, out) : CLI_OK;
 
-    if (code != CLI_OK || !text || out->len > 0 || cli->verb->run != cmd_del)
+    if (code != CLI_OK || !text || out->len > 0 || !cli_is_verb(cli, "del"))
         return code;
     return report_usage(cli,
                         "del: --%s is empty (an unset variable?), so nothing was deleted. "

@@ -21,13 +21,6 @@ static int refuse(struct line *l, const char *why)
     return -1;
 }
 
-static bool is_listed(const enum opt_id *list, enum opt_id id)
-{
-    while (*list != OPT_END && *list != id)
-        list++;
-    return *list == id;
-}
-
 const struct verb *line_find_verb(const char *const *args, int n_args, int *ret_n)
 {
     const struct verb *verb = n_args > 0 ? verb_find(args[0]) : NULL;
@@ -88,7 +81,7 @@ static void inherit(struct line *l, const struct opt_values *start)
             continue;
         if (id == OPT_PASSWORD_FILE || id == OPT_PASSWORD_FD)
             continue;
-        if (id == OPT_BUCKET && l->verb && !is_listed(l->verb->common, id))
+        if (id == OPT_BUCKET && l->verb && !opt_is_listed(l->verb->common, id))
             continue;
         l->opt.of[id] = start->of[id];
         /* A verb ignores a format that it lacks if the format comes from the environment. */
@@ -111,9 +104,9 @@ static const char **place(struct line *l, int index)
 
 static enum role role_of(const struct line *l, int index)
 {
-    bool has_value = is_listed(l->verb->options, OPT_HEX_VALUE);
+    bool has_value = opt_is_listed(l->verb->options, OPT_HEX_VALUE);
 
-    if (!is_listed(l->verb->options, OPT_HEX))
+    if (!opt_is_listed(l->verb->options, OPT_HEX))
         return ROLE_OTHER;
     if (index >= OPT_COUNT) {
         int argument = index - OPT_COUNT - l->first;
@@ -126,7 +119,7 @@ static enum role role_of(const struct line *l, int index)
     }
     if (index == OPT_VALUE || index == OPT_IF_VALUE)
         return has_value ? ROLE_VALUE : ROLE_OTHER;
-    return is_listed(key_options, (enum opt_id)index) ? ROLE_KEY : ROLE_OTHER;
+    return opt_is_listed(key_options, (enum opt_id)index) ? ROLE_KEY : ROLE_OTHER;
 }
 
 /* From `text` to the end of the word that it points into. */

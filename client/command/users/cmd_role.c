@@ -253,7 +253,7 @@ static int drop(struct order *o)
 #define OF_A_GRANT OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX
 #define WITH_RIGHTS "NAME and RIGHTS, such as read,write (without a blank)"
 
-int cmd_admin_role(struct cli *cli)
+static int cmd_admin_role(struct cli *cli)
 {
     static const struct order_action actions[] = {
         {"list", "no argument", 0, 0, list, {OPT_END}},
@@ -265,3 +265,33 @@ int cmd_admin_role(struct cli *cli)
 
     return order_run(cli, "role", actions, sizeof(actions) / sizeof(actions[0]));
 }
+
+const struct verb verb_admin_role = {
+    .name = "admin role",
+    .usage = "[list|add|drop|grant|revoke] [NAME] [RIGHTS]",
+    .summary = "Add and drop roles; grant and revoke their rights.",
+    .about = "A role is a named set of grants. RIGHTS are read, write, admin and monitor,\n"
+             "with commas between them. read and write are for keys: of all buckets, or of\n"
+             "the one that --bucket names; all keys, or those that begin with --prefix.\n"
+             "Conditions, counters, locks and the delete of a range need both. admin changes\n"
+             "the cluster, its users and buckets; with --bucket it only sets and drops that\n"
+             "one. monitor sees status and metrics. Built in: admin (all four rights),\n"
+             "monitor, reader, and writer (read and write).\n"
+             "QUOIT_BUCKET and the shell's bucket never apply: where one is set, give\n"
+             "--bucket or --all-buckets. `revoke` takes the bucket and prefix of the grant.\n"
+             "A bucket that is made again under a dropped one's name inherits nothing.",
+    .examples = "  quoit admin role add shop\n"
+                "  quoit admin role grant shop read,write --bucket orders --prefix eu:\n"
+                "  quoit admin role grant shop read                  in all buckets\n"
+                "  quoit admin role revoke shop write --bucket orders --prefix eu:\n"
+                "  quoit admin role add audit read --bucket logs     add and grant in one\n"
+                "  quoit admin role list\n"
+                "  quoit admin role drop shop                        asks; scripts give --yes\n",
+    .options = OPTIONS(OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX, OPT_YES, OPT_DRY_RUN),
+    .outputs = "table|json|jsonl",
+    .common = ORDER_OPTIONS,
+    .exits = ORDER_EXITS,
+    .max_args = INT_MAX,
+    .see_also = "quoit admin user, quoit whoami",
+    .run = cmd_admin_role,
+};

@@ -302,7 +302,7 @@ static int limit(struct order *o)
     return order_end(o, NULL);
 }
 
-int cmd_admin_user(struct cli *cli)
+static int cmd_admin_user(struct cli *cli)
 {
     static const struct order_action actions[] = {
         {"list", "no argument", 0, 0, list, {OPT_END}},
@@ -321,3 +321,35 @@ int cmd_admin_user(struct cli *cli)
 
     return order_run(cli, "user", actions, sizeof(actions) / sizeof(actions[0]));
 }
+
+const struct verb verb_admin_user = {
+    .name = "admin user",
+    .usage = "[list|add|drop|password|grant|revoke|limit] [NAME]",
+    .summary = "Add and drop users; set their passwords and roles.",
+    .about = "A user logs in with a certificate of its name, or with --user and a password.\n"
+             "It may do what its roles allow, and nothing else. The user root is built in,\n"
+             "has all rights, and logs in by certificate only. Changes need the right admin\n"
+             "and hold within a second, on open connections too.\n"
+             "A user that has logged in by password may change its own. A password has at\n"
+             "least 8 characters, and never stands on the command line. `limit` is the most\n"
+             "connections to one node, or `default`. `list` also shows revoked keys and open\n"
+             "join tokens. On a node without TLS nobody has to log in.",
+    .examples = "  quoit admin user add ann --role writer            by certificate only\n"
+                "  quoit admin user add bob --role reader --ask-password\n"
+                "  quoit admin user add app --role shop --new-password-file app.txt\n"
+                "  quoit admin user password ann                     asks twice\n"
+                "  quoit admin user password --user bob              bob changes his own\n"
+                "  quoit admin user password ann --none              removes it\n"
+                "  quoit admin user grant ann shop monitor           gives her two roles\n"
+                "  quoit admin user revoke ann writer\n"
+                "  quoit admin user limit app 200\n"
+                "  quoit admin user drop bob                         asks; scripts give --yes\n",
+    .options =
+        OPTIONS(OPT_ROLE, OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE, OPT_NONE, OPT_YES, OPT_DRY_RUN),
+    .outputs = "table|json|jsonl",
+    .common = ORDER_OPTIONS,
+    .exits = ORDER_EXITS,
+    .max_args = INT_MAX,
+    .see_also = "quoit admin role, quoit whoami, quoit cert user",
+    .run = cmd_admin_user,
+};

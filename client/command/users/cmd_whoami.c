@@ -52,7 +52,7 @@ static bool names_bucket(const struct quoit_whoami *who)
     return false;
 }
 
-int cmd_whoami(struct cli *cli)
+static int cmd_whoami(struct cli *cli)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_buckets buckets = {.size = sizeof(buckets)};
@@ -75,3 +75,19 @@ int cmd_whoami(struct cli *cli)
     quoit_free(q);
     return code;
 }
+
+const struct verb verb_whoami = {
+    .name = "whoami",
+    .usage = "",
+    .summary = "Show who is logged in, and with which rights.",
+    .about = "Asks a node, so it also tests the certificates of --tls and the password of\n"
+             "--user. It needs no right.",
+    .examples = "  quoit whoami --tls quoit-certs/users/ann\n"
+                "  quoit whoami -o json | jq -r .user\n",
+    .outputs = "table|json|jsonl",
+    .common = OPTIONS(OPT_TLS, OPT_USER, OPT_PASSWORD_FILE, OPT_PASSWORD_FD, OPT_TIMEOUT,
+                      OPT_ENDPOINTS, OPT_OUTPUT),
+    .exits = "0 shown, 5 no node reachable, 6 timed out, 7 refused",
+    .see_also = "quoit admin user, `quoit help login`",
+    .run = cmd_whoami,
+};

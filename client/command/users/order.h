@@ -52,4 +52,10 @@ void order_say(const struct order *o, const char *format, ...)
 /* Prints the JSON of a change, if that is asked for. Takes `grant`, which may be NULL. */
 int order_end(const struct order *o, json_t *grant);
 
+/* For the help of both verbs. */
+#define ORDER_OPTIONS OPTIONS(OPT_TLS, OPT_USER, OPTS_OF_REQUEST, OPT_QUIET)
+#define ORDER_EXITS                                                                                \
+    "0 done, 1 not confirmed, 3 nothing to drop or revoke, 5 no node reachable,\n"                 \
+    "      6 outcome unknown (run it again), 7 not allowed, 8 no quorum, 9 refused"
+
 #endif

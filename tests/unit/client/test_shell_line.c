@@ -6,8 +6,8 @@
 #include "client/command/shell/secret.h"
 #include "client/command/verbs.h"
 
-#define OF_KEYS .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT, OPT_END)
-#define OF_ADMIN .common = OPTIONS(OPT_OUTPUT, OPT_END), .max_args = 2
+#define OF_KEYS .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT)
+#define OF_ADMIN .common = OPTIONS(OPT_OUTPUT), .max_args = 2
 
 static const struct verb verbs[] = {
     {.name = "get",
@@ -15,36 +15,32 @@ static const struct verb verbs[] = {
      .outputs = "raw|json|jsonl",
      OF_KEYS,
      .max_args = 9,
-     .options = OPTIONS(OPT_HEX, OPT_END)},
+     .options = OPTIONS(OPT_HEX)},
     {.name = "put",
      .alias = "set",
      .usage = "KEY VALUE|-|@FILE",
      OF_KEYS,
      .max_args = 2,
-     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_VALUE, OPT_TTL, OPT_IF_VALUE, OPT_END)},
+     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_VALUE, OPT_TTL, OPT_IF_VALUE)},
     {.name = "del",
      .usage = "KEY...",
      OF_KEYS,
      .max_args = 9,
-     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_IF_VALUE, OPT_END)},
-    {.name = "lock",
-     .usage = "NAME -- COMMAND",
-     OF_KEYS,
-     .max_args = 9,
-     .options = OPTIONS(OPT_END)},
+     .options = OPTIONS(OPT_HEX, OPT_HEX_VALUE, OPT_IF_VALUE)},
+    {.name = "lock", .usage = "NAME -- COMMAND", OF_KEYS, .max_args = 9},
     {.name = "scan",
      .usage = "KEY",
      OF_KEYS,
      .max_args = 1,
-     .options = OPTIONS(OPT_HEX, OPT_PREFIX, OPT_END)},
+     .options = OPTIONS(OPT_HEX, OPT_PREFIX)},
     {.name = "import",
      .usage = "FILE|-",
      OF_KEYS,
      .max_args = 1,
-     .options = OPTIONS(OPT_VALUE, OPT_FORMAT, OPT_END)},
-    {.name = "admin job", .usage = "[ID] [pause|limit N]", OF_ADMIN, .options = OPTIONS(OPT_END)},
-    {.name = "admin jobs", .usage = "", OF_ADMIN, .options = OPTIONS(OPT_END)},
-    {.name = "admin user", .usage = "NAME [PASSWORD]", OF_ADMIN, .options = OPTIONS(OPT_END)},
+     .options = OPTIONS(OPT_VALUE, OPT_FORMAT)},
+    {.name = "admin job", .usage = "[ID] [pause|limit N]", OF_ADMIN},
+    {.name = "admin jobs", .usage = "", OF_ADMIN},
+    {.name = "admin user", .usage = "NAME [PASSWORD]", OF_ADMIN},
 };
 
 const struct verb *verb_at(size_t index)

@@ -1,0 +1,107 @@
+# The verbs, in the order of the help. The file of NAME defines `const struct verb verb_NAME`.
+verbs = {
+  'get': 'keys/cmd_kv.c',
+  'put': 'keys/cmd_kv.c',
+  'del': 'keys/cmd_kv.c',
+  'scan': 'range/cmd_scan.c',
+  'ls': 'range/cmd_scan.c',
+  'count': 'range/cmd_count.c',
+  'ttl': 'keys/cmd_kv.c',
+  'expire': 'keys/update.c',
+  'persist': 'keys/update.c',
+  'add': 'keys/update.c',
+  'lock': 'lock/cmd_lock.c',
+  'import': 'import/cmd_import.c',
+  'export': 'range/cmd_export.c',
+  'where': 'admin/cmd_where.c',
+  'ping': 'admin/cmd_ping.c',
+  'bench': 'bench/cmd_bench.c',
+  'admin_status': 'admin/cmd_status.c',
+  'admin_bucket': 'admin/cmd_bucket.c',
+  'admin_add': 'admin/cmd_change.c',
+  'admin_drain': 'admin/cmd_change.c',
+  'admin_remove': 'admin/cmd_change.c',
+  'admin_replace': 'admin/cmd_change.c',
+  'admin_weight': 'admin/cmd_change.c',
+  'admin_balance': 'admin/cmd_change.c',
+  'admin_job': 'admin/cmd_job.c',
+  'admin_jobs': 'admin/cmd_job.c',
+  'admin_history': 'admin/cmd_job.c',
+  'admin_upgrade': 'admin/cmd_upgrade.c',
+  'admin_recover': 'admin/cmd_recover.c',
+  'admin_user': 'users/cmd_user.c',
+  'admin_role': 'users/cmd_role.c',
+  'whoami': 'users/cmd_whoami.c',
+  'cert_init': 'cert/cmd_make.c',
+  'cert_authority': 'cert/cmd_make.c',
+  'cert_node': 'cert/cmd_make.c',
+  'cert_user': 'cert/cmd_make.c',
+  'cert_token': 'cert/cmd_token.c',
+  'cert_revoke': 'cert/cmd_revoke.c',
+  'cert_crl': 'cert/cmd_crl.c',
+  'cert_show': 'cert/cmd_show.c',
+}
+
+# All of the command that is neither a verb's file nor in one of the libraries below.
+quoit_sources = files(
+  'admin/bucket_view.c', 'admin/endpoints.c', 'admin/job.c', 'admin/plan_view.c',
+  'admin/status_json.c', 'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
+  'lock/keeper.c', 'lock/lease.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
+  'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
+  'verbs.c')
+
+verb_names = []
+foreach name, file : verbs
+  verb_names += 'verb_' + name
+  quoit_sources += files(file)
+endforeach
+configure_file(output: 'verb_list.h', configuration: {
+  'VERB_LIST_NAMES': ', '.join(verb_names), 'VERB_LIST_ADDRESSES': '&' + ', &'.join(verb_names)})
+
+# The command uses the library through quoit.h only; cli_dep is for tests of its helpers.
+jansson_dep = dependency('jansson')
+math_dep = cc.find_library('m')
+cli_lib = static_library('quoitcli', [
+    'admin/job_view.c', 'admin/pace.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
+    'condition.c', 'histogram.c', 'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
+    'progress.c', 'report.c', 'text/life.c', 'text/lines.c', 'text/magic.c', 'text/text.c'],
+  dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
+  include_directories: root_inc)
+
+# What the verb import is made of, for its tests.
+zlib_dep = dependency('zlib')
+import_lib = static_library('quoitimport', [
+    'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
+    'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
+    'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
+    'import/summary.c', 'import/unpack.c'],
+  dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
+import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
+  include_directories: root_inc)
+
+# What get, put and del of many keys are made of, for their tests.
+many_lib = static_library('quoitmany', [
+    'many/batch.c', 'many/listing.c', 'many/outcomes.c'],
+  dependencies: cli_dep, include_directories: root_inc)
+many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
+
+# What the shell is made of, for its tests. Only the command links libedit.
+shell_lib = static_library('quoitshell', [
+    'shell/child.c', 'shell/complete.c', 'shell/editor.c', 'shell/history.c', 'shell/input.c',
+    'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c', 'shell/words.c'],
+  dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
+shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
+
+# What the verbs for certificates are made of.
+cert_lib = static_library('quoitcert', [
+    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c', 'cert/crl.c',
+    'cert/folder.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c'],
+  dependencies: [cli_dep, tls_dep], include_directories: root_inc)
+cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
+
+# How users and rights are read and shown, for their tests.
+users_lib = static_library('quoitusers', [
+    'users/rights.c', 'users/view.c'],
+  dependencies: cli_dep, include_directories: root_inc)
+users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)
