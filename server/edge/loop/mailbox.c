@@ -13,6 +13,7 @@
  * (MAILBOX_PAYLOAD_MAX), unless the reply tells what became of a write.
  */
 #include "server/edge/loop/mailbox.h"
+#include "proto/copier.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>
@@ -118,72 +119,28 @@ void letter_free(struct letter *l)
 
 /* ---- deep copy of a peer message ----------------------------------------------------------- */
 
-/* One pass measures (at == NULL), the next one copies. */
-struct copier {
-    const struct blob *owner;
-    uint8_t *at;
-    size_t len;
-};
-
-static bool in_owner(const struct copier *c, struct slice s)
-{
-    return c->owner && s.data >= c->owner->data && s.data + s.len <= c->owner->data + c->owner->len;
-}
-
-static void copy_slice(struct copier *c, struct slice *s)
-{
-    if (s->len == 0 || in_owner(c, *s))
-        return;
-    if (c->at) {
-        memcpy(c->at + c->len, s->data, s->len);
-        s->data = c->at + c->len;
-    }
-    c->len += s->len;
-}
-
 static void copy_key(struct copier *c, struct key *key)
 {
-    copy_slice(c, &key->partition);
-    copy_slice(c, &key->sort);
+    copier_slice(c, &key->partition);
+    copier_slice(c, &key->sort);
 }
 
-/* The array first (the copier starts aligned), then the bytes of each record. */
 static void copy_records(struct copier *c, const struct wire_record **records, size_t n)
 {
-    struct wire_record *copy = c->at ? (struct wire_record *)(void *)(c->at + c->len) : NULL;
-    if (copy && n > 0)
-        memcpy(copy, *records, n * sizeof(*copy));
-    c->len += n * sizeof(*copy);
+    struct wire_record *copy = copier_array(c, records, n * sizeof(*copy));
+
     for (size_t i = 0; i < n; i++) {
-        struct wire_record r = (*records)[i];
-        copy_key(c, &r.key);
-        copy_slice(c, &r.state.value);
-        if (copy)
-            copy[i] = r;
+        copy_key(c, &copy[i].key);
+        copier_slice(c, &copy[i].state.value);
     }
-    if (copy)
-        *records = copy;
-}
-
-/* Copies an array and pads it to 8 bytes, so that the next one is aligned. */
-static const void *copy_array(struct copier *c, const void *array, size_t bytes)
-{
-    void *copy = c->at ? c->at + c->len : NULL;
-
-    if (copy && bytes > 0)
-        memcpy(copy, array, bytes);
-    c->len += (bytes + 7) & ~(size_t)7;
-    return copy ? copy : array;
 }
 
 static void copy_pull(struct copier *c, struct wire_peer *msg)
 {
-    msg->u.pull.leaves =
-        copy_array(c, msg->u.pull.leaves, msg->u.pull.n_leaves * sizeof(*msg->u.pull.leaves));
-    msg->u.pull.known =
-        copy_array(c, msg->u.pull.known, msg->u.pull.n_known * sizeof(*msg->u.pull.known));
-    copy_slice(c, &msg->u.pull.after);
-    copy_slice(c, &msg->u.pull.until);
+    copier_array(c, &msg->u.pull.leaves, msg->u.pull.n_leaves * sizeof(*msg->u.pull.leaves));
+    copier_array(c, &msg->u.pull.known, msg->u.pull.n_known * sizeof(*msg->u.pull.known));
+    copier_slice(c, &msg->u.pull.after);
+    copier_slice(c, &msg->u.pull.until);
 }
 
 static void copy_peer(struct copier *c, struct wire_peer *msg)
@@ -193,54 +150,52 @@ static void copy_peer(struct copier *c, struct wire_peer *msg)
         copy_key(c, &msg->u.get.key);
         break;
     case PEER_GET_REPLY:
-        copy_slice(c, &msg->u.get_reply.state.value);
+        copier_slice(c, &msg->u.get_reply.state.value);
         break;
     case PEER_PUT:
         copy_key(c, &msg->u.put.key);
-        copy_slice(c, &msg->u.put.state.value);
+        copier_slice(c, &msg->u.put.state.value);
         break;
     case PEER_SCAN:
-        copy_slice(c, &msg->u.scan.cursor);
-        copy_slice(c, &msg->u.scan.range.key);
-        copy_slice(c, &msg->u.scan.range.prefix);
-        copy_slice(c, &msg->u.scan.range.from);
-        copy_slice(c, &msg->u.scan.range.to);
+        copier_slice(c, &msg->u.scan.cursor);
+        copier_slice(c, &msg->u.scan.range.key);
+        copier_slice(c, &msg->u.scan.range.prefix);
+        copier_slice(c, &msg->u.scan.range.from);
+        copier_slice(c, &msg->u.scan.range.to);
         break;
     case PEER_SCAN_REPLY:
         copy_records(c, &msg->u.scan_reply.records, msg->u.scan_reply.n_records);
-        copy_slice(c, &msg->u.scan_reply.cursor);
+        copier_slice(c, &msg->u.scan_reply.cursor);
         break;
     case PEER_COMPARE:
-        msg->u.compare.arcs =
-            copy_array(c, msg->u.compare.arcs, msg->u.compare.n_arcs * sizeof(uint32_t));
+        copier_array(c, &msg->u.compare.arcs, msg->u.compare.n_arcs * sizeof(uint32_t));
         break;
     case PEER_COMPARE_REPLY:
-        msg->u.compare_reply.parts = copy_array(c, msg->u.compare_reply.parts,
-                                                msg->u.compare_reply.n_parts * sizeof(uint32_t));
+        copier_array(c, &msg->u.compare_reply.parts,
+                     msg->u.compare_reply.n_parts * sizeof(uint32_t));
         break;
     case PEER_PULL:
         copy_pull(c, msg);
         break;
     case PEER_PULL_REPLY:
         copy_records(c, &msg->u.pull_reply.records, msg->u.pull_reply.n_records);
-        copy_slice(c, &msg->u.pull_reply.cursor);
+        copier_slice(c, &msg->u.pull_reply.cursor);
         break;
     case PEER_PURGE:
-        msg->u.purge.leaves =
-            copy_array(c, msg->u.purge.leaves, msg->u.purge.n_leaves * sizeof(uint32_t));
+        copier_array(c, &msg->u.purge.leaves, msg->u.purge.n_leaves * sizeof(uint32_t));
         break;
     case PEER_PURGE_REPLY:
-        msg->u.purge_reply.digests = copy_array(c, msg->u.purge_reply.digests,
-                                                msg->u.purge_reply.n_digests * sizeof(uint64_t));
+        copier_array(c, &msg->u.purge_reply.digests,
+                     msg->u.purge_reply.n_digests * sizeof(uint64_t));
         break;
     case PEER_LEAD:
         copy_key(c, &msg->u.lead.key);
-        copy_slice(c, &msg->u.lead.value);
-        copy_slice(c, &msg->u.lead.update.if_value);
+        copier_slice(c, &msg->u.lead.value);
+        copier_slice(c, &msg->u.lead.update.if_value);
         break;
     case PEER_LEAD_REPLY:
-        copy_slice(c, &msg->u.lead_reply.error.text);
-        copy_slice(c, &msg->u.lead_reply.result.value);
+        copier_slice(c, &msg->u.lead_reply.error.text);
+        copier_slice(c, &msg->u.lead_reply.result.value);
         break;
     default: /* no bytes outside the struct, or never sent between workers */
         break;

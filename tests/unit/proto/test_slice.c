@@ -1,7 +1,8 @@
-/* slice, buf, blob, arena, and the check of keys built on them.
+/* slice, buf, blob, arena, copier, and the check of keys built on them.
  */
 #include "tests/unit/test.h"
 
+#include "proto/copier.h"
 #include "proto/err.h"
 #include "proto/limits.h"
 #include "proto/slice.h"
@@ -260,6 +261,47 @@ static void keys_have_limits(void **state)
     assert_int_equal(check(2, SIZE_MAX), -ERR_KEY_TOO_LARGE);
 }
 
+struct tree {
+    struct slice name, shared;
+    const struct slice *leaves;
+};
+
+static void walk_tree(struct copier *c, struct tree *t)
+{
+    struct slice *leaves;
+
+    copier_slice(c, &t->name);
+    copier_slice(c, &t->shared);
+    leaves = copier_array(c, &t->leaves, 2 * sizeof(*leaves));
+    copier_slice(c, &leaves[0]);
+    copier_slice(c, &leaves[1]);
+}
+
+static void a_copier_fills_the_block_that_it_has_measured(void **state)
+{
+    static const struct slice leaves[] = {{(const uint8_t *)"leaf", 4}, {0}};
+    struct blob *owner = blob_copy(slice_str("shared"));
+    struct tree t = {slice_str("odd"), blob_slice(owner), leaves};
+    struct copier c = {.owner = owner};
+    size_t measured;
+
+    (void)state;
+    walk_tree(&c, &t);
+    measured = c.len;
+    assert_int_equal(measured, 8 + sizeof(leaves) + 4);
+    assert_ptr_equal(t.leaves, leaves);
+    c = (struct copier){.owner = owner, .at = malloc(measured)};
+    walk_tree(&c, &t);
+    assert_int_equal(c.len, measured);
+    assert_ptr_equal(t.name.data, c.at);
+    assert_ptr_equal(t.shared.data, owner->data);
+    assert_ptr_equal(t.leaves, c.at + 8);
+    assert_ptr_equal(t.leaves[0].data, c.at + measured - 4);
+    assert_true(slice_equal(t.name, slice_str("odd")) && slice_equal(t.leaves[0], leaves[0]));
+    free(c.at);
+    blob_unref(owner);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -273,6 +315,7 @@ int main(void)
         cmocka_unit_test(arena_hands_out_aligned_distinct_memory),
         cmocka_unit_test(arena_stops_at_its_budget),
         cmocka_unit_test(arena_keeps_one_chunk_across_resets),
+        cmocka_unit_test(a_copier_fills_the_block_that_it_has_measured),
         cmocka_unit_test(keys_have_limits),
     };
     return cmocka_run_group_tests_name("slice", tests, NULL, NULL);
