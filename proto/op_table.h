@@ -1,8 +1,8 @@
 /* op_table: the one table of operations that clients ask for.
  *
- * A line says what an operation is called in metrics, which result answers it, which part of a node
- * handles it, and what it does to records. A new operation needs its line here, its message
- * (quoit.proto, wire_request.c, wire_response.c), its handler, its tests and its page. The numbers
+ * Metrics, the door, the audit log and the library's session all follow from an operation's row. A
+ * new operation needs its message (quoit.proto), its row here, its handler, its right (rights.c)
+ * and its public call. A new kind of result gets its name in enum wire_result too. The numbers
  * of the enums are not sent: the schema has its own. There a put with a time, a delete with a
  * stamp, and a scan of a range or of another bucket than the default are operations of their own,
  * so that an older node refuses them.
@@ -40,39 +40,44 @@ enum op_handler {
 
 enum op_access {
     OP_NO_RECORD,
+    OP_DEFINITIONS, /* no record, but buckets or users, which a newer ring may have added */
     OP_READS_KEY,
     OP_WRITES_KEY,
     OP_READS_PARTITION
 };
 
-/* X(name, label in metrics, result, handler, access) */
+/* X(name, label, result, handler, access, since, changes)
+ *   label    in metrics and in the audit log
+ *   since    the cluster level (level.h) that it came with: a node of a lower one does not know it
+ *   changes  whether the request `req` may change the cluster. Such a request is audited, and the
+ *            library never sends it twice */
 #define OP_TABLE(X)                                                                                \
-    X(NONE, "", NONE, WORKER, NO_RECORD) /* an operation of a later version */                     \
-    X(HELLO, "hello", HELLO, WORKER, NO_RECORD)                                                    \
-    X(PING, "ping", PING, WORKER, NO_RECORD)                                                       \
-    X(GET, "get", GET, WORKER, READS_KEY)                                                          \
-    X(PUT, "put", WRITE, WORKER, WRITES_KEY)                                                       \
-    X(DELETE, "del", WRITE, WORKER, WRITES_KEY)                                                    \
-    X(SCAN, "scan", SCAN, WORKER, READS_PARTITION)                                                 \
-    X(RING, "ring", RING, WORKER, NO_RECORD)                                                       \
-    X(STATUS, "status", STATUS, CONTROL, NO_RECORD)                                                \
-    X(PLAN, "plan", PLAN, ADMIN, NO_RECORD)                                                        \
-    X(JOB, "job", JOB, ADMIN, NO_RECORD)                                                           \
-    X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD)                                               \
-    X(BUCKET, "bucket", BUCKET, ADMIN, NO_RECORD)                                                  \
-    X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY)                                                \
-    X(LOGIN, "login", LOGIN, DOOR, NO_RECORD)                                                      \
-    X(ACCESS, "access", ACCESS, ADMIN, NO_RECORD)                                                  \
-    X(JOIN, "join", JOIN, ADMIN, NO_RECORD)
+    X(NONE, "", NONE, WORKER, NO_RECORD, FIRST, false) /* an operation of a later version */       \
+    X(HELLO, "hello", HELLO, WORKER, NO_RECORD, FIRST, false)                                      \
+    X(PING, "ping", PING, WORKER, NO_RECORD, FIRST, false)                                         \
+    X(GET, "get", GET, WORKER, READS_KEY, FIRST, false)                                            \
+    X(PUT, "put", WRITE, WORKER, WRITES_KEY, FIRST, false)                                         \
+    X(DELETE, "del", WRITE, WORKER, WRITES_KEY, FIRST, false)                                      \
+    X(SCAN, "scan", SCAN, WORKER, READS_PARTITION, FIRST, false)                                   \
+    X(RING, "ring", RING, WORKER, NO_RECORD, FIRST, false)                                         \
+    X(STATUS, "status", STATUS, CONTROL, NO_RECORD, FIRST, false)                                  \
+    X(PLAN, "plan", PLAN, ADMIN, NO_RECORD, FIRST, req->u.plan.commit_epoch != 0)                  \
+    X(JOB, "job", JOB, ADMIN, NO_RECORD, FIRST, req->u.job.order != JOB_LOOK)                      \
+    X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD, FIRST, req->u.upgrade_level != 0)             \
+    X(BUCKET, "bucket", BUCKET, ADMIN, DEFINITIONS, BUCKETS, req->u.bucket.order > BUCKET_FIND)    \
+    X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY, STRONG, false)                                 \
+    X(LOGIN, "login", LOGIN, DOOR, NO_RECORD, ACCESS, false)                                       \
+    X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS, req->u.access->order != ACCESS_LIST)   \
+    X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)
 
 enum wire_op {
-#define OP_ENUM(name, label, result, handler, access) OP_##name,
+#define OP_ENUM(name, ...) OP_##name,
     OP_TABLE(OP_ENUM)
 #undef OP_ENUM
 };
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): a term of the sum below */
-#define OP_PLUS_ONE(name, label, result, handler, access) +1
+#define OP_PLUS_ONE(...) +1
 enum {
     OP_TABLE_LINES = 0 OP_TABLE(OP_PLUS_ONE)
 };
@@ -83,10 +88,14 @@ struct op_line {
     enum wire_result result;
     enum op_handler handler;
     enum op_access access;
+    unsigned int since;
 };
 
 /* Indexed by enum wire_op, which wire_request_unpack has checked. */
 extern const struct op_line op_table[OP_TABLE_LINES];
+
+struct wire_request;
+bool op_changes_cluster(const struct wire_request *req);
 
 static inline bool op_writes(enum wire_op op)
 {
@@ -100,7 +109,7 @@ static inline bool op_has_key(enum wire_op op)
 
 static inline bool op_touches_records(enum wire_op op)
 {
-    return op_table[op].access != OP_NO_RECORD;
+    return op_table[op].access >= OP_READS_KEY;
 }
 
 #endif

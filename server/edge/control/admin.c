@@ -44,14 +44,25 @@
  * scans the other steps. */
 #define ADMIN_STEPS_ASKED 4096u
 
+/* A request that is being taken. Its handler takes the letter. */
+struct asked {
+    struct letter *letter;
+    struct wire_request req;
+    uint64_t until_ms;
+    uint64_t newcomer_ms; /* the time until which a plan waits for nodes that are to be added */
+};
+
+/* Answers an order that has succeeded, and takes its letter. */
+typedef void (*admin_answer)(struct control *c, struct letter *letter);
+
 struct admin_order {
     struct admin_order *next;
     uint64_t id, until_ms;
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
-    enum rebalancer_order order;
-    uint32_t level; /* ORDER_BUCKET: the level that the order needs */
-    bool done;      /* the next three fields are set */
+    admin_answer answer;     /* any other */
+    uint32_t level;          /* ORDER_BUCKET: the level that the order needs */
+    bool done;               /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
     uint32_t job;
@@ -191,12 +202,8 @@ static void answer(struct control *c, struct admin_order *o)
     } else if (o->planned) {
         o->planned->told.job = o->job;
         answer_plan(c, o->letter, o->planned);
-    } else if (o->order == ORDER_BUCKET) {
-        answer_buckets(c, o->letter);
-    } else if (o->order == ORDER_LEVEL) {
-        levels_answer(c, o->letter);
     } else {
-        answer_job(c, o->letter);
+        o->answer(c, o->letter);
     }
     planned_free(o->planned);
     free(o);
@@ -238,28 +245,29 @@ void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_e
 
 /* ---- orders -------------------------------------------------------------------------------- */
 
-/* Takes the letter and the plan. */
-static void order(struct admin *a, struct control *c, struct letter *letter,
-                  struct planned *planned, uint64_t until_ms, struct rebalancer_event *event)
+/* Takes the letter. A plan, which is taken too, is its own answer. */
+static void order(struct control *c, const struct asked *asked, struct rebalancer_event *event,
+                  struct planned *planned, admin_answer then)
 {
+    struct admin *a = &c->admin;
     struct admin_order *o = calloc(1, sizeof(*o));
     int rc;
 
     if (!o) {
-        question_refuse(c, letter, ERR_NO_MEMORY, (struct slice){0});
+        question_refuse(c, asked->letter, ERR_NO_MEMORY, (struct slice){0});
         planned_free(planned);
         return;
     }
     *o = (struct admin_order){.next = a->orders,
                               .id = ++a->last_id,
-                              .until_ms = until_ms,
-                              .letter = letter,
+                              .until_ms = asked->until_ms,
+                              .letter = asked->letter,
                               .planned = planned,
-                              .order = event->u.order.order,
+                              .answer = then,
                               .level = buckets_order_level(&event->u.order.bucket)};
     a->orders = o;
     event->u.order.id = o->id;
-    event->u.order.until_ms = until_ms;
+    event->u.order.until_ms = asked->until_ms;
     rc = rebalancer_driver_order(&c->rebalancer, event);
     if (rc < 0) {
         struct rebalancer_effect refused = {.id = a->last_id, .error = rc};
@@ -291,15 +299,16 @@ static void refuse_stale(struct control *c, struct letter *letter, uint64_t made
 }
 
 /* False: out of memory. */
-static bool await_newcomer(struct admin *a, struct letter *letter, uint64_t until_ms,
-                           uint64_t newcomer_ms)
+static bool await_newcomer(struct admin *a, const struct asked *asked)
 {
     struct admin_wait *wait = malloc(sizeof(*wait));
 
     if (!wait)
         return false;
-    *wait = (struct admin_wait){
-        .next = a->waits, .letter = letter, .until_ms = until_ms, .newcomer_ms = newcomer_ms};
+    *wait = (struct admin_wait){.next = a->waits,
+                                .letter = asked->letter,
+                                .until_ms = asked->until_ms,
+                                .newcomer_ms = asked->newcomer_ms};
     a->waits = wait;
     return true;
 }
@@ -319,15 +328,15 @@ static struct slice requester(const struct asker *asker, struct slice said,
     return slice_str(text);
 }
 
-/* newcomer_ms: the time until which the plan waits for nodes that are to be added. */
-static void take_plan(struct admin *a, struct control *c, struct letter *letter,
-                      const struct wire_request *req, uint64_t until_ms, uint64_t newcomer_ms)
+static void take_plan(struct control *c, const struct asked *asked)
 {
-    uint64_t commit = req->u.plan.commit_epoch;
+    const struct wire_plan_request *plan = &asked->req.u.plan;
+    struct letter *letter = asked->letter;
+    uint64_t commit = plan->commit_epoch;
     struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
     struct planned *planned = NULL;
     char by[LIMIT_JOB_BY_BYTES + 1];
-    int rc = planner_make(c, &req->u.plan, &planned);
+    int rc = planner_make(c, plan, &planned);
     const struct wire_job *rival = rc == 0 && commit ? find_rival(planned->ring, commit) : NULL;
 
     if (rc < 0) {
@@ -337,16 +346,15 @@ static void take_plan(struct admin *a, struct control *c, struct letter *letter,
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
     } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
-               loop_now_ms(&c->loop) < newcomer_ms &&
-               await_newcomer(a, letter, until_ms, newcomer_ms)) {
+               loop_now_ms(&c->loop) < asked->newcomer_ms && await_newcomer(&c->admin, asked)) {
         /* admin_look retries it */
     } else if (commit && planned->told.n_refusals > 0) {
         question_refuse(c, letter, ERR_REFUSED, planned->told.refusals[0]);
     } else if (commit) {
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
-        event.u.order.by = requester(&letter->u.question.asker, req->u.plan.by, by);
-        order(a, c, letter, planned, until_ms, &event);
+        event.u.order.by = requester(&letter->u.question.asker, plan->by, by);
+        order(c, asked, &event, planned, NULL);
         return;
     } else {
         answer_plan(c, letter, planned);
@@ -354,67 +362,78 @@ static void take_plan(struct admin *a, struct control *c, struct letter *letter,
     planned_free(planned);
 }
 
-static void take_job(struct admin *a, struct control *c, struct letter *letter,
-                     const struct wire_request *req, uint64_t until_ms)
+static void take_job(struct control *c, const struct asked *asked)
 {
     static const enum rebalancer_order orders[] = {
         [JOB_PAUSE] = ORDER_PAUSE, [JOB_RESUME] = ORDER_RESUME, [JOB_CANCEL] = ORDER_CANCEL,
         [JOB_LIMIT] = ORDER_LIMIT, [JOB_LEAST] = ORDER_LEAST,   [JOB_SLOTS] = ORDER_SLOTS};
     struct rebalancer_event event = {
-        .u.order = {.number = req->u.job.number, .value = req->u.job.value}};
+        .u.order = {.number = asked->req.u.job.number, .value = asked->req.u.job.value}};
 
     if (!c->serving) {
-        question_refuse(c, letter, ERR_NOT_READY, (struct slice){0});
-    } else if (req->u.job.order == JOB_LOOK) {
-        answer_job(c, letter);
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    } else if (asked->req.u.job.order == JOB_LOOK) {
+        answer_job(c, asked->letter);
     } else {
-        event.u.order.order = orders[req->u.job.order];
-        order(a, c, letter, NULL, until_ms, &event);
+        event.u.order.order = orders[asked->req.u.job.order];
+        order(c, asked, &event, NULL, answer_job);
     }
 }
 
 /* Members that are too old or down are reported before any directory is marked, because a mark
  * cannot be undone. */
-static void take_upgrade(struct admin *a, struct control *c, struct letter *letter,
-                         const struct wire_request *req, uint64_t until_ms)
+static void take_upgrade(struct control *c, const struct asked *asked)
 {
-    uint32_t level = req->u.upgrade_level;
+    uint32_t level = asked->req.u.upgrade_level;
     struct rebalancer_event event = {.u.order = {.order = ORDER_LEVEL, .value = level}};
     char text[LIMIT_ERROR_TEXT_BYTES];
 
     if (level == 0)
-        levels_answer(c, letter);
+        levels_answer(c, asked->letter);
     else if (!c->serving)
-        question_refuse(c, letter, ERR_NOT_READY, (struct slice){0});
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (!levels_allow(c, level, text) || !levels_all_there(c, text))
-        question_refuse(c, letter, ERR_REFUSED, slice_str(text));
+        question_refuse(c, asked->letter, ERR_REFUSED, slice_str(text));
     else
-        order(a, c, letter, NULL, until_ms, &event);
+        order(c, asked, &event, NULL, levels_answer);
 }
 
-static void take_bucket(struct admin *a, struct control *c, struct letter *letter,
-                        const struct wire_bucket_request *req, uint64_t until_ms)
+static void take_bucket(struct control *c, const struct asked *asked)
 {
+    const struct wire_bucket_request *req = &asked->req.u.bucket;
     struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
 
     if (!c->serving)
-        question_refuse(c, letter, ERR_NOT_READY, (struct slice){0});
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (req->order == BUCKET_LIST ||
              (req->order == BUCKET_FIND &&
               wire_ring_find_bucket(ring_wire(c->decided), req->bucket.name) >= 0))
-        answer_buckets(c, letter);
+        answer_buckets(c, asked->letter);
     else
-        order(a, c, letter, NULL, until_ms, &event);
+        order(c, asked, &event, NULL, answer_buckets);
+}
+
+static void take_access(struct control *c, const struct asked *asked)
+{
+    access_orders_take(&c->access_orders, c, asked->letter, asked->until_ms);
 }
 
 /* A put that the level of a worker's ring does not allow. Our ring or the client's may be newer. */
-static void refuse_put(struct control *c, struct letter *letter, const struct wire_request *req)
+static void refuse_put(struct control *c, const struct asked *asked)
 {
-    if (req->ring_epoch > ring_epoch(c->decided) || !worker_lacks_level(c->decided, req))
-        question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
+    if (asked->req.ring_epoch > ring_epoch(c->decided) ||
+        !worker_lacks_level(c->decided, &asked->req))
+        question_refuse(c, asked->letter, ERR_NOT_YET, (struct slice){0});
     else
-        levels_refuse_low(c, letter, LEVEL_BUCKETS);
+        levels_refuse_low(c, asked->letter, LEVEL_BUCKETS);
 }
+
+/* Each operation with OP_BY_ADMIN has one. */
+static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct asked *asked) = {
+    [OP_PUT] = refuse_put,       [OP_PLAN] = take_plan,     [OP_JOB] = take_job,
+    [OP_UPGRADE] = take_upgrade, [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,
+    [OP_JOIN] = take_access,
+};
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */
 static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
@@ -425,40 +444,29 @@ static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
 }
 
 /* until_ms 0: the deadline is the request's time-out from now. */
-static void take(struct admin *a, struct control *c, struct letter *letter, uint64_t until_ms,
-                 uint64_t newcomer_ms)
+static void take(struct control *c, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms)
 {
+    struct asked asked = {.letter = letter, .until_ms = until_ms, .newcomer_ms = newcomer_ms};
     struct slice body = blob_slice(letter->u.question.request);
-    struct wire_request req;
     struct arena arena;
     int rc;
 
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    rc = wire_request_unpack(body, &arena, &req);
+    rc = wire_request_unpack(body, &arena, &asked.req);
     if (until_ms == 0) {
-        until_ms = loop_now_ms(&c->loop) + worker_patience_ms(&req);
-        newcomer_ms = newcomer_until_ms(loop_now_ms(&c->loop), until_ms);
+        asked.until_ms = loop_now_ms(&c->loop) + worker_patience_ms(&asked.req);
+        asked.newcomer_ms = newcomer_until_ms(loop_now_ms(&c->loop), asked.until_ms);
     }
-    if (rc < 0)
-        question_refuse(c, letter, rc, (struct slice){0});
-    else if (req.op == OP_UPGRADE)
-        take_upgrade(a, c, letter, &req, until_ms);
-    else if (req.op == OP_BUCKET)
-        take_bucket(a, c, letter, &req.u.bucket, until_ms);
-    else if (req.op == OP_ACCESS || req.op == OP_JOIN)
-        access_orders_take(&c->access_orders, c, letter, until_ms);
-    else if (req.op == OP_PUT)
-        refuse_put(c, letter, &req);
-    else if (req.op == OP_PLAN)
-        take_plan(a, c, letter, &req, until_ms, newcomer_ms);
+    if (rc == 0 && handlers[asked.req.op])
+        handlers[asked.req.op](c, &asked);
     else
-        take_job(a, c, letter, &req, until_ms);
+        question_refuse(c, letter, rc < 0 ? rc : ERR_UNSUPPORTED, (struct slice){0});
     arena_deinit(&arena);
 }
 
-void admin_take(struct admin *a, struct control *c, struct letter *letter)
+void admin_take(struct control *c, struct letter *letter)
 {
-    take(a, c, letter, 0, 0);
+    take(c, letter, 0, 0);
 }
 
 void admin_look(struct admin *a, struct control *c)
@@ -468,7 +476,7 @@ void admin_look(struct admin *a, struct control *c)
     a->waits = NULL; /* plans that must wait longer are added again */
     for (; wait; wait = next) {
         next = wait->next;
-        take(a, c, wait->letter, wait->until_ms, wait->newcomer_ms);
+        take(c, wait->letter, wait->until_ms, wait->newcomer_ms);
         free(wait);
     }
 }
@@ -503,7 +511,7 @@ void admin_ring_kept(struct admin *a, struct control *c)
     for (o = take_beaten(a, c); o; o = next) {
         next = o->next;
         if (loop_now_ms(&c->loop) < o->until_ms)
-            take(a, c, o->letter, o->until_ms, 0);
+            take(c, o->letter, o->until_ms, 0);
         else
             question_refuse(c, o->letter, ERR_DEADLINE, (struct slice){0});
         planned_free(o->planned);

@@ -19,8 +19,8 @@ struct admin {
     uint64_t last_id;           /* of orders to the rebalancer, also those of access_orders.c */
 };
 
-/* OP_PLAN, OP_JOB: takes the letter, and answers now or when the register has decided. */
-void admin_take(struct admin *a, struct control *c, struct letter *letter);
+/* Takes a question with a packed request, and answers now or when the register has decided. */
+void admin_take(struct control *c, struct letter *letter);
 /* Reports the outcome of an order: REBALANCER_DONE. */
 void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_effect *done);
 /* No ring is being written any more: answers or retries the orders that waited for one. Must not be

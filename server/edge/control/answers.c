@@ -47,7 +47,7 @@ void question_next(struct control *c)
     if (!list_empty(&c->questions))
         loop_wake(&c->loop);
     if (letter->u.question.request)
-        admin_take(&c->admin, c, letter);
+        admin_take(c, letter);
     else if (letter->u.question.members)
         tell_members(c, letter);
     else

@@ -162,6 +162,26 @@ static void say_join(struct words *w, const struct control *c, const struct wire
 
 /* ---- entries ------------------------------------------------------------------------------- */
 
+/* An operation without words of its own is named by its label. */
+static void say_change(struct words *w, const struct control *c, const struct wire_request *req,
+                       struct arena *arena)
+{
+    if (req->op == OP_PLAN)
+        say_plan(w, &req->u.plan);
+    else if (req->op == OP_JOB)
+        say_job(w, req);
+    else if (req->op == OP_UPGRADE)
+        say(w, "upgrade %u", req->u.upgrade_level);
+    else if (req->op == OP_BUCKET)
+        say_bucket(w, &req->u.bucket);
+    else if (req->op == OP_ACCESS)
+        say_access(w, req->u.access);
+    else if (req->op == OP_JOIN)
+        say_join(w, c, &req->u.join, arena);
+    else
+        say(w, "%s", op_table[req->op].label);
+}
+
 /* Says nothing if the request only looks. */
 static void say_request(struct words *w, const struct control *c, struct slice body)
 {
@@ -171,18 +191,8 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len) + WIRE_ARENA_BUDGET_RING);
     if (wire_request_unpack(body, &arena, &req) < 0)
         say(w, "a request that could not be read");
-    else if (req.op == OP_PLAN && req.u.plan.commit_epoch)
-        say_plan(w, &req.u.plan);
-    else if (req.op == OP_JOB && req.u.job.order != JOB_LOOK)
-        say_job(w, &req);
-    else if (req.op == OP_UPGRADE && req.u.upgrade_level)
-        say(w, "upgrade %u", req.u.upgrade_level);
-    else if (req.op == OP_BUCKET && req.u.bucket.order >= BUCKET_CREATE)
-        say_bucket(w, &req.u.bucket);
-    else if (req.op == OP_ACCESS && req.u.access->order != ACCESS_LIST)
-        say_access(w, req.u.access);
-    else if (req.op == OP_JOIN)
-        say_join(w, c, &req.u.join, &arena);
+    else if (op_changes_cluster(&req))
+        say_change(w, c, &req, &arena);
     arena_deinit(&arena);
 }
 

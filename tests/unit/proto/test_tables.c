@@ -1,8 +1,7 @@
 /* The tables of operations and of peer messages agree with themselves and with the schema. */
 #include "tests/unit/test.h"
 
-#include "proto/op_table.h"
-#include "proto/peer_table.h"
+#include "proto/wire.h"
 #include "quoit.pb-c.h"
 
 #include <string.h>
@@ -54,11 +53,31 @@ static void operations_are_those_of_the_schema_by_name(void **state)
     assert_int_equal(n, OP_TABLE_LINES - 1);
 }
 
+static void only_orders_change_the_cluster(void **state)
+{
+    static const struct wire_access_request list = {.order = ACCESS_LIST},
+                                            drop = {.order = ACCESS_USER_DROP};
+    static const struct wire_request pairs[][2] = {
+        {{.op = OP_PLAN}, {.op = OP_PLAN, .u.plan.commit_epoch = 3}},
+        {{.op = OP_JOB}, {.op = OP_JOB, .u.job.order = JOB_PAUSE}},
+        {{.op = OP_UPGRADE}, {.op = OP_UPGRADE, .u.upgrade_level = 2}},
+        {{.op = OP_BUCKET, .u.bucket.order = BUCKET_FIND},
+         {.op = OP_BUCKET, .u.bucket.order = BUCKET_CREATE}},
+        {{.op = OP_ACCESS, .u.access = &list}, {.op = OP_ACCESS, .u.access = &drop}},
+        {{.op = OP_PUT}, {.op = OP_JOIN}}};
+
+    for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+        assert_false(op_changes_cluster(&pairs[i][0]));
+        assert_true(op_changes_cluster(&pairs[i][1]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_reply_answers_one_request_of_its_thread),
         cmocka_unit_test(operations_are_those_of_the_schema_by_name),
+        cmocka_unit_test(only_orders_change_the_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
