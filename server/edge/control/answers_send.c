@@ -7,13 +7,13 @@
 #include "server/edge/worker/worker_loop.h"
 
 /* A packed frame, or NULL: no memory, or larger than a frame may be. */
-static struct blob *pack(const struct wire_response *res)
+static struct blob *pack(response_encoder *encode, const struct wire_response *res)
 {
     struct blob *frame = NULL;
     struct buf out;
 
     buf_init(&out);
-    if (wire_response_pack(res, &out) == 0)
+    if (encode(res, &out) == 0)
         frame = blob_copy(buf_slice(&out));
     buf_deinit(&out);
     return frame;
@@ -28,7 +28,7 @@ void question_answer(struct control *c, struct letter *letter, struct wire_respo
     res->ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
     letter->type = LETTER_ANSWER;
     letter->from = c->loop.index;
-    letter->u.question.frame = pack(res);
+    letter->u.question.frame = pack(letter->u.question.encode, res);
     loop_post_one(&c->node->workers[worker]->loop, letter);
 }
 

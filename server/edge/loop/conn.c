@@ -384,6 +384,18 @@ void conn_sent(struct conn *c)
         conn_hold(c, HOLD_OUT);
 }
 
+int conn_respond(struct conn *c, const struct wire_response *res, size_t size)
+{
+    struct buf *out = conn_out(c);
+
+    if (!out)
+        return -ERR_CLOSED;
+    int rc = conn_takes_answer(c, size) ? c->handler->encode(res, out) : -ERR_OVERLOADED;
+    if (rc == 0)
+        conn_sent(c);
+    return rc;
+}
+
 /* All that was packed has gone to the kernel. */
 static void on_shutdown(uv_shutdown_t *req, int status)
 {

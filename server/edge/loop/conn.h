@@ -106,6 +106,8 @@ struct conn_handler {
     /* The last call: frees what embeds c. c->error and conn_why tell why. A failed handshake
      * comes only here, as -ERR_TLS. So may our certificate's refusal, even after on_open. */
     void (*on_closed)(struct conn *c);
+    /* Of a client's connection: every response goes through it. */
+    response_encoder *encode;
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
     bool peer;        /* keep-alive and user time-out */
@@ -193,6 +195,9 @@ void conn_release(struct conn *c, enum conn_hold why);
  * appending. */
 struct buf *conn_out(struct conn *c);
 void conn_sent(struct conn *c);
+/* Encodes a response to a client and appends it. size: as for conn_takes_answer. 0, -ERR_CLOSED,
+ * -ERR_OVERLOADED, or the error of the encoder; nothing is appended then. */
+int conn_respond(struct conn *c, const struct wire_response *res, size_t size);
 /* Bytes not yet taken by the kernel. */
 size_t conn_unsent(const struct conn *c);
 

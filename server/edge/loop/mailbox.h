@@ -48,6 +48,10 @@ struct asker {
     struct access_proof proof;
 };
 
+/* Appends a response in the protocol of a client's connection, as wire_response_pack does. It keeps
+ * no state, because the control thread calls it too. */
+typedef int response_encoder(const struct wire_response *res, struct buf *out);
+
 struct conn_tls;
 
 struct letter {
@@ -88,7 +92,8 @@ struct letter {
             uint64_t epoch;         /* of the ring that the counts are of */
             struct blob *counts;    /* of records: see counts.c; or NULL */
             struct asker asker;
-            struct blob *frame; /* ANSWER: the packed response, or NULL: no memory */
+            response_encoder *encode; /* of the connection */
+            struct blob *frame;       /* ANSWER: the encoded response, or NULL: no memory */
         } question;
         struct {
             struct loop *loop;      /* of the connection */

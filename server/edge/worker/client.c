@@ -37,18 +37,15 @@ struct client {
 static void send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
                          uint64_t actual)
 {
-    struct buf *out = conn_out(c);
     struct wire_response res = {.id = id,
                                 .error = {.code = error < 0 ? -error : error,
                                           .text = slice_str(text),
                                           .retryable = err_retryable(error),
                                           .limit = limit,
                                           .actual = actual}};
-    if (!out)
-        return;
-    if (wire_response_pack(&res, out) == 0)
-        conn_sent(c);
-    else /* closing tells the client, too */
+    int rc = conn_respond(c, &res, 0);
+
+    if (rc < 0 && rc != -ERR_CLOSED) /* closing tells the client, too */
         conn_close(c, -ERR_NO_MEMORY);
 }
 
@@ -104,15 +101,12 @@ static void answer_login(struct client *cl, uint64_t id, uint64_t tag, int rc,
 {
     struct wire_response res = {.id = id, .type = RESULT_LOGIN, .u.login = *who};
     struct conn *c = &cl->conn;
-    struct buf *out = conn_out(c);
 
     conn_answered(c, 0);
     meter_answered(&cl->wl->meters, tag, meter_outcome_of(rc));
     if (rc < 0)
         send_refusal(c, id, rc, cl->wl->doorway.why, 0, 0);
-    else if (out && wire_response_pack(&res, out) == 0)
-        conn_sent(c);
-    else
+    else if (conn_respond(c, &res, 0) < 0)
         client_send_error(c, id, ERR_NO_MEMORY, 0, 0);
 }
 
@@ -297,6 +291,7 @@ static const struct conn_handler handler = {.on_frame = on_frame,
                                             .on_large = on_large,
                                             .on_crowded = on_crowded,
                                             .on_closed = on_closed,
+                                            .encode = wire_response_pack,
                                             .idle_closes = true,
                                             .pauses = true};
 

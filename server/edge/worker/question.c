@@ -69,6 +69,7 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
     }
     client_asker(conn, &letter->u.question.asker);
     letter->u.question.conn = conn->id;
+    letter->u.question.encode = conn->handler->encode;
     letter->u.question.id = req->id;
     letter->u.question.tag = tag;
     letter->u.question.members = req->op == OP_RING;

@@ -60,19 +60,14 @@ static bool tells_of_write(const struct wire_response *res)
 /* Packs the response, or an error in its place. Returns the code that the client gets. */
 static int pack_reply(struct conn *c, const struct wire_response *res, size_t size)
 {
-    struct buf *out = conn_out(c);
+    int rc = conn_respond(c, res, size);
 
-    if (!out)
-        return -ERR_CLOSED;
-    int rc = conn_takes_answer(c, size) ? wire_response_pack(res, out) : -ERR_OVERLOADED;
-    if (rc < 0 && tells_of_write(res))
+    if (rc == 0)
+        return res->error.code;
+    if (rc != -ERR_CLOSED && tells_of_write(res))
         rc = -ERR_UNKNOWN_OUTCOME; /* the write is stored, so the client must not retry blindly */
-    if (rc < 0) {
-        client_send_error(c, res->id, rc, 0, 0);
-        return rc;
-    }
-    conn_sent(c);
-    return res->error.code;
+    client_send_error(c, res->id, rc, 0, 0);
+    return rc;
 }
 
 static void run_reply(struct worker_loop *wl, const struct effect *e)

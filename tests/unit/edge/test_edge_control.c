@@ -111,6 +111,7 @@ static void ask(struct rig *r, uint64_t id)
     assert_non_null(letter);
     letter->u.question.id = id;
     letter->u.question.members = true;
+    letter->u.question.encode = wire_response_pack;
     loop_post_one(&r->control.loop, letter);
 }
 
@@ -480,6 +481,7 @@ static void ask_for(struct rig *r, struct wire_change change, uint32_t deadline_
     assert_int_equal(wire_request_pack(&req, &frame), 0);
     assert_int_equal(frame_next(buf_slice(&frame), &body, &used, &want), 1);
     letter->u.question.request = blob_copy(body);
+    letter->u.question.encode = wire_response_pack;
     buf_deinit(&frame);
     admin_take(&r->control.admin, &r->control, letter);
 }
