@@ -187,7 +187,7 @@ void pending_drop(struct worker *w, struct pending *p, struct effects *out)
 static int check_use(const struct worker *w, uint32_t partition, const struct ring_slot *slot,
                      enum replica_use use)
 {
-    if (worker_owner(w, partition, w->n_workers) != w->index)
+    if (ring_owner(w->ring, partition, w->n_workers) != w->index)
         return 0;
     if (ring_slot_fills(slot))
         return use == USE_WRITE && fill_takes_puts(w, partition) ? 0 : ERR_NOT_YET;
@@ -297,10 +297,13 @@ int pending_check_read(const struct worker *w, const struct pending *p, int erro
     return error ? -error : replica_check(w, &p->replica, USE_READ);
 }
 
-bool replica_has_token(struct worker *w, struct addr from, const struct wire_peer *msg,
-                       uint64_t token, struct effects *out)
+bool replica_locate(struct worker *w, struct addr from, const struct wire_peer *msg,
+                    const struct key *key, struct effects *out, uint64_t *ret_token)
 {
-    if (ring_partition(w->ring, token) == msg->replica.partition)
+    struct ring_place place = ring_locate(w->ring, key);
+
+    *ret_token = place.token;
+    if (place.partition == msg->replica.partition)
         return true;
     replica_refuse(w, from, msg, ERR_BAD_REQUEST, out);
     return false;
@@ -313,11 +316,11 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
 {
     const struct key *key = &msg->u.get.key;
     enum pending_kind kind = msg->u.get.brief ? PENDING_BRIEF : PENDING_GET;
-    uint64_t token = ring_token(w->ring, key);
     struct pending *p;
     struct effect *e;
+    uint64_t token;
 
-    if (!replica_has_token(w, from, msg, token, out))
+    if (!replica_locate(w, from, msg, key, out, &token))
         return;
     if (msg->term && !replica_takes_question(w, from, msg, out))
         return;
@@ -356,11 +359,11 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
 {
     const struct state *state = &msg->u.put.state;
     const struct floor *floor = floor_of(w, msg->replica.partition);
-    uint64_t token = ring_token(w->ring, &msg->u.put.key);
     struct pending *p;
     struct effect *e;
+    uint64_t token;
 
-    if (!replica_has_token(w, from, msg, token, out))
+    if (!replica_locate(w, from, msg, &msg->u.put.key, out, &token))
         return;
     if (w->uprooted) {
         replica_refuse(w, from, msg, ERR_IO, out);
@@ -432,7 +435,7 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
         replica_refuse(w, from, msg, err, out);
         return false;
     }
-    if (worker_owner(w, msg->replica.partition, w->n_workers) != w->index) {
+    if (ring_owner(w->ring, msg->replica.partition, w->n_workers) != w->index) {
         replica_relay(w, from, msg, until_ms, owner, out);
         return false;
     }
@@ -469,7 +472,7 @@ void replica_relay(struct worker *w, struct addr from, const struct wire_peer *m
 {
     struct addr to = {.kind = ADDR_WORKER,
                       .node = w->node,
-                      .worker = worker_owner(w, msg->replica.partition, w->n_workers)};
+                      .worker = ring_owner(w->ring, msg->replica.partition, w->n_workers)};
     struct wire_peer copy = *msg;
     struct pending *p;
 

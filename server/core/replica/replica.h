@@ -104,10 +104,10 @@ void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wi
                         uint64_t id, const struct wire_replica *replica, int error);
 void replica_refuse(struct worker *w, struct addr from, const struct wire_peer *msg, int err,
                     struct effects *out);
-/* Refuses the request, and returns false, unless the key's token lies in the partition that it
- * names. A record stored elsewhere could not be found again. */
-bool replica_has_token(struct worker *w, struct addr from, const struct wire_peer *msg,
-                       uint64_t token, struct effects *out);
+/* Finds the key's token. Refuses the request, and returns false, unless the key lies in the
+ * partition that the request names. A record stored elsewhere could not be found again. */
+bool replica_locate(struct worker *w, struct addr from, const struct wire_peer *msg,
+                    const struct key *key, struct effects *out, uint64_t *ret_token);
 /* 0, or the error to reply with to a get or a scan whose read has ended with `error`. */
 int pending_check_read(const struct worker *w, const struct pending *p, int error);
 /* Reserves room for the copied bytes of a reply that must wait. False: too many bytes wait already,

@@ -20,7 +20,7 @@ struct compare_ask {
 /* 0, or the error to answer with. */
 static int check_ask(const struct worker *w, const struct wire_peer *msg)
 {
-    uint32_t bits = tree_partition_bits(ring_wire(w->ring)->n_partitions);
+    uint32_t bits = ring_tree_bits(w->ring);
     uint32_t level = msg->u.compare.bits;
     size_t n = msg->u.compare.n_arcs;
 
@@ -37,7 +37,7 @@ static struct blob *parts_of(const struct worker *w, const struct compare_ask *a
                              const uint64_t *leaves, size_t *ret_n)
 {
     static const uint32_t whole[] = {0};
-    uint32_t bits = ask->bits ? ask->bits : tree_partition_bits(ring_wire(w->ring)->n_partitions);
+    uint32_t bits = ask->bits ? ask->bits : ring_tree_bits(w->ring);
     const uint32_t *arcs = ask->bits ? ask->arcs : whole;
     uint32_t n_arcs = ask->bits ? ask->n_arcs : 1, n = tree_n_parts(bits) / 2;
     struct blob *blob = blob_new((size_t)n_arcs * n * sizeof(uint32_t));
@@ -121,7 +121,7 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
     }
     e = worker_emit(out, EFFECT_LEAVES);
     e->u.leaves.cookie = pending_cookie(w, p);
-    e->u.leaves.range = partition_range(w, msg->replica.partition);
+    e->u.leaves.range = ring_range(w->ring, msg->replica.partition);
 }
 
 void replica_leaves(struct worker *w, const struct event *in, struct effects *out)

@@ -207,13 +207,10 @@ static void answer(struct worker *w, struct pending *p, bool done, struct effect
 static void emit_scan(struct worker *w, struct pending *p, struct slice cursor, struct effects *out)
 {
     const struct pull_job *job = p->pull;
-    uint64_t first = partition_range(w, p->replica.partition).first;
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), cursor);
 
-    e->u.scan.what.range.first = first + ((uint64_t)job->leaves[job->at] << (64 - TREE_LEAF_BITS));
-    e->u.scan.what.range.last = first +
-                                ((uint64_t)job->leaves[job->end - 1] << (64 - TREE_LEAF_BITS)) +
-                                (UINT64_MAX >> TREE_LEAF_BITS);
+    e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, job->leaves[job->at],
+                                           job->leaves[job->end - 1]);
     e->u.scan.what.bytes_max = job->bytes_max;
 }
 
@@ -235,11 +232,10 @@ static void next_run(struct worker *w, struct pending *p, struct effects *out)
 void replica_pull(struct worker *w, struct addr from, const struct wire_peer *msg,
                   struct effects *out)
 {
-    uint32_t bits = tree_partition_bits(ring_wire(w->ring)->n_partitions);
     size_t n = msg->u.pull.n_leaves;
     struct pending *p;
 
-    if (n == 0 || msg->u.pull.leaves[n - 1] >= tree_n_leaves(bits)) {
+    if (n == 0 || msg->u.pull.leaves[n - 1] >= ring_n_leaves(w->ring)) {
         replica_refuse(w, from, msg, ERR_BAD_REQUEST, out);
         return;
     }

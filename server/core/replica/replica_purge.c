@@ -60,17 +60,16 @@ static void read_all(struct worker *w, struct pending *p, struct effects *out)
     struct effect *e = worker_emit(out, EFFECT_LEAVES);
 
     e->u.leaves.cookie = pending_cookie(w, p);
-    e->u.leaves.range = partition_range(w, p->replica.partition);
+    e->u.leaves.range = ring_range(w->ring, p->replica.partition);
 }
 
 static void read_leaf(struct worker *w, struct pending *p, struct effects *out)
 {
     struct purge_ask *ask = ask_of(p);
+    uint32_t leaf = ask->leaves[ask->at];
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), place_slice(&ask->after));
 
-    e->u.scan.what.range.first = partition_range(w, p->replica.partition).first +
-                                 ((uint64_t)ask->leaves[ask->at] << (64 - TREE_LEAF_BITS));
-    e->u.scan.what.range.last = e->u.scan.what.range.first + (UINT64_MAX >> TREE_LEAF_BITS);
+    e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, leaf, leaf);
 }
 
 /* 0, or the error to answer with. */
@@ -158,11 +157,9 @@ static bool is_taking_in(const struct worker *w, uint32_t partition)
 static int check_step(struct worker *w, const struct wire_peer *msg)
 {
     const struct floor *f = floor_of(w, msg->replica.partition);
-    uint32_t n = ring_wire(w->ring)->n_partitions;
     size_t n_leaves = msg->u.purge.n_leaves;
 
-    if (!f || (n_leaves > 0 &&
-               msg->u.purge.leaves[n_leaves - 1] >= tree_n_leaves(tree_partition_bits(n))))
+    if (!f || (n_leaves > 0 && msg->u.purge.leaves[n_leaves - 1] >= ring_n_leaves(w->ring)))
         return ERR_BAD_REQUEST;
     /* The driver has not heard of the move yet. The new slot may have fetched a value whose
      * tombstone all others are about to forget (purge.h). A floor that was agreed before may still

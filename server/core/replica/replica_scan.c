@@ -62,12 +62,12 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
                   uint64_t until_ms, struct effects *out)
 {
     struct key key = {.bucket = msg->u.scan.bucket, .partition = msg->u.scan.range.key};
-    uint64_t token = key.partition.len ? ring_token(w->ring, &key) : 0;
+    uint64_t token = 0;
     uint32_t bytes = msg->u.scan.page_bytes;
     struct effect *e;
     struct pending *p;
 
-    if (key.partition.len && !replica_has_token(w, from, msg, token, out))
+    if (key.partition.len && !replica_locate(w, from, msg, &key, out, &token))
         return;
     p = pending_new(w, PENDING_SCAN, from, msg);
     if (!p) {
@@ -82,7 +82,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;
     e = worker_emit_scan(out, pending_cookie(w, p), msg->u.scan.cursor);
-    e->u.scan.what.range = partition_range(w, msg->replica.partition);
+    e->u.scan.what.range = ring_range(w->ring, msg->replica.partition);
     if (bytes && bytes < LIMIT_SCAN_PAGE_BYTES)
         e->u.scan.what.bytes_max = bytes;
     if (key.partition.len == 0)

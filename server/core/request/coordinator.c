@@ -211,8 +211,10 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
         return ERR_NO_MEMORY;
     }
     if (req->op != OP_SCAN) {
-        op->token = ring_token(w->ring, &op->key);
-        op->partition = ring_partition(w->ring, op->token);
+        struct ring_place place = ring_locate(w->ring, &op->key);
+
+        op->token = place.token;
+        op->partition = place.partition;
     }
     *ret = op;
     return 0;

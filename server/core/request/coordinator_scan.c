@@ -21,12 +21,12 @@
 
 /* True if the key lies in what the request scans. From any other position a scan would find
  * nothing, and wrongly report the end. */
-static bool key_belongs(const struct worker *w, const struct wire_request *req, uint64_t token,
+static bool key_belongs(const struct worker *w, const struct wire_request *req,
                         const struct key *key)
 {
     if (req->u.scan.range.key.len > 0)
         return key->bucket == req->key.bucket && slice_equal(key->partition, req->u.scan.range.key);
-    return ring_partition(w->ring, token) == req->u.scan.partition;
+    return ring_locate(w->ring, key).partition == req->u.scan.partition;
 }
 
 static bool cursor_belongs(const struct worker *w, const struct wire_request *req)
@@ -35,7 +35,7 @@ static bool cursor_belongs(const struct worker *w, const struct wire_request *re
     struct key key;
 
     return store_cursor_decode(req->u.scan.cursor, &token, &key) == 0 &&
-           ring_token(w->ring, &key) == token && key_belongs(w, req, token, &key);
+           ring_token(w->ring, &key) == token && key_belongs(w, req, &key);
 }
 
 static struct key after_key_of(const struct wire_request *req)
@@ -57,7 +57,7 @@ const char *scan_wrong(const struct worker *w, const struct wire_request *req)
     if (scan->cursor.len > 0 && !cursor_belongs(w, req))
         return of_key ? WIRE_MALFORMED "cursor does not come from a page of this partition key"
                       : WIRE_MALFORMED "cursor does not come from a page of this partition";
-    if (after.partition.len > 0 && !key_belongs(w, req, ring_token(w->ring, &after), &after))
+    if (after.partition.len > 0 && !key_belongs(w, req, &after))
         return WIRE_MALFORMED "after is not a record of this partition key or partition";
     return NULL;
 }
@@ -100,8 +100,11 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
         .gives = scan->gives,
         .is_range = scan->is_range};
     op->key = (struct key){.bucket = req->key.bucket, .partition = op->scan.range.key};
-    op->token = scan->range.key.len ? ring_token(w->ring, &op->key) : 0;
-    op->partition = scan->range.key.len ? ring_partition(w->ring, op->token) : scan->partition;
+    struct ring_place place = scan->range.key.len
+                                  ? ring_locate(w->ring, &op->key)
+                                  : (struct ring_place){.partition = scan->partition};
+    op->token = place.token;
+    op->partition = place.partition;
     if (scan->every_replica)
         op->all_until_ms = op->begun_ms + (op->deadline_ms - op->begun_ms + 1) / 2;
     return 0;

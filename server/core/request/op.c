@@ -245,10 +245,10 @@ static struct addr op_slot_addr(const struct worker *w, const struct op *op, uin
     struct addr to = {.node = node};
 
     if (node == w->node) {
-        to.worker = worker_owner(w, op->partition, w->n_workers);
+        to.worker = ring_owner(w->ring, op->partition, w->n_workers);
         to.kind = to.worker == w->index ? ADDR_SELF : ADDR_WORKER;
     } else {
-        to.worker = worker_owner(w, op->partition, w->nodes[node].n_workers);
+        to.worker = ring_owner(w->ring, op->partition, w->nodes[node].n_workers);
         to.kind = ADDR_NODE;
     }
     return to;

@@ -184,8 +184,6 @@ void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, 
                  struct effects *out);
 /* Drops a reference after this step's effects have been carried out. Accepts NULL. */
 void worker_bury(struct worker *w, struct blob *blob);
-/* The worker that owns the partition, on a node with n_workers workers. */
-uint32_t worker_owner(const struct worker *w, uint32_t partition, uint32_t n_workers);
 bool worker_node_up(const struct worker *w, uint32_t node);
 /* True if the node's slot of this partition is known not to count for strong buckets. */
 bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry);

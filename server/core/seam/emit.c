@@ -60,13 +60,6 @@ void worker_bury(struct worker *w, struct blob *blob)
     w->graves[w->graves_n++] = blob;
 }
 
-uint32_t worker_owner(const struct worker *w, uint32_t partition, uint32_t n_workers)
-{
-    uint32_t n_partitions = ring_wire(w->ring)->n_partitions;
-
-    return token_worker(token_partition_first(partition, n_partitions), n_workers);
-}
-
 bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry)
 {
     return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);

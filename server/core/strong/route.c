@@ -75,7 +75,7 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
     }
     op->holder = (uint32_t)slot;
     if (op->entry.slots[slot].node == w->node &&
-        worker_owner(w, op->partition, w->n_workers) == w->index) {
+        ring_owner(w->ring, op->partition, w->n_workers) == w->index) {
         leader_enqueue(w, op, out);
         return;
     }

@@ -100,14 +100,6 @@ const struct tree_view *tree_views_put(struct worker *w, uint32_t partition, con
 
 /* ---- small helpers ------------------------------------------------------------------------- */
 
-struct store_range partition_range(const struct worker *w, uint32_t partition)
-{
-    uint32_t n_partitions = ring_wire(w->ring)->n_partitions;
-    uint64_t first = token_partition_first(partition, n_partitions);
-
-    return (struct store_range){first, first + (UINT64_MAX >> tree_partition_bits(n_partitions))};
-}
-
 /* Generation (28 bits), number (24), index of the comparison (8). */
 uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number)
 {
@@ -186,7 +178,7 @@ void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *ms
 {
     struct addr to = {.kind = ADDR_NODE,
                       .node = s->node,
-                      .worker = worker_owner(w, s->partition, w->nodes[s->node].n_workers)};
+                      .worker = ring_owner(w->ring, s->partition, w->nodes[s->node].n_workers)};
 
     s->question = id_make(OWNER_COMPARISON, ++w->antientropy->n_questions);
     s->until_ms = w->now_ms + ANTIENTROPY_ANSWER_MS;
@@ -247,7 +239,7 @@ static void start(struct worker *w, struct comparison *s, struct effects *out)
     s->begun_ms = w->now_ms;
     w->antientropy->n_comparisons++;
     e->u.leaves.cookie = comparison_cookie(w, s, 0);
-    e->u.leaves.range = partition_range(w, s->partition);
+    e->u.leaves.range = ring_range(w->ring, s->partition);
 }
 
 /* Skips the descent if a hint names the leaves in which we lack records. False: there is no hint,
@@ -344,7 +336,7 @@ static void note_parts(struct comparison *s, uint32_t bits, uint32_t arc, const 
 /* Takes the first reply: notes which parts of the partition differ. 0, or a negative error. */
 static int recv_root(struct worker *w, struct comparison *s, const struct wire_peer *msg)
 {
-    uint32_t bits = tree_partition_bits(ring_wire(w->ring)->n_partitions);
+    uint32_t bits = ring_tree_bits(w->ring);
     uint32_t n_leaves = tree_n_leaves(bits);
 
     if (msg->u.compare_reply.n_parts != tree_n_parts(bits) / 2)

@@ -377,7 +377,6 @@ bool comparison_holds(const struct worker *w, const struct comparison *s);
 /* Sends the request of `stage` (COMPARE or PULL), as soon as what it reveals is durable. */
 void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
                      struct effects *out);
-struct store_range partition_range(const struct worker *w, uint32_t partition);
 void comparison_end(struct worker *w, struct comparison *s, enum comparison_end end);
 /* Frees a comparison in DRAIN after its last merge. */
 void comparison_drained(struct worker *w, struct comparison *s);

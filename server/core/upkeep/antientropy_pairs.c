@@ -67,7 +67,7 @@ static void set_differs(struct antientropy *a, struct pair *p, bool differs)
 
 static bool owned(const struct worker *w, uint32_t partition)
 {
-    return worker_owner(w, partition, w->n_workers) == w->index;
+    return ring_owner(w->ring, partition, w->n_workers) == w->index;
 }
 
 /* This node's slot of the partition, if it is READY, or -1. */
@@ -232,7 +232,7 @@ static void may_lack(struct worker *w, struct pair *p)
 
 void antientropy_refused_put(struct worker *w, uint32_t partition)
 {
-    each_pair_in(w, partition_range(w, partition), may_lack);
+    each_pair_in(w, ring_range(w->ring, partition), may_lack);
 }
 
 uint32_t antientropy_n_behind(const struct worker *w)

@@ -37,25 +37,17 @@
 
 /* ---- leaves and tokens --------------------------------------------------------------------- */
 
-static uint64_t leaf_first(const struct worker *w, const struct comparison *s, uint32_t leaf)
-{
-    return partition_range(w, s->partition).first + ((uint64_t)leaf << (64 - TREE_LEAF_BITS));
-}
-
-static uint64_t leaf_last(const struct worker *w, const struct comparison *s, uint32_t leaf)
-{
-    return leaf_first(w, s, leaf) + (UINT64_MAX >> TREE_LEAF_BITS);
-}
-
 /* The index of the token's leaf in s->arcs, searched from `from` on; n_arcs if it is not there. */
 static uint32_t index_of_token(const struct worker *w, const struct comparison *s, uint64_t token,
                                uint32_t from)
 {
-    uint32_t i = from;
+    for (uint32_t i = from; i < s->n_arcs; i++) {
+        struct store_range leaf = ring_leaf_range(w->ring, s->partition, s->arcs[i], s->arcs[i]);
 
-    while (i < s->n_arcs && leaf_last(w, s, s->arcs[i]) < token)
-        i++;
-    return i < s->n_arcs && leaf_first(w, s, s->arcs[i]) <= token ? i : s->n_arcs;
+        if (token <= leaf.last)
+            return token >= leaf.first ? i : s->n_arcs;
+    }
+    return s->n_arcs;
 }
 
 /* ---- reading our own ----------------------------------------------------------------------- */
@@ -78,8 +70,8 @@ static void emit_scan(struct worker *w, struct comparison *s, struct effects *ou
     struct effect *e = worker_emit_scan(out, comparison_cookie(w, s, 0), place_slice(&p->scanned));
 
     comparison_move(s, COMPARISON_SCAN);
-    e->u.scan.what.range.first = leaf_first(w, s, s->arcs[p->scan_at]);
-    e->u.scan.what.range.last = leaf_last(w, s, s->arcs[p->scan_end - 1]);
+    e->u.scan.what.range =
+        ring_leaf_range(w->ring, s->partition, s->arcs[p->scan_at], s->arcs[p->scan_end - 1]);
 }
 
 /* Scans the next run of adjacent leaves, or sends the request if it has all its leaves. */
@@ -372,7 +364,7 @@ static bool records_belong(const struct worker *w, const struct comparison *s,
                            const struct wire_record *records, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (ring_partition(w->ring, ring_token(w->ring, &records[i].key)) != s->partition)
+        if (ring_locate(w->ring, &records[i].key).partition != s->partition)
             return false;
     return true;
 }

@@ -180,7 +180,7 @@ int fill_recv_ring(struct worker *w)
     for (uint32_t p = 0; p < n; p++) {
         struct ring_home home;
 
-        if (worker_owner(w, p, w->n_workers) != w->index)
+        if (ring_owner(w->ring, p, w->n_workers) != w->index)
             continue;
         home = ring_home(w->ring, p, w->node);
         if ((home.stay == STAY_JOINS || home.stay == STAY_FOLLOWS) &&
@@ -267,7 +267,7 @@ static void ask(struct worker *w, struct fill *f, enum wire_fill_step step, stru
         return;
     }
     to.node = e.slots[slot].node;
-    to.worker = worker_owner(w, f->partition, w->nodes[to.node].n_workers);
+    to.worker = ring_owner(w->ring, f->partition, w->nodes[to.node].n_workers);
     f->question = id_make(OWNER_FILL, ++w->fills->n_questions);
     msg.id = f->question;
     msg.hlc = w->clock.last;
@@ -353,7 +353,7 @@ static void wipe(struct worker *w, struct fill *f, struct effects *out)
     f->asked = true;
     f->due_ms = FILL_NEVER_MS;
     e->u.wipe.cookie = cookie_of(f->partition, f->incarnation);
-    e->u.wipe.range = partition_range(w, f->partition);
+    e->u.wipe.range = ring_range(w->ring, f->partition);
 }
 
 static void note(struct worker *w, struct fill *f, struct effects *out)
@@ -402,11 +402,6 @@ void fill_recv_stored(struct worker *w, const struct event *in)
 
 /* ---- comparisons --------------------------------------------------------------------------- */
 
-static uint32_t n_leaves(const struct worker *w)
-{
-    return tree_n_leaves(tree_partition_bits(ring_wire(w->ring)->n_partitions));
-}
-
 static bool compares(const struct fill *f)
 {
     return f->stage == FILL_STAGE_COPY || f->stage == FILL_STAGE_FINAL;
@@ -445,7 +440,7 @@ static bool may_compare(struct worker *w, const struct fill *f, struct compariso
     s->skips_sources = !f->moves && n_sources(f, &e) + 1 < e.n_counted;
     s->n_read = f->n_read[slot];
     /* A fill whose source is sealed has read all leaves already, perhaps before a restart. */
-    s->reads = f->stage == FILL_STAGE_COPY && s->n_read < n_leaves(w);
+    s->reads = f->stage == FILL_STAGE_COPY && s->n_read < ring_n_leaves(w->ring);
     return true;
 }
 

@@ -209,7 +209,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
         return -ERR_NO_MEMORY;
     for (uint32_t p = 0; p < n; p++)
         enter(w, p,
-              token_worker(token_partition_first(p, n), w->n_workers) == w->index
+              ring_owner(ring, p, w->n_workers) == w->index
                   ? ring_home(ring, p, w->node).incarnation
                   : 0);
     for (size_t i = 0; i < n_facts; i++)
@@ -381,7 +381,7 @@ static void begin_purge(struct worker *w, uint32_t partition, struct effects *ou
     fl->n_due--;
     e = worker_emit(out, EFFECT_PURGE);
     e->u.purge.cookie = floor_cookie(WORK_PURGE, partition, f->incarnation);
-    e->u.purge.range = partition_range(w, partition);
+    e->u.purge.range = ring_range(w->ring, partition);
     e->u.purge.what = (struct store_purge){.dropped = ring_wire(w->ring)->dropped};
     if (!f->dropped_only) {
         e->u.purge.what.closed = f->closed;

@@ -277,7 +277,7 @@ static void ask_slot(struct worker *w, struct heal *h, uint32_t slot, const stru
     struct wire_peer msg = {.type = PEER_GET};
     struct addr to = {.kind = ADDR_NODE,
                       .node = s->node,
-                      .worker = worker_owner(w, h->partition, w->nodes[s->node].n_workers)};
+                      .worker = ring_owner(w->ring, h->partition, w->nodes[s->node].n_workers)};
 
     msg.id = heal_id(w, h, slot);
     msg.deadline_ms = HEAL_ANSWER_MS;

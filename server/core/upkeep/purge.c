@@ -90,9 +90,10 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
     struct addr to = {.kind = ADDR_SELF, .node = w->node, .worker = w->index};
 
     if (s->node != w->node)
-        to = (struct addr){.kind = ADDR_NODE,
-                           .node = s->node,
-                           .worker = worker_owner(w, r->partition, w->nodes[s->node].n_workers)};
+        to =
+            (struct addr){.kind = ADDR_NODE,
+                          .node = s->node,
+                          .worker = ring_owner(w->ring, r->partition, w->nodes[s->node].n_workers)};
     msg.id = question_of(r, slot);
     msg.deadline_ms = answer_ms(w, r);
     msg.hlc = w->clock.last;

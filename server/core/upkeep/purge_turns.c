@@ -12,7 +12,6 @@
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
-#include "server/core/value/tree.h"
 #include <stdlib.h>
 
 /* ---- the next ------------------------------------------------------------------------------ */
@@ -153,7 +152,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
     purge_round_move(r, PURGE_INFO);
     r->question = ++w->purge->n_questions;
     e->u.info.cookie = id_make(OWNER_PURGE, r->question);
-    e->u.info.range = partition_range(w, r->partition);
+    e->u.info.range = ring_range(w->ring, r->partition);
     if (w->purge->n > STORE_ZONES)
         e->u.info.range =
             (struct store_range){e->u.info.range.first & ~zone, e->u.info.range.first | zone};
@@ -296,7 +295,7 @@ static void end_all(struct worker *w)
 static void take_shape(struct worker *w, uint32_t n)
 {
     struct purge *pu = w->purge;
-    uint32_t n_leaves = tree_n_leaves(tree_partition_bits(n));
+    uint32_t n_leaves = ring_n_leaves(w->ring);
 
     pu->n = n;
     pu->n_rounds = n < PURGE_ROUNDS ? n : PURGE_ROUNDS;
@@ -307,7 +306,7 @@ static void take_shape(struct worker *w, uint32_t n)
     pu->cursor = 0;
     pu->look_ms = w->now_ms;
     for (uint32_t i = 0; i < n; i++)
-        pu->turns[i].due_ms = worker_owner(w, i, w->n_workers) == w->index
+        pu->turns[i].due_ms = ring_owner(w->ring, i, w->n_workers) == w->index
                                   ? w->now_ms + prng_below(&w->prng, pu->age_ms)
                                   : UINT64_MAX;
 }
@@ -324,7 +323,7 @@ int purge_recv_ring(struct worker *w)
     free(pu->turns);
     free(pu->differs);
     pu->turns = calloc(n, sizeof *pu->turns);
-    pu->differs = calloc(n_places * tree_n_leaves(tree_partition_bits(n)), sizeof *pu->differs);
+    pu->differs = calloc(n_places * ring_n_leaves(w->ring), sizeof *pu->differs);
     if (!pu->turns || !pu->differs) {
         free(pu->turns);
         free(pu->differs);

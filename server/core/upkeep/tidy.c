@@ -26,7 +26,7 @@ static void tidy_move(struct tidy *t, enum tidy_stage to)
 
 static bool is_left_behind(const struct worker *w, uint32_t partition)
 {
-    return worker_owner(w, partition, w->n_workers) == w->index &&
+    return ring_owner(w->ring, partition, w->n_workers) == w->index &&
            ring_home(w->ring, partition, w->node).stay == STAY_NONE;
 }
 
@@ -95,7 +95,7 @@ static void count(struct worker *w, struct effects *out)
     tidy_move(w->tidy, TIDY_COUNT);
     w->tidy->look_ms = UINT64_MAX;
     e->u.info.cookie = id_make(OWNER_TIDY, w->tidy->partition);
-    e->u.info.range = partition_range(w, w->tidy->partition);
+    e->u.info.range = ring_range(w->ring, w->tidy->partition);
 }
 
 /* Wipes the partition, unless its slot has come back meanwhile. */
@@ -110,7 +110,7 @@ static void wipe(struct worker *w, struct effects *out)
     e = worker_emit(out, EFFECT_WIPE);
     w->tidy->look_ms = UINT64_MAX;
     e->u.wipe.cookie = id_make(OWNER_TIDY, w->tidy->partition);
-    e->u.wipe.range = partition_range(w, w->tidy->partition);
+    e->u.wipe.range = ring_range(w->ring, w->tidy->partition);
 }
 
 static void choose(struct worker *w, struct effects *out)

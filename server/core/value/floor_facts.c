@@ -93,8 +93,7 @@ int floor_facts_read(struct store *store, uint32_t queue, const struct ring *rin
                                   .incarnation = ring_home(ring, p, node).incarnation};
         int r;
 
-        if (!fact.incarnation ||
-            token_worker(token_partition_first(p, n_partitions), n_workers) != worker ||
+        if (!fact.incarnation || ring_owner(ring, p, n_workers) != worker ||
             is_known(held, p, n_partitions, node, fact.incarnation))
             continue;
         r = floor_fact_read(store, queue, &fact);

@@ -29,13 +29,13 @@
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/tree.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 struct ring {
     atomic_uint refs;
-    uint32_t partition_shift; /* 64 - log2(n_partitions) */
     struct wire_ring wire;
     uint64_t access_changes;
     struct ring_slot *slots;          /* [n_partitions * n_slots] */
@@ -326,7 +326,6 @@ static struct ring *ring_copy(const struct wire_ring *w)
     if (!ring)
         return NULL;
     atomic_init(&ring->refs, 1);
-    ring->partition_shift = 64 - (uint32_t)__builtin_ctz(w->n_partitions);
     ring->wire = *w;
     ring->slots = (struct ring_slot *)(base + slots);
     ring->heads = (struct ring_head *)(base + heads);
@@ -512,7 +511,44 @@ uint64_t ring_token(const struct ring *ring, const struct key *key)
 
 uint32_t ring_partition(const struct ring *ring, uint64_t token)
 {
-    return (uint32_t)(token >> ring->partition_shift);
+    return token_partition(token, ring->wire.n_partitions);
+}
+
+struct ring_place ring_locate(const struct ring *ring, const struct key *key)
+{
+    uint64_t token = ring_token(ring, key);
+
+    return (struct ring_place){token, ring_partition(ring, token)};
+}
+
+struct store_range ring_range(const struct ring *ring, uint32_t partition)
+{
+    return ring_leaf_range(ring, partition, 0, ring_n_leaves(ring) - 1);
+}
+
+struct store_range ring_leaf_range(const struct ring *ring, uint32_t partition, uint32_t first,
+                                   uint32_t last)
+{
+    uint64_t begin = token_partition_first(partition, ring->wire.n_partitions);
+    uint64_t leaf_tokens = 1ull << (64 - TREE_LEAF_BITS);
+
+    return (struct store_range){begin + first * leaf_tokens,
+                                begin + last * leaf_tokens + (leaf_tokens - 1)};
+}
+
+uint32_t ring_tree_bits(const struct ring *ring)
+{
+    return (uint32_t)__builtin_ctz(ring->wire.n_partitions);
+}
+
+uint32_t ring_n_leaves(const struct ring *ring)
+{
+    return tree_n_leaves(ring_tree_bits(ring));
+}
+
+uint32_t ring_owner(const struct ring *ring, uint32_t partition, uint32_t n_workers)
+{
+    return token_worker(token_partition_first(partition, ring->wire.n_partitions), n_workers);
 }
 
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket)

@@ -11,6 +11,7 @@
 #define QUOIT_CORE_RING_H
 
 #include "proto/wire.h"
+#include "storage/store.h"
 
 struct ring;
 
@@ -27,8 +28,6 @@ const struct wire_ring *ring_wire(const struct ring *ring);
 uint64_t ring_epoch(const struct ring *ring);
 /* How often the access value has been changed. */
 uint64_t ring_access_changes(const struct ring *ring);
-uint64_t ring_token(const struct ring *ring, const struct key *key);
-uint32_t ring_partition(const struct ring *ring, uint64_t token);
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket);
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket);
 bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket);
@@ -38,6 +37,30 @@ uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket);
 /* Index into members, or -1. */
 int ring_member_of(const struct ring *ring, const struct wire_id *id);
 uint32_t ring_member_node(const struct ring *ring, uint32_t member);
+
+/* Only the functions from here to ring_owner know how keys are cut into partitions. All other code
+ * of a node takes n_partitions as the number of rows in the ring's table, and no more. */
+
+struct ring_place {
+    uint64_t token;
+    uint32_t partition;
+};
+
+/* Where the records of a key lie. */
+struct ring_place ring_locate(const struct ring *ring, const struct key *key);
+uint64_t ring_token(const struct ring *ring, const struct key *key);
+/* The partition of a token that comes from the store. */
+uint32_t ring_partition(const struct ring *ring, uint64_t token);
+/* Where a partition begins and ends. */
+struct store_range ring_range(const struct ring *ring, uint32_t partition);
+/* The same for the leaves from `first` to `last` of its tree (tree.h). */
+struct store_range ring_leaf_range(const struct ring *ring, uint32_t partition, uint32_t first,
+                                   uint32_t last);
+/* The level of a whole partition in its tree, in token bits, and the number of its leaves. */
+uint32_t ring_tree_bits(const struct ring *ring);
+uint32_t ring_n_leaves(const struct ring *ring);
+/* The worker that owns the partition, on a node with n_workers workers. */
+uint32_t ring_owner(const struct ring *ring, uint32_t partition, uint32_t n_workers);
 
 struct ring_slot {
     uint32_t member, node;

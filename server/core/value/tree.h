@@ -20,11 +20,6 @@
 
 #define TREE_STEP_BITS 5u
 
-static inline uint32_t tree_partition_bits(uint32_t n_partitions)
-{
-    return (uint32_t)__builtin_ctz(n_partitions);
-}
-
 /* The number of leaves in an arc (or partition) whose tokens share their top `bits` bits. */
 static inline uint32_t tree_n_leaves(uint32_t bits)
 {

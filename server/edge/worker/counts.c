@@ -84,11 +84,11 @@ void counts_of(const struct letter *letter, const struct ring *ring,
 
 /* ---- counting ------------------------------------------------------------------------------ */
 
-static bool is_ours(const struct worker_loop *wl, uint32_t partition, uint64_t first)
+static bool is_ours(const struct worker_loop *wl, uint32_t partition)
 {
     struct ring_entry entry;
 
-    if (token_worker(first, wl->node->n_workers) != wl->index)
+    if (ring_owner(wl->ring, partition, wl->node->n_workers) != wl->index)
         return false;
     ring_lookup(wl->ring, partition, &entry);
     return ring_entry_slot(&entry, 0) >= 0;
@@ -98,14 +98,13 @@ static bool is_ours(const struct worker_loop *wl, uint32_t partition, uint64_t f
 static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leaves, struct table *t)
 {
     uint32_t n = ring_wire(wl->ring)->n_partitions;
-    uint64_t first = token_partition_first(partition, n);
-    struct store_range range = {first, first + (UINT64_MAX / n)};
+    struct store_range range = ring_range(wl->ring, partition);
     struct store *s = wl->node->store;
     struct store_info info;
     uint64_t lsn;
     bool is_ready;
 
-    if (!is_ours(wl, partition, first))
+    if (!is_ours(wl, partition))
         return;
     wl->read = true;
     is_ready = ring_home(wl->ring, partition, 0).stay == STAY_READY;
@@ -123,7 +122,7 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
         return;
     t->vnodes[partition] = 1 + info.n_records;
     t->vnodes[n + partition] = 1 + info.n_tombstones;
-    t->vnodes[2 * n + partition] = tree_digest(leaves, tree_n_leaves(tree_partition_bits(n)));
+    t->vnodes[2 * n + partition] = tree_digest(leaves, ring_n_leaves(wl->ring));
 }
 
 /* Counts for one slice. Returns true when this worker is finished with the first question. */
@@ -132,12 +131,10 @@ static bool count_slice(struct worker_loop *wl)
     struct counts *c = &wl->counts;
     const struct letter *letter = list_entry(c->letters.next, struct letter, link);
     uint64_t until_ns = uv_hrtime() + COUNTS_SLICE_US * 1000ull, *leaves;
-    uint32_t n;
 
     if (!wl->ring || ring_epoch(wl->ring) != letter->u.question.epoch)
         return true;
-    n = tree_n_leaves(tree_partition_bits(ring_wire(wl->ring)->n_partitions));
-    leaves = malloc(n * sizeof(*leaves));
+    leaves = malloc(ring_n_leaves(wl->ring) * sizeof(*leaves));
     if (!leaves)
         return true; /* the remaining partitions get no count */
     while (c->at < ring_wire(wl->ring)->n_partitions && uv_hrtime() < until_ns)

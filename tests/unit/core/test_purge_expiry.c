@@ -548,7 +548,7 @@ static void a_record_that_came_back_holds_up_no_round(void **state)
 /* The number of records that slot 1 sends to whoever pulls all its leaves. */
 static size_t pull_all(struct round *r)
 {
-    uint32_t n_leaves = tree_n_leaves(tree_partition_bits(ring_wire(r->c->ring)->n_partitions));
+    uint32_t n_leaves = ring_n_leaves(r->c->ring);
     size_t n_records = 0;
 
     for (uint32_t leaf = 0; leaf < n_leaves; leaf++) {

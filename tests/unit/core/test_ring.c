@@ -193,6 +193,33 @@ static void a_token_is_of_the_ring_s_space_and_its_top_bits_name_the_partition(v
     assert_int_equal(ring_partition(ring, UINT64_MAX), Q - 1);
     for (uint32_t p = 0; p < Q; p++)
         assert_int_equal(ring_partition(ring, token_partition_first(p, Q)), p);
+    assert_true(ring_locate(ring, &key).token == ring_token(ring, &key));
+    assert_int_equal(ring_locate(ring, &key).partition, token_partition(ring_token(ring, &key), Q));
+    ring_unref(ring);
+}
+
+static void partitions_and_their_leaves_cover_all_tokens_once(void **state)
+{
+    struct fixture f;
+    struct ring *ring;
+    uint64_t next = 0;
+
+    fill(&f);
+    assert_int_equal(ring_new(&f.wire, NULL, NULL, &ring), 0);
+    assert_int_equal(1u << ring_tree_bits(ring), Q);
+    assert_int_equal(ring_n_leaves(ring) * Q, 1u << TREE_LEAF_BITS);
+    for (uint32_t p = 0; p < Q; p++) {
+        struct store_range all = ring_range(ring, p), head = ring_leaf_range(ring, p, 0, 0);
+        struct store_range rest = ring_leaf_range(ring, p, 1, ring_n_leaves(ring) - 1);
+
+        assert_true(all.first == next && ring_partition(ring, all.last) == p);
+        assert_true(head.first == all.first && head.last + 1 == rest.first);
+        assert_true(head.last - head.first == UINT64_MAX >> TREE_LEAF_BITS);
+        assert_true(rest.last == all.last);
+        assert_int_equal(ring_owner(ring, p, 3), token_worker(all.first, 3));
+        next = all.last + 1;
+    }
+    assert_true(next == 0);
     ring_unref(ring);
 }
 
@@ -599,6 +626,7 @@ int main(void)
         cmocka_unit_test(members_are_found_by_id),
         cmocka_unit_test(buckets_are_known_or_not),
         cmocka_unit_test(a_token_is_of_the_ring_s_space_and_its_top_bits_name_the_partition),
+        cmocka_unit_test(partitions_and_their_leaves_cover_all_tokens_once),
         cmocka_unit_test(counts_out_of_range_are_refused),
         cmocka_unit_test(a_ring_without_its_table_is_refused),
         cmocka_unit_test(members_that_cannot_be_told_apart_are_refused),
