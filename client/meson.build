@@ -1,5 +1,10 @@
 # libquoit, and the command `quoit` on top of its public header.
 install_headers('quoit.h', 'quoit_access.h')
+topic_headers = files(
+  'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
+  'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/requests.h', 'quoit_api/scans.h',
+  'quoit_api/status.h', 'quoit_api/users.h')
+install_headers(topic_headers, subdir: 'quoit_api')
 
 # Programs outside the tree get the version from quoit.h; it must be the project's.
 version_parts = meson.project_version().split('.')
@@ -65,7 +70,8 @@ foreach name, how : pages
   page = name + '.' + how[0]
   scd = custom_target(page + '.scd', input: man / page + '.scd.in', output: page + '.scd',
     command: [python, gen_docs, how[1], 'man', '@INPUT@', meson.project_version()],
-    depend_files: [gen_docs, 'quoit_access.h'], capture: true, build_by_default: scdoc.found())
+    depend_files: [gen_docs, 'quoit_access.h', topic_headers], capture: true,
+    build_by_default: scdoc.found())
   if scdoc.found()
     custom_target(page, input: scd, output: page, command: scdoc, feed: true, capture: true,
       build_by_default: true, install: true, install_dir: get_option('mandir') / 'man' + how[0])

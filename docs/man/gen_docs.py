@@ -7,7 +7,7 @@
 The SOURCE of a page depends on its template:
 
     quoit.1        the command; `quoit __tables` prints its verbs and options as JSON
-    libquoit.3     quoit.h; quoit_access.h beside it is read too
+    libquoit.3     quoit.h; quoit_access.h beside it and the topics of both are read too
     quoit.yaml.5   the sample configuration
     quoitd.8       the daemon; its --help is read
 """
@@ -168,10 +168,19 @@ def scd_comment(comment: str) -> str:
     return "\n\n".join(out) + "\n"
 
 
+def with_topics(header: Path) -> str:
+    """The header, with the declarations of its topics in the place of their list."""
+    before, listed, after = re.split(r"/\* The topics(.*?)/\* clang-format on \*/\n",
+                                     header.read_text(encoding="utf-8"), flags=re.S)
+    topics = ((header.parent / name).read_text(encoding="utf-8")
+              for name in re.findall(r'#include "(.*)"', listed))
+    return before + "\n".join(text[text.index("/* ---- "):] for text in topics) + after
+
+
 def header_parts(header: Path, first: str) -> tuple[str, str]:
     """The essay, and the declarations from the text `first` on. Comments that begin in the first
     column become text, the declarations between them code."""
-    text = header.read_text(encoding="utf-8")
+    text = with_topics(header)
     essay = text[:text.index("*/") + 2]
     body = text[text.index(first):text.rindex("#ifdef __cplusplus")]
     out = []

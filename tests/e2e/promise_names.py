@@ -33,8 +33,9 @@ def fields(body):
 
 def layout(paths):
     """A C program that prints where each field is, how large it is, and the value of each constant,
-    for the names of these headers, whichever version of them it is compiled with."""
-    header = re.sub(r"/\*.*?\*/", "", "".join(path.read_text() for path in paths), flags=re.S)
+    for the names of these headers and their topics, whichever version it is compiled with."""
+    texts = (path.read_text() for path in (*paths, *sorted(paths[0].parent.glob("quoit_api/*.h"))))
+    header = re.sub(r"/\*.*?\*/", "", "".join(texts), flags=re.S)
     lines = []
     for name, body in STRUCT.findall(header):
         if name not in GROWING and next(fields(body)) != "size":

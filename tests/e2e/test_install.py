@@ -47,7 +47,7 @@ def installed():
 
 
 def functions():
-    headers = installed()["quoit.h"].read_text() + installed()["quoit_access.h"].read_text()
+    headers = "".join(path.read_text() for path in installed()["quoit.h"].parent.rglob("*.h"))
     return re.findall(r"QUOIT_API[^;(]*?\b(quoit_\w+)\(", headers)
 
 

@@ -87,7 +87,8 @@ ROOMS = {
     "server": ("server/edge", "server/edge/process"),
 
     # quoit.h
-    "client": (),
+    "client": ("client/quoit_api",),
+    "client/quoit_api": (),
     "client/library": ("client", "proto/tls"),
     "client/command/text": ("client",),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.

@@ -29,7 +29,7 @@ static void every_code_of_the_header_has_its_name_and_sentence(void **state)
     size_t n = 0;
     int number;
 
-    snprintf(path, sizeof(path), "%s/client/quoit.h", getenv("QUOIT_SOURCE"));
+    snprintf(path, sizeof(path), "%s/client/quoit_api/codes.h", getenv("QUOIT_SOURCE"));
     FILE *f = fopen(path, "r");
     assert_non_null(f);
     while (fgets(line, sizeof(line), f)) {

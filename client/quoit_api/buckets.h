@@ -1,0 +1,142 @@
+/* Part of quoit.h: buckets, and the updates that strong buckets take. */
+#ifndef QUOIT_H
+#error "include <quoit.h> instead"
+#endif
+
+/* ---- buckets ------------------------------------------------------------------------------- */
+
+/* A bucket is a named key space. Requests name it by its id, in struct quoit_options. No id is used
+ * twice: after a drop, requests with the id fail with -QUOIT_ERR_UNKNOWN_BUCKET, also if a new
+ * bucket has the name. */
+enum quoit_bucket_kind {
+    QUOIT_BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
+    QUOIT_BUCKET_STRONG = 1 /* each key is linearizable, and takes quoit_update */
+};
+
+struct quoit_bucket {
+    uint32_t id;
+    uint32_t kind;    /* enum quoit_bucket_kind, or a kind of a newer version */
+    const char *name; /* 1 to 64 letters, digits, '-', '_', '.'; a letter or a digit first */
+    uint64_t ttl_ms;  /* time to live of a put that names none; 0: for ever */
+};
+
+/* Finds the id of a bucket: in the handle's ring if that is up to date and has the name, otherwise
+ * by asking a node. Blocks, and is refused inside a callback; QUOIT_BUCKET_FIND is the asynchronous
+ * way. Returns 0, -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets. */
+QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
+                              const struct quoit_options *options, struct quoit_result *ret);
+
+enum quoit_bucket_order {
+    QUOIT_BUCKET_LIST = 0,   /* as the answering node knows them; `bucket` may be NULL */
+    QUOIT_BUCKET_FIND = 1,   /* by name; finds a bucket that was just made through another node */
+    QUOIT_BUCKET_CREATE = 2, /* succeeds too if the bucket exists with this definition */
+    QUOIT_BUCKET_SET = 3,    /* a new ttl_ms, for later puts only */
+    QUOIT_BUCKET_DROP = 4    /* with all its records, for good */
+};
+
+struct quoit_buckets {
+    size_t size;    /* sizeof(struct quoit_buckets), set by the program */
+    uint64_t epoch; /* of the ring that has these buckets */
+    /* All buckets after the order, by id; valid until the next quoit_buckets or quoit_bucket_id. */
+    const struct quoit_bucket *buckets;
+    size_t n_buckets;
+};
+
+/* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for
+ * CREATE the kind, which never changes. If it has an id, SET and DROP touch only that bucket, never
+ * a later one of the same name. *told is written on success, before the callback runs, so it must
+ * stay valid until then; it may be NULL.
+ *
+ * -QUOIT_ERR_UNKNOWN_BUCKET: FIND, SET or DROP of a name that no bucket has.
+ * -QUOIT_ERR_REFUSED: the name is taken by another definition, there are 256 buckets, or the bucket
+ * to drop is "default"; the text says which.
+ * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 2, a strong bucket level 3; see the text.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: it is safe to give the order again.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
+ * -QUOIT_ERR_BAD_REQUEST: the name or ttl_ms is not valid, or the size was not set. */
+QUOIT_API int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
+                                  const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                                  const struct quoit_options *options, quoit_callback callback,
+                                  void *ctx);
+QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
+                            const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                            const struct quoit_options *options, struct quoit_result *ret);
+
+/* ---- strong buckets ------------------------------------------------------------------------ */
+
+/* In a strong bucket the requests for one key take effect one after the other, each between its
+ * call and its result. Only a read at QUOIT_ONE is exempt. The hlc of a key's version grows with
+ * each write, also over a delete: it serves as a fencing token.
+ *
+ * The library sends a write to such a bucket again by itself when its answer is lost, and the write
+ * takes effect once at most. It ends with -QUOIT_ERR_UNKNOWN_OUTCOME if no node has told its fate
+ * within the timeout (also with QUOIT_FAIL_FAST), or if others have written the key meanwhile, so
+ * that nobody can tell. Any other failure means that nothing was written. This holds for all puts
+ * and deletes too, if the handle knows the bucket's kind: from its ring, quoit_bucket_id or
+ * quoit_buckets. With QUOIT_REPEAT these are begun anew when nobody can tell; an update never is.
+ * A request leaves a node that has answered nothing, not even a ping, for 0.9 s. */
+
+enum quoit_update_kind {
+    QUOIT_UPDATE_PUT = 0,
+    QUOIT_UPDATE_DEL = 1,
+    QUOIT_UPDATE_ADD = 2,   /* the value is decimal text of 64 bits; a missing key counts as 0 */
+    QUOIT_UPDATE_EXPIRE = 3 /* gives the value that is there a new life */
+};
+
+enum quoit_condition {
+    QUOIT_IF_ANY = 0,
+    QUOIT_IF_ABSENT = 1,
+    QUOIT_IF_PRESENT = 2,
+    QUOIT_IF_VERSION = 3, /* the key has a value, and that has if_version */
+    QUOIT_IF_VALUE = 4    /* the key has the value if_value */
+};
+
+struct quoit_update {
+    size_t size; /* sizeof(struct quoit_update), set by the program */
+    enum quoit_update_kind kind;
+    enum quoit_condition condition;
+    const void *value; /* PUT; together with if_value at most QUOIT_VALUE_BYTES_MAX */
+    size_t value_len;
+    int64_t amount;                  /* ADD */
+    struct quoit_version if_version; /* if its actor is 0, only the hlc is compared */
+    const void *if_value;
+    size_t if_value_len;
+    /* Not for DEL; needed for EXPIRE. NULL: as the bucket says, but ADD keeps a key's moment. */
+    const struct quoit_life *life;
+    bool keeps_life; /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
+    bool gives_old;  /* PUT, DEL: the result has the value that was replaced (get-and-set) */
+};
+
+/* Looks at the key and writes it, in one step. quoit_expiry tells the moment that the key has then.
+ *
+ * 0: done. The result has the new version, and as its value the sum or the old value.
+ * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version, and
+ * quoit_existed tells whether there is a value.
+ * QUOIT_NOT_FOUND: EXPIRE without a condition found no key.
+ * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: nothing was written.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME: as above; also if it was done, but the old value was lost on its way.
+ * -QUOIT_ERR_UNSUPPORTED: the node is too old.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, a field does not go with the kind, or if_version or
+ * if_value is set with QUOIT_IF_ANY. Other conditions ignore what they do not need. */
+QUOIT_API int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
+                                 const struct quoit_update *update,
+                                 const struct quoit_options *options, quoit_callback callback,
+                                 void *ctx);
+QUOIT_API int quoit_update(struct quoit *q, const void *key, size_t key_len,
+                           const struct quoit_update *update, const struct quoit_options *options,
+                           struct quoit_result *ret);
+
+/* quoit_update with ADD, and the sum as a number. `ret_sum` may be NULL. */
+QUOIT_API int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount,
+                        int64_t *ret_sum, const struct quoit_options *options,
+                        struct quoit_result *ret);
+
+enum quoit_existed {
+    QUOIT_EXISTED_NOT_KNOWN = 0, /* not a strong bucket; a blind put; or that answer was lost */
+    QUOIT_EXISTED_NO = 1,
+    QUOIT_EXISTED_YES = 2
+};
+
+/* Tells whether the key had a value before a quoit_del or quoit_update. Belongs to a result as
+ * quoit_expiry does, and sends no request. */
+QUOIT_API enum quoit_existed quoit_existed(const struct quoit *q);

@@ -1,0 +1,208 @@
+/* Part of quoit.h: plans, jobs, the level of the cluster, and where a key lives. */
+#ifndef QUOIT_H
+#error "include <quoit.h> instead"
+#endif
+
+/* ---- changing the cluster ------------------------------------------------------------------- */
+
+enum quoit_change_kind {
+    QUOIT_CHANGE_ADD = 1,    /* a candidate becomes a member */
+    QUOIT_CHANGE_DRAIN = 2,  /* a member hands over all its replicas, then leaves */
+    QUOIT_CHANGE_REMOVE = 3, /* a member that is down leaves; its replicas are rebuilt */
+    QUOIT_CHANGE_WEIGHT = 4,
+    QUOIT_CHANGE_REPLACE = 5 /* a member that is down leaves; a candidate gets its slots */
+};
+
+struct quoit_change {
+    enum quoit_change_kind kind;
+    const char *node; /* name, or id as 32 hexadecimal digits */
+    const char *by;   /* REPLACE: the candidate; else NULL */
+    uint32_t weight;  /* WEIGHT: the new weight; ADD: 0 = the node's own --weight */
+};
+
+/* What a plan means for one node. */
+struct quoit_share {
+    uint8_t id[16];
+    const char *name, *zone;
+    uint32_t weight; /* requested weight; 0: the node leaves */
+    bool joins, up;
+    bool leaving;                       /* was already to leave; this plan does not name it */
+    uint32_t slots_before, slots_after; /* replicas of partitions */
+    uint64_t bytes_before, bytes_after; /* estimated */
+    uint32_t n_in, n_out;               /* slots that are copied to it, and from it */
+    uint64_t disk_bytes;                /* 0: not known */
+    uint64_t disk_used_bytes, disk_peak_bytes; /* used now; peak while the plan runs */
+};
+
+enum quoit_step_kind {
+    QUOIT_STEP_MOVE = 1,    /* from the slot's holder, which serves it until the move ends */
+    QUOIT_STEP_REPLACE = 2, /* in the place of a node that is lost */
+    QUOIT_STEP_GROW = 3     /* an additional replica */
+};
+
+struct quoit_step {
+    enum quoit_step_kind kind;
+    uint32_t partition, slot;
+    const struct quoit_share *from, *to; /* GROW: from is NULL */
+};
+
+struct quoit_plan {
+    uint64_t epoch; /* epoch of the ring that the plan is for; pass it as commit_epoch */
+    uint32_t job;   /* number of the job, if committed; 0: nothing was changed */
+    size_t n_shares, n_refusals, n_steps;
+    const struct quoit_share *shares;
+    const char *const *refusals; /* sentences: why it cannot be committed */
+    const struct quoit_step *steps;
+    uint64_t n_bytes;     /* bytes that the steps copy, estimated */
+    uint32_t lower_bound; /* steps that any plan with these shares needs */
+    uint32_t n_replicas_before, n_replicas_after;
+    /* The node that the zone rule burdens most (NULL: none), and its load in thousandths of the
+     * load that it would have without the rule. */
+    const struct quoit_share *zone_share;
+    uint32_t zone_permille;
+    uint64_t bytes_per_s; /* estimated rate at which one node receives data */
+    /* The running job that this plan replaces (NULL: none), and how many of that job's slots have
+     * moved or are about to. Its other slots stay where they are, unless this plan moves them. */
+    const struct quoit_job *replaces;
+    uint32_t n_replaces_moved;
+    uint32_t n_left; /* slots that balancing would move afterwards */
+};
+
+/* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that
+ * plan, commits the changes. With no changes, the plan balances the cluster. The job records who
+ * asked: this process's user and the name of the machine.
+ *
+ * -QUOIT_ERR_STALE_PLAN: another plan was committed meanwhile.
+ * -QUOIT_ERR_REFUSED: see the refusals of the plan.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a commit only: look with quoit_job. */
+QUOIT_API int quoit_plan_async(struct quoit *q, const struct quoit_change *changes,
+                               size_t n_changes, uint64_t commit_epoch,
+                               const struct quoit_options *options, quoit_callback callback,
+                               void *ctx);
+QUOIT_API int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
+                         uint64_t commit_epoch, const struct quoit_options *options,
+                         struct quoit_result *ret);
+
+enum quoit_job_order {
+    QUOIT_JOB_LOOK = 0,
+    QUOIT_JOB_PAUSE = 1, /* steps that have begun go on */
+    QUOIT_JOB_RESUME = 2,
+    QUOIT_JOB_CANCEL = 3, /* steps that have begun are finished, the others dropped */
+    QUOIT_JOB_LIMIT = 4,  /* LIMIT, LEAST, SLOTS set limit_mb_s, least_mb_s, slots_at_once */
+    QUOIT_JOB_LEAST = 5,
+    QUOIT_JOB_SLOTS = 6
+};
+
+enum quoit_job_state {
+    QUOIT_JOB_RUNNING = 1,
+    QUOIT_JOB_PAUSED = 2,
+    QUOIT_JOB_DONE = 3,
+    QUOIT_JOB_CANCELLED = 4,
+    QUOIT_JOB_CANCELLING = 5 /* steps that have begun are finished first */
+};
+
+struct quoit_job {
+    uint32_t number; /* from 1 */
+    enum quoit_job_state state;
+    const char *text;            /* what was asked for: "add n4 n5" */
+    uint64_t begun_ms, ended_ms; /* since 1970; 0: it has not ended */
+    uint32_t n_steps;            /* slots that were to change hands */
+    uint64_t n_bytes;            /* estimated bytes of these slots */
+    uint32_t limit_mb_s;         /* highest rate into one node; 0: as fast as requests allow */
+    uint32_t least_mb_s;         /* rate kept while requests wait, up to the limit; 0: default */
+    uint32_t slots_at_once;      /* slots that one node fills at a time; 0: as many as it can */
+    uint32_t replaced_by;        /* CANCELLED: the job that replaced it; 0: by an order */
+    const char *by;              /* who asked for it: "ann@desk"; "": not known */
+};
+
+struct quoit_job_step {
+    enum quoit_step_kind kind;
+    uint32_t partition, slot;
+    const char *from, *to; /* names; GROW: from is "" */
+    bool begun;
+    const char *why; /* why the step is waiting; "": it makes progress */
+};
+
+struct quoit_jobs {
+    uint64_t epoch;
+    size_t n_jobs, n_steps;
+    const struct quoit_job *jobs;       /* the last ones, oldest first; only the last may run */
+    const struct quoit_job_step *steps; /* the first of the steps that have begun or are waiting */
+    uint32_t n_left, n_begun;           /* steps of the job that runs */
+    uint32_t n_left_most;               /* largest number of steps left towards any one node */
+    uint64_t pause_us; /* p99 of the time without service of slots that moved lately */
+    const char *why;   /* why the whole job is waiting; "": it is not, or see its steps */
+};
+
+/* Lists the jobs (QUOIT_JOB_LOOK), or gives an order to job `number` (0: the running job). value:
+ * MB/s for LIMIT and LEAST, a number of slots for SLOTS; 0: the default. */
+QUOIT_API int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number,
+                              uint32_t value, const struct quoit_options *options,
+                              quoit_callback callback, void *ctx);
+QUOIT_API int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number,
+                        uint32_t value, const struct quoit_options *options,
+                        struct quoit_result *ret);
+
+/* ---- the level of the cluster --------------------------------------------------------------- */
+
+/* A cluster has a level: a number, from 1, that says which formats and messages all members know.
+ * (enum quoit_level is something else.) Each quoitd knows a range of levels. To upgrade a cluster,
+ * start the new quoitd on its nodes, one after the other; each node can still go back to the older
+ * one. Then raise the level. From then on no quoitd that does not know the new level starts on the
+ * data directories of these nodes. A level is never lowered. */
+struct quoit_node_levels {
+    uint8_t id[16];
+    const char *name, *software; /* software: "quoitd 0.2.0"; "": not known */
+    /* The range of levels that the node knows. 0: the answering node has not heard the range, or
+     * the node runs 0.1.0, which reports its software but has no levels. */
+    uint32_t least, most;
+};
+
+struct quoit_upgrade {
+    size_t size; /* sizeof(struct quoit_upgrade), set by the program */
+    uint32_t level;
+    uint32_t possible; /* the highest level that all members report that they know */
+    const struct quoit_node_levels *nodes; /* the members; valid until the next quoit_upgrade */
+    size_t n_nodes;
+};
+
+/* Raises the cluster to `level`; 0 only asks for the levels. Raising to the current level succeeds.
+ * *told is written on success, before the callback runs, so it must stay valid until then; it may
+ * be NULL.
+ *
+ * -QUOIT_ERR_REFUSED, -QUOIT_ERR_LEVEL, -QUOIT_ERR_NO_QUORUM, -QUOIT_ERR_DEADLINE: the level is
+ * unchanged, and the text says why. Some nodes may have prepared for the new level all the same,
+ * and cannot go back to an older version; the next raise goes on from there.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a raise only: ask for the level.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0, which has no levels; upgrade all nodes first.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set. */
+QUOIT_API int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
+                                  const struct quoit_options *options, quoit_callback callback,
+                                  void *ctx);
+QUOIT_API int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
+                            const struct quoit_options *options, struct quoit_result *ret);
+
+/* ---- where a key lives --------------------------------------------------------------------- */
+
+struct quoit_owner {
+    const char *node; /* name */
+    uint8_t id[16];
+    uint32_t slot;      /* replica index */
+    const char *client; /* "host:port" for clients */
+    const char *peer;   /* "host:port" between nodes */
+    bool primary;
+};
+
+struct quoit_place {
+    uint64_t token;
+    uint64_t epoch;
+    uint32_t partition, n_partitions;
+    uint32_t n_owners;
+    struct quoit_owner owners[QUOIT_OWNERS_MAX]; /* in order of slot; strings as in results */
+};
+
+/* Finds the owners of a key in the ring that the handle has; sends no request. Returns 0,
+ * -QUOIT_ERR_NOT_READY if no ring has been fetched yet (quoit_ring), -QUOIT_ERR_KEY_EMPTY or
+ * -QUOIT_ERR_KEY_TOO_LARGE. */
+QUOIT_API int quoit_locate(struct quoit *q, const void *key, size_t key_len,
+                           const struct quoit_options *options, struct quoit_place *ret);

@@ -1,0 +1,78 @@
+/* Part of quoit_access.h: TLS, passwords, and the rights of who is logged in. */
+#ifndef QUOIT_ACCESS_H
+#error "include <quoit_access.h> instead"
+#endif
+
+/* ---- a handle with TLS or a password -------------------------------------------------------- */
+
+struct quoit_security {
+    size_t size; /* sizeof(struct quoit_security), set by the program */
+    /* A folder with ca.crt; to log in by certificate also tls.crt and tls.key; optionally ca.crl.
+     * Changed files are used for new connections. The handle never falls back to plain text.
+     * NULL: no TLS. */
+    const char *tls_dir;
+    /* Both or neither. Every connection logs in with them, whatever its certificate says. Without
+     * TLS a password is sent to loopback addresses only; other nodes count as -QUOIT_ERR_TLS. */
+    const char *user, *password;
+};
+
+/* Like quoit_new, which it equals if `security` is NULL. Reads the folder, and copies user and
+ * password; quoit_free wipes the copy. After a failure, `why` (may be NULL) says what is wrong. */
+QUOIT_API int quoit_new_secure(const struct quoit_config *config,
+                               const struct quoit_security *security, char why[QUOIT_WHY_BYTES],
+                               struct quoit **ret);
+
+/* Gives a handle that has a user another password to log in with, for example after somebody else
+ * has changed it. Sends no request, and does not change the password in the cluster. Returns 0, or
+ * -QUOIT_ERR_BAD_REQUEST: the handle has no user, or the password is empty or too long. */
+QUOIT_API int quoit_use_password(struct quoit *q, const char *password);
+
+/* ---- rights --------------------------------------------------------------------------------- */
+
+enum quoit_right {
+    QUOIT_RIGHT_READ = 1,
+    QUOIT_RIGHT_WRITE = 2,
+    QUOIT_RIGHT_ADMIN = 4, /* includes monitor, but neither read nor write */
+    QUOIT_RIGHT_MONITOR = 8
+};
+
+struct quoit_grant {
+    uint32_t rights;    /* enum quoit_right, at least one */
+    uint32_t bucket;    /* from quoit_bucket_id; 0: every bucket, and the cluster itself */
+    const void *prefix; /* of keys; prefix_len 0: all keys. Only with read and write */
+    size_t prefix_len;
+};
+
+/* Names of roles and users have 1 to 64 letters, digits, '-', '_', '.' and '@', and begin with a
+ * letter or a digit. */
+struct quoit_role {
+    const char *name;
+    const struct quoit_grant *grants;
+    size_t n_grants;
+};
+
+enum quoit_login_by {
+    QUOIT_LOGIN_BY_NOTHING = 0, /* nobody is logged in, and the node allows everything */
+    QUOIT_LOGIN_BY_CERTIFICATE = 1,
+    QUOIT_LOGIN_BY_PASSWORD = 2
+};
+
+/* Its pointers are valid until the next quoit_whoami. */
+struct quoit_whoami {
+    size_t size; /* sizeof(struct quoit_whoami), set by the program */
+    enum quoit_login_by by;
+    const char *user; /* "": nobody */
+    const struct quoit_role *roles;
+    size_t n_roles;
+};
+
+/* Asks a node who is logged in. *told is written on success, before the callback runs, so it must
+ * stay valid until then; it may be NULL.
+ *
+ * -QUOIT_ERR_UNSUPPORTED: the node is too old to have users.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set. */
+QUOIT_API int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
+                                 const struct quoit_options *options, quoit_callback callback,
+                                 void *ctx);
+QUOIT_API int quoit_whoami(struct quoit *q, struct quoit_whoami *told,
+                           const struct quoit_options *options, struct quoit_result *ret);

@@ -1,0 +1,109 @@
+/* Part of quoit.h: get, put, delete and other single requests, and expiry. */
+#ifndef QUOIT_H
+#error "include <quoit.h> instead"
+#endif
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
+enum quoit_flag {
+    QUOIT_REPEAT = 1,   /* put, del: may be resent after a loss; writing twice is harmless */
+    QUOIT_FAIL_FAST = 2 /* UNREACHABLE as soon as every node has failed once, not at the timeout */
+};
+
+/* NULL, or all zero, for the defaults. */
+struct quoit_options {
+    enum quoit_level level;
+    uint32_t timeout_ms; /* 0: the handle's; at most QUOIT_TIMEOUT_MS_MAX */
+    uint32_t flags;      /* enum quoit_flag */
+    uint32_t lane;       /* which of the connections to a node to use, from 1; 0: any */
+    uint32_t bucket;     /* from quoit_bucket_id; 0: the default bucket */
+    const void *sort_key;
+    size_t sort_key_len;
+};
+
+/* Each call copies its arguments, queues the request and returns 0, or fails and never runs the
+ * callback: -QUOIT_ERR_FULL, -QUOIT_ERR_NO_MEMORY, -QUOIT_ERR_KEY_EMPTY,
+ * -QUOIT_ERR_KEY_TOO_LARGE, -QUOIT_ERR_VALUE_TOO_LARGE, -QUOIT_ERR_BAD_REQUEST. Otherwise the
+ * callback (may be NULL) runs exactly once, at the timeout at the latest. */
+QUOIT_API int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
+                              const struct quoit_options *options, quoit_callback callback,
+                              void *ctx);
+QUOIT_API int quoit_put_async(struct quoit *q, const void *key, size_t key_len, const void *value,
+                              size_t value_len, const struct quoit_options *options,
+                              quoit_callback callback, void *ctx);
+QUOIT_API int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
+                              const struct quoit_options *options, quoit_callback callback,
+                              void *ctx);
+/* Asks any endpoint. */
+QUOIT_API int quoit_ping_async(struct quoit *q, const struct quoit_options *options,
+                               quoit_callback callback, void *ctx);
+/* Reads one page of a partition, 0 .. n_partitions - 1 (call quoit_ring first). cursor: as the
+ * previous page returned it, or NULL and 0 for the first page. page_bytes 0: the node's largest
+ * page, 256 KiB; a larger record is a page by itself. A page holds only live records of the
+ * options' bucket, so it may be empty although the partition goes on. */
+QUOIT_API int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor,
+                               size_t cursor_len, uint32_t page_bytes,
+                               const struct quoit_options *options, quoit_callback callback,
+                               void *ctx);
+/* Fetches the ring, for quoit_locate and quoit_scan. Routing fetches it by itself. */
+QUOIT_API int quoit_ring_async(struct quoit *q, const struct quoit_options *options,
+                               quoit_callback callback, void *ctx);
+
+/* The blocking forms. They return the result's code, or -QUOIT_ERR_BAD_REQUEST inside a callback.
+ * `ret` may be NULL; its bytes are valid until the next call with this handle. */
+QUOIT_API int quoit_get(struct quoit *q, const void *key, size_t key_len,
+                        const struct quoit_options *options, struct quoit_result *ret);
+QUOIT_API int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value,
+                        size_t value_len, const struct quoit_options *options,
+                        struct quoit_result *ret);
+QUOIT_API int quoit_del(struct quoit *q, const void *key, size_t key_len,
+                        const struct quoit_options *options, struct quoit_result *ret);
+QUOIT_API int quoit_ping(struct quoit *q, const struct quoit_options *options,
+                         struct quoit_result *ret);
+QUOIT_API int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
+                         uint32_t page_bytes, const struct quoit_options *options,
+                         struct quoit_result *ret);
+QUOIT_API int quoit_ring(struct quoit *q, const struct quoit_options *options,
+                         struct quoit_result *ret);
+
+/* ---- expiry -------------------------------------------------------------------------------- */
+
+/* A value may have a moment of expiry, in milliseconds since 1970. From then on its key is not
+ * found, and scans leave it out. The nodes' clocks decide, not the program's. Each put replaces the
+ * moment together with the value; quoit_put gives it the time to live of its bucket.
+ *
+ * Set at most one field besides the size. With none, the bucket decides. */
+struct quoit_life {
+    size_t size;         /* sizeof(struct quoit_life), set by the program */
+    uint64_t ttl_ms;     /* time to live from now; at most QUOIT_TTL_MS_MAX */
+    uint64_t expires_ms; /* the moment; one in the past acts like a delete */
+    bool forever;        /* no moment, although the bucket has a time to live */
+};
+
+/* Like quoit_put_async and quoit_put, which they equal if `life` is NULL.
+ *
+ * -QUOIT_ERR_LEVEL_LOW: the cluster is below level 2; the text says what to do.
+ * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, several fields are, or one is above its limit. */
+QUOIT_API int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len,
+                                    const void *value, size_t value_len,
+                                    const struct quoit_life *life,
+                                    const struct quoit_options *options, quoit_callback callback,
+                                    void *ctx);
+QUOIT_API int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, const void *value,
+                              size_t value_len, const struct quoit_life *life,
+                              const struct quoit_options *options, struct quoit_result *ret);
+
+/* A moment of 0 means that the value never expires, or that the result has no value. */
+struct quoit_expiry {
+    size_t size;         /* sizeof(struct quoit_expiry), set by the program */
+    uint64_t expires_ms; /* get, put, update: the value's moment */
+    uint64_t ttl_ms;     /* get, update: time left by the node's clock; with a moment 1 or more */
+    /* scan: the moment of each of the result's records; borrowed like them */
+    const uint64_t *records_expires_ms;
+};
+
+/* Tells the moments that belong to a result: in a callback to that callback's result, otherwise to
+ * that of the last blocking call with a struct quoit_result. Sends no request. Returns 0, or
+ * -QUOIT_ERR_BAD_REQUEST if the size was not set. */
+QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);

@@ -1,0 +1,125 @@
+/* Part of quoit.h: the status of the cluster. */
+#ifndef QUOIT_H
+#error "include <quoit.h> instead"
+#endif
+
+/* ---- status of the cluster ------------------------------------------------------------------ */
+
+enum quoit_verdict {
+    QUOIT_HEALTHY = 1,    /* every partition has all its replicas, nothing is wrong */
+    QUOIT_DEGRADED = 2,   /* something is wrong; everything can be read and written at quorum */
+    QUOIT_UNAVAILABLE = 3 /* some partitions cannot be read or written at quorum */
+};
+
+enum quoit_state {
+    QUOIT_UNHEARD = 0, /* not heard from since the answering node started */
+    QUOIT_UP = 1,
+    QUOIT_SUSPECT = 2, /* suspected to be down, for about a second; counts as up */
+    QUOIT_DOWN = 3,
+    QUOIT_STOPPED = 4 /* it announced its shutdown */
+};
+
+struct quoit_member {
+    uint8_t id[16];
+    const char *name, *zone;
+    const char *client, *peer; /* "host:port" for clients, between nodes */
+    const char *software;      /* "": not known */
+    uint32_t weight;
+    enum quoit_state state;
+    uint64_t state_ms; /* time in this state */
+    int64_t heard_ms;  /* time since the answering node last heard from it; -1: never */
+    bool candidate;    /* in no ring yet: it holds nothing */
+    bool voter;
+    uint32_t n_slots, n_joining; /* replicas that it holds; of these, those being filled */
+    uint64_t boot;               /* number of starts on its data directory */
+    bool has_load;               /* the fields below are set, from its last report (seconds old) */
+    uint64_t n_keys, n_bytes;    /* records, deleted ones included; bytes of its data file */
+    uint64_t ops_per_s, p99_us;  /* rate and latency of the client requests that it answers */
+    uint32_t disk_percent;       /* used share of the space for writes; 100: writes are refused */
+    bool no_space, clock_off;    /* refuses writes: disk full; clients' writes: clock wrong */
+    bool hangs;                  /* one of its threads, or its disk, does not respond */
+    bool behind;                 /* it lacks the writes of a time when it was away or full */
+};
+
+struct quoit_problem {
+    uint32_t kind;                     /* as in proto/README.md; 0: a kind of a newer version */
+    const struct quoit_member *member; /* NULL: the problem is not one member's */
+    const char *text, *advice;
+};
+
+struct quoit_replica {
+    uint32_t slot;
+    const struct quoit_member *member;
+    uint64_t incarnation;
+    bool joining; /* being filled: serves nothing yet */
+    bool counted; /* the fields below are set: only for the answering node's replicas */
+    uint64_t n_records, n_tombstones; /* records, deleted ones included; deleted ones */
+    uint64_t digest;                  /* hash of its records: equal where replicas agree */
+};
+
+struct quoit_partition {
+    uint32_t fence;
+    uint32_t primary; /* slot of the primary replica */
+    uint32_t n_live;  /* replicas that serve, on members that are up */
+    uint32_t n_replicas;
+    struct quoit_replica replicas[QUOIT_OWNERS_MAX]; /* in order of slot */
+};
+
+/* A bucket, and what the answering node's replicas hold of it. For the whole cluster, multiply by
+ * n_partitions / n_counted of the status. */
+struct quoit_bucket_status {
+    struct quoit_bucket bucket;
+    uint64_t n_records; /* without deleted ones; expired ones count until they are purged */
+    uint64_t n_bytes;   /* of their keys and values */
+};
+
+/* What a request to a strong bucket waits for. */
+enum quoit_wait {
+    QUOIT_WAIT_NONE = 0,    /* nothing waits, or the reason is of a newer version */
+    QUOIT_WAIT_LEADER = 1,  /* the answer of the partition's leader */
+    QUOIT_WAIT_TERM = 2,    /* its node's election as leader */
+    QUOIT_WAIT_KEY = 3,     /* earlier requests for the same key */
+    QUOIT_WAIT_REPLICAS = 4 /* the answers of a majority of the replicas */
+};
+
+/* What a member does for strong buckets, from its last report. The counts are since its start. */
+struct quoit_strong_status {
+    uint64_t n_terms;     /* times that it became leader of a partition */
+    uint64_t n_settled;   /* reads that it answered as leader, as the replicas left them open */
+    uint64_t n_conflicts; /* conditions that failed */
+    uint32_t n_led;       /* partitions that it leads */
+    uint32_t n_waiting;   /* requests under way */
+    uint32_t longest_ms;  /* time so far of the request that has waited longest */
+    enum quoit_wait longest_for;
+    const struct quoit_member *longest_on; /* a member that has not answered it, or NULL */
+};
+
+/* The cluster as the answering node sees it. */
+struct quoit_status {
+    enum quoit_verdict verdict;
+    const char *text; /* the verdict in a sentence */
+    uint8_t node_id[16], cluster_id[16];
+    uint64_t epoch;
+    uint32_t n_partitions, n_replicas;        /* n_replicas: wanted for each partition */
+    uint32_t n_up;                            /* members that are up */
+    uint32_t n_by_live[QUOIT_OWNERS_MAX + 1]; /* [i]: partitions with i live replicas */
+    uint32_t n_no_quorum, n_no_write;         /* partitions that cannot be read, or written */
+    size_t n_members, n_problems, n_candidates;
+    const struct quoit_member *members;
+    const struct quoit_member *candidates; /* only candidates that are up */
+    const struct quoit_problem *problems;
+    const struct quoit_partition *partitions; /* [n_partitions], or NULL unless asked for */
+    uint32_t level, level_possible;           /* see quoit_upgrade; 0: the node is too old to say */
+    const struct quoit_bucket_status *buckets; /* by id; none from a node of 0.1.0 */
+    size_t n_buckets;
+    uint32_t n_counted; /* partitions that the buckets' counts cover; 0: there are no counts */
+    const struct quoit_strong_status *strong; /* [n_members], in the order of `members` */
+};
+
+/* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred
+ * KiB), and the buckets have counts. */
+QUOIT_API int quoit_status_async(struct quoit *q, bool partitions,
+                                 const struct quoit_options *options, quoit_callback callback,
+                                 void *ctx);
+QUOIT_API int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
+                           struct quoit_result *ret);
