@@ -5,6 +5,9 @@
  *   | endian               | of that many bytes     |   1 .. LIMIT_FRAME_BYTES
  *   +----------------------+------------------------+
  *
+ * Each message has a frame of its own, which costs it 4 bytes and about 1 % of its instructions.
+ * One frame around all messages of a wake-up would save only that: they share one write already.
+ *
  * Pure: bytes in, frames out. Nothing is allocated; frame_next looks at what has arrived so far.
  */
 #ifndef QUOIT_PROTO_FRAME_H

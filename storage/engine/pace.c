@@ -15,7 +15,7 @@
 #include "storage/engine/pace.h"
 
 /* Most pages in a transaction (4 MB), used when puts are about to stop. With twice as many, one put
- * in a hundred waits longer than 5 ms. */
+ * in a hundred waits longer than 5 ms; with half as many, puts are a twentieth slower. */
 #define PAGES_MAX 1000u
 /* A pause lasts REST_FACTOR * ease times as long as the transaction before it. */
 #define REST_FACTOR 2u

@@ -13,6 +13,9 @@
  * released up to a sequence number that the last transaction of a pass has made durable together
  * with the records.
  *
+ * A pass leaves the choice of pages to LMDB. Keeping freed pages back, so that a pass writes them
+ * in runs, doubles the data file and is no faster.
+ *
  * A full disk stops a pass, not the store. Puts are refused, the slice is retried with fewer
  * records, then the reserve file is given up, and then the pass waits for space. Meanwhile the log
  * holds everything that was acknowledged.

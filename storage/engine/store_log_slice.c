@@ -28,7 +28,7 @@
 /* Most pages that a purge slice dirties; half a MB, behind which a sync of the log may wait. */
 #define PURGE_PAGES_MAX 128u
 /* Most pages that a load slice dirties: 8 MB. Sorted records fill adjacent pages, which are quick
- * to write. */
+ * to write. With half as many, loads are about a tenth slower. */
 #define LOAD_PAGES_MAX 2000u
 /* Cost of reading one zone's summary in a purge, counted as this many records. */
 #define PURGE_ZONE_RECORDS 64u

@@ -7,7 +7,11 @@
  * Groups gather by themselves: while one is being synced the lists of the next one wait in
  * `pending`. If any did, the thread pauses briefly, so that more writes share the next sync; if
  * none did, it does not. Lists go whole into a group; one that is larger was cut into pieces when
- * it was filled, and its LSNs are durable with its last piece.
+ * it was filled, and its LSNs are durable with its last piece. Without the pause puts are answered
+ * sooner, but there are more syncs, and on a virtual disk these raise the p99.
+ *
+ * Workers never sync by themselves. That would make a lone client a quarter faster, but the
+ * worker's readers would wait for the disk. Waking this thread by a semaphore gains nothing.
  */
 #include "storage/log/log_impl.h"
 

@@ -9,7 +9,8 @@ same clients, depth, key count and value size), and measured are
     CPU/op     user + system time of all server processes (/proc/PID/stat) divided by operations
 
 Printed is the median of the turns, and the median of the ratio to Redis's turn beside each. Three
-members of etcd take part where puts are synced and come one by one, if it is installed.
+members of etcd take part where puts are synced and come one by one, if it is installed. Three
+nodes with a strong bucket take part in the case of 64 clients.
 Absolute figures belong to the machine and its disk; ratios are what to quote.
 
     tests/bench/compare.py [--build build] [--rounds 15] [--seconds 1] [--only set] [--depth 1]
@@ -32,6 +33,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 KEYS = 100_000
 VALUE = 100
 CLIENTS = 50
+STRONG_CLIENTS = 64  # only this case has a strong bucket too: strong.py measures its other loads
 PROBE = 400  # operations of each client, one after the other
 SETTLE_S = 8  # what was loaded is moved to its place once nothing has come for five seconds
 
@@ -196,14 +198,18 @@ class Redis(Arm):
 
 
 class Quoit(Arm):
-    def __init__(self, nodes):
+    def __init__(self, nodes, strong=False):
         self.nodes = nodes
+        self.strong = strong
 
     def start(self, args, case, directory):
         self.server, endpoints = start_quoit(directory, args.build, self.nodes)
-        self.command = [os.path.join(args.build, "client/quoit"), "--endpoints", endpoints, "bench",
-                        "--keys", str(KEYS), "--value-size", str(VALUE), "--warmup", "0s", "-o",
-                        "json"]
+        quoit = [os.path.join(args.build, "client/quoit"), "--endpoints", endpoints]
+        self.command = quoit + ["bench", "--keys", str(KEYS), "--value-size", str(VALUE),
+                                "--warmup", "0s", "-o", "json"]
+        if self.strong:
+            run(quoit + ["admin", "bucket", "create", "strong", "--kind", "strong"])
+            self.command += ["--bucket", "strong"]
         run(self.command + ["--clients", str(CLIENTS), "--depth", "16", "--duration", "1s"])
         self.command += ["--clients", str(case["clients"]), "--depth", str(case["depth"]),
                          "--reads", "100" if case["op"] == "get" else "0", "--no-load"]
@@ -239,7 +245,7 @@ def cases():
     for op in ("get", "set"):
         for depth in (1, 16):
             out.append({"op": op, "depth": depth, "clients": CLIENTS, "durable": op == "set"})
-    for clients in (1, 16, 64):
+    for clients in (1, 16, STRONG_CLIENTS):
         out.append({"op": "set", "depth": 1, "clients": clients, "durable": True})
     return out
 
@@ -250,6 +256,8 @@ def compare_case(args, case):
     arms = {"redis": Redis()}
     arms.update({name: Quoit(n) for n, name in ((1, "quoit"), (3, "quoit x3"))
                  if args.nodes in (None, n)})
+    if case["clients"] == STRONG_CLIENTS and args.nodes != 1:
+        arms["strong x3"] = Quoit(3, strong=True)
     if case["durable"] and case["depth"] == 1 and args.nodes != 1 and find_etcd(args.build):
         arms["etcd x3"] = Etcd()
     results = {name: [] for name in arms}

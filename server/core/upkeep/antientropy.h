@@ -26,7 +26,7 @@
  * kind waits for another:
  *
  *   LOOKS     of pairs that were equal last time. Usually one request; cheaper when many go out
- *             in one wake-up
+ *             in one wake-up: with 8 at a time, an idle worker takes two thirds more CPU
  *   REPAIRS   of pairs that differ
  *   COPIES    of slots that are being filled. These mostly wait for syncs
  *   FINALS    of slots whose source is sealed. Nobody serves these slots meanwhile

@@ -10,6 +10,10 @@
  * behind any copying. So copying and sealing take turns. A batch of slots is sealed together and
  * changes hands by one ring; then the next batch, until no slot that has caught up is left.
  *
+ * Slots are copied one after the other: if all advance together they also end together, which is
+ * worse for clients. A lower rate, syncs that gather for 10 to 20 ms, and other time slices of the
+ * scheduler do not help clients.
+ *
  * A hush is bounded: if no ring can be decided, copying goes on all the same. Each worker takes its
  * own turns, because the node's other workers copy on other processors.
  */

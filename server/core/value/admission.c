@@ -5,7 +5,8 @@
  * as many requests as it can finish within a part of their time-out. It refuses the rest at once;
  * that is cheap, and clients retry.
  *
- * The right limit is not known in advance. It is found the way TCP finds its window:
+ * A fixed limit does not do: with 8192 requests, 1 to 13 % of the peak rate are left at twice that
+ * load. So the limit is found the way TCP finds its window:
  *   - If most requests of a window were late, the node is saturated. The limit falls to the number
  *     of requests that the node finishes in half of the allowed time (in flight = rate x time,
  *     Little's law).
