@@ -26,8 +26,6 @@ struct worker;
 /* Interval at which each pair of replicas of a partition is compared. A quiet cluster is checked
  * completely within a minute, for a small fraction of a per cent of a core (tests/README.md). */
 #define WORKER_COMPARE_MS 45000u
-/* Minimum age of a tombstone before it is purged: longer than any write is under way (purge.h). */
-#define WORKER_PURGE_AGE_MS 600000u
 /* Trust time: a clock must have been steady this long before it destroys expired values (clock.h).
  * Within it, time synchronisation or an operator can correct the clock after a start. */
 #define WORKER_CLOCK_TRUST_MS 3600000u

@@ -55,10 +55,11 @@ static struct logger *log_of(const struct scrub *s)
  * not read at the pace of an empty one. */
 static uint64_t pause_after(const struct scrub *s, uint64_t cost_bytes)
 {
-    uint64_t fixed = s->control->node->config.scrub_rate, ms;
+    const struct config *config = &s->control->node->config;
+    uint64_t ms;
 
-    if (fixed != CONFIG_SCRUB_RATE_AUTO)
-        return scrub_pause_ms(cost_bytes, fixed);
+    if (config->given.scrub_rate)
+        return scrub_pause_ms(cost_bytes, config->scrub_rate);
     ms = scrub_pause_ms(cost_bytes, scrub_rate_of(s->control->load.store.used_bytes));
     return ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
 }
@@ -218,7 +219,9 @@ void scrub_woken(struct scrub *s)
 
 void scrub_start(struct scrub *s, struct control *c)
 {
-    *s = (struct scrub){.control = c, .stopped = c->node->config.scrub_rate == 0};
+    const struct config *config = &c->node->config;
+
+    *s = (struct scrub){.control = c, .stopped = config->given.scrub_rate && !config->scrub_rate};
     uv_timer_init(&c->loop.uv, &s->timer);
     s->timer.data = s;
     if (s->stopped)

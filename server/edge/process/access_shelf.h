@@ -12,13 +12,9 @@ struct access_shelf {
     struct access *access;
     atomic_uint_fast64_t generation;
     /* Control sets it while this node has been without a majority of the voters for longer than
-     * ACCESS_CUT_OFF_MS. What is on the shelf may then be out of date. */
+     * cut-off-time. What is on the shelf may then be out of date. */
     atomic_bool is_cut_off;
 };
-
-/* Time for which a node without a majority of the voters still lets administrators in: longer than
- * a restart or a short cut, and short enough that a dismissed administrator gains little. */
-#define ACCESS_CUT_OFF_MS 60000u
 
 void access_shelf_init(struct access_shelf *s);
 void access_shelf_deinit(struct access_shelf *s);

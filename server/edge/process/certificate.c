@@ -77,6 +77,6 @@ void certificate_check_hosts(struct node *n)
     check_host(n, "clients", n->client_address.host);
     /* The default peer address is on loopback, and nobody types it unless the clients' is too. */
     if (strcmp(n->peer_address.host, n->client_address.host) != 0 &&
-        (n->config.has_peer_listen || n->config.peer_advertise.host[0]))
+        (n->config.given.peer_listen || n->config.peer_advertise.host[0]))
         check_host(n, "peers", n->peer_address.host);
 }

@@ -60,15 +60,14 @@ static int check_listen(const struct config *c, const struct address *a,
         snprintf(why, CONFIG_WHY_BYTES, "--%s %.200s: there is no such host", option, text);
         return missing(c);
     }
-    if (!address_is_loopback(&ret->list[0]) && !may_be_open) {
-        snprintf(why, CONFIG_WHY_BYTES,
-                 "--%s %.80s can be reached from other machines, and nothing is encrypted or "
-                 "authenticated: anybody there could read and change all data. Run `quoit cert "
-                 "init n1 %.80s`, and start quoitd with `--tls quoit-certs/nodes/n1`. Or use a "
-                 "loopback address, or add --insecure on a network that you trust",
-                 option, text, address_any_wildcard(ret) ? "HOST" : a->host);
-        return -ERR_CONFIG;
-    }
+    if (!address_is_loopback(&ret->list[0]) && !may_be_open)
+        return config_refuse(
+            why,
+            "--%s %.80s can be reached from other machines, and nothing is encrypted or "
+            "authenticated: anybody there could read and change all data. Run `quoit cert "
+            "init n1 %.80s`, and start quoitd with `--tls quoit-certs/nodes/n1`. Or use a "
+            "loopback address, or add --insecure on a network that you trust",
+            option, text, address_any_wildcard(ret) ? "HOST" : a->host);
     if (!may_be_open)
         keep_loopback(ret);
     return 0;
@@ -78,17 +77,13 @@ static int check_listen(const struct config *c, const struct address *a,
 static int check_advertise(const struct address_answers *at, const struct address *advertise,
                            const char *listen, const char *option, char why[CONFIG_WHY_BYTES])
 {
-    if (address_any_wildcard(at) && !advertise->host[0]) {
-        snprintf(why, CONFIG_WHY_BYTES,
-                 "--%s is a wildcard address, which others cannot dial: "
-                 "add --%s HOST:PORT",
-                 listen, option);
-        return -ERR_CONFIG;
-    }
-    if (advertise->host[0] && advertise->port == 0) {
-        snprintf(why, CONFIG_WHY_BYTES, "--%s: port 0 cannot be dialled", option);
-        return -ERR_CONFIG;
-    }
+    if (address_any_wildcard(at) && !advertise->host[0])
+        return config_refuse(why,
+                             "--%s is a wildcard address, which others cannot dial: "
+                             "add --%s HOST:PORT",
+                             listen, option);
+    if (advertise->host[0] && advertise->port == 0)
+        return config_refuse(why, "--%s: port 0 cannot be dialled", option);
     return 0;
 }
 
@@ -96,9 +91,8 @@ static int check_cluster(const struct config *c, char why[CONFIG_WHY_BYTES])
 {
     if (c->cluster.n == 0 || c->join.n == 0)
         return 0;
-    snprintf(why, CONFIG_WHY_BYTES,
-             "--cluster forms a new cluster and --join joins one: give one of them");
-    return -ERR_CONFIG;
+    return config_refuse(why,
+                         "--cluster forms a new cluster and --join joins one: give one of them");
 }
 
 static int check_security(const struct config *c, char why[CONFIG_WHY_BYTES])
@@ -106,20 +100,19 @@ static int check_security(const struct config *c, char why[CONFIG_WHY_BYTES])
     uint64_t latest_ms = ((uint64_t)time(NULL) + CONFIG_PLAIN_DAYS_MAX * 86400ull) * 1000;
 
     if (c->tls[0] && c->insecure)
-        snprintf(why, CONFIG_WHY_BYTES,
-                 "--tls and --insecure exclude each other: leave --insecure out. To take plain "
+        return config_refuse(
+            why, "--tls and --insecure exclude each other: leave --insecure out. To take plain "
                  "text while a running cluster is switched over, give --plain-until DATE");
-    else if (c->plain_until_ms && !c->tls[0])
-        snprintf(why, CONFIG_WHY_BYTES,
-                 "--plain-until is for a node that is switched to TLS: add --tls DIR");
-    else if (c->plain_until_ms > latest_ms)
-        snprintf(why, CONFIG_WHY_BYTES,
-                 "--plain-until lies more than %u days ahead, and until then anybody can read and "
-                 "change all data: give an earlier date",
-                 CONFIG_PLAIN_DAYS_MAX);
-    else
-        return 0;
-    return -ERR_CONFIG;
+    if (c->plain_until_ms && !c->tls[0])
+        return config_refuse(why,
+                             "--plain-until is for a node that is switched to TLS: add --tls DIR");
+    if (c->plain_until_ms > latest_ms)
+        return config_refuse(
+            why,
+            "--plain-until lies more than %u days ahead, and until then anybody can read and "
+            "change all data: give an earlier date",
+            CONFIG_PLAIN_DAYS_MAX);
+    return 0;
 }
 
 /* With TLS the peer port lets only nodes in, so by default it is on the host of --listen: then one
@@ -127,7 +120,7 @@ static int check_security(const struct config *c, char why[CONFIG_WHY_BYTES])
  * port to anybody. */
 static void follow_listen(struct config *c)
 {
-    if (!c->tls[0] || c->plain_until_ms || c->has_peer_listen ||
+    if (!c->tls[0] || c->plain_until_ms || c->given.peer_listen ||
         address_all_loopback(&c->listen_at))
         return;
     memcpy(c->peer_listen.host, c->listen.host, sizeof(c->listen.host));
@@ -154,10 +147,8 @@ int config_check(struct config *c, char why[CONFIG_WHY_BYTES])
 {
     int rc = 0;
 
-    if (!c->data[0]) {
-        snprintf(why, CONFIG_WHY_BYTES, "--data DIR is needed: where this node keeps its data");
-        return -ERR_CONFIG;
-    }
+    if (!c->data[0])
+        return config_refuse(why, "--data DIR is needed: where this node keeps its data");
     rc = check_security(c, why);
     if (rc == 0)
         rc = check_listens(c, why);

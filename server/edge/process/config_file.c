@@ -86,15 +86,16 @@ static int read_list(struct reader *r, struct buf *ret)
 }
 
 /* Reads a key's value as one string. An empty list or null leaves *ret empty. */
-static int read_value(struct reader *r, enum config_key key, yaml_mark_t at, struct buf *ret)
+static int read_value(struct reader *r, const struct config_option *o, yaml_mark_t at,
+                      struct buf *ret)
 {
-    bool may_be_list = key == KEY_CLUSTER || key == KEY_JOIN;
+    bool may_be_list = config_takes_list(o);
     int rc = next(r);
 
     if (rc == 0 && is_null(r))
         return 0;
     if (rc == 0 && scalar_of(r) && strlen(scalar_of(r)) != r->event.data.scalar.length)
-        return complain(r, at, "%s: a zero byte is not allowed", config_key_name(key));
+        return complain(r, at, "%s: a zero byte is not allowed", o->name);
     if (rc == 0 && scalar_of(r))
         return buf_append(ret, scalar_of(r), strlen(scalar_of(r)) + 1);
     if (rc == 0 && may_be_list && r->event.type == YAML_SEQUENCE_START_EVENT) {
@@ -104,7 +105,7 @@ static int read_value(struct reader *r, enum config_key key, yaml_mark_t at, str
     }
     if (rc < 0)
         return rc;
-    return complain(r, at, "%s: %s", config_key_name(key),
+    return complain(r, at, "%s: %s", o->name,
                     may_be_list ? "a list of addresses is wanted, or one text with commas between "
                                   "them"
                                 : "one value is wanted, not a list or a mapping");
@@ -119,35 +120,33 @@ static int unknown_key(struct reader *r, const char *name)
 }
 
 /* Reads one option; r->event is its key. */
-static int read_option(struct reader *r, struct config *c, bool seen[CONFIG_N_FILE_KEYS])
+static int read_option(struct reader *r, struct config *c, bool seen[CONFIG_ROWS])
 {
     yaml_mark_t at = r->event.start_mark;
     const char *name = scalar_of(r) ? scalar_of(r) : "";
     char what[CONFIG_WHY_BYTES];
-    enum config_key key = KEY_DATA;
+    const struct config_option *o = config_find(name);
     struct buf value;
     int rc;
 
-    while (key < KEY_END && strcmp(config_key_name(key), name) != 0)
-        key++;
-    if (key == KEY_END || key == KEY_FILE_END)
+    if (!o)
         return unknown_key(r, name);
-    if (key > KEY_FILE_END)
+    if (o->only == CONFIG_AS_FLAG)
         return complain(r, at, "%s: only on the command line", name);
-    if (seen[key - KEY_DATA])
+    if (seen[o - config_options])
         return complain(r, at, "%s: already seen", name);
-    seen[key - KEY_DATA] = true;
+    seen[o - config_options] = true;
     buf_init(&value);
-    rc = read_value(r, key, at, &value);
-    if (rc == 0 && value.len > 0 && config_set(c, key, (const char *)value.data, what) < 0)
-        rc = complain(r, at, "%s: %.280s", config_key_name(key), what);
+    rc = read_value(r, o, at, &value);
+    if (rc == 0 && value.len > 0 && config_set(c, o, (const char *)value.data, what) < 0)
+        rc = complain(r, at, "%s: %.280s", o->name, what);
     buf_deinit(&value);
     return rc;
 }
 
 static int read_mapping(struct reader *r, struct config *c)
 {
-    bool seen[CONFIG_N_FILE_KEYS] = {false};
+    bool seen[CONFIG_ROWS] = {false};
     int rc;
 
     if (r->event.type != YAML_MAPPING_START_EVENT)
@@ -190,10 +189,8 @@ int config_file_apply(struct config *c, const char *path, char why[CONFIG_WHY_BY
     FILE *f = fopen(path, "r");
     int rc = -ERR_NO_MEMORY;
 
-    if (!f) {
-        snprintf(why, CONFIG_WHY_BYTES, "cannot open the configuration file %s", path);
-        return -ERR_CONFIG;
-    }
+    if (!f)
+        return config_refuse(why, "cannot open the configuration file %s", path);
     snprintf(why, CONFIG_WHY_BYTES, "out of memory");
     if (yaml_parser_initialize(&r.parser)) {
         yaml_parser_set_input_file(&r.parser, f);

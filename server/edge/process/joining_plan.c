@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <jansson.h>
 #include <poll.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -26,26 +25,16 @@ struct note {
     const char *host, *peers, *name, *cluster, *tls;
 };
 
-__attribute__((format(printf, 2, 3))) static int refuse(char why[CONFIG_WHY_BYTES], const char *fmt,
-                                                        ...)
-{
-    va_list args;
-
-    va_start(args, fmt);
-    vsnprintf(why, CONFIG_WHY_BYTES, fmt, args);
-    va_end(args);
-    return -ERR_CONFIG;
-}
-
 int joining_refuse_token(const char *text, char why[CONFIG_WHY_BYTES])
 {
     const char *token = strstr(text, JOIN_TOKEN_PREFIX);
 
     if (!token || strcspn(token, "/") <= NAME_BYTES_SHOWN)
         return 0;
-    return refuse(why, "a join token does not belong among the options, where others can see it. "
-                       "Put it into a file and give --join-token FILE, or give --join-token - and "
-                       "send it to standard input. If somebody may have seen it, make a new one");
+    return config_refuse(
+        why, "a join token does not belong among the options, where others can see it. "
+             "Put it into a file and give --join-token FILE, or give --join-token - and "
+             "send it to standard input. If somebody may have seen it, make a new one");
 }
 
 int joining_mark(const struct join_token *token, char ret[JOINING_MARK_BYTES])
@@ -67,10 +56,11 @@ static const char *source_name(const struct config *c)
 
 static int refuse_unreadable(const struct config *c, char why[CONFIG_WHY_BYTES])
 {
-    return refuse(why,
-                  "--join-token: cannot read %.200s: %s. It takes a file with the token that "
-                  "`quoit cert token` makes",
-                  source_name(c), strerror(errno));
+    return config_refuse(
+        why,
+        "--join-token: cannot read %.200s: %s. It takes a file with the token that "
+        "`quoit cert token` makes",
+        source_name(c), strerror(errno));
 }
 
 /* Forgets the text. */
@@ -79,7 +69,7 @@ static int parse_token(struct config *c, struct buf *text, char why[CONFIG_WHY_B
     const char *fault = join_token_read(buf_slice(text), &c->token);
 
     secret_file_forget(text);
-    return fault ? refuse(why, "--join-token: %.200s: %s", source_name(c), fault) : 0;
+    return fault ? config_refuse(why, "--join-token: %.200s: %s", source_name(c), fault) : 0;
 }
 
 static int read_token(struct config *c, char why[CONFIG_WHY_BYTES])
@@ -110,8 +100,8 @@ static bool look_for_token(struct config *c)
         return false;
     }
     if (isatty(fd) || poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, PIPE_MS) != 1)
-        refuse(c->token_unread, "nothing came from %.200s; give a new token in a file",
-               source_name(c));
+        config_refuse(c->token_unread, "nothing came from %.200s; give a new token in a file",
+                      source_name(c));
     else if ((!is_input && fcntl(fd, F_SETFL, 0) < 0) ||
              secret_file_read_fd(fd, TOKEN_FILE_BYTES_MAX, &text) < 0)
         refuse_unreadable(c, c->token_unread);
@@ -138,12 +128,13 @@ static void advertise_host(const char *host, const struct address *listen, struc
 static int take_defaults(struct config *c, const char *host, char why[CONFIG_WHY_BYTES])
 {
     if (c->insecure)
-        return refuse(why, "a node that joins with a token always uses TLS: leave --insecure out");
+        return config_refuse(
+            why, "a node that joins with a token always uses TLS: leave --insecure out");
     if (!c->tls[0] && secret_file_path(c->data, "tls", c->tls) < 0)
-        return refuse(why, "the path of the data directory is too long");
-    if (!c->has_listen)
+        return config_refuse(why, "the path of the data directory is too long");
+    if (!c->given.listen)
         snprintf(c->listen.host, sizeof(c->listen.host), "%s", host);
-    if (!c->has_peer_listen && !c->plain_until_ms)
+    if (!c->given.peer_listen && !c->plain_until_ms)
         memcpy(c->peer_listen.host, c->listen.host, sizeof(c->listen.host));
     advertise_host(host, &c->listen, &c->advertise);
     advertise_host(c->advertise.host[0] ? c->advertise.host : host, &c->peer_listen,
@@ -156,11 +147,13 @@ static int plan_with_token(struct config *c, char why[CONFIG_WHY_BYTES])
     const struct join_token *t = &c->token;
 
     if (c->cluster.n > 0)
-        return refuse(why, "--cluster forms a new cluster and --join-token joins one: give one of "
-                           "them");
+        return config_refuse(
+            why, "--cluster forms a new cluster and --join-token joins one: give one of "
+                 "them");
     if (c->name[0] && strcmp(c->name, t->name) != 0)
-        return refuse(why, "--name is %s, but the join token is for node %s: leave --name out",
-                      c->name, t->name);
+        return config_refuse(why,
+                             "--name is %s, but the join token is for node %s: leave --name out",
+                             c->name, t->name);
     if (c->join.n == 0) {
         for (size_t i = 0; i < t->n_members; i++)
             c->join.list[c->join.n++] = t->members[i].peer;
@@ -191,7 +184,7 @@ static int plan_with_new_token(struct config *c, const struct note *note,
 
     disk_id_text(&c->token.cluster, cluster);
     if (strcmp(c->token.name, note->name) != 0 || strcmp(cluster, note->cluster) != 0)
-        return refuse(
+        return config_refuse(
             why,
             "the join token is for node %s of cluster %.6s, but the data directory is that of node "
             "%.64s of cluster %.6s: leave --join-token out, or give --data an empty directory",
@@ -212,10 +205,11 @@ static bool read_note(const char *file, struct note *n)
 
 static int refuse_note(const char *file, char why[CONFIG_WHY_BYTES])
 {
-    return refuse(why,
-                  "%.200s cannot be read, or is damaged. Remove it, and give --tls, --listen and "
-                  "--join in place of --join-token",
-                  file);
+    return config_refuse(
+        why,
+        "%.200s cannot be read, or is damaged. Remove it, and give --tls, --listen and "
+        "--join in place of --join-token",
+        file);
 }
 
 /* The peers keep a node that was stopped before it got its first ring from forming a cluster. */
@@ -227,8 +221,8 @@ static int plan_later_start(struct config *c, const char *file, char why[CONFIG_
 
     if (is_read && c->join_token[0] && look_for_token(c) && !is_used(&c->token, &note))
         rc = plan_with_new_token(c, &note, why);
-    else if (!is_read ||
-             (c->join.n == 0 && c->cluster.n == 0 && config_set(c, KEY_JOIN, note.peers, why) != 0))
+    else if (!is_read || (c->join.n == 0 && c->cluster.n == 0 &&
+                          config_set(c, config_find("join"), note.peers, why) != 0))
         rc = refuse_note(file, why);
     else
         rc = take_defaults(c, note.host, why);

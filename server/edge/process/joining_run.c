@@ -106,7 +106,7 @@ static int check_host(const struct joining *j)
 
     if (!is_of_this_machine(&c->listen_at))
         fault = "is no address of this machine";
-    else if (!c->has_listen && address_all_loopback(&c->listen_at) &&
+    else if (!c->given.listen && address_all_loopback(&c->listen_at) &&
              address_resolve(&c->join.list[0], &peer) == 0 && !address_all_loopback(&peer))
         fault = "is a loopback address on this machine, which the cluster cannot reach";
     if (!fault)

@@ -2,7 +2,9 @@
 #include "tests/unit/test.h"
 
 #include "proto/err.h"
+#include "server/core/seam/worker.h"
 #include "server/edge/process/config.h"
+#include "storage/lmdb/store_lmdb.h"
 #include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -63,7 +65,9 @@ static void data_alone_gives_the_documented_defaults(void **state)
     assert_int_equal(c.replicas, 3);
     assert_int_equal(c.weight, 1);
     assert_int_equal(c.workers, 0);
-    assert_true(c.map_bytes == 64ull << 30);
+    assert_true(c.map_bytes == 64ull << 30 && c.map_bytes == STORE_LMDB_MAP_DEFAULT);
+    assert_int_equal(c.clock_trust_ms, WORKER_CLOCK_TRUST_MS);
+    assert_true(c.given.data && !c.given.listen && !c.given.replicas);
     assert_int_equal(c.log_level, LOG_INFO);
     assert_int_equal(c.log_format, LOG_LOGFMT);
     assert_string_equal(c.http_listen.host, "127.0.0.1");
@@ -355,11 +359,11 @@ static void a_stray_argument_is_refused(void **state)
 static void a_scrub_has_a_rate_or_is_none(void **state)
 {
     assert_int_equal(load("--data", "d", NULL), CONFIG_GO);
-    assert_true(c.scrub_rate == CONFIG_SCRUB_RATE_AUTO);
+    assert_false(c.given.scrub_rate);
     assert_int_equal(load("--data", "d", "--scrub-rate", "10MiB", NULL), CONFIG_GO);
     assert_int_equal(c.scrub_rate, 10u << 20);
     assert_int_equal(load("--data", "d", "--scrub-rate", "0", NULL), CONFIG_GO);
-    assert_int_equal(c.scrub_rate, 0);
+    assert_true(c.given.scrub_rate && c.scrub_rate == 0);
     assert_int_equal(load("--data", "d", "--scrub-rate", "fast", NULL), -ERR_CONFIG);
     assert_non_null(strstr(why, "--scrub-rate: \"fast\""));
     assert_int_equal(load("--data", "d", "--scrub-rate", "2TiB", NULL), -ERR_CONFIG);

@@ -6,6 +6,8 @@
 #include "server/edge/control/control.h"
 #include <stdlib.h>
 
+#define RATE_NOT_GIVEN UINT64_MAX
+
 #define SLICE_RECORDS 100u
 
 struct rig {
@@ -47,7 +49,8 @@ static struct rig *rig_new(uint64_t rate, uint64_t used_bytes)
     assert_non_null(r);
     r->store.ops = &told_ops;
     r->node.store = &r->store;
-    r->node.config.scrub_rate = rate;
+    r->node.config.given.scrub_rate = rate != RATE_NOT_GIVEN;
+    r->node.config.scrub_rate = rate != RATE_NOT_GIVEN ? rate : 0;
     r->control.node = &r->node;
     r->control.load.store.used_bytes = used_bytes;
     log_init(&r->node.log, LOG_ERROR, 2);
@@ -97,7 +100,7 @@ static void a_round_takes_a_day(void **state)
 
 static void the_pace_follows_the_store_within_a_round(void **state)
 {
-    struct rig *r = rig_new(CONFIG_SCRUB_RATE_AUTO, 0);
+    struct rig *r = rig_new(RATE_NOT_GIVEN, 0);
     const uint64_t grown = 20ull << 30, longest_ms = (uint64_t)SCRUB_ROUND_S * 1000 / STORE_ZONES;
 
     assert_int_equal(pause_after_a_slice(r), longest_ms);
@@ -133,7 +136,7 @@ static void without_a_rate_nothing_is_asked(void **state)
 /* But not those that are tried again. */
 static void parts_that_cannot_be_read_are_counted(void **state)
 {
-    struct rig *r = rig_new(CONFIG_SCRUB_RATE_AUTO, 0);
+    struct rig *r = rig_new(RATE_NOT_GIVEN, 0);
 
     r->error = -ERR_NO_SPACE;
     pause_after_a_slice(r);
