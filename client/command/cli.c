@@ -18,54 +18,71 @@
 
 #define COLUMNS 80
 
+const struct quoit_options cli_at_once = {.flags = QUOIT_FAIL_FAST};
+
 /* ---- options ----------------------------------------------------------------------------- */
 
-/* `name` is an item of "a|b|c". */
-static bool has_item(const char *items, const char *name)
+/* The place of `name` in "a|b|c", from 0; or -1. */
+static int find_item(const char *items, const char *name)
 {
-    size_t len = strlen(name), n;
+    for (int place = 0; *items; place++) {
+        size_t n = strcspn(items, "|");
 
-    for (; *items; items += n + (items[n] == '|')) {
-        n = strcspn(items, "|");
-        if (n == len && memcmp(items, name, n) == 0)
-            return true;
+        if (slice_equal(slice_of(items, n), slice_str(name)))
+            return place;
+        items += n + (items[n] == '|');
     }
-    return false;
+    return -1;
+}
+
+int cli_choice(const struct cli *cli, enum opt_id id, unsigned *ret)
+{
+    const struct opt *o = opt_find(id);
+    const char *name = cli->opt.of[id];
+    char words[128] = "";
+    int place = name ? find_item(o->arg, name) : (int)*ret;
+
+    if (place >= 0) {
+        *ret = (unsigned)place;
+        return CLI_OK;
+    }
+    for (const char *at = o->arg, *bar; (bar = strchr(at, '|')); at = bar + 1)
+        snprintf(words + strlen(words), sizeof(words) - strlen(words), "%s%.*s", *words ? ", " : "",
+                 (int)(bar - at), at);
+    return report_usage(cli, "--%s %s: it is %s or %s", o->name, name, words,
+                        strrchr(o->arg, '|') + 1);
+}
+
+int cli_check_options(const struct cli *cli, const char *what, const enum opt_id *allowed)
+{
+    char message[256];
+
+    if (opt_check(&cli->opt, what, allowed, message, sizeof(message)) < 0)
+        return report_usage(cli, "%s", message);
+    return CLI_OK;
 }
 
 static int set_output(struct cli *cli, const char *name)
 {
-    static const char *const names[] = {"", "raw", "json", "jsonl", "table"};
-    size_t i;
+    int place = find_item("raw|json|jsonl|table", name);
 
-    for (i = 1; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (!strcmp(name, names[i])) {
-            cli->output = (enum cli_output)i;
-            break;
-        }
-    }
-    if (cli->output == OUTPUT_DEFAULT)
+    if (place < 0)
         return report_usage(cli, "-o %s: not a format; there are raw, json, jsonl, table", name);
-    if (!cli->verb->outputs || has_item(cli->verb->outputs, name))
-        return CLI_OK;
-    if (!cli->opt.from_env[OPT_OUTPUT])
+    if (!cli->verb->outputs || find_item(cli->verb->outputs, name) >= 0)
+        cli->output = OUTPUT_RAW + place;
+    else if (!cli->opt.from_env[OPT_OUTPUT]) /* QUOIT_OUTPUT is for verbs with that format */
         return report_usage(cli, "%s has no format %s; it has %s", cli->verb->name, name,
                             cli->verb->outputs);
-    cli->output = OUTPUT_DEFAULT; /* QUOIT_OUTPUT applies only to verbs with that format */
     return CLI_OK;
 }
 
-static int set_level(struct cli *cli, const char *name)
+static int set_level(struct cli *cli)
 {
-    if (!strcmp(name, "one"))
-        cli->config.level = QUOIT_ONE;
-    else if (!strcmp(name, "quorum"))
-        cli->config.level = QUOIT_QUORUM;
-    else if (!strcmp(name, "all"))
-        cli->config.level = QUOIT_ALL;
-    else
-        return report_usage(cli, "--consistency %s: it is one, quorum or all", name);
-    return CLI_OK;
+    unsigned place = 0;
+    int code = cli_choice(cli, OPT_CONSISTENCY, &place);
+
+    cli->config.level = QUOIT_ONE + place;
+    return code;
 }
 
 static int set_life(struct cli *cli, const char *text)
@@ -77,19 +94,19 @@ static int set_life(struct cli *cli, const char *text)
 
 static int set_sort(struct cli *cli, const char *text)
 {
-    struct buf sort = {0};
+    CLEANUP(buf_deinit) struct buf sort = {0};
     int code = cli_key(cli, text, &sort);
 
-    if (code == CLI_OK && sort.len > sizeof(cli->sort)) {
-        report("%s: the sort key is %zu bytes; the limit is %u bytes, together with the key.",
-               cli->verb->name, sort.len, QUOIT_KEY_BYTES_MAX);
-        code = CLI_ERROR;
-    } else if (code == CLI_OK && sort.len > 0) {
-        memcpy(cli->sort, sort.data, sort.len);
-        cli->sort_len = sort.len;
-    }
-    buf_deinit(&sort);
-    return code;
+    if (code != CLI_OK || sort.len == 0)
+        return code;
+    if (sort.len > sizeof(cli->sort))
+        return report_exit(CLI_ERROR,
+                           "%s: the sort key is %zu bytes; the limit is %u bytes, "
+                           "together with the key.",
+                           cli->verb->name, sort.len, QUOIT_KEY_BYTES_MAX);
+    memcpy(cli->sort, sort.data, sort.len);
+    cli->sort_len = sort.len;
+    return CLI_OK;
 }
 
 int cli_setup(struct cli *cli)
@@ -111,7 +128,7 @@ int cli_setup(struct cli *cli)
     if (of[OPT_OUTPUT])
         r = set_output(cli, of[OPT_OUTPUT]);
     if (r == CLI_OK && of[OPT_CONSISTENCY])
-        r = set_level(cli, of[OPT_CONSISTENCY]);
+        r = set_level(cli);
     if (r == CLI_OK && of[OPT_TTL])
         r = set_life(cli, of[OPT_TTL]);
     if (r == CLI_OK && of[OPT_SORT])
@@ -129,7 +146,7 @@ int cli_setup(struct cli *cli)
 }
 
 /* Makes a handle with TLS or a password, whose other options are known to be valid. */
-static int connect_secure(struct cli *cli, struct quoit **ret)
+static int connect_secure(struct cli *cli)
 {
     struct quoit_security security;
     char why[QUOIT_WHY_BYTES] = "";
@@ -137,7 +154,7 @@ static int connect_secure(struct cli *cli, struct quoit **ret)
 
     if (code != CLI_OK)
         return code;
-    r = quoit_new_secure(&cli->config, &security, why, ret);
+    r = quoit_new_secure(&cli->config, &security, why, &cli->q);
     if (r == 0)
         return CLI_OK;
     report("%s%s.", cli->opt.from_env[OPT_TLS] ? "QUOIT_TLS: " : "",
@@ -145,25 +162,38 @@ static int connect_secure(struct cli *cli, struct quoit **ret)
     return r == -QUOIT_ERR_CONFIG ? CLI_USAGE : exit_of_code(r);
 }
 
-int cli_connect(struct cli *cli, struct quoit **ret)
+int cli_connect(struct cli *cli)
 {
-    struct quoit *plain = NULL;
-    int r = quoit_new(&cli->config, &plain); /* checks the endpoints before any prompt */
+    int r;
 
+    if (cli->q)
+        return CLI_OK;
+    r = quoit_new(&cli->config, &cli->q); /* checks the endpoints before any prompt */
     if (r == -QUOIT_ERR_CONFIG)
         return report_usage(cli,
                             "--endpoints %s: not a list of HOST:PORT,... ([::1]:7400 for IPv6)",
                             cli->config.endpoints);
-    if (r < 0) {
-        report("%s", quoit_error_text(r));
-        return CLI_ERROR;
-    }
-    if (!cli_logs_in(cli)) {
-        *ret = plain;
+    if (r < 0)
+        return report_exit(CLI_ERROR, "%s", quoit_error_text(r));
+    if (!cli_logs_in(cli))
         return CLI_OK;
-    }
-    quoit_free(plain);
-    return connect_secure(cli, ret);
+    cli_disconnect(cli);
+    return connect_secure(cli);
+}
+
+void cli_disconnect(struct cli *cli)
+{
+    quoit_free(cli->q);
+    cli->q = NULL;
+}
+
+int cli_greet(const struct cli *cli)
+{
+    struct quoit_result r;
+
+    if ((cli->config.direct ? quoit_ping : quoit_ring)(cli->q, &cli_at_once, &r) < 0)
+        return report_request(cli, cli->verb->name, &r);
+    return CLI_OK;
 }
 
 int cli_bucket_name(const struct cli *cli, const char *name)
@@ -199,36 +229,28 @@ const char *cli_bucket_meant(struct quoit *q, const char *name)
     return opt_suggest(name, names, n);
 }
 
-static int find_bucket(struct cli *cli, struct quoit *q, const char *name)
+static int find_bucket(struct cli *cli, const char *name)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_result r;
     char what[128];
 
-    if (quoit_bucket_id(q, name, &cli->bucket, &options, &r) == 0)
+    if (quoit_bucket_id(cli->q, name, &cli->bucket, &cli_at_once, &r) == 0)
         return CLI_OK;
     snprintf(what, sizeof(what), "%s: looking up bucket %s", cli->verb->name, name);
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
-        return report_result(cli, what, slice_of(NULL, 0), &r);
-    report_no_bucket(cli, name, cli_bucket_meant(q, name));
+        return report_request(cli, what, &r);
+    report_no_bucket(cli, name, cli_bucket_meant(cli->q, name));
     return CLI_ERROR; /* exit 3 would say that the key is missing */
 }
 
-int cli_connect_bucket(struct cli *cli, struct quoit **ret)
+int cli_connect_bucket(struct cli *cli)
 {
     const char *name = cli->opt.of[OPT_BUCKET];
-    struct quoit *q = NULL;
     int code = name ? cli_bucket_name(cli, name) : CLI_OK;
 
     if (code == CLI_OK)
-        code = cli_connect(cli, &q);
-    if (code == CLI_OK && name)
-        code = find_bucket(cli, q, name);
-    if (code == CLI_OK)
-        *ret = q;
-    else
-        quoit_free(q);
-    return code;
+        code = cli_connect(cli);
+    return code == CLI_OK && name ? find_bucket(cli, name) : code;
 }
 
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret)
@@ -288,22 +310,14 @@ struct quoit_options cli_key_options(const struct cli *cli)
     return o;
 }
 
-int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, struct slice key))
+int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct slice key))
 {
-    struct quoit *q;
-    struct buf key;
-    int code;
+    CLEANUP(buf_deinit) struct buf key = {0};
+    int code = cli_key(cli, cli->opt.args[1], &key);
 
-    buf_init(&key);
-    code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
-        code = cli_connect_bucket(cli, &q);
-    if (code == CLI_OK) {
-        code = run(cli, q, buf_slice(&key));
-        quoit_free(q);
-    }
-    buf_deinit(&key);
-    return code;
+        code = cli_connect_bucket(cli);
+    return code == CLI_OK ? run(cli, buf_slice(&key)) : code;
 }
 
 static void report_too_large(const char *name, const struct stat *st)
@@ -323,22 +337,16 @@ static int read_all(int fd, const char *name, struct buf *out)
     struct stat st = {0};
     ssize_t n;
 
-    if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)) {
-        report("%s: is a directory", name);
-        return CLI_ERROR;
-    }
+    if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
+        return report_exit(CLI_ERROR, "%s: is a directory", name);
     for (;;) {
-        if (buf_reserve(out, 64u << 10) < 0) {
-            report("%s: out of memory", name);
-            return CLI_ERROR;
-        }
+        if (buf_reserve(out, 64u << 10) < 0)
+            return report_exit(CLI_ERROR, "%s: out of memory", name);
         n = read(fd, out->data + out->len, out->cap - out->len);
         if (n < 0 && errno == EINTR)
             continue;
-        if (n < 0) {
-            report("%s: %s", name, strerror(errno));
-            return CLI_ERROR;
-        }
+        if (n < 0)
+            return report_exit(CLI_ERROR, "%s: %s", name, strerror(errno));
         if (n == 0)
             return CLI_OK;
         out->len += (size_t)n;
@@ -404,20 +412,14 @@ void cli_id_hex(const uint8_t id[16], char ret[33])
 static int write_shown(const struct cli *cli, struct slice bytes,
                        int (*show)(struct slice bytes, struct buf *out))
 {
-    struct buf shown;
-    size_t n;
+    CLEANUP(buf_deinit) struct buf shown = {0};
 
-    buf_init(&shown);
     if (cli->out_tty) {
-        if (show(bytes, &shown) < 0) {
-            buf_deinit(&shown);
+        if (show(bytes, &shown) < 0)
             return -QUOIT_ERR_NO_MEMORY;
-        }
         bytes = buf_slice(&shown);
     }
-    n = bytes.len ? fwrite(bytes.data, 1, bytes.len, stdout) : 0;
-    buf_deinit(&shown);
-    return n == bytes.len ? 0 : -QUOIT_ERR_IO;
+    return !bytes.len || fwrite(bytes.data, 1, bytes.len, stdout) == bytes.len ? 0 : -QUOIT_ERR_IO;
 }
 
 int cli_write(const struct cli *cli, struct slice bytes)

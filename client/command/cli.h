@@ -32,6 +32,7 @@ enum cli_exit {
     CLI_INTERRUPTED = 130
 };
 
+/* cli.c lists the names of the formats in this order. */
 enum cli_output {
     OUTPUT_DEFAULT,
     OUTPUT_RAW,
@@ -39,6 +40,9 @@ enum cli_output {
     OUTPUT_JSONL,
     OUTPUT_TABLE
 };
+
+/* In front of a local variable: calls `deinit` with its address when it goes out of scope. */
+#define CLEANUP(deinit) __attribute__((cleanup(deinit)))
 
 #define CLI_SHOWN_KEY_BYTES 320
 #define CLI_HINT_TIMEOUT_MS 500u /* of a request that only serves a hint; a person waits for it */
@@ -48,6 +52,7 @@ struct cli {
     const struct verb *verb;
     struct opt_values opt;
     struct quoit_config config;
+    struct quoit *q;        /* of cli_connect; the frame frees it when the verb has returned */
     struct quoit_life life; /* of --ttl; without it no field but the size is set */
     uint32_t bucket;        /* id of --bucket, set by cli_connect_bucket; 0: the default */
     uint8_t sort[QUOIT_KEY_BYTES_MAX]; /* of --sort */
@@ -60,6 +65,9 @@ struct cli {
     bool verbose, quiet;
     bool out_tty, err_tty;
 };
+
+/* Options of a request that fails at once if no node answers: a person waits for it. */
+extern const struct quoit_options cli_at_once;
 
 static inline bool cli_is_verb(const struct cli *cli, const char *name)
 {
@@ -97,7 +105,7 @@ static inline bool cli_fails_every_key(int code)
 int cmd_many(struct cli *cli, bool from_input);
 /* Tells of the records with sort keys that a get, ttl or del has passed over. The arguments are the
  * keys, and are known to be valid. */
-void hint_sort_keys(const struct cli *cli, struct quoit *q);
+void hint_sort_keys(const struct cli *cli);
 /* Counts the records of a key, or without one (NULL) those of all keys. `prefix` may be NULL. */
 int cmd_count_of(struct cli *cli, const char *key, const char *prefix);
 int cmd_del_range(struct cli *cli); /* del with --from, --to, --prefix or --all */
@@ -108,14 +116,21 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 
 /* Prints "quoit: ..." on stderr, wrapped at 80 columns with a hanging indent. */
 void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Reports, and has the value `code`. A macro, so that static analysis knows that value. */
+#define report_exit(code, ...) (report(__VA_ARGS__), (code))
 /* Prints a usage error and how to get help. Returns CLI_USAGE. */
 int report_usage(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Reports a failed request and what to do about it. Returns the exit code. `key` may be empty. */
 int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *result);
+/* Like report_result, for a request without a key. */
+int report_request(const struct cli *cli, const char *what, const struct quoit_result *result);
 /* Like report_result, for a failed change of the cluster: a plan's commit or an order to a job. */
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *result);
+/* Says that a change of the cluster may have been done. `text` is the reason; without `advice` it
+ * says that the command may be run again. Returns CLI_UNKNOWN. */
+int report_unknown_change(const char *what, const char *text, const char *advice);
 /* Says that no bucket has the name, and what to do. `meant` is a similar name, or NULL. */
 void report_no_bucket(const struct cli *cli, const char *name, const char *meant);
 /* Says that `what` needs a strong bucket, and how to get one. */
@@ -125,14 +140,24 @@ void report_not_strong(const struct cli *cli, const char *what);
 void report_access_advice(const struct cli *cli, int code);
 int exit_of_code(int code);
 /* The exit code that report_result returns for this verb and code. */
-int exit_of_result(const char *what, int code);
+int exit_of_result(const struct cli *cli, const char *what, int code);
 
 /* ---- cli.c ---- */
 
 /* Fills the fields of `cli` from its options. CLI_OK, or an exit code after a message. */
 int cli_setup(struct cli *cli);
-/* Makes the handle, and reads the password of --user. CLI_OK, or an exit code after a message. */
-int cli_connect(struct cli *cli, struct quoit **ret);
+/* Refuses the options that are neither common nor in `allowed`. `what` names the verb, with its
+ * action if it has one. CLI_OK, or CLI_USAGE after a message. */
+int cli_check_options(const struct cli *cli, const char *what, const enum opt_id *allowed);
+/* Makes cli->q unless it exists, and reads the password of --user. CLI_OK, or an exit code after a
+ * message. */
+int cli_connect(struct cli *cli);
+/* Frees cli->q. A verb calls it only for a copy of `cli`, or to have the callbacks of requests
+ * under way run while their memory exists. */
+void cli_disconnect(struct cli *cli);
+/* Checks that a node answers, and fetches the ring unless --direct is given. CLI_OK, or an exit
+ * code after a message. */
+int cli_greet(const struct cli *cli);
 /* Checks the spelling of a bucket's name. CLI_OK, or CLI_USAGE after a message. */
 int cli_bucket_name(const struct cli *cli, const char *name);
 /* The buckets, for a hint: none if the cluster does not tell them in time. They and the result of
@@ -141,11 +166,14 @@ struct quoit_buckets cli_buckets(struct quoit *q);
 /* The bucket of which `name` may be a misspelling, or NULL. */
 const char *cli_bucket_meant(struct quoit *q, const char *name);
 /* Like cli_connect, for verbs that work on keys: also finds the id of --bucket. */
-int cli_connect_bucket(struct cli *cli, struct quoit **ret);
+int cli_connect_bucket(struct cli *cli);
 /* Parses a numeric option in [min, max]; leaves *ret as it is if the option is not given. CLI_OK or
  * CLI_USAGE. */
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret);
 int cli_duration_us(const struct cli *cli, enum opt_id id, uint64_t *ret);
+/* Like cli_number, for an option whose row lists its values as "a|b|c". *ret is the place of the
+ * value in that list, from 0. */
+int cli_choice(const struct cli *cli, enum opt_id id, unsigned *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
 /* A key for a message, with the sort key of --sort as it is typed: "room:7 --sort 10:00". */
@@ -154,7 +182,7 @@ void cli_show_key(const struct cli *cli, struct slice key, char ret[CLI_SHOWN_KE
 struct quoit_options cli_key_options(const struct cli *cli);
 /* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit
  * code. */
-int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct quoit *q, struct slice key));
+int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct slice key));
 /* Appends the value: literal, `-` standard input, `@file`. */
 int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *out);
 /* Prints text wrapped at 80 columns and indented by `indent`. The cursor must already be at that

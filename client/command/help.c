@@ -163,8 +163,8 @@ int help_main(const char *topic)
         fputs(shell_about, stdout);
         help_shell_words();
     } else if (verb_suggest(topic)) {
-        report("no help on %s (did you mean %s?)", topic, verb_suggest(topic));
-        return CLI_USAGE;
+        return report_exit(CLI_USAGE, "no help on %s (did you mean %s?)", topic,
+                           verb_suggest(topic));
     } else {
         report("no help on %s; there are the verbs, exit-codes, environment, login and shell",
                topic);

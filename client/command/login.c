@@ -166,13 +166,12 @@ enum login_reach login_reach_of(const struct quoit_whoami *who, enum quoit_right
     return reach;
 }
 
-enum login_reach login_reach(const struct cli *cli, struct quoit *q, enum quoit_right right)
+enum login_reach login_reach(const struct cli *cli, enum quoit_right right)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_whoami who = {.size = sizeof(who)};
     uint32_t bucket = cli->bucket ? cli->bucket : QUOIT_BUCKET_DEFAULT;
 
-    if (!cli_logs_in(cli) || quoit_whoami(q, &who, &options, NULL) < 0)
+    if (!cli_logs_in(cli) || quoit_whoami(cli->q, &who, &cli_at_once, NULL) < 0)
         return LOGIN_REACH_ALL;
     return login_reach_of(&who, right, right == QUOIT_RIGHT_MONITOR ? 0 : bucket);
 }

@@ -29,6 +29,6 @@ enum login_reach login_reach_of(const struct quoit_whoami *who, enum quoit_right
 /* The same for the handle's user and the bucket of --bucket; with the right monitor, for the
  * cluster. It serves to leave out requests that would be refused, and the nodes decide all the
  * same: so it is LOGIN_REACH_ALL where nobody logs in, or no node tells. Ends earlier results. */
-enum login_reach login_reach(const struct cli *cli, struct quoit *q, enum quoit_right right);
+enum login_reach login_reach(const struct cli *cli, enum quoit_right right);
 
 #endif

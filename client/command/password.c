@@ -245,10 +245,8 @@ static int ask_on(int terminal, const char *prompt, struct password *ret)
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
         sigaddset(&set, numbers[i]);
     signals = signalfd(-1, &set, SFD_CLOEXEC);
-    if (signals < 0) {
-        report("cannot ask for a password: %s", strerror(errno));
-        return CLI_ERROR;
-    }
+    if (signals < 0)
+        return report_exit(CLI_ERROR, "cannot ask for a password: %s", strerror(errno));
     do {
         tcdrain(terminal); /* a job in the background stops here, where signals still end it */
         sigprocmask(SIG_BLOCK, &set, &before);

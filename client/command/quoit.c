@@ -23,25 +23,25 @@ static int unknown_verb(const char *word)
 static int run_verb(struct cli *cli)
 {
     int n = cli->opt.n_args - 1, code;
-    char message[256];
 
     if (cli->opt.of[OPT_HELP]) {
         verb_help(cli->verb);
         return CLI_OK;
     }
-    if (opt_check(&cli->opt, cli->verb->name, cli->verb->options, message, sizeof(message)) < 0)
-        return report_usage(cli, "%s", message);
+    if (cli_check_options(cli, cli->verb->name, cli->verb->options) != CLI_OK)
+        return CLI_USAGE;
     if (n < cli->verb->min_args)
         return report_usage(cli, "%s needs %s", cli->verb->name, cli->verb->usage);
-    if (n > cli->verb->max_args && !strcmp(cli->verb->name, "ttl"))
-        return report_usage(
-            cli, "ttl takes one KEY. In a strong bucket `quoit expire KEY 10m` sets a time; in "
-                 "others a new time comes with the value: `quoit put --ttl 10m KEY VALUE`");
+    if (n > cli->verb->max_args && cli->verb->too_many)
+        return report_usage(cli, "%s", cli->verb->too_many);
     if (n > cli->verb->max_args)
         return report_usage(cli, "%s: too many arguments; quote what belongs together",
                             cli->verb->name);
     code = cli_setup(cli);
-    return code == CLI_OK ? cli->verb->run(cli) : code;
+    if (code == CLI_OK)
+        code = cli->verb->run(cli);
+    cli_disconnect(cli);
+    return code;
 }
 
 static void drop_first(struct opt_values *v)
@@ -114,10 +114,8 @@ static int run_line(struct cli *cli, int argc, char **argv)
 
     if (argc == 2 && !strcmp(argv[1], "__tables"))
         return cli_finish(help_dump());
-    if (opt_parse(argc, argv, &cli->opt, message, sizeof(message)) < 0) {
-        report("%s", message);
-        return CLI_USAGE;
-    }
+    if (opt_parse(argc, argv, &cli->opt, message, sizeof(message)) < 0)
+        return report_exit(CLI_USAGE, "%s", message);
     if (cli->opt.n_args > 0 || cli->opt.of[OPT_HELP] || cli->opt.of[OPT_VERSION])
         return dispatch(cli);
     if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))

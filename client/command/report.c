@@ -86,17 +86,11 @@ int report_usage(const struct cli *cli, const char *format, ...)
     return CLI_USAGE;
 }
 
-/* Sentences and exit codes differ for what writes. */
-static bool is_write(const char *what)
+/* Sentences and exit codes differ for what writes. A step before the write, such as looking up the
+ * bucket, is reported under a longer name than the verb's. */
+static bool is_write(const struct cli *cli, const char *what)
 {
-    static const char *const writes[] = {"put",     "del",  "add",           "expire",
-                                         "persist", "lock", "bench: loading"};
-
-    for (size_t i = 0; i < sizeof(writes) / sizeof(writes[0]); i++) {
-        if (!strcmp(what, writes[i]))
-            return true;
-    }
-    return false;
+    return (cli->verb->writes && cli_is_verb(cli, what)) || !strcmp(what, "bench: loading");
 }
 
 int exit_of_code(int code)
@@ -130,10 +124,10 @@ int exit_of_code(int code)
     }
 }
 
-int exit_of_result(const char *what, int code)
+int exit_of_result(const struct cli *cli, const char *what, int code)
 {
     /* exit 6 would say that the write may have been stored */
-    return code == -QUOIT_ERR_DEADLINE && is_write(what) ? CLI_ERROR : exit_of_code(code);
+    return code == -QUOIT_ERR_DEADLINE && is_write(cli, what) ? CLI_ERROR : exit_of_code(code);
 }
 
 static void report_limit(const struct cli *cli, const char *head, const struct quoit_result *r)
@@ -161,13 +155,7 @@ static void report_unreachable(const struct cli *cli, const struct quoit_result 
 
 static bool needs_strong(const struct cli *cli)
 {
-    static const char *const verbs[] = {"add", "expire", "persist", "lock"};
-
-    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
-        if (!strcmp(cli->verb->name, verbs[i]))
-            return true;
-    }
-    return condition_option(&cli->opt) != NULL;
+    return cli->verb->needs_strong || condition_option(&cli->opt);
 }
 
 void report_no_bucket(const struct cli *cli, const char *name, const char *meant)
@@ -253,7 +241,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
     char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[QUOIT_WHY_BYTES];
-    bool says_unwritten = is_write(what) && !strstr(r->text, "nothing was written");
+    bool says_unwritten = is_write(cli, what) && !strstr(r->text, "nothing was written");
 
     cli_show_key(cli, key, shown);
     text_show(slice_str(r->text), text, sizeof(text));
@@ -267,7 +255,8 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         break;
     case QUOIT_ERR_DEADLINE:
         report("%s: no answer in %g s%s%s%s.", head, cli->config.timeout_ms / 1e3,
-               *r->node ? " from " : "", r->node, is_write(what) ? "; nothing was written" : "");
+               *r->node ? " from " : "", r->node,
+               is_write(cli, what) ? "; nothing was written" : "");
         break;
     case QUOIT_ERR_UNKNOWN_BUCKET: /* its id was found when the command began */
         report("%s: the bucket was dropped meanwhile; `quoit admin bucket list` shows the buckets.",
@@ -311,7 +300,19 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     if (cli->verbose)
         report("error %s, sent %u time%s, last to %s", quoit_error_name(r->code), r->attempts,
                text_plural(r->attempts), *r->node ? r->node : "nobody");
-    return exit_of_result(what, r->code);
+    return exit_of_result(cli, what, r->code);
+}
+
+int report_request(const struct cli *cli, const char *what, const struct quoit_result *r)
+{
+    return report_result(cli, what, slice_of(NULL, 0), r);
+}
+
+int report_unknown_change(const char *what, const char *text, const char *advice)
+{
+    report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. %s", what, text,
+           advice ? advice : "It is safe to run the command again.");
+    return CLI_UNKNOWN;
 }
 
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *r)
@@ -321,10 +322,7 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
     text_show(slice_str(r->text), text, sizeof(text));
     switch (-r->code) {
     case QUOIT_ERR_UNKNOWN_OUTCOME:
-        report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. Look first "
-               "(`quoit admin jobs`), then decide.",
-               what, text);
-        return CLI_UNKNOWN;
+        return report_unknown_change(what, text, "Look first (`quoit admin jobs`), then decide.");
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:
@@ -342,6 +340,6 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
                cli->config.timeout_ms / 1e3, *r->node ? " from " : "", r->node);
         return CLI_ERROR;
     default:
-        return report_result(cli, what, slice_of(NULL, 0), r);
+        return report_request(cli, what, r);
     }
 }

@@ -32,6 +32,9 @@ struct verb {
     const char *exits;
     const char *see_also;
     int min_args, max_args;      /* number of arguments after the verb */
+    const char *too_many;        /* the message for more than max_args; NULL: the usual one */
+    bool writes;                 /* its failures say whether anything was written */
+    bool needs_strong;           /* the advice for a missing bucket is to make a strong one */
     int (*run)(struct cli *cli); /* returns enum cli_exit */
 };
 

@@ -13,7 +13,6 @@
 
 struct task {
     struct cli *cli;
-    struct quoit *q;
     const char *name;            /* NULL for list */
     char what[128];              /* "admin bucket drop orders", for messages */
     enum quoit_bucket_kind kind; /* of --kind */
@@ -28,7 +27,7 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     char text[300];
 
     if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
-        const char *meant = t->name ? cli_bucket_meant(t->q, t->name) : NULL;
+        const char *meant = t->name ? cli_bucket_meant(t->cli->q, t->name) : NULL;
 
         report("%s: there is no such bucket; %s%s%s`quoit admin bucket list` shows the buckets.",
                t->what, meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "");
@@ -36,25 +35,21 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     }
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
         text_show(slice_str(r->text), text, sizeof(text));
-        report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. It is safe to run "
-               "the command again.",
-               t->what, text);
-        return CLI_UNKNOWN;
+        return report_unknown_change(t->what, text, NULL);
     }
     if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
-        return report_result(t->cli, t->what, slice_of(NULL, 0), r);
+        return report_request(t->cli, t->what, r);
     return report_change(t->cli, t->what, r);
 }
 
 /* Gives the order and fills t->told. CLI_OK, or an exit code after a message. */
 static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_bucket bucket = {
         .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
     struct quoit_result r;
 
-    if (quoit_buckets(t->q, order, &bucket, &t->told, &options, &r) < 0)
+    if (quoit_buckets(t->cli->q, order, &bucket, &t->told, &cli_at_once, &r) < 0)
         return report_order(t, order, &r);
     return CLI_OK;
 }
@@ -80,12 +75,11 @@ static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t
 /* A status with counts, or NULL: the definitions are worth showing without them. */
 static const struct quoit_status *count(const struct task *t)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_result r;
 
-    if (login_reach(t->cli, t->q, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
+    if (login_reach(t->cli, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
         return NULL;
-    return quoit_status(t->q, true, &options, &r) == 0 ? r.status : NULL;
+    return quoit_status(t->cli->q, true, &cli_at_once, &r) == 0 ? r.status : NULL;
 }
 
 /* ---- list, show -------------------------------------------------------------------------- */
@@ -269,11 +263,11 @@ static const struct action *find_action(const char *word)
 static int check_line(const struct task *t, const struct action *action)
 {
     const struct cli *cli = t->cli;
-    char verb[32], message[256];
+    char verb[32];
 
     snprintf(verb, sizeof(verb), "admin bucket %s", action->word);
-    if (opt_check(&cli->opt, verb, action->options, message, sizeof(message)) < 0)
-        return report_usage(cli, "%s", message);
+    if (cli_check_options(cli, verb, action->options) != CLI_OK)
+        return CLI_USAGE;
     if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET])
         return report_usage(cli, "%s does not take --bucket; a bucket's NAME is an argument", verb);
     if (action->run == list)
@@ -286,17 +280,6 @@ static int check_line(const struct task *t, const struct action *action)
         return report_usage(cli, "%s needs --ttl with a time, like 30d, or --ttl never", verb);
     if (action->run == drop)
         return ask_possible(cli, "drops the bucket", "counts its records and changes nothing");
-    return CLI_OK;
-}
-
-static int parse_kind(struct task *t)
-{
-    const char *word = t->cli->opt.of[OPT_KIND];
-
-    if (word && !strcmp(word, "strong"))
-        t->kind = QUOIT_BUCKET_STRONG;
-    else if (word && strcmp(word, "lww") != 0)
-        return report_usage(t->cli, "--kind %s: it is lww or strong", word);
     return CLI_OK;
 }
 
@@ -315,13 +298,10 @@ static int cmd_admin_bucket(struct cli *cli)
              t.name ? t.name : "");
     code = check_line(&t, action);
     if (code == CLI_OK)
-        code = parse_kind(&t);
+        code = cli_choice(cli, OPT_KIND, &t.kind);
     if (code == CLI_OK)
-        code = cli_connect(cli, &t.q);
-    if (code == CLI_OK)
-        code = action->run(&t);
-    quoit_free(t.q);
-    return code;
+        code = cli_connect(cli);
+    return code == CLI_OK ? action->run(&t) : code;
 }
 
 const struct verb verb_admin_bucket = {

@@ -14,7 +14,6 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/command/admin/job.h"
@@ -29,7 +28,6 @@
 
 struct change {
     struct cli *cli;
-    struct quoit *q;
     struct quoit_change list[CHANGES_MAX];
     size_t n;
     char asked[ASKED_BYTES];
@@ -155,7 +153,7 @@ static int report_stale(struct change *c, uint64_t epoch)
     struct job_view v;
     char since[400] = "another plan was committed since";
 
-    if (quoit_job(c->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
+    if (quoit_job(c->cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
         snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
                  v.job->text, *v.job->by ? ", by " : "", v.job->by);
     report("this plan was made at epoch %" PRIu64
@@ -190,7 +188,7 @@ static int commit(struct change *c, uint64_t epoch, size_t n_seen)
     bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
     struct quoit_result r;
     uint32_t job;
-    int code = quoit_plan(c->q, c->list, c->n, epoch, NULL, &r);
+    int code = quoit_plan(c->cli->q, c->list, c->n, epoch, NULL, &r);
 
     if (code == -QUOIT_ERR_STALE_PLAN)
         return report_stale(c, epoch);
@@ -206,7 +204,7 @@ static int commit(struct change *c, uint64_t epoch, size_t n_seen)
     if (detach)
         job_advise_keys(c->cli, c->asked);
     fflush(stdout);
-    return detach ? CLI_OK : job_follow(c->cli, c->q, job);
+    return detach ? CLI_OK : job_follow(c->cli, job);
 }
 
 /* With --yes, refuses a plan that would also take out a node that an earlier job left half drained.
@@ -241,10 +239,9 @@ static int plan_and_commit(struct change *c)
     uint64_t epoch;
     size_t n_steps;
 
-    if (quoit_plan(c->q, c->list, c->n, 0, NULL, &r) < 0)
-        return r.code == -QUOIT_ERR_DEADLINE
-                   ? report_result(c->cli, c->asked, slice_of(NULL, 0), &r)
-                   : report_change(c->cli, c->asked, &r);
+    if (quoit_plan(c->cli->q, c->list, c->n, 0, NULL, &r) < 0)
+        return r.code == -QUOIT_ERR_DEADLINE ? report_request(c->cli, c->asked, &r)
+                                             : report_change(c->cli, c->asked, &r);
     epoch = r.plan->epoch;
     n_steps = r.plan->n_steps;
     if (c->json && (dry_run || r.plan->n_refusals > 0))
@@ -263,27 +260,15 @@ static int plan_and_commit(struct change *c)
 
 static int cmd_admin_change(struct cli *cli)
 {
-    struct change *c = calloc(1, sizeof(*c));
-    int code;
+    struct change c = {.cli = cli, .json = cli_is_json(cli)};
+    int code = read_sentence(&c);
 
-    if (!c) {
-        report("out of memory");
-        return CLI_ERROR;
-    }
-    c->cli = cli;
-    c->json = cli_is_json(cli);
-    code = read_sentence(c);
-    describe(c);
+    describe(&c);
     if (code == CLI_OK)
         code = ask_possible(cli, "commits the plan", "shows it and changes nothing");
     if (code == CLI_OK)
-        code = cli_connect(cli, &c->q);
-    if (code == CLI_OK) {
-        code = plan_and_commit(c);
-        quoit_free(c->q);
-    }
-    free(c);
-    return code;
+        code = cli_connect(cli);
+    return code == CLI_OK ? plan_and_commit(&c) : code;
 }
 
 /* What the verbs that change the cluster have in common. */

@@ -141,14 +141,13 @@ static int cmd_admin_jobs(struct cli *cli)
 {
     json_t *root, *list;
     struct quoit_result r;
-    struct quoit *q;
-    int code = cli_connect(cli, &q);
+    int code = cli_connect(cli);
 
     if (code != CLI_OK)
         return code;
-    if (quoit_job(q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) < 0) {
-        code = report_result(cli, "admin jobs", slice_of(NULL, 0), &r);
-    } else if (cli_is_json(cli)) {
+    if (quoit_job(cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) < 0)
+        return report_request(cli, "admin jobs", &r);
+    if (cli_is_json(cli)) {
         root = json_object();
         list = json_array();
         for (size_t i = 0; i < r.jobs->n_jobs; i++)
@@ -161,7 +160,6 @@ static int cmd_admin_jobs(struct cli *cli)
     } else {
         report("there has been no job yet: nobody has changed the cluster");
     }
-    quoit_free(q);
     return code;
 }
 
@@ -372,14 +370,14 @@ static int no_job(const struct asked *a)
     return CLI_NOT_FOUND;
 }
 
-static int give_order(struct cli *cli, struct quoit *q, const struct asked *a)
+static int give_order(struct cli *cli, const struct asked *a)
 {
     struct quoit_result r;
     struct job_view v;
     char what[64];
 
     snprintf(what, sizeof(what), "admin job %s", a->order->word);
-    if (quoit_job(q, a->order->order, a->number, a->value, NULL, &r) < 0)
+    if (quoit_job(cli->q, a->order->order, a->number, a->value, NULL, &r) < 0)
         return report_change(cli, what, &r);
     if (!job_view(r.jobs, a->number, NULL, &v))
         return no_job(a);
@@ -390,22 +388,22 @@ static int give_order(struct cli *cli, struct quoit *q, const struct asked *a)
     return CLI_OK;
 }
 
-static int look(struct cli *cli, struct quoit *q, const struct asked *a)
+static int look(struct cli *cli, const struct asked *a)
 {
     bool watch = a->order != NULL,
          once = watch || cli_is_json(cli); /* a script computes a rate itself */
     struct pace pace = {0};
     struct quoit_result r;
     struct job_view v;
-    int code =
-        once ? quoit_job(q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) : job_look(q, a->number, &pace, &r);
+    int code = once ? quoit_job(cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r)
+                    : job_look(cli->q, a->number, &pace, &r);
 
     if (code < 0)
-        return report_result(cli, "admin job", slice_of(NULL, 0), &r);
+        return report_request(cli, "admin job", &r);
     if (!job_view(r.jobs, a->number, &pace, &v))
         return no_job(a);
     if (watch)
-        return job_follow(cli, q, v.job->number);
+        return job_follow(cli, v.job->number);
     if (cli_is_json(cli))
         return cli_json_print(cli, view_json(&v));
     if (!cli->quiet)
@@ -418,19 +416,15 @@ static int look(struct cli *cli, struct quoit *q, const struct asked *a)
 static int cmd_admin_job(struct cli *cli)
 {
     struct asked asked;
-    struct quoit *q;
     int code = read_asked(cli, &asked);
 
     if (code == CLI_OK)
-        code = cli_connect(cli, &q);
+        code = cli_connect(cli);
     if (code != CLI_OK)
         return code;
     if (asked.order && asked.order->order != QUOIT_JOB_LOOK)
-        code = give_order(cli, q, &asked);
-    else
-        code = look(cli, q, &asked);
-    quoit_free(q);
-    return code;
+        return give_order(cli, &asked);
+    return look(cli, &asked);
 }
 
 #define ABOUT_JOBS                                                                                 \

@@ -62,34 +62,31 @@ static void ping_print(const struct ping *p)
 /* One endpoint; a second ping on the open connection gives the time of a round trip alone. */
 static int ping_one(struct cli *cli, struct slice entry, json_t *list)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
-    struct cli alone = *cli;
+    CLEANUP(cli_disconnect) struct cli alone = *cli;
     struct ping p;
-    struct quoit *q;
     int code;
 
     snprintf(p.endpoint, sizeof(p.endpoint), "%.*s", (int)entry.len, (const char *)entry.data);
     alone.config.endpoints = p.endpoint;
     alone.config.direct = true;
     alone.opt.of[OPT_ENDPOINTS] = p.endpoint;
-    code = cli_connect(&alone, &q);
+    code = cli_connect(&alone);
     if (code != CLI_OK)
         return code;
-    if (quoit_ping(q, &options, &p.r) == 0) {
+    if (quoit_ping(alone.q, &cli_at_once, &p.r) == 0) {
         p.us = clock_us();
-        quoit_ping(q, &options, &p.r);
+        quoit_ping(alone.q, &cli_at_once, &p.r);
         p.us = clock_us() - p.us;
     }
     code = exit_of_code(p.r.code);
     if (p.r.code < 0)
-        report_result(&alone, "ping", slice_of(NULL, 0), &p.r);
+        report_request(&alone, "ping", &p.r);
     else if (!p.r.serving)
         code = CLI_UNREACHABLE;
     if (list)
         json_array_append_new(list, ping_json(&p));
     else
         ping_print(&p);
-    quoit_free(q);
     return code;
 }
 

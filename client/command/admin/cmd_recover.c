@@ -110,35 +110,30 @@ static void explain_silence(const struct voters *v)
 
 static int cmd_admin_recover(struct cli *cli)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_upgrade levels = {.size = sizeof(levels)};
     struct voters v = {0};
     struct quoit_result r;
-    struct quoit *q;
-    int code = cli_connect(cli, &q);
+    int code = cli_connect(cli);
 
     if (code != CLI_OK)
         return code;
-    v.answers_older = quoit_upgrade(q, 0, &levels, &options, &r) == -QUOIT_ERR_UNSUPPORTED;
-    if (quoit_status(q, false, &options, &r) < 0) {
-        code = report_result(cli, "admin recover", slice_of(NULL, 0), &r);
-    } else {
-        count_voters(r.status, &levels, &v);
-        if (!v.node && v.n_unheard > 0)
-            printf("The node that answers has not heard of all members yet. Ask again in a "
-                   "moment.\n");
-        else if (!v.node)
-            explain_silence(&v);
-        else if (v.n_up > v.n / 2)
-            printf("%zu of %zu voters are up and decide:%s. There is nothing to recover.\n", v.n_up,
-                   v.n, v.up);
-        else if (v.n_up + v.n_older > v.n / 2)
-            explain_upgrade(&v);
-        else
-            explain(r.status, &v);
-    }
-    quoit_free(q);
-    return code;
+    v.answers_older = quoit_upgrade(cli->q, 0, &levels, &cli_at_once, &r) == -QUOIT_ERR_UNSUPPORTED;
+    if (quoit_status(cli->q, false, &cli_at_once, &r) < 0)
+        return report_request(cli, "admin recover", &r);
+    count_voters(r.status, &levels, &v);
+    if (!v.node && v.n_unheard > 0)
+        printf("The node that answers has not heard of all members yet. Ask again in a "
+               "moment.\n");
+    else if (!v.node)
+        explain_silence(&v);
+    else if (v.n_up > v.n / 2)
+        printf("%zu of %zu voters are up and decide:%s. There is nothing to recover.\n", v.n_up,
+               v.n, v.up);
+    else if (v.n_up + v.n_older > v.n / 2)
+        explain_upgrade(&v);
+    else
+        explain(r.status, &v);
+    return CLI_OK;
 }
 
 const struct verb verb_admin_recover = {

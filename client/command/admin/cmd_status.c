@@ -311,10 +311,8 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
     const struct quoit_member **sorted = calloc(n_all + 1, sizeof(*sorted));
     int name_columns = 4, zone_columns = 4, n;
 
-    if (!sorted) {
-        report("out of memory");
-        return CLI_ERROR;
-    }
+    if (!sorted)
+        return report_exit(CLI_ERROR, "out of memory");
     for (size_t i = 0; i < n_all; i++) {
         sorted[i] = i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
         n = cut_columns(sorted[i]->name, NAME_COLUMNS);
@@ -529,7 +527,7 @@ static bool look_for_job(struct quoit *q, struct job_view *ret)
            !job_has_ended(ret->job);
 }
 
-static int show(struct cli *cli, struct quoit *q, const struct quoit_status *s)
+static int show(struct cli *cli, const struct quoit_status *s)
 {
     struct job_view job;
     const struct quoit_member *only = NULL;
@@ -543,14 +541,14 @@ static int show(struct cli *cli, struct quoit *q, const struct quoit_status *s)
     if (json)
         code = status_print_json(cli, s, only);
     else if (!cli->quiet)
-        code = print_screen(cli, s, only, look_for_job(q, &job) ? &job : NULL);
+        code = print_screen(cli, s, only, look_for_job(cli->q, &job) ? &job : NULL);
     if (code == CLI_OK && cli->opt.of[OPT_CHECK] && !is_healthy(s, only))
         return CLI_ASSERTION;
     return code;
 }
 
 /* Adds the one problem that no node can see: an endpoint of another cluster. */
-static int show_with_endpoints(struct cli *cli, struct quoit *q, const struct quoit_status *s)
+static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
 {
     char endpoint[ADDRESS_TEXT_BYTES], text[ADDRESS_TEXT_BYTES + 128];
     struct quoit_status more = *s;
@@ -558,12 +556,10 @@ static int show_with_endpoints(struct cli *cli, struct quoit *q, const struct qu
     int code;
 
     if (!endpoints_find_foreign(cli, s, endpoint))
-        return show(cli, q, s);
+        return show(cli, s);
     problems = calloc(s->n_problems + 1, sizeof(*problems));
-    if (!problems) {
-        report("out of memory");
-        return CLI_ERROR;
-    }
+    if (!problems)
+        return report_exit(CLI_ERROR, "out of memory");
     snprintf(text, sizeof(text),
              "the endpoint %s is no node of this cluster: a command may read and write there "
              "instead",
@@ -578,15 +574,14 @@ static int show_with_endpoints(struct cli *cli, struct quoit *q, const struct qu
         more.verdict = QUOIT_DEGRADED;
         more.text = "the endpoints belong to more than one cluster";
     }
-    code = show(cli, q, &more);
+    code = show(cli, &more);
     free(problems);
     return code;
 }
 
 /* Returns a status whose buckets have counts, or else `s`. Counting is a request of its own: it
  * waits for every worker of the node, and a status is needed most when one of them hangs. */
-static const struct quoit_status *with_counts(const struct cli *cli, struct quoit *q,
-                                              const struct quoit_status *s)
+static const struct quoit_status *with_counts(const struct cli *cli, const struct quoit_status *s)
 {
     struct quoit_options options = {.flags = QUOIT_FAIL_FAST, .timeout_ms = COUNT_TIMEOUT_MS};
     struct quoit_result r;
@@ -595,28 +590,23 @@ static const struct quoit_status *with_counts(const struct cli *cli, struct quoi
         return s;
     if (cli->config.timeout_ms / 2 < COUNT_TIMEOUT_MS)
         options.timeout_ms = cli->config.timeout_ms / 2 + 1;
-    return quoit_status(q, true, &options, &r) == 0 ? r.status : s;
+    return quoit_status(cli->q, true, &options, &r) == 0 ? r.status : s;
 }
 
 static int cmd_admin_status(struct cli *cli)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     bool json = cli_is_json(cli);
     struct quoit_result r;
-    struct quoit *q;
     int code;
 
     if (cli->opt.of[OPT_VNODES] && !json)
         return report_usage(cli, "--vnodes needs -o json: there are thousands of them");
-    code = cli_connect(cli, &q);
+    code = cli_connect(cli);
     if (code != CLI_OK)
         return code;
-    if (quoit_status(q, cli->opt.of[OPT_VNODES] != NULL, &options, &r) < 0)
-        code = report_result(cli, "admin status", slice_of(NULL, 0), &r);
-    else
-        code = show_with_endpoints(cli, q, json ? with_counts(cli, q, r.status) : r.status);
-    quoit_free(q);
-    return code;
+    if (quoit_status(cli->q, cli->opt.of[OPT_VNODES] != NULL, &cli_at_once, &r) < 0)
+        return report_request(cli, "admin status", &r);
+    return show_with_endpoints(cli, json ? with_counts(cli, r.status) : r.status);
 }
 
 const struct verb verb_admin_status = {

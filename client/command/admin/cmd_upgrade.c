@@ -22,7 +22,6 @@
 
 struct upgrade {
     struct cli *cli;
-    struct quoit *q;
     uint32_t wanted; /* the level to raise to; 0: only show */
     struct quoit_upgrade told;
     struct quoit_node_levels *nodes; /* the nodes of `told`, sorted by name */
@@ -254,7 +253,7 @@ static int report_raise(const struct upgrade *u, const struct quoit_result *r)
 static int report_look(const struct upgrade *u, const struct quoit_result *r)
 {
     if (r->code != -QUOIT_ERR_UNSUPPORTED)
-        return report_result(u->cli, "admin upgrade", slice_of(NULL, 0), r);
+        return report_request(u->cli, "admin upgrade", r);
     report("admin upgrade: %s runs an older quoitd, which has no levels. Start the new quoitd on "
            "every node first, one after the other; then ask again.",
            r->node);
@@ -274,7 +273,7 @@ static int call(struct upgrade *u, uint32_t level)
 {
     struct quoit_result r;
 
-    if (quoit_upgrade(u->q, level, &u->told, NULL, &r) < 0)
+    if (quoit_upgrade(u->cli->q, level, &u->told, NULL, &r) < 0)
         return level ? report_raise(u, &r) : report_look(u, &r);
     free(u->nodes);
     u->nodes = calloc(u->told.n_nodes + 1, sizeof(*u->nodes));
@@ -354,14 +353,12 @@ static int cmd_admin_upgrade(struct cli *cli)
     int code = read_level(cli, &u.wanted);
 
     if (code == CLI_OK)
-        code = cli_connect(cli, &u.q);
-    if (code != CLI_OK)
-        return code;
-    code = call(&u, 0);
+        code = cli_connect(cli);
+    if (code == CLI_OK)
+        code = call(&u, 0);
     if (code == CLI_OK)
         code = u.wanted ? raise_level(&u) : tell(&u);
     free(u.nodes);
-    quoit_free(u.q);
     return code;
 }
 

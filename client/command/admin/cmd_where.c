@@ -53,16 +53,16 @@ static int where_table(struct slice key, const struct quoit_place *place)
     return CLI_OK;
 }
 
-static int where(struct cli *cli, struct quoit *q, struct slice key)
+static int where(struct cli *cli, struct slice key)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_place place;
     struct quoit_result r;
     int code;
 
-    if (quoit_ring(q, &options, &r) < 0)
+    if (quoit_ring(cli->q, &options, &r) < 0)
         return report_result(cli, "where", key, &r);
-    code = quoit_locate(q, key.data, key.len, &options, &place);
+    code = quoit_locate(cli->q, key.data, key.len, &options, &place);
     if (code < 0) {
         r.code = code;
         r.text = quoit_error_text(code);

@@ -47,7 +47,6 @@ void job_advise_keys(const struct cli *cli, const char *asked)
 
 struct follow {
     struct cli *cli;
-    struct quoit *q;
     uint32_t number, limit;
     struct progress bar;
     struct pace pace;
@@ -107,7 +106,7 @@ static int follow_look(struct follow *f)
 {
     struct quoit_result r;
     struct job_view v;
-    int code = quoit_job(f->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r);
+    int code = quoit_job(f->cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r);
     uint64_t now_ms = clock_ns() / 1000000;
     bool may_pass = exit_of_code(code) != CLI_ERROR && exit_of_code(code) != CLI_DENIED;
 
@@ -115,7 +114,7 @@ static int follow_look(struct follow *f)
         return -1;
     if (code < 0) {
         progress_clear(&f->bar);
-        code = report_result(f->cli, "admin job", slice_of(NULL, 0), &r);
+        code = report_request(f->cli, "admin job", &r);
         report("job %u keeps running. Come back: quoit admin job %u watch", f->number, f->number);
         return code;
     }
@@ -133,15 +132,15 @@ static int follow_look(struct follow *f)
     return -1;
 }
 
-int job_follow(struct cli *cli, struct quoit *q, uint32_t number)
+int job_follow(struct cli *cli, uint32_t number)
 {
     uint64_t now_ms = clock_ns() / 1000000;
-    struct follow f = {.cli = cli, .q = q, .number = number, .line_ms = now_ms, .heard_ms = now_ms};
+    struct follow f = {.cli = cli, .number = number, .line_ms = now_ms, .heard_ms = now_ms};
     int code = -1;
 
     progress_init(&f.bar, cli, "");
     interrupt_catch();
-    quoit_ring(q, NULL, NULL); /* learn other nodes: the job may remove the endpoint */
+    quoit_ring(cli->q, NULL, NULL); /* learn other nodes: the job may remove the endpoint */
     while (code < 0 && !interrupted()) {
         code = follow_look(&f);
         if (code < 0 && !interrupted())

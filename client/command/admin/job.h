@@ -44,6 +44,6 @@ void job_advise_keys(const struct cli *cli, const char *asked);
 int job_look(struct quoit *q, uint32_t number, struct pace *pace, struct quoit_result *ret);
 /* Shows the job's progress on stderr until it ends, then its result on stdout. Ctrl-C leaves the
  * job running. Returns the exit code. */
-int job_follow(struct cli *cli, struct quoit *q, uint32_t number);
+int job_follow(struct cli *cli, uint32_t number);
 
 #endif

@@ -79,10 +79,8 @@ static int print_shares(const struct quoit_plan *p)
     const struct quoit_share **sorted = calloc(p->n_shares + 1, sizeof(*sorted));
     int name = 4, zone = 4;
 
-    if (!sorted) {
-        report("out of memory");
-        return CLI_ERROR;
-    }
+    if (!sorted)
+        return report_exit(CLI_ERROR, "out of memory");
     for (size_t i = 0; i < p->n_shares; i++) {
         sorted[i] = &p->shares[i];
         name = columns(sorted[i]->name, name, NAME_COLUMNS);

@@ -26,6 +26,7 @@
 #define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
 #define BENCH_ERROR_CODES 64
 
+/* In the order of the values of --write. */
 enum bench_write {
     BENCH_PUT,
     BENCH_ADD,
@@ -65,7 +66,8 @@ struct bench {
 
 struct bench_thread;
 
-/* Makes thread `index` of config->threads. CLI_OK, or an exit code after a message. */
+/* Makes thread `index` of config->threads. CLI_OK, or an exit code after a message.
+ * bench_thread_free must follow, also after a failure. */
 int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **ret);
 void bench_thread_free(struct bench_thread *t);
 /* Stores keys [first, first + n). CLI_OK, or an exit code after a message. */

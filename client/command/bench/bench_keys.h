@@ -20,6 +20,7 @@
 #define BENCH_PREFIX_MAX 64
 #define BENCH_INSERT_BITS 20 /* log2 of the greatest span of inserts in flight */
 
+/* In the order of the values of --distribution. */
 enum bench_distribution {
     BENCH_UNIFORM,
     BENCH_ZIPF,

@@ -375,12 +375,12 @@ int bench_thread_load(struct bench_thread *t, uint64_t first, uint64_t n)
 /* ---- life -------------------------------------------------------------------------------- */
 
 /* Before any key is loaded. A failure to find out shows in the requests that follow. */
-static int check_strong(const struct cli *cli, struct quoit *q)
+static int check_strong(const struct cli *cli)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
     uint32_t id = cli->bucket ? cli->bucket : QUOIT_BUCKET_DEFAULT;
 
-    quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &told, NULL, NULL);
+    quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, NULL);
     for (size_t i = 0; i < told.n_buckets; i++) {
         if (told.buckets[i].id == id && told.buckets[i].kind == QUOIT_BUCKET_LWW) {
             report_not_strong(cli, "bench --write");
@@ -392,25 +392,18 @@ static int check_strong(const struct cli *cli, struct quoit *q)
 
 static int connect_thread(struct bench_thread *t, uint64_t clients)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct cli cli = *t->bench->cli;
-    struct quoit_result r;
     int code;
 
     cli.config.connections = (uint32_t)clients;
     cli.config.max_requests = (uint32_t)t->n_hands;
     cli.config.max_bytes = SIZE_MAX; /* bounded by the hands */
-    code = cli_connect_bucket(&cli, &t->q);
-    if (code != CLI_OK)
-        return code;
+    code = cli_connect_bucket(&cli);
+    t->q = cli.q;
     t->bench->cli->bucket = cli.bucket; /* no thread runs yet */
-    if (cli.config.direct)
-        quoit_ping(t->q, &options, &r);
-    else
-        quoit_ring(t->q, &options, &r);
-    if (r.code < 0)
-        return report_result(&cli, "bench", slice_of(NULL, 0), &r);
-    return t->bench->config->write == BENCH_PUT ? CLI_OK : check_strong(&cli, t->q);
+    if (code == CLI_OK)
+        code = cli_greet(&cli);
+    return code == CLI_OK && t->bench->config->write != BENCH_PUT ? check_strong(&cli) : code;
 }
 
 int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **ret)
@@ -418,15 +411,14 @@ int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **
     const struct bench_config *c = bench->config;
     uint64_t clients = c->clients / c->threads + (index < c->clients % c->threads), i;
     struct bench_thread *t = calloc(1, sizeof(*t));
-    int code;
 
-    if (!t)
-        goto no_memory;
+    *ret = t;
+    if (t)
+        t->hands = calloc(clients * c->depth, sizeof(*t->hands));
+    if (!t || !t->hands)
+        return report_exit(CLI_ERROR, "bench: out of memory");
     t->bench = bench;
     t->n_hands = clients * c->depth;
-    t->hands = calloc(t->n_hands, sizeof(*t->hands));
-    if (!t->hands)
-        goto no_memory;
     for (i = 0; i < t->n_hands; i++) {
         t->hands[i].thread = t;
         t->hands[i].lane = 1 + (uint32_t)(i % clients);
@@ -436,18 +428,7 @@ int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **
     bench_random_init(&t->random, c->seed * 1000003 + index);
     t->prefix_len = strlen(c->prefix);
     memcpy(t->key, c->prefix, t->prefix_len);
-    code = connect_thread(t, clients);
-    if (code != CLI_OK) {
-        bench_thread_free(t);
-        return code;
-    }
-    *ret = t;
-    return CLI_OK;
-
-no_memory:
-    bench_thread_free(t);
-    report("bench: out of memory");
-    return CLI_ERROR;
+    return connect_thread(t, clients);
 }
 
 void bench_thread_free(struct bench_thread *t)

@@ -62,41 +62,7 @@ static int parse_mix(const struct cli *cli, struct bench_config *c)
                         !strcmp(name, "e") ? " (e needs range scans)" : "");
 }
 
-static int parse_distribution(const struct cli *cli, struct bench_config *c)
-{
-    const char *name = cli->opt.of[OPT_DISTRIBUTION];
-
-    if (!name)
-        return CLI_OK;
-    if (!strcmp(name, "uniform"))
-        c->distribution = BENCH_UNIFORM;
-    else if (!strcmp(name, "zipf"))
-        c->distribution = BENCH_ZIPF;
-    else if (!strcmp(name, "latest"))
-        c->distribution = BENCH_LATEST;
-    else
-        return report_usage(cli, "--distribution %s: it is uniform, zipf or latest", name);
-    return CLI_OK;
-}
-
 static const char *const writes[] = {[BENCH_PUT] = "put", [BENCH_ADD] = "add", [BENCH_CAS] = "cas"};
-
-static int parse_write(const struct cli *cli, struct bench_config *c)
-{
-    const char *name = cli->opt.of[OPT_WRITE];
-
-    if (!name || !strcmp(name, writes[BENCH_PUT]))
-        return CLI_OK;
-    if (!strcmp(name, writes[BENCH_ADD]))
-        c->write = BENCH_ADD;
-    else if (!strcmp(name, writes[BENCH_CAS]))
-        c->write = BENCH_CAS;
-    else
-        return report_usage(cli, "--write %s: it is put, add or cas", name);
-    if (c->mix == 'd')
-        return report_usage(cli, "the writes of --mix d are inserts; leave out --write");
-    return CLI_OK;
-}
 
 static int parse_numbers(const struct cli *cli, struct bench_config *c)
 {
@@ -127,9 +93,11 @@ static int parse_config(const struct cli *cli, struct bench_config *c)
     int code = parse_mix(cli, c);
 
     if (code == CLI_OK)
-        code = parse_distribution(cli, c);
+        code = cli_choice(cli, OPT_DISTRIBUTION, &c->distribution);
     if (code == CLI_OK)
-        code = parse_write(cli, c);
+        code = cli_choice(cli, OPT_WRITE, &c->write);
+    if (code == CLI_OK && c->write != BENCH_PUT && c->mix == 'd')
+        return report_usage(cli, "the writes of --mix d are inserts; leave out --write");
     if (code == CLI_OK)
         code = parse_numbers(cli, c);
     if (code == CLI_OK)
@@ -453,10 +421,8 @@ static int prepare(struct team *team)
     team->bench.values = malloc(n + sizeof(uint64_t));
     team->bench.inserts = calloc(1, sizeof(*team->bench.inserts));
     team->bench.seen = calloc(c->write == BENCH_CAS ? c->keys : 1, sizeof(*team->bench.seen));
-    if (!team->stats || !team->bench.values || !team->bench.inserts || !team->bench.seen) {
-        report("bench: out of memory");
-        return CLI_ERROR;
-    }
+    if (!team->stats || !team->bench.values || !team->bench.inserts || !team->bench.seen)
+        return report_exit(CLI_ERROR, "bench: out of memory");
     bench_random_init(&random, c->seed);
     for (i = 0; i < n; i += sizeof(uint64_t)) {
         uint64_t word = bench_random_next(&random);

@@ -61,20 +61,19 @@ void authority_folder_of(const struct authority *a, const struct identity *who,
 
 bool cluster_id_parse(struct slice text, struct wire_id *ret)
 {
-    struct buf id = {0};
+    CLEANUP(buf_deinit) struct buf id = {0};
     bool ok = text.len == 2 * (size_t)WIRE_ID_BYTES && text_hex_decode(text, &id) == 0 &&
               id.len == WIRE_ID_BYTES;
 
     if (ok)
         memcpy(ret->b, id.data, WIRE_ID_BYTES);
-    buf_deinit(&id);
     return ok && !wire_id_is_zero(ret);
 }
 
 static int read_cluster(struct authority *a)
 {
     char file[SECRET_PATH_BYTES];
-    struct buf bytes = {0};
+    CLEANUP(secret_file_forget) struct buf bytes = {0};
     struct slice text;
     int code;
 
@@ -91,7 +90,6 @@ static int read_cluster(struct authority *a)
                file);
         code = CLI_ERROR;
     }
-    secret_file_forget(&bytes);
     return code;
 }
 
@@ -167,8 +165,7 @@ static int append_pem(const struct certificate *c, struct buf *out)
 {
     if (certificate_pem(c, out))
         return CLI_OK;
-    report("out of memory");
-    return CLI_ERROR;
+    return report_exit(CLI_ERROR, "out of memory");
 }
 
 int authority_pem(const struct authority *a, struct buf *out)
@@ -191,7 +188,7 @@ static int adopt(struct authority *a, struct slice cluster)
 
 int authority_create(struct authority *a, const struct wire_id *cluster, uint64_t expires_ms)
 {
-    struct pair pair = {0};
+    CLEANUP(pair_deinit) struct pair pair = {0};
     char id[33];
     int code;
 
@@ -208,7 +205,6 @@ int authority_create(struct authority *a, const struct wire_id *cluster, uint64_
 
         code = folder_replace(a->folder, files, sizeof(files) / sizeof(files[0]));
     }
-    pair_deinit(&pair);
     return code == CLI_OK ? authority_open(a) : code;
 }
 
@@ -281,7 +277,7 @@ static int append_old_crl(const struct authority *a, const struct certificates *
 
 int authority_write_crl(const struct authority *a, const struct certificates *revoked)
 {
-    struct buf pem = {0};
+    CLEANUP(buf_deinit) struct buf pem = {0};
     int code = CLI_ERROR;
 
     if (buf_append_slice(&pem, slice_str(CRL_HEADING)) < 0)
@@ -292,16 +288,14 @@ int authority_write_crl(const struct authority *a, const struct certificates *re
         code = append_old_crl(a, revoked, &pem);
     if (code == CLI_OK)
         code = folder_put(a->folder, TLS_FILE_REVOKED, buf_slice(&pem));
-    if (code == CLI_OK)
-        code = spread(a, (struct folder_file){TLS_FILE_REVOKED, buf_slice(&pem)});
-    buf_deinit(&pem);
-    return code;
+    return code == CLI_OK ? spread(a, (struct folder_file){TLS_FILE_REVOKED, buf_slice(&pem)})
+                          : code;
 }
 
 int authority_copy_crl(const struct authority *a, const char *folder)
 {
     char file[SECRET_PATH_BYTES];
-    struct buf pem = {0};
+    CLEANUP(secret_file_forget) struct buf pem = {0};
     int code;
 
     if (!folder_has(a->folder, TLS_FILE_REVOKED) || crl_is_foreign(a->folder) ||
@@ -309,10 +303,7 @@ int authority_copy_crl(const struct authority *a, const char *folder)
         return CLI_OK;
     secret_file_path(a->folder, TLS_FILE_REVOKED, file);
     code = folder_read(file, &pem);
-    if (code == CLI_OK)
-        code = folder_put(folder, TLS_FILE_REVOKED, buf_slice(&pem));
-    secret_file_forget(&pem);
-    return code;
+    return code == CLI_OK ? folder_put(folder, TLS_FILE_REVOKED, buf_slice(&pem)) : code;
 }
 
 /* The authority's own folder changes last: after a failure the command can be run again. */
@@ -327,9 +318,10 @@ static int change(struct authority *a, struct slice pem, const struct folder_fil
 
 int authority_next(struct authority *a, uint64_t expires_ms)
 {
-    struct buf pem = {0}, old_key = {0};
+    CLEANUP(buf_deinit) struct buf pem = {0};
+    CLEANUP(secret_file_forget) struct buf old_key = {0};
     char file[SECRET_PATH_BYTES];
-    struct pair pair = {0};
+    CLEANUP(pair_deinit) struct pair pair = {0};
     int code = signer_make_authority(expires_ms, &pair);
 
     secret_file_path(a->folder, FILE_KEY, file);
@@ -346,9 +338,6 @@ int authority_next(struct authority *a, uint64_t expires_ms)
 
         code = change(a, buf_slice(&pem), files, sizeof(files) / sizeof(files[0]));
     }
-    secret_file_forget(&old_key);
-    buf_deinit(&pem);
-    pair_deinit(&pair);
     return code;
 }
 
@@ -363,7 +352,7 @@ bool authority_is_changing(const struct authority *a)
 
 int authority_retire(struct authority *a)
 {
-    struct buf pem = {0};
+    CLEANUP(buf_deinit) struct buf pem = {0};
     int code = CLI_OK;
 
     for (size_t i = 0; code == CLI_OK && i < a->trusted.n; i++) {
@@ -376,6 +365,5 @@ int authority_retire(struct authority *a)
 
         code = change(a, buf_slice(&pem), files, sizeof(files) / sizeof(files[0]));
     }
-    buf_deinit(&pem);
     return code;
 }

@@ -158,7 +158,7 @@ static bool parse(struct certificates *all, struct slice pem)
 
 int certificates_read(struct certificates *all, const char *file)
 {
-    struct buf pem = {0};
+    CLEANUP(secret_file_forget) struct buf pem = {0};
     size_t before = all->n;
     int code = folder_read_pem(file, &pem);
 
@@ -171,6 +171,5 @@ int certificates_read(struct certificates *all, const char *file)
                file);
         code = CLI_ERROR;
     }
-    secret_file_forget(&pem);
     return code;
 }

@@ -5,8 +5,6 @@
 #include "proto/tls/tls_files.h"
 #include "proto/wire_access.h"
 
-static const struct quoit_options fail_fast = {.flags = QUOIT_FAIL_FAST};
-
 int cluster_order(struct cluster *c, enum quoit_access_order order,
                   const struct quoit_access_change *change)
 {
@@ -15,16 +13,11 @@ int cluster_order(struct cluster *c, enum quoit_access_order order,
     struct quoit_result r;
 
     c->status = NULL;
-    if (quoit_access(c->q, order, change, lists ? &c->access : NULL, &fail_fast, &r) == 0)
+    if (quoit_access(c->cli->q, order, change, lists ? &c->access : NULL, &cli_at_once, &r) == 0)
         return CLI_OK;
-    if (r.code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
-        report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. It is safe to run "
-               "the command again.",
-               what, r.text);
-        return CLI_UNKNOWN;
-    }
-    return lists ? report_result(c->cli, what, slice_of(NULL, 0), &r)
-                 : report_change(c->cli, what, &r);
+    if (r.code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_unknown_change(what, r.text, NULL);
+    return lists ? report_request(c->cli, what, &r) : report_change(c->cli, what, &r);
 }
 
 static int check_cluster(const struct cluster *c, const struct authority *a)
@@ -52,20 +45,19 @@ int cluster_open(struct cluster *c, struct cli *cli, const struct authority *a)
     authority_folder_of(a, &root, c->root);
     if (!cli->opt.of[OPT_TLS] && !cli->opt.of[OPT_USER] && folder_has(c->root, TLS_FILE_KEY))
         cli->opt.of[OPT_TLS] = c->root;
-    code = cli_connect(cli, &c->q);
+    code = cli_connect(cli);
     if (code == CLI_OK)
         code = cluster_order(c, QUOIT_ACCESS_LIST, NULL);
     if (code != CLI_OK)
         return code;
-    if (quoit_status(c->q, false, &fail_fast, &r) < 0)
-        return report_result(cli, cli->verb->name, slice_of(NULL, 0), &r);
+    if (quoit_status(c->cli->q, false, &cli_at_once, &r) < 0)
+        return report_request(cli, cli->verb->name, &r);
     c->status = r.status;
     return check_cluster(c, a);
 }
 
 void cluster_close(struct cluster *c)
 {
-    quoit_free(c->q);
     if (c->cli && c->cli->opt.of[OPT_TLS] == c->root)
         c->cli->opt.of[OPT_TLS] = NULL;
 }

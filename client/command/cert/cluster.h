@@ -9,7 +9,6 @@
 
 struct cluster {
     struct cli *cli;
-    struct quoit *q;
     const struct quoit_status *status; /* until the next request */
     struct quoit_access access;        /* as the last QUOIT_ACCESS_LIST has told it */
     char root[SECRET_PATH_BYTES];      /* stands in for --tls */

@@ -30,10 +30,8 @@ static int add_revoked(struct task *t)
 
         memcpy(key.b, r->key, sizeof(key.b));
         c = certificates_find(&t->a.issued, &key);
-        if (c && !certificates_find(&t->listed, &key) && !certificates_add(&t->listed, c->x509)) {
-            report("out of memory");
-            return CLI_ERROR;
-        }
+        if (c && !certificates_find(&t->listed, &key) && !certificates_add(&t->listed, c->x509))
+            return report_exit(CLI_ERROR, "out of memory");
         if (c || (r->expires_ms && r->expires_ms <= certificate_now_ms()))
             continue;
         report("a revoked key of %s is not in the list: its certificate was not made in %s. The "

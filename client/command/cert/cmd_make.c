@@ -70,10 +70,8 @@ static int create(struct task *t, uint64_t expires_ms)
     struct wire_id id = t->cluster;
     int code;
 
-    if (wire_id_is_zero(&id) && secret_random(&id, sizeof(id)) < 0) {
-        report("the system gives no random numbers");
-        return CLI_ERROR;
-    }
+    if (wire_id_is_zero(&id) && secret_random(&id, sizeof(id)) < 0)
+        return report_exit(CLI_ERROR, "the system gives no random numbers");
     code = authority_create(&t->a, &id, expires_ms);
     if (code == CLI_OK)
         tell(t, is_brought ? "Took your own authority" : "Made an authority",

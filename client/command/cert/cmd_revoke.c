@@ -106,10 +106,8 @@ static int choose(struct task *t, const struct certificates *from)
         if (!certificate_same_holder(&c->who, &t->holder) || !is_in_force(t, c) ||
             (t->cli->opt.of[OPT_OLDER] && c == newest))
             continue;
-        if (!certificates_add(&t->chosen, c->x509)) {
-            report("out of memory");
-            return CLI_ERROR;
-        }
+        if (!certificates_add(&t->chosen, c->x509))
+            return report_exit(CLI_ERROR, "out of memory");
     }
     return CLI_OK;
 }
@@ -212,7 +210,7 @@ static bool leads_to(const struct certificates *chain, const struct certificates
 static void check_authority_of_user(const struct task *t, const struct certificates *chain)
 {
     const char *tls = t->cli->opt.of[OPT_TLS];
-    struct certificates trusted = {0};
+    CLEANUP(certificates_deinit) struct certificates trusted = {0};
     char file[SECRET_PATH_BYTES];
 
     if (tls && secret_file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
@@ -220,7 +218,6 @@ static void check_authority_of_user(const struct task *t, const struct certifica
         report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
                "cluster. The key stays valid in every other one: check --tls and --endpoints.",
                file, t->cluster_id);
-    certificates_deinit(&trusted);
 }
 
 /* Otherwise the key would be called revoked, and still work in its own cluster. */
@@ -388,14 +385,13 @@ static int run(struct task *t, struct certificates *of_file)
 
 static int cmd_cert_revoke(struct cli *cli)
 {
-    struct certificates of_file = {0};
+    CLEANUP(certificates_deinit) struct certificates of_file = {0};
     struct task t = {.cli = cli};
     int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
 
     if (code == CLI_OK)
         code = run(&t, &of_file);
     cluster_close(&t.cluster);
-    certificates_deinit(&of_file);
     certificates_deinit(&t.chosen);
     certificates_deinit(&t.own);
     authority_deinit(&t.a);

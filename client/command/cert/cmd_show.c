@@ -39,14 +39,13 @@ static void show_one(const struct cli *cli, const struct certificate *c, const c
 static int show_file(const struct cli *cli, const char *file, json_t *list,
                      enum identity_kind *ret_kind)
 {
-    struct certificates all = {0};
+    CLEANUP(certificates_deinit) struct certificates all = {0};
     int code = certificates_read(&all, file);
 
     for (size_t i = 0; code == CLI_OK && i < all.n; i++)
         show_one(cli, &all.list[i], file, list);
     if (code == CLI_OK && ret_kind)
         *ret_kind = all.list[0].who.kind;
-    certificates_deinit(&all);
     return code;
 }
 
@@ -56,10 +55,8 @@ static int check_usable(const char *dir, enum identity_kind kind)
     char why[TLS_WHY_BYTES] = "out of memory";
     struct tls_files *files;
 
-    if (tls_files_open(dir, kind == IDENTITY_NODE ? TLS_OF_NODE : TLS_OF_CLIENT, &files, why) < 0) {
-        report("this folder cannot be used: %s", why);
-        return CLI_ERROR;
-    }
+    if (tls_files_open(dir, kind == IDENTITY_NODE ? TLS_OF_NODE : TLS_OF_CLIENT, &files, why) < 0)
+        return report_exit(CLI_ERROR, "this folder cannot be used: %s", why);
     tls_files_close(files);
     return CLI_OK;
 }

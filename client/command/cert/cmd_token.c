@@ -133,7 +133,7 @@ static int seal(struct task *t, struct slice authorities, struct buf *ret_parcel
 static int leave_parcel(struct task *t)
 {
     struct quoit_access_change change = {.size = sizeof(change), .name = t->token.name};
-    struct buf authorities = {0}, parcel = {0};
+    CLEANUP(buf_deinit) struct buf authorities = {0}, parcel = {0};
     int code = authority_pem(&t->a, &authorities);
     int rc = code == CLI_OK ? seal(t, buf_slice(&authorities), &parcel, change.lock) : 0;
 
@@ -145,11 +145,7 @@ static int leave_parcel(struct task *t)
     }
     change.parcel = parcel.data;
     change.parcel_len = parcel.len;
-    if (code == CLI_OK)
-        code = cluster_order(&t->cluster, QUOIT_ACCESS_TOKEN_ADD, &change);
-    buf_deinit(&authorities);
-    buf_deinit(&parcel);
-    return code;
+    return code == CLI_OK ? cluster_order(&t->cluster, QUOIT_ACCESS_TOKEN_ADD, &change) : code;
 }
 
 /* The file is replaced by a rename, which would also replace a device or a link. */

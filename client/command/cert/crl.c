@@ -25,18 +25,15 @@ static int read_text(const char *folder, struct buf *ret)
 bool crl_is_foreign(const char *folder)
 {
     const size_t len = strlen(CRL_HEADING);
-    struct buf text = {0};
-    bool is_foreign =
-        read_text(folder, &text) != CLI_OK ||
-        (text.len > 0 && (text.len < len || memcmp(text.data, CRL_HEADING, len) != 0));
+    CLEANUP(buf_deinit) struct buf text = {0};
 
-    buf_deinit(&text);
-    return is_foreign;
+    return read_text(folder, &text) != CLI_OK ||
+           (text.len > 0 && (text.len < len || memcmp(text.data, CRL_HEADING, len) != 0));
 }
 
 int crl_find_listed(const char *folder, const struct certificates *from, struct certificates *ret)
 {
-    struct buf text = {0};
+    CLEANUP(buf_deinit) struct buf text = {0};
     int code = read_text(folder, &text);
     bool ok = true;
     X509_CRL *crl;
@@ -55,7 +52,6 @@ int crl_find_listed(const char *folder, const struct certificates *from, struct 
     ok = ok && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     ERR_clear_error();
     BIO_free(bio);
-    buf_deinit(&text);
     if (!ok)
         report("%s/" TLS_FILE_REVOKED " is damaged. Copy it back from a node's or user's folder.",
                folder);

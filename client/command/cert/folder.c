@@ -34,14 +34,13 @@ int folder_read(const char *file, struct buf *ret)
 
 int folder_read_pem(const char *file, struct buf *ret)
 {
-    struct buf text = {0};
+    CLEANUP(secret_file_forget) struct buf text = {0};
     int code = folder_read(file, &text);
 
     if (code == CLI_OK && tls_x509_tidy_pem(buf_slice(&text), ret) < 0) {
         report("out of memory");
         code = CLI_ERROR;
     }
-    secret_file_forget(&text);
     return code;
 }
 

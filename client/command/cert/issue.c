@@ -137,7 +137,7 @@ int issue_record(struct authority *a, const struct pair *pair)
 {
     char folder[SECRET_PATH_BYTES], file[RECORD_NAME_BYTES];
     const struct certificate *c = &pair->chain.list[0];
-    struct buf pem = {0};
+    CLEANUP(buf_deinit) struct buf pem = {0};
     int code = CLI_ERROR;
 
     a->last_number++;
@@ -147,7 +147,6 @@ int issue_record(struct authority *a, const struct pair *pair)
         code = folder_put(folder, file, buf_slice(&pem));
     else
         report("out of memory");
-    buf_deinit(&pem);
     return code;
 }
 
@@ -209,8 +208,8 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
 int issue_to_folder(const struct cli *cli, struct authority *a, const struct wish *wish)
 {
     char folder[SECRET_PATH_BYTES];
-    struct buf authorities = {0};
-    struct pair pair = {0};
+    CLEANUP(buf_deinit) struct buf authorities = {0};
+    CLEANUP(pair_deinit) struct pair pair = {0};
     int code = issue_make(cli, a, wish, &pair);
 
     if (code == CLI_OK)
@@ -225,9 +224,5 @@ int issue_to_folder(const struct cli *cli, struct authority *a, const struct wis
         authority_folder_of(a, &wish->who, folder);
         code = folder_replace(folder, files, sizeof(files) / sizeof(files[0]));
     }
-    if (code == CLI_OK)
-        code = authority_copy_crl(a, folder);
-    buf_deinit(&authorities);
-    pair_deinit(&pair);
-    return code;
+    return code == CLI_OK ? authority_copy_crl(a, folder) : code;
 }

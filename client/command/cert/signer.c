@@ -22,7 +22,7 @@ static int ask_pass_phrase(char *to, int size, int is_writing, void *ret_was_ask
 
 static int read_key(const char *file, EVP_PKEY **ret)
 {
-    struct buf pem = {0};
+    CLEANUP(secret_file_forget) struct buf pem = {0};
     bool was_asked = false;
     BIO *bio;
 
@@ -31,7 +31,6 @@ static int read_key(const char *file, EVP_PKEY **ret)
     bio = BIO_new_mem_buf(pem.data, (int)pem.len);
     *ret = bio ? PEM_read_bio_PrivateKey(bio, NULL, ask_pass_phrase, &was_asked) : NULL;
     BIO_free(bio);
-    secret_file_forget(&pem);
     if (*ret)
         return CLI_OK;
     if (was_asked)

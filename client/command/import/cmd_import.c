@@ -229,7 +229,7 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
 static bool each_line_has_cr(const struct import *im)
 {
     struct source source;
-    struct buf text = {0};
+    CLEANUP(buf_deinit) struct buf text = {0};
     bool each = true;
     int r = 1, fd = open(im->wish.file, O_RDONLY | O_CLOEXEC);
 
@@ -245,7 +245,6 @@ static bool each_line_has_cr(const struct import *im)
         buf_consume(&text, (size_t)(newline - text.data) + 1);
     }
     source_deinit(&source);
-    buf_deinit(&text);
     if (fd >= 0)
         close(fd);
     return each;
@@ -272,10 +271,9 @@ static int read_beginning(struct import *im)
                           im->wish.kind != FORMAT_EXPORT &&
                           format_kind_of(&im->wish, buf_slice(&im->text)) == FORMAT_EXPORT &&
                           format_lines_end_with_cr(buf_slice(&im->text)) && !each_line_has_cr(im);
-    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) < 0) {
-        report("import: %s: %s. Nothing was stored.", im->name, im->look.why);
-        return CLI_ERROR;
-    }
+    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) < 0)
+        return report_exit(CLI_ERROR, "import: %s: %s. Nothing was stored.", im->name,
+                           im->look.why);
     for (uint64_t i = 0; i < im->look.n_notes; i++) {
         if (!im->cli->quiet || im->look.is_warning[i])
             report("import: %s: %s.", im->name, im->look.notes[i]);
@@ -289,8 +287,7 @@ static int empty_rejects(struct import *im)
 
     if (!f || ftruncate(fileno(f), 0) == 0 || errno == EINVAL) /* EINVAL: a pipe or a terminal */
         return CLI_OK;
-    report("import: %s: %s", im->cli->opt.of[OPT_REJECTS], strerror(errno));
-    return CLI_ERROR;
+    return report_exit(CLI_ERROR, "import: %s: %s", im->cli->opt.of[OPT_REJECTS], strerror(errno));
 }
 
 static int run(struct import *im)
@@ -349,10 +346,8 @@ static int open_input(struct import *im, const char *arg)
         im->wish.at_file = arg[0] == '@' && !im->cli->opt.of[OPT_ENCODING];
         im->name = im->wish.file = arg[0] == '@' ? arg + 1 : arg;
         im->fd = open(im->name, O_RDONLY | O_CLOEXEC);
-        if (im->fd < 0) {
-            report("import: %s: %s", im->name, strerror(errno));
-            return CLI_ERROR;
-        }
+        if (im->fd < 0)
+            return report_exit(CLI_ERROR, "import: %s: %s", im->name, strerror(errno));
     }
     im->is_file = fstat(im->fd, &st) == 0 && S_ISREG(st.st_mode);
     im->wish.is_stream = !im->is_file;
@@ -432,17 +427,10 @@ static int close_rejects(struct import *im, int code)
  * write no key is refused here, and not once for each line. */
 static int greet(struct import *im)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
-    struct quoit_result r;
+    int code = cli_greet(im->cli);
 
-    if (im->cli->config.direct)
-        quoit_ping(im->sender.q, &options, &r);
-    else
-        quoit_ring(im->sender.q, &options, &r);
-    if (r.code < 0)
-        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
-    if (login_reach(im->cli, im->sender.q, QUOIT_RIGHT_WRITE) != LOGIN_REACH_NONE)
-        return CLI_OK;
+    if (code != CLI_OK || login_reach(im->cli, QUOIT_RIGHT_WRITE) != LOGIN_REACH_NONE)
+        return code;
     report("import: you lack the right write for this bucket. Nothing was stored. " CLI_SEE_RIGHTS);
     return CLI_DENIED;
 }
@@ -455,7 +443,7 @@ static bool may_have_records(const struct import *im)
     struct quoit_options options = {.bucket = im->cli->bucket};
     struct quoit_record record;
     struct quoit_iter *it = NULL;
-    bool may = login_reach(im->cli, im->sender.q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL ||
+    bool may = login_reach(im->cli, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL ||
                quoit_iter_new(im->sender.q, &query, &options, &it) < 0 ||
                quoit_iter_next(it, &record) != QUOIT_END;
 
@@ -467,14 +455,13 @@ static bool may_have_records(const struct import *im)
 static int look_at_bucket(struct import *im)
 {
     struct quoit_bucket bucket = {.name = im->cli->opt.of[OPT_BUCKET]};
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_result r;
 
     if (!bucket.name || !strcmp(bucket.name, "default"))
         return CLI_OK;
-    if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &options, &r) < 0)
-        return report_result(im->cli, "import", slice_of(NULL, 0), &r);
+    if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &cli_at_once, &r) < 0)
+        return report_request(im->cli, "import", &r);
     for (size_t i = 0; i < told.n_buckets; i++) {
         if (told.buckets[i].id == im->cli->bucket)
             im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
@@ -500,9 +487,10 @@ static int connect_and_run(struct import *im)
 
     if (is_trial(im))
         return run_with_rejects(im);
-    code = cli_connect_bucket(im->cli, &im->sender.q);
+    code = cli_connect_bucket(im->cli);
     if (code != CLI_OK)
         return code;
+    im->sender.q = im->cli->q;
     im->sender.bucket = im->cli->bucket;
     im->sender.life = im->cli->life;
     code = greet(im);
@@ -510,7 +498,7 @@ static int connect_and_run(struct import *im)
         code = look_at_bucket(im);
     if (code == CLI_OK)
         code = run_with_rejects(im);
-    quoit_free(im->sender.q);
+    cli_disconnect(im->cli); /* runs the callbacks of what is under way */
     return code;
 }
 

@@ -15,11 +15,11 @@
 #define HINT_KEYS_MAX 16 /* each costs a request, and more keys are not typed by hand */
 
 /* Of the handle's last result. */
-static struct quoit_expiry expiry_of(const struct quoit *q)
+static struct quoit_expiry expiry_of(const struct cli *cli)
 {
     struct quoit_expiry e = {.size = sizeof(e)};
 
-    quoit_expiry(q, &e);
+    quoit_expiry(cli->q, &e);
     return e;
 }
 
@@ -62,7 +62,7 @@ static int print_ttl(struct cli *cli, struct slice key, const struct quoit_resul
 }
 
 /* 1 if a record of the key has a sort key, 0 if none has, -1 if that is not known in time. */
-static int has_sort_keys(const struct cli *cli, struct quoit *q, struct slice key)
+static int has_sort_keys(const struct cli *cli, struct slice key)
 {
     struct quoit_query query = {.size = sizeof(query),
                                 .key = key.data,
@@ -76,7 +76,7 @@ static int has_sort_keys(const struct cli *cli, struct quoit *q, struct slice ke
         .timeout_ms = CLI_HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST, .bucket = cli->bucket};
     struct quoit_iter *it = NULL;
     struct quoit_record record;
-    int r = quoit_iter_new(q, &query, &options, &it);
+    int r = quoit_iter_new(cli->q, &query, &options, &it);
 
     if (r == 0)
         r = quoit_iter_next(it, &record);
@@ -97,29 +97,28 @@ static void report_sort_keys(const struct cli *cli, const char *key)
 }
 
 /* A miss has a message and an exit code of its own, so only a person gets this hint for it. */
-void hint_sort_keys(const struct cli *cli, struct quoit *q)
+void hint_sort_keys(const struct cli *cli)
 {
-    struct buf key = {0};
+    CLEANUP(buf_deinit) struct buf key = {0};
     int has = 0;
 
     if (cli->quiet || cli_is_json(cli) || cli->opt.of[OPT_SORT] ||
         (!cli->err_tty && !cli_is_verb(cli, "del")))
         return;
     /* A scan that is denied would stand in the audit log. */
-    if (!cli->err_tty && login_reach(cli, q, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL)
+    if (!cli->err_tty && login_reach(cli, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL)
         return;
     for (int i = 1; i < cli->opt.n_args && i <= HINT_KEYS_MAX && has >= 0; i++) {
         key.len = 0;
         cli_key(cli, cli->opt.args[i], &key);
-        has = has_sort_keys(cli, q, buf_slice(&key));
+        has = has_sort_keys(cli, buf_slice(&key));
         if (has > 0)
             report_sort_keys(cli, cli->opt.args[i]);
     }
-    buf_deinit(&key);
 }
 
 /* For get and ttl, which differ only in what they print. */
-static int get(struct cli *cli, struct quoit *q, struct slice key)
+static int get(struct cli *cli, struct slice key)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
@@ -127,10 +126,10 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
     char shown[CLI_SHOWN_KEY_BYTES];
     int code;
 
-    quoit_get(q, key.data, key.len, &options, &r);
+    quoit_get(cli->q, key.data, key.len, &options, &r);
     if (r.code < 0)
         return report_result(cli, cli->verb->name, key, &r);
-    e = expiry_of(q);
+    e = expiry_of(cli);
     code = cli_is_verb(cli, "ttl") ? print_ttl(cli, key, &r, &e) : print_get(cli, key, &r, &e);
     if (r.code != QUOIT_NOT_FOUND)
         return code;
@@ -142,7 +141,7 @@ static int get(struct cli *cli, struct quoit *q, struct slice key)
         else
             report("%s %s: not found", cli->verb->name, shown);
     }
-    hint_sort_keys(cli, q);
+    hint_sort_keys(cli);
     return CLI_NOT_FOUND;
 }
 
@@ -165,12 +164,11 @@ static int cmd_ttl(struct cli *cli)
 
 /* Prints the result of a put or del: JSON if asked for, else a line on a terminal or with
  * --verbose. */
-static int print_written(struct cli *cli, const struct quoit *q, const char *what, struct slice key,
-                         const struct quoit_result *r)
+static int print_written(struct cli *cli, struct slice key, const struct quoit_result *r)
 {
-    struct quoit_expiry e = expiry_of(q);
+    struct quoit_expiry e = expiry_of(cli);
     bool is_del = cli_is_verb(cli, "del");
-    enum quoit_existed existed = is_del ? quoit_existed(q) : QUOIT_EXISTED_NOT_KNOWN;
+    enum quoit_existed existed = is_del ? quoit_existed(cli->q) : QUOIT_EXISTED_NOT_KNOWN;
 
     if (cli_is_json(cli)) {
         json_t *object = kv_view_write_json(cli, key, r, &e);
@@ -180,36 +178,36 @@ static int print_written(struct cli *cli, const struct quoit *q, const char *wha
         return cli_json_print(cli, object);
     }
     kv_view_version_line(cli, is_del ? NULL : &r->version);
-    kv_view_say_written(cli, what, key, r, &e, existed);
+    kv_view_say_written(cli, cli->verb->name, key, r, &e, existed);
     return CLI_OK;
 }
 
-static int put(struct cli *cli, struct quoit *q, struct slice key, const struct buf *value)
+static int put(struct cli *cli, struct slice key, const struct buf *value)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
 
     interrupt_in_write(true);
-    quoit_put_timed(q, key.data, key.len, value->data, value->len, &cli->life, &options, &r);
+    quoit_put_timed(cli->q, key.data, key.len, value->data, value->len, &cli->life, &options, &r);
     interrupt_in_write(false);
     if (r.code < 0)
         return report_result(cli, "put", key, &r);
-    return print_written(cli, q, "put", key, &r);
+    return print_written(cli, key, &r);
 }
 
-static int del(struct cli *cli, struct quoit *q, struct slice key)
+static int del(struct cli *cli, struct slice key)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
     int code;
 
     interrupt_in_write(true);
-    quoit_del(q, key.data, key.len, &options, &r);
+    quoit_del(cli->q, key.data, key.len, &options, &r);
     interrupt_in_write(false);
     if (r.code < 0)
         return report_result(cli, "del", key, &r);
-    code = print_written(cli, q, "del", key, &r);
-    hint_sort_keys(cli, q);
+    code = print_written(cli, key, &r);
+    hint_sort_keys(cli);
     return code;
 }
 
@@ -231,14 +229,11 @@ static int put_argument(struct cli *cli, struct buf *value)
 
 static int cmd_put(struct cli *cli)
 {
-    struct buf key, value;
-    struct quoit *q = NULL;
+    CLEANUP(buf_deinit) struct buf key = {0}, value = {0};
     int code;
 
     if (cli_is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
         return many(cli, true);
-    buf_init(&key);
-    buf_init(&value);
     code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
         code = put_argument(cli, &value);
@@ -246,16 +241,11 @@ static int cmd_put(struct cli *cli)
         struct quoit_update update = {
             .kind = QUOIT_UPDATE_PUT, .value = value.data, .value_len = value.len};
 
-        code = update_run(cli, "put", &update);
-    } else if (code == CLI_OK) {
-        code = cli_connect_bucket(cli, &q);
-        if (code == CLI_OK)
-            code = put(cli, q, buf_slice(&key), &value);
+        return update_run(cli, &update);
     }
-    quoit_free(q);
-    buf_deinit(&key);
-    buf_deinit(&value);
-    return code;
+    if (code == CLI_OK)
+        code = cli_connect_bucket(cli);
+    return code == CLI_OK ? put(cli, buf_slice(&key), &value) : code;
 }
 
 /* True if standard input is a pipe, a file or a socket: not a terminal, and not /dev/null. */
@@ -287,7 +277,7 @@ static int cmd_del(struct cli *cli)
     if (cli->opt.n_args > 2)
         return many(cli, false);
     if (condition_option(&cli->opt))
-        return update_run(cli, "del", &(struct quoit_update){.kind = QUOIT_UPDATE_DEL});
+        return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_DEL});
     return cli_with_key(cli, del);
 }
 
@@ -361,6 +351,7 @@ const struct verb verb_put = {
     .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
     .min_args = 1,
     .max_args = 2,
+    .writes = true,
     .run = cmd_put,
 };
 
@@ -403,6 +394,7 @@ const struct verb verb_del = {
              "      was away during the delete of a range, 4 the condition does not hold",
     .see_also = "quoit put, quoit scan, quoit ls, `quoit help exit-codes`",
     .max_args = INT_MAX,
+    .writes = true,
     .run = cmd_del,
 };
 
@@ -423,5 +415,7 @@ const struct verb verb_ttl = {
     .see_also = "quoit put, quoit expire, quoit admin bucket",
     .min_args = 1,
     .max_args = 1,
+    .too_many = "ttl takes one KEY. In a strong bucket `quoit expire KEY 10m` sets a time; in "
+                "others a new time comes with the value: `quoit put --ttl 10m KEY VALUE`",
     .run = cmd_ttl,
 };

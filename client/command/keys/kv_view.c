@@ -75,10 +75,8 @@ void kv_view_version_line(const struct cli *cli, const struct quoit_version *ver
 
 int kv_view_value(const struct cli *cli, struct slice value)
 {
-    if (cli_write(cli, value) == -QUOIT_ERR_NO_MEMORY) {
-        report("%s: out of memory", cli->verb->name);
-        return CLI_ERROR;
-    }
+    if (cli_write(cli, value) == -QUOIT_ERR_NO_MEMORY)
+        return report_exit(CLI_ERROR, "%s: out of memory", cli->verb->name);
     if (cli->out_tty)
         putchar('\n');
     return CLI_OK; /* cli_finish reports errors of stdout */

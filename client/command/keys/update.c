@@ -171,27 +171,26 @@ static int tell(const struct outcome *o)
     return CLI_CONFLICT;
 }
 
-static int send_update(struct outcome *o, struct quoit *q)
+static int send_update(struct outcome *o)
 {
     struct quoit_options options = cli_key_options(o->cli);
 
     interrupt_in_write(true);
-    quoit_update(q, o->key.data, o->key.len, o->update, &options, &o->r);
+    quoit_update(o->cli->q, o->key.data, o->key.len, o->update, &options, &o->r);
     interrupt_in_write(false);
     if (o->r.code < 0)
         return report_result(o->cli, o->what, o->key, &o->r);
-    quoit_expiry(q, &o->expiry);
-    o->before = quoit_existed(q);
+    quoit_expiry(o->cli->q, &o->expiry);
+    o->before = quoit_existed(o->cli->q);
     o->existed = o->before == QUOIT_EXISTED_YES;
     return tell(o);
 }
 
-int update_run(struct cli *cli, const char *what, struct quoit_update *update)
+int update_run(struct cli *cli, struct quoit_update *update)
 {
     struct outcome o = {
-        .cli = cli, .what = what, .update = update, .expiry.size = sizeof(o.expiry)};
-    struct buf key = {0}, if_value = {0};
-    struct quoit *q = NULL;
+        .cli = cli, .what = cli->verb->name, .update = update, .expiry.size = sizeof(o.expiry)};
+    CLEANUP(buf_deinit) struct buf key = {0}, if_value = {0};
     int code = parse_condition(cli, update, &if_value);
 
     update->size = sizeof(*update);
@@ -207,15 +206,12 @@ int update_run(struct cli *cli, const char *what, struct quoit_update *update)
     if (code == CLI_OK)
         code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
-        code = cli_connect_bucket(cli, &q);
+        code = cli_connect_bucket(cli);
     o.key = buf_slice(&key);
     if (code == CLI_OK)
-        code = send_update(&o, q);
+        code = send_update(&o);
     if (code == CLI_OK && update->kind == QUOIT_UPDATE_DEL)
-        hint_sort_keys(cli, q);
-    quoit_free(q);
-    buf_deinit(&key);
-    buf_deinit(&if_value);
+        hint_sort_keys(cli);
     return code;
 }
 
@@ -228,7 +224,7 @@ static int cmd_add(struct cli *cli)
     if (cli->opt.n_args != 3 || !condition_parse_amount(cli->opt.args[2], &update.amount))
         return report_usage(cli, "add needs KEY and N, a whole number of 64 bits like 1 or -5. "
                                  "Nodes are added with `quoit admin add NODE...`");
-    return update_run(cli, "add", &update);
+    return update_run(cli, &update);
 }
 
 static int cmd_expire(struct cli *cli)
@@ -242,13 +238,13 @@ static int cmd_expire(struct cli *cli)
                             "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
                             "with the value: `quoit put --ttl 10m KEY VALUE`",
                             text);
-    return update_run(cli, "expire", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
+    return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
 }
 
 static int cmd_persist(struct cli *cli)
 {
     cli->life.forever = true;
-    return update_run(cli, "persist", &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
+    return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
 }
 
 #define EXITS_OF_EXPIRE                                                                            \
@@ -271,6 +267,8 @@ const struct verb verb_expire = {
     .see_also = "quoit persist, quoit ttl, quoit put",
     .min_args = 2,
     .max_args = 2,
+    .writes = true,
+    .needs_strong = true,
     .run = cmd_expire,
 };
 
@@ -289,6 +287,8 @@ const struct verb verb_persist = {
     .see_also = "quoit expire, quoit ttl, quoit put",
     .min_args = 1,
     .max_args = 1,
+    .writes = true,
+    .needs_strong = true,
     .run = cmd_persist,
 };
 
@@ -313,5 +313,7 @@ const struct verb verb_add = {
              "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",
     .see_also = "quoit get, quoit put, quoit admin bucket",
     .max_args = INT_MAX, /* cmd_add counts them: it has a hint for those who mean `admin add` */
+    .writes = true,
+    .needs_strong = true,
     .run = cmd_add,
 };

@@ -10,9 +10,8 @@
 #include "client/command/cli.h"
 
 /* Adds the condition and the other options of the command line to `update`, sends it for the key
- * that is the first argument, and prints the outcome. `what` names the verb. Returns the exit
- * code. */
-int update_run(struct cli *cli, const char *what, struct quoit_update *update);
+ * that is the first argument, and prints the outcome. Returns the exit code. */
+int update_run(struct cli *cli, struct quoit_update *update);
 
 /* Refuses the options that are for one key only, in a command for many: `many` says which kind it
  * is ("a range"). CLI_OK if there are none, or CLI_USAGE after a message. */

@@ -341,15 +341,15 @@ static int cmd_lock(struct cli *cli)
     if (code == CLI_OK)
         code = prepare(&l);
     if (code == CLI_OK)
-        code = cli_connect_bucket(cli, &l.lease.q);
+        code = cli_connect_bucket(cli);
     if (code == CLI_OK) {
+        l.lease.q = cli->q;
         l.lease.key = slice_str(l.name);
         l.lease.options = cli_key_options(cli);
         l.lease.options.level = QUOIT_QUORUM; /* a read at `one` may show a lock that is gone */
         l.lease.options.timeout_ms = cli->config.timeout_ms;
         code = run(&l);
     }
-    quoit_free(l.lease.q);
     keeper_deinit(&l.keeper);
     return code;
 }
@@ -381,5 +381,7 @@ const struct verb verb_lock = {
     .see_also = "quoit put, quoit admin bucket",
     .min_args = 2,
     .max_args = INT_MAX,
+    .writes = true,
+    .needs_strong = true,
     .run = cmd_lock,
 };

@@ -23,16 +23,16 @@ static void tell(struct batch *b, size_t i, const struct quoit_result *r,
 
 static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
 {
-    struct quoit_options options = cli_key_options(b->outcomes->cli);
+    const struct cli *cli = b->outcomes->cli;
+    struct quoit_options options = cli_key_options(cli);
 
     options.sort_key = NULL; /* the records have it */
     options.sort_key_len = 0;
     if (b->outcomes->op == MANY_GET)
-        return quoit_get_many(b->q, &b->records[from], n, &options, ret);
+        return quoit_get_many(cli->q, &b->records[from], n, &options, ret);
     if (b->outcomes->op == MANY_PUT)
-        return quoit_put_many_timed(b->q, &b->records[from], n, &b->outcomes->cli->life, &options,
-                                    ret);
-    return quoit_del_many(b->q, &b->records[from], n, &options, ret);
+        return quoit_put_many_timed(cli->q, &b->records[from], n, &cli->life, &options, ret);
+    return quoit_del_many(cli->q, &b->records[from], n, &options, ret);
 }
 
 static void judge(struct batch *b, const struct quoit_many *many, uint64_t took_ns)
@@ -89,7 +89,7 @@ static bool has_no_right(const struct batch *b)
 {
     enum quoit_right right = b->outcomes->op == MANY_GET ? QUOIT_RIGHT_READ : QUOIT_RIGHT_WRITE;
 
-    return login_reach(b->outcomes->cli, b->q, right) == LOGIN_REACH_NONE;
+    return login_reach(b->outcomes->cli, right) == LOGIN_REACH_NONE;
 }
 
 void batch_send(struct batch *b)

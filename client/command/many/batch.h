@@ -16,7 +16,6 @@
 #define BATCH_BYTES_MAX ((size_t)8 << 20) /* the record that passes it is the batch's last */
 
 struct batch {
-    struct quoit *q;
     struct outcomes *outcomes;
     struct quoit_record records[BATCH_RECORDS_MAX];
     uint64_t places[BATCH_RECORDS_MAX];

@@ -14,40 +14,24 @@
 
 /* ---- arguments ----------------------------------------------------------------------------- */
 
-/* Checks all keys before any is sent: exit code 2 says that nothing was done. */
-static int check_arguments(const struct cli *cli, struct buf *key)
+static int run_arguments(const struct cli *cli, struct batch *b)
 {
-    int code = CLI_OK;
-
-    for (int i = 1; i < cli->opt.n_args && code == CLI_OK; i++) {
-        key->len = 0;
-        code = cli_key(cli, cli->opt.args[i], key);
-    }
-    return code;
-}
-
-static int send_arguments(const struct cli *cli, struct batch *b, struct buf *key)
-{
+    CLEANUP(buf_deinit) struct buf key = {0};
     int i;
 
+    /* Checks all keys before any is sent: exit code 2 says that nothing was done. */
+    for (i = 1; i < cli->opt.n_args; i++) {
+        key.len = 0;
+        if (cli_key(cli, cli->opt.args[i], &key) != CLI_OK)
+            return CLI_USAGE;
+    }
     for (i = 1; i < cli->opt.n_args && batch_goes_on(b); i++) {
-        key->len = 0;
-        cli_key(cli, cli->opt.args[i], key);
-        batch_add(b, (uint64_t)i, &(struct line_record){.key = buf_slice(key)});
+        key.len = 0;
+        cli_key(cli, cli->opt.args[i], &key);
+        batch_add(b, (uint64_t)i, &(struct line_record){.key = buf_slice(&key)});
     }
     batch_send(b);
     return outcomes_end(b->outcomes, i < cli->opt.n_args || b->has_left_out);
-}
-
-static int run_arguments(const struct cli *cli, struct batch *b)
-{
-    struct buf key = {0};
-    int code = check_arguments(cli, &key);
-
-    if (code == CLI_OK)
-        code = send_arguments(cli, b, &key);
-    buf_deinit(&key);
-    return code;
 }
 
 /* ---- standard input ------------------------------------------------------------------------ */
@@ -78,12 +62,13 @@ static void send_lines(struct batch *b, struct listing *listing, struct buf *tex
 
 static int run_input(const struct cli *cli, struct batch *b)
 {
+    CLEANUP(listing_deinit)
     struct listing listing = {.has_values = b->outcomes->op == MANY_PUT,
                               .hex_keys = cli->opt.of[OPT_HEX] != NULL,
                               .hex_values = cli->opt.of[OPT_HEX_VALUE] != NULL};
-    struct source source;
-    struct buf text = {0};
-    int more = 1, code;
+    CLEANUP(source_deinit) struct source source;
+    CLEANUP(buf_deinit) struct buf text = {0};
+    int more = 1;
 
     if (isatty(STDIN_FILENO) && !cli->quiet)
         report("%s: type one record per line: key, TAB, value. Ctrl-D ends.", cli->verb->name);
@@ -96,11 +81,7 @@ static int run_input(const struct cli *cli, struct batch *b)
     }
     if (more < 0)
         report("%s: cannot read standard input: %s.", cli->verb->name, source.why);
-    code = outcomes_end(b->outcomes, more != 0 || text.len > 0 || b->has_left_out);
-    source_deinit(&source);
-    listing_deinit(&listing);
-    buf_deinit(&text);
-    return code;
+    return outcomes_end(b->outcomes, more != 0 || text.len > 0 || b->has_left_out);
 }
 
 /* ---- the verb ------------------------------------------------------------------------------ */
@@ -112,24 +93,21 @@ static enum many_op op_of(const struct cli *cli)
 
 int cmd_many(struct cli *cli, bool from_input)
 {
+    CLEANUP(outcomes_deinit)
     struct outcomes outcomes = {.cli = cli, .op = op_of(cli), .from_input = from_input};
     struct batch *b = calloc(1, sizeof(*b));
     int code;
 
-    if (!b) {
-        report("%s: out of memory", cli->verb->name);
-        return CLI_ERROR;
-    }
+    if (!b)
+        return report_exit(CLI_ERROR, "%s: out of memory", cli->verb->name);
     b->outcomes = &outcomes;
-    code = cli_connect_bucket(cli, &b->q);
+    code = cli_connect_bucket(cli);
     if (code == CLI_OK) {
         interrupt_catch();
         code = from_input ? run_input(cli, b) : run_arguments(cli, b);
         if (code == CLI_OK && !from_input && outcomes.op == MANY_DEL)
-            hint_sort_keys(cli, b->q);
-        quoit_free(b->q);
+            hint_sort_keys(cli);
     }
-    outcomes_deinit(&outcomes);
     batch_deinit(b);
     free(b);
     return code;

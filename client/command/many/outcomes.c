@@ -40,7 +40,7 @@ static bool count_failure(struct outcomes *o, int code)
     if (code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return ++o->n_unknown <= OUTCOMES_NAMED_MAX;
     if (o->n_failed == 0)
-        o->failed_exit = exit_of_result(o->cli->verb->name, code);
+        o->failed_exit = exit_of_result(o->cli, o->cli->verb->name, code);
     return ++o->n_failed <= OUTCOMES_NAMED_MAX;
 }
 

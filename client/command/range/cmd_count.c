@@ -29,7 +29,7 @@ static int count(const struct cli *cli, const struct selection *selection)
 
     interrupt_catch();
     meter_init(&meter, cli, "count");
-    e.code = quoit_count(selection->q, &selection->asked, &selection->options, meter_tell, &meter,
+    e.code = quoit_count(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
                          &e.progress);
     progress_clear(&meter.progress);
     if (interrupted())
@@ -48,15 +48,12 @@ static int count(const struct cli *cli, const struct selection *selection)
 
 int cmd_count_of(struct cli *cli, const char *key, const char *prefix)
 {
-    struct selection selection = {0};
+    CLEANUP(selection_deinit) struct selection selection = {0};
     int code = selection_read(&selection, cli, key, prefix);
 
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
-    if (code == CLI_OK)
-        code = count(cli, &selection);
-    selection_deinit(&selection);
-    return code;
+    return code == CLI_OK ? count(cli, &selection) : code;
 }
 
 static int cmd_count(struct cli *cli)

@@ -69,13 +69,11 @@ static int count(const struct cli *cli, const struct selection *selection)
     int code, printed = CLI_OK;
 
     meter_init(&meter, cli, "count");
-    e.code = quoit_count(selection->q, &selection->asked, &selection->options, meter_tell, &meter,
+    e.code = quoit_count(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
                          &e.progress);
     progress_clear(&meter.progress);
-    if (interrupted()) {
-        report("nothing was changed");
-        return CLI_INTERRUPTED;
-    }
+    if (interrupted())
+        return report_exit(CLI_INTERRUPTED, "nothing was changed");
     if (cli_is_json(cli) && !ending_is_refusal(&e))
         printed = print_count_json(&e);
     else if (talks(cli) && (e.code == 0 || ending_is_partial(&e)))
@@ -156,8 +154,8 @@ static int delete_records(const struct cli *cli, const struct selection *selecti
     int printed;
 
     meter_init(&meter, cli, "del");
-    e.code = quoit_del_range(selection->q, &selection->asked, &selection->options, meter_tell,
-                             &meter, &e.progress);
+    e.code = quoit_del_range(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
+                             &e.progress);
     progress_clear(&meter.progress);
     if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
         return report_denied(selection, "read or write for these records; both are needed");
@@ -182,7 +180,7 @@ static int run(const struct cli *cli, const struct selection *selection)
     interrupt_catch();
     if (cli->opt.of[OPT_DRY_RUN])
         return count(cli, selection);
-    if (login_reach(cli, selection->q, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
+    if (login_reach(cli, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
         return report_denied(selection, "write for this bucket");
     if (asks)
         code = count(cli, selection);
@@ -217,7 +215,7 @@ static int check_line(const struct cli *cli)
 int cmd_del_range(struct cli *cli)
 {
     const char *key = cli->opt.n_args > 1 ? cli->opt.args[1] : NULL;
-    struct selection selection = {0};
+    CLEANUP(selection_deinit) struct selection selection = {0};
     int code = check_line(cli);
 
     if (code == CLI_OK)
@@ -226,8 +224,5 @@ int cmd_del_range(struct cli *cli)
         code = ask_possible(cli, "deletes the records", "counts them and changes nothing");
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
-    if (code == CLI_OK)
-        code = run(cli, &selection);
-    selection_deinit(&selection);
-    return code;
+    return code == CLI_OK ? run(cli, &selection) : code;
 }

@@ -36,7 +36,6 @@ struct reader {
 struct export
 {
     struct cli *cli;
-    struct quoit *q;
     uint32_t n_partitions, next; /* next partition without a reader */
     uint32_t first;              /* the partition that is being printed */
     struct reader readers[EXPORT_WINDOW];
@@ -61,8 +60,8 @@ static void ask(struct reader *rd)
 {
     struct export *ex = rd->export;
     struct quoit_options options = {.bucket = ex->cli->bucket};
-    int r = quoit_scan_async(ex->q, rd->partition, rd->cursor.data, rd->cursor.len, 0, &options,
-                             on_page, rd);
+    int r = quoit_scan_async(ex->cli->q, rd->partition, rd->cursor.data, rd->cursor.len, 0,
+                             &options, on_page, rd);
 
     if (r == 0) {
         rd->asking = true;
@@ -119,7 +118,7 @@ static void page_failed(struct reader *rd, const struct quoit_result *r)
     ex->failed_in_row++;
     if (!ex->is_refused && (is_refusal || ex->failed < EXPORT_ERRORS_SHOWN)) {
         progress_clear(&ex->progress);
-        report_result(ex->cli, is_refusal ? "export" : what, slice_of(NULL, 0), r);
+        report_request(ex->cli, is_refusal ? "export" : what, r);
     }
     ex->failed++;
     ex->is_refused |= is_refusal;
@@ -225,8 +224,8 @@ static int export_all(struct export *ex)
     while (ex->first < ex->n_partitions && !ex->broken && !ex->is_refused && !interrupted() &&
            ex->failed_in_row < EXPORT_FAILURES_MAX) {
         step(ex);
-        if (quoit_pending(ex->q) > 0)
-            quoit_poll(ex->q, -1);
+        if (quoit_pending(ex->cli->q) > 0)
+            quoit_poll(ex->cli->q, -1);
         seconds = (double)(clock_ns() - ex->start_ns) / 1e9;
         progress_show(&ex->progress, (double)ex->first / ex->n_partitions, ex->records,
                       seconds > 0 ? (double)ex->records / seconds : 0);
@@ -237,13 +236,12 @@ static int export_all(struct export *ex)
 /* Also with -q: an export for which no bucket was named would pass for a backup of all. */
 static void report_other_buckets(const struct export *ex)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_buckets told = {.size = sizeof(told)};
-    struct buf names = {0};
+    CLEANUP(buf_deinit) struct buf names = {0};
     struct quoit_result r;
     char shown[EXPORT_NAMES_BYTES];
 
-    if (quoit_buckets(ex->q, QUOIT_BUCKET_LIST, NULL, &told, &options, &r) < 0 ||
+    if (quoit_buckets(ex->cli->q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, &r) < 0 ||
         told.n_buckets < 2)
         return;
     for (size_t i = 1; i < told.n_buckets; i++) { /* by id, so default is the first */
@@ -251,7 +249,6 @@ static void report_other_buckets(const struct export *ex)
         buf_append_slice(&names, slice_str(told.buckets[i].name));
     }
     text_show(buf_slice(&names), shown, sizeof(shown));
-    buf_deinit(&names);
     report(
         "this export holds only the bucket default, and not %s. Export each bucket with --bucket "
         "NAME; with --bucket default this is not said.",
@@ -260,33 +257,30 @@ static void report_other_buckets(const struct export *ex)
 
 static int cmd_export(struct cli *cli)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct export ex = {.cli = cli};
     struct quoit_result r;
-    int code = cli_connect_bucket(cli, &ex.q);
+    int code = cli_connect_bucket(cli);
     uint32_t i;
 
     if (code != CLI_OK)
         return code;
-    if (quoit_ring(ex.q, &options, &r) < 0) {
-        code = report_result(cli, "export", slice_of(NULL, 0), &r);
-    } else {
-        ex.n_partitions = r.n_partitions;
-        /* Also with -q: such an export would pass for a backup. */
-        if (login_reach(cli, ex.q, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
-            report("this export holds only the keys that you may read; `quoit whoami` shows them.");
-        for (i = 0; i < EXPORT_WINDOW; i++)
-            ex.readers[i].export = &ex;
-        interrupt_catch();
-        progress_init(&ex.progress, cli, "export");
-        ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
-        code = export_all(&ex);
-        if ((code == CLI_OK || code == CLI_PARTIAL) && !cli->opt.of[OPT_BUCKET]) {
-            fflush(stdout); /* the records come before what is said about them */
-            report_other_buckets(&ex);
-        }
+    if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
+        return report_request(cli, "export", &r);
+    ex.n_partitions = r.n_partitions;
+    /* Also with -q: such an export would pass for a backup. */
+    if (login_reach(cli, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
+        report("this export holds only the keys that you may read; `quoit whoami` shows them.");
+    for (i = 0; i < EXPORT_WINDOW; i++)
+        ex.readers[i].export = &ex;
+    interrupt_catch();
+    progress_init(&ex.progress, cli, "export");
+    ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
+    code = export_all(&ex);
+    if ((code == CLI_OK || code == CLI_PARTIAL) && !cli->opt.of[OPT_BUCKET]) {
+        fflush(stdout); /* the records come before what is said about them */
+        report_other_buckets(&ex);
     }
-    quoit_free(ex.q); /* runs the callbacks of what is under way */
+    cli_disconnect(cli); /* runs the callbacks of what is under way */
     for (i = 0; i < EXPORT_WINDOW; i++) {
         buf_deinit(&ex.readers[i].cursor);
         buf_deinit(&ex.readers[i].ahead);

@@ -96,7 +96,7 @@ static int run(const struct cli *cli, const struct selection *selection)
                      .ending = ending_of(cli, selection)};
     int r, code;
 
-    s.ending.code = quoit_iter_new(selection->q, &selection->asked, &selection->options, &s.it);
+    s.ending.code = quoit_iter_new(cli->q, &selection->asked, &selection->options, &s.it);
     if (s.ending.code < 0)
         return ending_report(&s.ending);
     interrupt_catch();
@@ -115,16 +115,13 @@ static int run(const struct cli *cli, const struct selection *selection)
 
 static int scan(struct cli *cli, const char *key, const char *prefix, bool keys_only)
 {
-    struct selection selection = {0};
+    CLEANUP(selection_deinit) struct selection selection = {0};
     int code = selection_read(&selection, cli, key, prefix);
 
     selection.asked.keys_only = keys_only;
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
-    if (code == CLI_OK)
-        code = run(cli, &selection);
-    selection_deinit(&selection);
-    return code;
+    return code == CLI_OK ? run(cli, &selection) : code;
 }
 
 static int cmd_scan(struct cli *cli)

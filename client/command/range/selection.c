@@ -5,7 +5,6 @@
 
 void selection_deinit(struct selection *selection)
 {
-    quoit_free(selection->q);
     buf_deinit(&selection->key);
     buf_deinit(&selection->prefix);
     buf_deinit(&selection->from);
@@ -104,17 +103,16 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
 
 int selection_connect(struct selection *selection, struct cli *cli)
 {
-    struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
     struct quoit_place place;
     struct quoit_result r;
-    int code = cli_connect_bucket(cli, &selection->q);
+    int code = cli_connect_bucket(cli);
 
     if (code != CLI_OK)
         return code;
     selection->options = (struct quoit_options){.bucket = cli->bucket};
-    if (quoit_ring(selection->q, &at_once, &r) < 0)
-        return report_result(cli, selection->what, slice_of(NULL, 0), &r);
-    if (quoit_locate(selection->q, selection->key.data, selection->key.len, &selection->options,
+    if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
+        return report_request(cli, selection->what, &r);
+    if (quoit_locate(cli->q, selection->key.data, selection->key.len, &selection->options,
                      &place) == 0)
         selection->partition = place.partition;
     return CLI_OK;

@@ -12,13 +12,11 @@
 struct selection {
     struct quoit_query asked; /* points into the buffers below, and into the command line */
     struct quoit_options options;
-    struct quoit *q;
     struct buf key, prefix, from, to;
     uint32_t partition; /* of the key, set by selection_connect; 0 without a key */
     char what[256];     /* "scan room:7", for messages */
 };
 
-/* Frees the handle too. */
 void selection_deinit(struct selection *selection);
 
 /* Reads the options, with `key` and `prefix` as they were typed; either may be NULL. CLI_OK, or an

@@ -36,10 +36,9 @@ int child_run(struct input *input, int (*run)(struct cli *cli), struct cli *cli,
 
     fflush(stdout);
     child = fork();
-    if (child < 0) {
-        report("cannot start a process, so the line was not run: %s", strerror(errno));
-        return CLI_ERROR;
-    }
+    if (child < 0)
+        return report_exit(CLI_ERROR, "cannot start a process, so the line was not run: %s",
+                           strerror(errno));
     if (child == 0) {
         input_leave_to_child(input);
         exit(run(cli));

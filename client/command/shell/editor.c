@@ -132,14 +132,13 @@ static void read_typed_ahead(struct editor *e)
 static void add_buckets(struct editor *e, struct completion *c)
 {
     struct quoit_buckets list;
-    struct quoit *q = NULL;
 
-    if (cli_connect(e->start, &q) != CLI_OK)
+    if (cli_connect(e->start) != CLI_OK)
         return;
-    list = cli_buckets(q);
+    list = cli_buckets(e->start->q);
     for (size_t i = 0; i < list.n_buckets; i++)
         complete_add_bucket(c, list.buckets[i].name);
-    quoit_free(q);
+    cli_disconnect(e->start);
 }
 
 static void complete_at_cursor(struct editor *e, struct completion *ret)

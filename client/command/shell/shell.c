@@ -29,7 +29,7 @@ static const struct verb verb_use = {.name = "use", .usage = "BUCKET"};
 
 static void recall_file(struct shell *s)
 {
-    struct buf text = {0};
+    CLEANUP(buf_deinit) struct buf text = {0};
 
     history_file_init(&s->history, getenv("QUOIT_HISTORY"), getenv("XDG_STATE_HOME"),
                       getenv("HOME"));
@@ -40,7 +40,6 @@ static void recall_file(struct shell *s)
             begin = at + 1;
         }
     }
-    buf_deinit(&text);
 }
 
 static bool is_private(struct slice text)
@@ -63,10 +62,9 @@ static void keep(struct shell *s, struct slice text, const struct words *w)
 
 static int find_bucket(struct cli *cli)
 {
-    struct quoit *q = NULL;
-    int code = cli_connect_bucket(cli, &q);
+    int code = cli_connect_bucket(cli);
 
-    quoit_free(q);
+    cli_disconnect(cli);
     return code;
 }
 
@@ -91,7 +89,7 @@ static bool use(struct shell *s, const struct words *w, size_t first)
 
 static void run_verb(struct shell *s, struct slice text, const struct words *w)
 {
-    struct line l;
+    CLEANUP(line_deinit) struct line l;
 
     if (line_parse(w, &s->start->opt, &l) < 0) {
         report("%s", l.why);
@@ -106,7 +104,6 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
             keep(s, text, w);
         child_run(&s->input, s->dispatch, &cli, &s->signal);
     }
-    line_deinit(&l);
 }
 
 static bool is_own_word(const struct words *w, size_t index)
@@ -190,8 +187,8 @@ static enum editor_outcome read_command(struct shell *s, struct buf *text, struc
 
 static void run_command(struct shell *s)
 {
-    struct buf text = {0};
-    struct words w = {0};
+    CLEANUP(buf_deinit) struct buf text = {0};
+    CLEANUP(words_deinit) struct words w = {0};
     enum editor_outcome outcome = read_command(s, &text, &w);
 
     if (outcome == EDITOR_CUT) {
@@ -211,26 +208,22 @@ static void run_command(struct shell *s)
             run_words(s, buf_slice(&text), &w);
     }
     fflush(stdout);
-    words_deinit(&w);
-    buf_deinit(&text);
 }
 
 /* A node that does not answer is no reason to end: the shell may wait for it. */
-static int check_password(const struct cli *cli, struct quoit *q)
+static int check_password(const struct cli *cli)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_result r;
 
-    if (exit_of_code(quoit_whoami(q, NULL, &options, &r)) != CLI_DENIED)
+    if (exit_of_code(quoit_whoami(cli->q, NULL, &cli_at_once, &r)) != CLI_DENIED)
         return CLI_OK;
-    return report_result(cli, "login", slice_of(NULL, 0), &r);
+    return report_request(cli, "login", &r);
 }
 
 /* A mistake in the options is told now, and not at each line. The password is read now, once. */
 static int check_options(struct cli *cli)
 {
     const char *bucket = cli->opt.of[OPT_BUCKET];
-    struct quoit *q = NULL;
     int code;
 
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
@@ -245,10 +238,10 @@ static int check_options(struct cli *cli)
     if (code == CLI_OK && bucket)
         code = cli_bucket_name(cli, bucket);
     if (code == CLI_OK)
-        code = cli_connect(cli, &q);
+        code = cli_connect(cli);
     if (code == CLI_OK && cli->opt.of[OPT_USER])
-        code = check_password(cli, q);
-    quoit_free(q);
+        code = check_password(cli);
+    cli_disconnect(cli); /* each line makes its own handle, in its own process */
     return code;
 }
 
@@ -260,10 +253,8 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
     if (code != CLI_OK)
         return code;
     r = input_init(&s.input);
-    if (r < 0) {
-        report("cannot start the shell: %s", strerror(-r));
-        return CLI_ERROR;
-    }
+    if (r < 0)
+        return report_exit(CLI_ERROR, "cannot start the shell: %s", strerror(-r));
     s.editor = editor_new(&s.input, start);
     if (!s.editor) {
         report("cannot start the shell: out of memory");

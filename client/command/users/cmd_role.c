@@ -8,8 +8,6 @@
 #include "client/command/users/rights.h"
 #include "client/command/users/view.h"
 
-static const struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
-
 /* ---- the grant of the command line --------------------------------------------------------- */
 
 struct typed_grant {
@@ -40,20 +38,19 @@ static int choose_bucket(const struct order *o, struct typed_grant *t)
 
 static int read_prefix(const struct order *o, struct typed_grant *t)
 {
-    struct buf prefix = {0};
+    CLEANUP(buf_deinit) struct buf prefix = {0};
     int code = cli_key(o->cli, o->cli->opt.of[OPT_PREFIX], &prefix);
 
+    if (code != CLI_OK)
+        return code;
     /* An empty one may be an unset variable, and would be all keys. */
-    if (code == CLI_OK && (prefix.len == 0 || prefix.len > sizeof(t->prefix))) {
-        code = report_usage(o->cli, "--prefix has 1 to %u bytes; leave it out for all keys",
+    if (prefix.len == 0 || prefix.len > sizeof(t->prefix))
+        return report_usage(o->cli, "--prefix has 1 to %u bytes; leave it out for all keys",
                             QUOIT_KEY_BYTES_MAX);
-    } else if (code == CLI_OK) {
-        memcpy(t->prefix, prefix.data, prefix.len);
-        t->grant.prefix = t->prefix;
-        t->grant.prefix_len = prefix.len;
-    }
-    buf_deinit(&prefix);
-    return code;
+    memcpy(t->prefix, prefix.data, prefix.len);
+    t->grant.prefix = t->prefix;
+    t->grant.prefix_len = prefix.len;
+    return CLI_OK;
 }
 
 static int find_bucket(struct order *o, struct typed_grant *t)
@@ -62,12 +59,13 @@ static int find_bucket(struct order *o, struct typed_grant *t)
     int code = cli_bucket_name(o->cli, t->bucket);
 
     if (code == CLI_OK)
-        code = order_connect(o);
-    if (code != CLI_OK || quoit_bucket_id(o->q, t->bucket, &t->grant.bucket, &at_once, &r) == 0)
+        code = cli_connect(o->cli);
+    if (code != CLI_OK ||
+        quoit_bucket_id(o->cli->q, t->bucket, &t->grant.bucket, &cli_at_once, &r) == 0)
         return code;
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
         return report_change(o->cli, o->what, &r);
-    report_no_bucket(o->cli, t->bucket, cli_bucket_meant(o->q, t->bucket));
+    report_no_bucket(o->cli, t->bucket, cli_bucket_meant(o->cli->q, t->bucket));
     return CLI_NOT_FOUND;
 }
 
@@ -106,8 +104,8 @@ static int print_roles(struct order *o, const struct quoit_role *roles, size_t n
     struct quoit_result r;
     json_t *object;
 
-    if (quoit_buckets(o->q, QUOIT_BUCKET_LIST, NULL, &buckets, &at_once, &r) < 0)
-        return report_result(o->cli, o->what, slice_of(NULL, 0), &r);
+    if (quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, &r) < 0)
+        return report_request(o->cli, o->what, &r);
     if (!cli_is_json(o->cli)) {
         view_roles(roles, n, &buckets);
         return CLI_OK;
@@ -186,8 +184,8 @@ static void print_rest(struct order *o)
     const struct quoit_role *role;
 
     if (o->cli->quiet || cli_is_json(o->cli) ||
-        quoit_access(o->q, QUOIT_ACCESS_LIST, NULL, &o->list, &at_once, NULL) < 0 ||
-        quoit_buckets(o->q, QUOIT_BUCKET_LIST, NULL, &buckets, &at_once, NULL) < 0)
+        quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, NULL) < 0 ||
+        quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, NULL) < 0)
         return;
     role = order_find_role(o);
     if (!role || o->list.epoch < o->epoch)

@@ -132,7 +132,7 @@ static int check_new(const struct order *o, const struct password *p)
 
 static int ask_twice(const struct order *o, struct password *ret)
 {
-    struct password again = {0};
+    CLEANUP(password_wipe) struct password again = {0};
     char prompt[128];
     int code;
 
@@ -144,7 +144,6 @@ static int ask_twice(const struct order *o, struct password *ret)
         code = password_from_terminal("The same again: ", &again);
     if (code == CLI_OK && strcmp(ret->text, again.text) != 0)
         code = report_usage(NULL, "%s: the two passwords differ. Nothing was changed.", o->what);
-    password_wipe(&again);
     if (code == PASSWORD_NO_TERMINAL)
         return report_usage(o->cli, "there is no terminal to ask for the new password: give "
                                     "--new-password-file FILE");
@@ -154,7 +153,6 @@ static int ask_twice(const struct order *o, struct password *ret)
 /* Logs in first, so that nobody types a password twice for a node that cannot be reached. */
 static int read_new_password(struct order *o, struct password *ret)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     const char *file = o->cli->opt.of[OPT_NEW_PASSWORD_FILE];
     struct quoit_result r;
     int code;
@@ -166,20 +164,19 @@ static int read_new_password(struct order *o, struct password *ret)
         code = password_from_file("--new-password-file", file, ret);
         return code == CLI_OK ? check_new(o, ret) : code;
     }
-    code = order_connect(o);
-    if (code == CLI_OK && quoit_whoami(o->q, NULL, &options, &r) < 0)
+    code = cli_connect(o->cli);
+    if (code == CLI_OK && quoit_whoami(o->cli->q, NULL, &cli_at_once, &r) < 0)
         code = report_change(o->cli, o->what, &r);
     return code == CLI_OK ? ask_twice(o, ret) : code;
 }
 
 static int give_with_password(struct order *o, enum quoit_access_order order, bool has_password)
 {
-    struct password password = {0};
+    CLEANUP(password_wipe) struct password password = {0};
     int code = has_password ? read_new_password(o, &password) : CLI_OK;
 
     if (code == CLI_OK)
         code = order_give(o, order);
-    password_wipe(&password);
     o->change.password = NULL;
     return code;
 }
@@ -194,8 +191,7 @@ static int refuse_root(const struct order *o, const char *why)
 {
     if (strcmp(o->change.name, ACCESS_ROOT) != 0)
         return CLI_OK;
-    report("%s: refused, nothing was changed: %s.", o->what, why);
-    return CLI_SAFETY;
+    return report_exit(CLI_SAFETY, "%s: refused, nothing was changed: %s.", o->what, why);
 }
 
 static int set_password(struct order *o)

@@ -54,26 +54,19 @@ static bool names_bucket(const struct quoit_whoami *who)
 
 static int cmd_whoami(struct cli *cli)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct quoit_buckets buckets = {.size = sizeof(buckets)};
     struct quoit_whoami who = {.size = sizeof(who)};
     struct quoit_result r;
-    struct quoit *q;
-    int code = cli_connect(cli, &q);
+    int code = cli_connect(cli);
 
     if (code != CLI_OK)
         return code;
-    if (quoit_whoami(q, &who, &options, &r) == 0 && names_bucket(&who))
-        quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &buckets, &options, &r);
-    if (r.code == -QUOIT_ERR_UNSUPPORTED) {
-        report("whoami: %s runs an older quoitd, which has no users.", r.node);
-        code = CLI_ERROR;
-    } else {
-        code = r.code < 0 ? report_result(cli, "whoami", slice_of(NULL, 0), &r)
-                          : print(cli, &who, &buckets);
-    }
-    quoit_free(q);
-    return code;
+    if (quoit_whoami(cli->q, &who, &cli_at_once, &r) == 0 && names_bucket(&who))
+        quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, &r);
+    if (r.code == -QUOIT_ERR_UNSUPPORTED)
+        return report_exit(CLI_ERROR, "whoami: %s runs an older quoitd, which has no users.",
+                           r.node);
+    return r.code < 0 ? report_request(cli, "whoami", &r) : print(cli, &who, &buckets);
 }
 
 const struct verb verb_whoami = {

@@ -7,27 +7,20 @@
 #include "client/command/login.h"
 #include "client/command/users/view.h"
 
-static const struct quoit_options at_once = {.flags = QUOIT_FAIL_FAST};
-
 /* ---- the command line ---------------------------------------------------------------------- */
 
 static bool takes(const struct order_action *action, enum opt_id id)
 {
-    const enum opt_id *at = action->options;
-
-    while (*at != OPT_END && *at != id)
-        at++;
-    return *at == id;
+    return opt_is_listed(action->options, id);
 }
 
 /* Elsewhere the last of two equal options wins. Here a right would be lost without a word. */
 static int check_options(const struct order *o)
 {
     const struct cli *cli = o->cli;
-    char message[256];
 
-    if (opt_check(&cli->opt, o->what, o->action->options, message, sizeof(message)) < 0)
-        return report_usage(cli, "%s", message);
+    if (cli_check_options(cli, o->what, o->action->options) != CLI_OK)
+        return CLI_USAGE;
     if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET] &&
         !takes(o->action, OPT_ALL_BUCKETS))
         return report_usage(cli,
@@ -91,20 +84,14 @@ int order_run(struct cli *cli, const char *kind, const struct order_action *acti
         report("this node takes plain text, so nobody has to log in there. Users and rights "
                "protect a cluster once its nodes run with --tls, and without --plain-until.");
     }
-    quoit_free(o.q);
     return code;
 }
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-int order_connect(struct order *o)
-{
-    return o->q ? CLI_OK : cli_connect(o->cli, &o->q);
-}
-
 static int report_failure(const struct order *o, const struct quoit_result *r)
 {
-    const char *advice = "It is safe to run the command again.";
+    const char *advice = NULL;
 
     if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_change(o->cli, o->what, r);
@@ -112,27 +99,26 @@ static int report_failure(const struct order *o, const struct quoit_result *r)
         advice = "`quoit admin user list` shows whether the user exists.";
     else if (o->change.password)
         advice = "Either password may hold now; try the new one first.";
-    report("%s: %s. OUTCOME UNKNOWN: it may have been done, or may still be. %s", o->what, r->text,
-           advice);
-    return CLI_UNKNOWN;
+    return report_unknown_change(o->what, r->text, advice);
 }
 
 int order_list(struct order *o)
 {
     struct quoit_result r;
-    int code = order_connect(o);
+    int code = cli_connect(o->cli);
 
-    if (code != CLI_OK || quoit_access(o->q, QUOIT_ACCESS_LIST, NULL, &o->list, &at_once, &r) == 0)
+    if (code != CLI_OK ||
+        quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, &r) == 0)
         return code;
     if (r.code == -QUOIT_ERR_UNSUPPORTED)
         return report_failure(o, &r);
-    return report_result(o->cli, o->what, slice_of(NULL, 0), &r);
+    return report_request(o->cli, o->what, &r);
 }
 
 static int send_order(struct order *o, enum quoit_access_order order, struct quoit_result *ret)
 {
     struct quoit_access told = {.size = sizeof(told)};
-    int r = quoit_access(o->q, order, &o->change, &told, &at_once, ret);
+    int r = quoit_access(o->cli->q, order, &o->change, &told, &cli_at_once, ret);
 
     o->epoch = told.epoch;
     return r;
@@ -141,7 +127,7 @@ static int send_order(struct order *o, enum quoit_access_order order, struct quo
 int order_give(struct order *o, enum quoit_access_order order)
 {
     struct quoit_result r;
-    int code = order_connect(o);
+    int code = cli_connect(o->cli);
 
     return code == CLI_OK && send_order(o, order, &r) < 0 ? report_failure(o, &r) : code;
 }

@@ -22,8 +22,7 @@ struct order {
     const struct order_action *action;
     const char *const *more; /* the arguments behind NAME */
     size_t n_more;
-    char what[128]; /* "admin user drop ann", for messages */
-    struct quoit *q;
+    char what[128];                    /* "admin user drop ann", for messages */
     struct quoit_access_change change; /* its name is NAME, or NULL */
     struct quoit_access list;          /* of order_list */
     uint64_t epoch;                    /* of order_give */
@@ -33,7 +32,6 @@ struct order {
 int order_run(struct cli *cli, const char *kind, const struct order_action *actions, size_t n);
 
 /* These make the handle if there is none yet. */
-int order_connect(struct order *o);
 int order_list(struct order *o);
 int order_give(struct order *o, enum quoit_access_order order);
 /* Gives an order that takes something away, after order_list. If the list lacks that thing, pass a
