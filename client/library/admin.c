@@ -9,6 +9,7 @@
 
 #include "client/library/sized.h"
 #include "client/library/status.h"
+#include "proto/tls/secret.h"
 
 static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GROW == STEP_GROW &&
                   (int)QUOIT_JOB_SLOTS == JOB_SLOTS &&
@@ -49,25 +50,19 @@ struct slice admin_who(char text[LIMIT_JOB_BY_BYTES + 1])
     return slice_of(text, (size_t)n);
 }
 
-/* The packed request is unpacked again, so that a malformed one is refused before it is sent. */
-int admin_pack(const struct wire_request *asked, struct buf *out, const char **ret_why)
+int admin_check(const struct wire_request *asked, struct arena *arena, struct wire_request *ret)
 {
-    size_t before = out->len;
-    struct wire_request read;
-    struct slice body;
-    struct arena arena;
-    int r = wire_request_pack(asked, out);
+    struct buf packed = {0};
+    int r = wire_request_pack(asked, &packed);
 
-    if (r < 0)
-        return r;
-    memmove(out->data + before, out->data + before + LIMIT_FRAME_HEADER_BYTES,
-            out->len - before - LIMIT_FRAME_HEADER_BYTES);
-    out->len -= LIMIT_FRAME_HEADER_BYTES;
-    body = slice_of(out->data + before, out->len - before);
-    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    r = wire_request_unpack(body, &arena, &read);
-    *ret_why = read.wrong;
-    arena_deinit(&arena);
+    if (r == 0) {
+        arena_reset(arena, WIRE_ARENA_BUDGET(packed.len));
+        r = wire_request_unpack(
+            slice_of(packed.data + LIMIT_FRAME_HEADER_BYTES, packed.len - LIMIT_FRAME_HEADER_BYTES),
+            arena, ret);
+        secret_wipe(packed.data, packed.len);
+    }
+    buf_deinit(&packed);
     return r;
 }
 

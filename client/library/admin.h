@@ -5,18 +5,15 @@
 #include "client/quoit.h"
 #include "proto/wire.h"
 
-/* Arena limit: fits a plan that moves every slot of 16384 partitions, and 1024 members with their
- * texts. */
-#define ADMIN_ARENA_BYTES (8u << 20)
-
 /* Converts n changes for the wire; `to` borrows the strings of `from`. */
 void admin_changes(const struct quoit_change *from, size_t n, struct wire_change *to);
 /* The user and host, as "ann@desk", for the history of jobs; under sudo, the user who ran sudo.
  * Printable, and cut to fit. */
 struct slice admin_who(char text[LIMIT_JOB_BY_BYTES + 1]);
-/* Appends the request without its frame header. Returns 0, -ERR_NO_MEMORY, or the error that a node
- * would refuse the request with: -ERR_BAD_REQUEST (static reason in *ret_why), -ERR_UNSUPPORTED. */
-int admin_pack(const struct wire_request *asked, struct buf *out, const char **ret_why);
+/* Reads the request as a node would, so that a malformed one is refused before it is sent. *ret
+ * points into the arena. Returns 0, -ERR_NO_MEMORY, or the node's error: -ERR_BAD_REQUEST (static
+ * reason in ret->wrong) or -ERR_UNSUPPORTED. */
+int admin_check(const struct wire_request *asked, struct arena *arena, struct wire_request *ret);
 
 /* Everything in *ret lives in the arena. 0 or -ERR_NO_MEMORY. */
 int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,

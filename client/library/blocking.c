@@ -9,11 +9,6 @@
 /* A larger buffer of a blocking result is not reused. */
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
 
-struct waiting {
-    bool done;
-    struct quoit_result result;
-};
-
 /* Appends and returns where the bytes will be; kept is reserved beforehand, so it does not move. */
 static const void *keep(struct quoit *q, const void *data, size_t len)
 {
@@ -57,65 +52,12 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
 }
 
 /* Swaps the result's arena aside: another reply may arrive before the blocking call returns. */
-static void keep_arena(struct arena *filled, struct arena *kept)
+static void keep_arena(struct quoit *q)
 {
-    struct arena swap = *kept;
+    struct arena swap = q->kept_results[q->filled];
 
-    *kept = *filled;
-    *filled = swap;
-}
-
-static void on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    struct waiting *w = ctx;
-    struct quoit_result *out = &w->result;
-
-    *out = *r;
-    handle_forget(q);
-    if (r->status)
-        keep_arena(&q->status, &q->kept_status);
-    if (r->plan)
-        keep_arena(&q->plan, &q->kept_plan);
-    if (r->jobs)
-        keep_arena(&q->jobs, &q->kept_jobs);
-    if (keep_bytes(q, r, out) < 0) {
-        *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
-        out->text = err_text(out->code);
-    }
-    out->text = handle_copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
-    out->node = handle_copy_text(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
-    out->name = handle_copy_text(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
-    out->software =
-        handle_copy_text(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
-    w->done = true;
-}
-
-static void on_upgraded(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    if (r->code == 0)
-        keep_arena(&q->upgrade, &q->kept_upgrade);
-    on_waited(q, r, ctx);
-}
-
-static void on_buckets(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    if (r->code == 0)
-        keep_arena(&q->buckets, &q->kept_buckets);
-    on_waited(q, r, ctx);
-}
-
-static void on_whoami(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    if (r->code == 0)
-        keep_arena(&q->whoami, &q->kept_whoami);
-    on_waited(q, r, ctx);
-}
-
-static void on_access_list(struct quoit *q, const struct quoit_result *r, void *ctx)
-{
-    if (r->code == 0)
-        keep_arena(&q->access, &q->kept_access);
-    on_waited(q, r, ctx);
+    q->kept_results[q->filled] = q->results[q->filled];
+    q->results[q->filled] = swap;
 }
 
 /* Any other failure would say that nothing was written. */
@@ -125,37 +67,46 @@ static void lose_value(struct quoit_result *result)
     result->text = "the update was done, but the value in its answer is lost";
 }
 
-static void on_updated(struct quoit *q, const struct quoit_result *r, void *ctx)
+void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
-    struct waiting *w = ctx;
+    const bool *is_update = ctx; /* or NULL */
+    struct quoit_result *out = &q->waited;
 
-    on_waited(q, r, ctx);
-    if (r->code == 0 && w->result.code < 0)
-        lose_value(&w->result);
+    *out = *r;
+    handle_forget(q);
+    if (q->filled != RESULT_NONE && r->code == 0)
+        keep_arena(q);
+    if (keep_bytes(q, r, out) < 0) {
+        *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
+        out->text = err_text(out->code);
+        if (r->code == 0 && is_update && *is_update)
+            lose_value(out);
+    }
+    out->text = handle_copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
+    out->node = handle_copy_text(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
+    out->name = handle_copy_text(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
+    out->software =
+        handle_copy_text(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
+    q->is_waiting = false;
 }
 
-static int wait_for(struct quoit *q, struct waiting *w, struct quoit_result *ret)
+/* `queued`: what the asynchronous call with handle_on_waited has returned. */
+static int wait_for(struct quoit *q, int queued, struct quoit_result *ret)
 {
-    while (!w->done)
+    if (q->in_turn || queued < 0)
+        return handle_refuse(q, q->in_turn ? -ERR_BAD_REQUEST : queued, ret);
+    q->is_waiting = true;
+    while (q->is_waiting)
         handle_turn(q, HANDLE_POLL_MS_MAX);
     if (ret)
-        *ret = w->result;
-    return w->result.code;
-}
-
-static size_t whole_key(size_t key_len, const struct quoit_options *o)
-{
-    return key_len + (o ? o->sort_key_len : 0);
+        *ret = q->waited;
+    return q->waited.code;
 }
 
 int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
               struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_get_async(q, key, key_len, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_get_async(q, key, key_len, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
@@ -168,43 +119,26 @@ int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, const void
                     size_t value_len, const struct quoit_life *life,
                     const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_put_timed_async(q, key, key_len, value, value_len, life, options,
-                                               on_waited, &w);
+    int r = quoit_put_timed_async(q, key, key_len, value, value_len, life, options,
+                                  handle_on_waited, NULL);
 
-    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), value_len, ret)
-                 : wait_for(q, &w, ret);
+    return wait_for(q, r, ret);
 }
 
 int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
               struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_del_async(q, key, key_len, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), 0, ret) : wait_for(q, &w, ret);
-}
-
-/* The bytes that count towards the limit of a value. */
-static size_t update_bytes(const struct quoit_update *update)
-{
-    struct session_request req = {0};
-
-    return update_read(update, &req) ? 0 : req.value.len + req.update.if_value.len;
+    return wait_for(q, quoit_del_async(q, key, key_len, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_update(struct quoit *q, const void *key, size_t key_len,
                  const struct quoit_update *update, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_update_async(q, key, key_len, update, options, on_updated, &w);
+    bool is_update = true;
+    int r = quoit_update_async(q, key, key_len, update, options, handle_on_waited, &is_update);
 
-    return r < 0 ? handle_refuse(q, r, whole_key(key_len, options), update_bytes(update), ret)
-                 : wait_for(q, &w, ret);
+    return wait_for(q, r, ret);
 }
 
 int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, int64_t *ret_sum,
@@ -223,102 +157,70 @@ int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, 
 
 int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ping_async(q, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_ping_async(q, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
                uint32_t page_bytes, const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
-                                          on_waited, &w);
+    int r = quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
+                             handle_on_waited, NULL);
 
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, r, ret);
 }
 
 int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_ring_async(q, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_ring_async(q, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r =
-        q->in_turn ? -ERR_BAD_REQUEST : quoit_status_async(q, partitions, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_status_async(q, partitions, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
                uint64_t commit_epoch, const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn
-                ? -ERR_BAD_REQUEST
-                : quoit_plan_async(q, changes, n_changes, commit_epoch, options, on_waited, &w);
+    int r = quoit_plan_async(q, changes, n_changes, commit_epoch, options, handle_on_waited, NULL);
 
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, r, ret);
 }
 
 int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
               const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_job_async(q, order, number, value, options, on_waited, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_job_async(q, order, number, value, options, handle_on_waited, NULL),
+                    ret);
 }
 
 int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
                   const struct quoit_options *options, struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_upgrade_async(q, level, told, options, on_upgraded, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_upgrade_async(q, level, told, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_buckets(struct quoit *q, enum quoit_bucket_order order, const struct quoit_bucket *bucket,
                   struct quoit_buckets *told, const struct quoit_options *options,
                   struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_buckets_async(q, order, bucket, told, options, on_buckets, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_buckets_async(q, order, bucket, told, options, handle_on_waited, NULL),
+                    ret);
 }
 
 int quoit_whoami(struct quoit *q, struct quoit_whoami *told, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST : quoit_whoami_async(q, told, options, on_whoami, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_whoami_async(q, told, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_access(struct quoit *q, enum quoit_access_order order,
                  const struct quoit_access_change *change, struct quoit_access *told,
                  const struct quoit_options *options, struct quoit_result *ret)
 {
-    quoit_callback callback = order == QUOIT_ACCESS_LIST ? on_access_list : on_waited;
-    struct waiting w = {0};
-    int r = q->in_turn ? -ERR_BAD_REQUEST
-                       : quoit_access_async(q, order, change, told, options, callback, &w);
-
-    return r < 0 ? handle_refuse(q, r, 0, 0, ret) : wait_for(q, &w, ret);
+    return wait_for(q, quoit_access_async(q, order, change, told, options, handle_on_waited, NULL),
+                    ret);
 }
 
 /* The id of a bucket if no node need be asked, else 0. A ring that is known to be old does not
@@ -360,5 +262,5 @@ int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
             return 0;
         }
     }
-    return handle_refuse(q, -ERR_UNKNOWN_BUCKET, 0, 0, ret);
+    return handle_refuse(q, -ERR_UNKNOWN_BUCKET, ret);
 }

@@ -101,33 +101,18 @@ static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
     return 0;
 }
 
-/* Writes the program's own struct of a result. */
-static int fill_told(struct quoit *q, const struct session_done *done)
+/* Empties the arena of this kind of result, which ends the life of the last such result. */
+static struct arena *arena_for(struct quoit *q, const struct wire_response *res)
 {
-    const struct wire_response *res = done->response;
-
-    switch (res->type) {
-    case RESULT_UPGRADE:
-        arena_reset(&q->upgrade, ADMIN_ARENA_BYTES);
-        return admin_fill_upgrade(res->u.upgrade, &q->upgrade, done->told);
-    case RESULT_BUCKET:
-        arena_reset(&q->buckets, ADMIN_ARENA_BYTES);
-        return admin_fill_buckets(&res->u.bucket, &q->buckets, done->told);
-    case RESULT_LOGIN:
-        arena_reset(&q->whoami, ADMIN_ARENA_BYTES);
-        return users_fill_whoami(&res->u.login, &q->whoami, done->told);
-    case RESULT_ACCESS:
-        if (!done->change)
-            arena_reset(&q->access, ADMIN_ARENA_BYTES);
-        return users_fill_access(&res->u.access, &q->access, done->told);
-    default: /* no function of the library asks for it */
-        return -ERR_INTERNAL;
-    }
+    q->filled = res->type;
+    arena_reset(&q->results[res->type], HANDLE_RESULT_BYTES);
+    return &q->results[res->type];
 }
 
 static int fill_success(struct quoit *q, const struct session_done *done, struct quoit_result *out)
 {
     const struct wire_response *res = done->response;
+    void *told = done->told; /* the program's own struct of the result */
 
     switch (res->type) {
     case RESULT_GET:
@@ -164,16 +149,23 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->n_partitions = res->u.ring->n_partitions;
         return 0;
     case RESULT_STATUS:
-        arena_reset(&q->status, STATUS_ARENA_BYTES);
-        return status_fill(res->u.status, &q->status, &out->status);
+        return status_fill(res->u.status, arena_for(q, res), &out->status);
     case RESULT_PLAN:
-        arena_reset(&q->plan, ADMIN_ARENA_BYTES);
-        return admin_fill_plan(res->u.plan, &q->plan, &out->plan);
+        return admin_fill_plan(res->u.plan, arena_for(q, res), &out->plan);
     case RESULT_JOB:
-        arena_reset(&q->jobs, ADMIN_ARENA_BYTES);
-        return admin_fill_jobs(res->u.job, &q->jobs, &out->jobs);
-    default:
-        return done->told ? fill_told(q, done) : 0;
+        return admin_fill_jobs(res->u.job, arena_for(q, res), &out->jobs);
+    case RESULT_UPGRADE:
+        return told ? admin_fill_upgrade(res->u.upgrade, arena_for(q, res), told) : 0;
+    case RESULT_BUCKET:
+        return told ? admin_fill_buckets(&res->u.bucket, arena_for(q, res), told) : 0;
+    case RESULT_LOGIN:
+        return told ? users_fill_whoami(&res->u.login, arena_for(q, res), told) : 0;
+    case RESULT_ACCESS: /* a change has no lists, and leaves those of the last LIST alone */
+        return told ? users_fill_access(&res->u.access, done->change ? NULL : arena_for(q, res),
+                                        told)
+                    : 0;
+    default: /* no function of the library asks for it */
+        return -ERR_INTERNAL;
     }
 }
 
@@ -193,6 +185,7 @@ void handle_on_done(void *ctx, const struct session_done *done)
         done->take(done);
     if (!done->callback)
         return;
+    q->filled = RESULT_NONE;
     q->expiry = (struct quoit_expiry){0};
     q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;
     if (out.code == 0)
@@ -233,20 +226,16 @@ static int wrong(struct quoit *q, const char *why)
     return -ERR_BAD_REQUEST;
 }
 
-int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
-                  struct quoit_result *ret)
+int handle_refuse(struct quoit *q, int code, struct quoit_result *ret)
 {
     struct quoit_result out = {
         .code = code, .text = err_text(code), .node = "", .name = "", .software = ""};
 
     if (code == -ERR_BAD_REQUEST) {
         out.text = q->in_turn ? HANDLE_IN_CALLBACK : q->wrong;
-    } else if (code == -ERR_KEY_TOO_LARGE) {
-        out.limit = LIMIT_KEY_BYTES;
-        out.actual = key_len;
-    } else if (code == -ERR_VALUE_TOO_LARGE) {
-        out.limit = LIMIT_VALUE_BYTES;
-        out.actual = value_len;
+    } else if (code == -ERR_KEY_TOO_LARGE || code == -ERR_VALUE_TOO_LARGE) {
+        out.limit = code == -ERR_KEY_TOO_LARGE ? LIMIT_KEY_BYTES : LIMIT_VALUE_BYTES;
+        out.actual = q->actual;
     }
     if (!q->in_turn)
         handle_forget(q);
@@ -292,28 +281,35 @@ static int submit(struct quoit *q, struct session_request *req, const struct quo
 {
     static const struct quoit_options none;
     const char *why;
+    int r;
 
+    if (q->in_turn && callback == handle_on_waited)
+        return -ERR_BAD_REQUEST;
     if (!o)
         o = &none;
     why = handle_why_wrong(q, o);
     if (why)
         return wrong(q, why);
-    req->level = (enum wire_level)(o->level ? o->level : q->config.level);
+    req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;
     req->lane = o->lane;
-    req->key.bucket = o->bucket;
-    req->key.sort = slice_of(o->sort_key, o->sort_key_len);
+    req->wire.key.bucket = o->bucket;
+    req->wire.key.sort = slice_of(o->sort_key, o->sort_key_len);
     req->callback = callback;
     req->ctx = ctx;
     /* the deadline counts from now, not from the last turn, or from before a slow callback */
-    return session_submit(&q->session, client_uv_clock(), req);
+    r = session_submit(&q->session, client_uv_clock(), req);
+    if (r < 0)
+        q->actual = r == -ERR_KEY_TOO_LARGE ? req->wire.key.partition.len + o->sort_key_len
+                                            : wire_request_value_bytes(&req->wire);
+    return r;
 }
 
 int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
                     const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = OP_GET, .key.partition = slice_of(key, key_len)};
+    struct session_request req = {.wire = {.op = OP_GET, .key.partition = slice_of(key, key_len)}};
 
     return submit(q, &req, options, callback, ctx);
 }
@@ -329,9 +325,10 @@ int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, cons
                           size_t value_len, const struct quoit_life *life,
                           const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct session_request req = {
-        .op = OP_PUT, .key.partition = slice_of(key, key_len), .value = slice_of(value, value_len)};
-    const char *why = handle_read_life(life, &req.life);
+    struct session_request req = {.wire = {.op = OP_PUT,
+                                           .key.partition = slice_of(key, key_len),
+                                           .value = slice_of(value, value_len)}};
+    const char *why = handle_read_life(life, &req.wire.u.life);
 
     return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
 }
@@ -339,7 +336,8 @@ int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, cons
 int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
                     const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = OP_DELETE, .key.partition = slice_of(key, key_len)};
+    struct session_request req = {
+        .wire = {.op = OP_DELETE, .key.partition = slice_of(key, key_len)}};
 
     return submit(q, &req, options, callback, ctx);
 }
@@ -348,8 +346,8 @@ int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
                        const struct quoit_update *update, const struct quoit_options *options,
                        quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.key.partition = slice_of(key, key_len)};
-    const char *why = update_read(update, &req);
+    struct session_request req = {.wire.key.partition = slice_of(key, key_len)};
+    const char *why = update_read(update, &req.wire);
 
     return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
 }
@@ -357,7 +355,7 @@ int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
 int quoit_ping_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,
                      void *ctx)
 {
-    struct session_request req = {.op = OP_PING};
+    struct session_request req = {.wire.op = OP_PING};
 
     return submit(q, &req, options, callback, ctx);
 }
@@ -366,15 +364,16 @@ int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor, si
                      uint32_t page_bytes, const struct quoit_options *options,
                      quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = OP_SCAN,
-                                  .scan = {.partition = partition,
-                                           .cursor = slice_of(cursor, cursor_len),
-                                           .page_bytes = page_bytes}};
+    struct session_request req = {.wire.op = OP_SCAN};
 
     if (!q->session.route)
         return -ERR_NOT_READY;
-    req.scan.n_partitions = route_ring(q->session.route)->n_partitions;
-    if (partition >= req.scan.n_partitions)
+    req.wire.u.scan =
+        (struct wire_scan_request){.partition = partition,
+                                   .n_partitions = route_ring(q->session.route)->n_partitions,
+                                   .cursor = slice_of(cursor, cursor_len),
+                                   .page_bytes = page_bytes};
+    if (partition >= req.wire.u.scan.n_partitions)
         return wrong(q, WIRE_MALFORMED "the ring has no such partition");
     return submit(q, &req, options, callback, ctx);
 }
@@ -382,7 +381,7 @@ int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor, si
 int quoit_ring_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,
                      void *ctx)
 {
-    struct session_request req = {.op = OP_RING};
+    struct session_request req = {.wire.op = OP_RING};
 
     return submit(q, &req, options, callback, ctx);
 }
@@ -390,40 +389,24 @@ int quoit_ring_async(struct quoit *q, const struct quoit_options *options, quoit
 int quoit_status_async(struct quoit *q, bool partitions, const struct quoit_options *options,
                        quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = OP_STATUS, .with_ring = partitions};
+    struct session_request req = {.wire = {.op = OP_STATUS, .u.status.ring = partitions}};
 
     return submit(q, &req, options, callback, ctx);
 }
 
-static bool changes_cluster(const struct wire_request *asked)
-{
-    return (asked->op == OP_PLAN && asked->u.plan.commit_epoch) ||
-           (asked->op == OP_JOB && asked->u.job.order != JOB_LOOK) ||
-           (asked->op == OP_UPGRADE && asked->u.upgrade_level) ||
-           (asked->op == OP_BUCKET && asked->u.bucket.order > BUCKET_FIND) ||
-           (asked->op == OP_ACCESS && asked->u.access->order != ACCESS_LIST);
-}
-
-/* The session keeps the packed request and packs it again with an id and a time-out. `told`: the
- * program's result struct, or NULL. `flags`: enum session_flag. */
+/* `told`: the program's result struct, or NULL. `flags`: enum session_flag. */
 static int submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
                         uint32_t flags, const struct quoit_options *options,
                         quoit_callback callback, void *ctx)
 {
-    struct session_request req = {
-        .op = asked->op, .change = changes_cluster(asked), .flags = flags, .told = told};
-    struct buf packed;
-    int r;
+    struct session_request req = {.flags = flags, .told = told};
+    struct arena arena = {0};
+    int r = admin_check(asked, &arena, &req.wire);
 
-    buf_init(&packed);
-    r = admin_pack(asked, &packed, &q->wrong);
-    if (r == 0) {
-        req.value = buf_slice(&packed);
+    q->wrong = req.wire.wrong;
+    if (r == 0)
         r = submit(q, &req, options, callback, ctx);
-    }
-    if ((flags & SESSION_SECRET) && packed.data)
-        secret_wipe(packed.data, packed.cap);
-    buf_deinit(&packed);
+    arena_deinit(&arena);
     return r;
 }
 
@@ -448,11 +431,10 @@ int quoit_plan_async(struct quoit *q, const struct quoit_change *changes, size_t
 int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
                     const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct wire_request req = {.op = OP_JOB};
+    struct wire_request req = {
+        .op = OP_JOB,
+        .u.job = {.order = (enum wire_job_order)order, .number = number, .value = value}};
 
-    req.u.job.order = (enum wire_job_order)order;
-    req.u.job.number = number;
-    req.u.job.value = value;
     return submit_admin(q, &req, NULL, 0, options, callback, ctx);
 }
 
@@ -470,11 +452,10 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
                         const struct quoit_bucket *bucket, struct quoit_buckets *told,
                         const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct wire_request req = {.op = OP_BUCKET};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket.order = (enum wire_bucket_order)order};
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
-    req.u.bucket = (struct wire_bucket_request){.order = (enum wire_bucket_order)order};
     if (bucket)
         req.u.bucket.bucket = (struct bucket){.id = bucket->id,
                                               .kind = bucket->kind,
@@ -486,7 +467,7 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
 int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
                        const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.op = OP_LOGIN, .told = told};
+    struct session_request req = {.wire.op = OP_LOGIN, .told = told};
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_whoami was not set");
@@ -535,21 +516,15 @@ int quoit_access_async(struct quoit *q, enum quoit_access_order order,
 
 /* ---- where ------------------------------------------------------------------------------- */
 
-static const char *place_text(struct quoit *q, struct slice s)
-{
-    char *copy = arena_alloc(&q->place, s.len + 1);
-
-    return copy ? handle_copy_text(copy, s.len + 1, s) : "";
-}
-
 static void place_owner(struct quoit *q, const struct route_owner *from, struct quoit_owner *to)
 {
     const struct wire_member *m = &route_ring(q->session.route)->members[from->member];
+    bool ok = true; /* without memory a text is "" */
 
-    *to = (struct quoit_owner){.node = place_text(q, m->name),
+    *to = (struct quoit_owner){.node = status_text(&q->place, m->name, &ok),
                                .slot = from->slot,
-                               .client = place_text(q, m->client_address),
-                               .peer = place_text(q, m->peer_address),
+                               .client = status_text(&q->place, m->client_address, &ok),
+                               .peer = status_text(&q->place, m->peer_address, &ok),
                                .primary = from->primary};
     memcpy(to->id, m->id.b, WIRE_ID_BYTES);
 }

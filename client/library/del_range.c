@@ -169,7 +169,7 @@ static bool delete_next(struct deletion *d)
 {
     struct reader *r = d->reader;
     const struct session *s = &r->q->session;
-    struct session_request req = {.op = OP_DELETE, .take = take_delete, .told = d};
+    struct session_request req = {.wire.op = OP_DELETE, .take = take_delete, .told = d};
     uint64_t page_now = walk_lane(&r->walk, 0)->first->now;
     struct quoit_record record;
     enum sweep_fate fate;
@@ -183,9 +183,9 @@ static bool delete_next(struct deletion *d)
         d->sweep.n_newer++;
         return true;
     }
-    req.key.partition = slice_of(record.key, record.key_len);
-    req.key.sort = slice_of(record.sort_key, record.sort_key_len);
-    req.stamp = fate == SWEEP_STAMPED ? d->sweep.stamp : 0;
+    req.wire.key.partition = slice_of(record.key, record.key_len);
+    req.wire.key.sort = slice_of(record.sort_key, record.sort_key_len);
+    req.wire.u.stamp = fate == SWEEP_STAMPED ? d->sweep.stamp : 0;
     /* outlasts a restart, but only until one delete has waited in vain */
     req.flags = SESSION_REPEAT | (d->sweep.n_failed ? SESSION_HASTY : SESSION_PATIENT);
     e = reader_submit(r, &req);

@@ -7,9 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/library/admin.h"
 #include "client/library/reader.h"
-#include "client/library/status.h"
 #include "client/library/users.h"
 #include "proto/address.h"
 
@@ -104,46 +102,6 @@ static void ignore_sigpipe(void)
         signal(SIGPIPE, SIG_IGN);
 }
 
-static void arenas_init(struct quoit *q)
-{
-    arena_init(&q->place, 64u << 10);
-    arena_init(&q->status, STATUS_ARENA_BYTES);
-    arena_init(&q->plan, ADMIN_ARENA_BYTES);
-    arena_init(&q->jobs, ADMIN_ARENA_BYTES);
-    arena_init(&q->upgrade, ADMIN_ARENA_BYTES);
-    arena_init(&q->buckets, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_status, STATUS_ARENA_BYTES);
-    arena_init(&q->kept_plan, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_jobs, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_upgrade, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_buckets, ADMIN_ARENA_BYTES);
-    arena_init(&q->whoami, ADMIN_ARENA_BYTES);
-    arena_init(&q->access, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_whoami, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_access, ADMIN_ARENA_BYTES);
-    arena_init(&q->kept_many, 0);
-}
-
-static void arenas_deinit(struct quoit *q)
-{
-    arena_deinit(&q->place);
-    arena_deinit(&q->status);
-    arena_deinit(&q->plan);
-    arena_deinit(&q->jobs);
-    arena_deinit(&q->upgrade);
-    arena_deinit(&q->buckets);
-    arena_deinit(&q->kept_status);
-    arena_deinit(&q->kept_plan);
-    arena_deinit(&q->kept_jobs);
-    arena_deinit(&q->kept_upgrade);
-    arena_deinit(&q->kept_buckets);
-    arena_deinit(&q->whoami);
-    arena_deinit(&q->access);
-    arena_deinit(&q->kept_whoami);
-    arena_deinit(&q->kept_access);
-    arena_deinit(&q->kept_many);
-}
-
 int quoit_new(const struct quoit_config *config, struct quoit **ret)
 {
     struct quoit *q;
@@ -157,8 +115,6 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
     q->pid = getpid();
     q->config = *config;
     q->config.endpoints = q->config.client = NULL;
-    buf_init(&q->kept);
-    arenas_init(q);
     ignore_sigpipe();
     r = handle_open(q, config);
     if (r < 0) {
@@ -233,7 +189,12 @@ void quoit_free(struct quoit *q)
     if (q->session_ready)
         session_deinit(&q->session);
     buf_deinit(&q->kept);
-    arenas_deinit(q);
+    arena_deinit(&q->place);
+    arena_deinit(&q->kept_many);
+    for (size_t i = 0; i < OP_TABLE_LINES; i++) {
+        arena_deinit(&q->results[i]);
+        arena_deinit(&q->kept_results[i]);
+    }
     free(q->kept_records);
     free(q->kept_moments);
     free(q->records);

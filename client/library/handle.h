@@ -9,6 +9,9 @@
 #include "client/quoit_access.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
+/* Limit of one result. It fits a status of 16384 partitions of 8 replicas, or a plan that moves all
+ * their slots, and 1024 members with their texts. */
+#define HANDLE_RESULT_BYTES (16u << 20)
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
 struct reader;
@@ -21,6 +24,7 @@ struct quoit {
     pid_t pid; /* a forked child shares the sockets and would steal replies */
     bool session_ready, in_turn;
     const char *wrong;            /* why the library itself refused the last request; static */
+    size_t actual;                /* bytes of that request's key or value, if it was too large */
     struct quoit_record *records; /* of the page handed to a callback */
     uint64_t *moments;            /* of these records */
     size_t records_cap;
@@ -29,6 +33,8 @@ struct quoit {
     enum quoit_existed existed, kept_existed;
     char text[SESSION_TEXT_BYTES];
     char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
+    struct quoit_result waited; /* of the blocking call, of which there is one at a time */
+    bool is_waiting;
     struct buf kept; /* bytes of the last blocking result */
     struct quoit_record *kept_records;
     uint64_t *kept_moments;
@@ -36,10 +42,10 @@ struct quoit {
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
-    /* One arena per kind of result: for the last result, and for the last blocking one (kept_). */
-    struct arena status, plan, jobs, upgrade, buckets, whoami, access;
-    struct arena kept_status, kept_plan, kept_jobs, kept_upgrade, kept_buckets, kept_whoami,
-        kept_access;
+    /* Indexed by enum wire_result, which is shorter than the table of operations: the lists of the
+     * last result of each kind, and of the last blocking one. */
+    struct arena results[OP_TABLE_LINES], kept_results[OP_TABLE_LINES];
+    enum wire_result filled;    /* the arena of the result handed to a callback, or RESULT_NONE */
     struct arena kept_many;     /* results of the last call with many keys */
     struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
 };
@@ -47,13 +53,14 @@ struct quoit {
 bool handle_is_forked(const struct quoit *q);
 /* The edge's client_uv_done: runs the request's callback. `ctx` is the handle. */
 void handle_on_done(void *ctx, const struct session_done *done);
+/* The callback of blocking calls. A request with it is refused inside a turn. */
+void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx);
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
 int handle_turn(struct quoit *q, uint64_t timeout_ms);
 /* Returns why no request can be made with this handle and these options, or NULL. Static. */
 const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o);
 /* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */
-int handle_refuse(struct quoit *q, int code, size_t key_len, size_t value_len,
-                  struct quoit_result *ret);
+int handle_refuse(struct quoit *q, int code, struct quoit_result *ret);
 /* Forgets what belongs to the last blocking result: its expiry, and whether its key existed. */
 void handle_forget(struct quoit *q);
 /* Converts a life (may be NULL) for the wire. Returns why it is not valid, or NULL. Static. */

@@ -228,8 +228,7 @@ static bool begin(struct call *c, size_t i)
     if (r == -ERR_FULL && c->n_in_flight > 0)
         return false;
     if (r < 0) {
-        handle_refuse(c->q, r, record->key_len + record->sort_key_len, record->value_len,
-                      &c->results[i]);
+        handle_refuse(c->q, r, &c->results[i]);
         return true;
     }
     c->parts[i].bytes = c->op == OP_PUT ? record->value_len : c->expected_bytes;

@@ -152,17 +152,17 @@ static void take_page(const struct session_done *done)
 
 int reader_submit(struct reader *r, struct session_request *req)
 {
-    req->level = (enum wire_level)r->options.level;
+    req->wire.level = (enum wire_level)r->options.level;
     req->timeout_ms = r->options.timeout_ms;
     req->lane = r->options.lane;
-    req->key.bucket = r->options.bucket;
+    req->wire.key.bucket = r->options.bucket;
     return session_submit(&r->q->session, client_uv_clock(), req);
 }
 
 static int ask_ring(struct reader *r)
 {
     struct session_request req = {
-        .op = OP_RING, .flags = r->options.flags, .take = take_ring, .told = r};
+        .wire.op = OP_RING, .flags = r->options.flags, .take = take_ring, .told = r};
     int e = reader_submit(r, &req);
 
     if (e == 0)
@@ -176,8 +176,7 @@ static int ask_pages(struct reader *r, uint64_t now_ms)
     struct walk_ask ask;
 
     while (walk_ask(&r->walk, now_ms, s->n_pending < s->config.requests_max / 2, &ask)) {
-        struct session_request req = {.op = OP_SCAN,
-                                      .scan = ask.scan,
+        struct session_request req = {.wire = {.op = OP_SCAN, .u.scan = ask.scan},
                                       .flags = r->options.flags | SESSION_PAGE |
                                                (ask.request.is_hasty ? SESSION_HASTY : 0),
                                       .take = take_page,

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
+#include "proto/copier.h"
 #include "proto/tls/secret.h"
 
 /* ---- lists of slots ---------------------------------------------------------------------- */
@@ -69,7 +70,7 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
     if (r->state == SLOT_FLIGHT) {
         struct pool_conn *c = pool_conn(&s->pool, r->conn);
 
-        c->flight_bytes -= r->held;
+        c->flight_bytes -= r->bytes.len;
         if (c->queued.n > 0 || c->state == POOL_DRAINING)
             session_mark(s, r->conn); /* there is room in flight again, or it can be closed */
     }
@@ -77,7 +78,7 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
     if (conn != POOL_NONE)
         r->conn = conn;
     if (r->state == SLOT_FLIGHT)
-        pool_conn(&s->pool, r->conn)->flight_bytes += r->held;
+        pool_conn(&s->pool, r->conn)->flight_bytes += r->bytes.len;
     list_push(s, list_of(s, r), i);
 }
 
@@ -172,7 +173,8 @@ static void slot_renew(struct session_slot *r)
 
 void slot_free(struct session *s, struct session_slot *r)
 {
-    s->bytes -= r->held;
+    slot_move(s, r, SLOT_FREE, POOL_NONE);
+    s->bytes -= r->bytes.len;
     if (!(r->flags & SESSION_INTERNAL))
         s->n_pending--;
     if (r->flags & SESSION_PAGE)
@@ -183,19 +185,18 @@ void slot_free(struct session *s, struct session_slot *r)
         buf_deinit(&r->bytes);
     r->bytes.len = 0;
     slot_renew(r);
-    slot_move(s, r, SLOT_FREE, POOL_NONE);
 }
 
 void slot_finish(struct session *s, struct session_slot *r, struct session_done *ret)
 {
-    *ret = (struct session_done){.op = (enum wire_op)r->op,
+    *ret = (struct session_done){.op = r->wire.op,
                                  .address = address_of(s, r),
                                  .attempts = r->attempts,
                                  .change = r->change,
                                  .is_strong = r->is_strong,
                                  .was_in_doubt = r->lost,
                                  .may_be_second = r->is_strong ? r->is_anew : r->lost,
-                                 .update = &r->update,
+                                 .update = &r->wire.u.update,
                                  .callback = r->callback,
                                  .take = r->take,
                                  .ctx = r->ctx,
@@ -345,74 +346,89 @@ void session_route_waiting(struct session *s, uint64_t now_ms)
 
 /* ---- submit ------------------------------------------------------------------------------ */
 
-static int request_check(const struct session_request *req)
+static int request_check(const struct wire_request *req)
 {
-    int r;
+    int r = op_has_key(req->op) ? key_check(&req->key) : 0;
+    size_t bytes = wire_request_value_bytes(req);
 
-    if (op_has_key(req->op)) {
-        r = key_check(&req->key);
-        if (r < 0)
-            return r;
-    }
-    if (req->value.len > LIMIT_VALUE_BYTES ||
-        req->update.if_value.len > LIMIT_VALUE_BYTES - req->value.len)
+    if (r == 0 && (bytes > LIMIT_VALUE_BYTES || bytes < req->value.len)) /* or the sum wraps */
         return -ERR_VALUE_TOO_LARGE;
-    return 0;
+    return r;
 }
 
-static size_t scan_bytes(const struct wire_scan_request *scan)
+static void copy_order(struct wire_access_request *order, struct copier *c)
 {
-    return range_bytes(&scan->range) + scan->cursor.len + scan->after_key.len +
-           scan->after_sort.len;
+    struct slice *roles = copier_array(c, &order->user.roles, order->user.n_roles * sizeof(*roles));
+    struct wire_grant *grants =
+        copier_array(c, &order->role.grants, order->role.n_grants * sizeof(*grants));
+
+    for (size_t i = 0; i < order->user.n_roles; i++)
+        copier_slice(c, &roles[i]);
+    for (size_t i = 0; i < order->role.n_grants; i++)
+        copier_slice(c, &grants[i].prefix);
+    copier_slice(c, &order->user.name);
+    copier_slice(c, &order->role.name);
+    copier_slice(c, &order->revoked.name);
+    copier_slice(c, &order->token.name);
+    copier_slice(c, &order->token.parcel);
 }
 
-/* Copies the scan's bytes into the slot, which has room for them. */
-static void slot_keep_scan(struct session_slot *r)
+static void copy_plan(struct wire_plan_request *plan, struct copier *c)
 {
-    struct range *range = &r->scan.range;
-    struct slice *parts[] = {&range->key,     &range->prefix,     &range->from,       &range->to,
-                             &r->scan.cursor, &r->scan.after_key, &r->scan.after_sort};
+    struct wire_change *list = copier_array(c, &plan->changes, plan->n_changes * sizeof(*list));
 
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        buf_append_slice(&r->bytes, *parts[i]);
-        parts[i]->data = parts[i]->len ? r->bytes.data + r->bytes.len - parts[i]->len : NULL;
+    for (size_t i = 0; i < plan->n_changes; i++) {
+        copier_slice(c, &list[i].node);
+        copier_slice(c, &list[i].by);
     }
+    copier_slice(c, &plan->by);
+}
+
+static void copy_scan(struct wire_scan_request *scan, struct copier *c)
+{
+    struct range *range = &scan->range;
+    struct slice *parts[] = {&range->key,   &range->prefix,   &range->from,     &range->to,
+                             &scan->cursor, &scan->after_key, &scan->after_sort};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        copier_slice(c, parts[i]);
+}
+
+static void copy_request(struct wire_request *req, struct copier *c)
+{
+    copier_slice(c, &req->key.partition);
+    copier_slice(c, &req->key.sort);
+    copier_slice(c, &req->value);
+    if (req->op == OP_SCAN)
+        copy_scan(&req->u.scan, c);
+    else if (req->op == OP_UPDATE)
+        copier_slice(c, &req->u.update.if_value);
+    else if (req->op == OP_PLAN)
+        copy_plan(&req->u.plan, c);
+    else if (req->op == OP_BUCKET)
+        copier_slice(c, &req->u.bucket.bucket.name);
+    else if (req->op == OP_ACCESS)
+        copy_order(copier_array(c, &req->u.access, sizeof(*req->u.access)), c);
 }
 
 static int slot_fill(struct session_slot *r, const struct session_request *req)
 {
-    int e = buf_reserve(&r->bytes, req->key.partition.len + req->key.sort.len + req->value.len +
-                                       req->update.if_value.len + scan_bytes(&req->scan));
+    struct copier c = {0};
 
-    if (e < 0)
-        return e;
-    buf_append_slice(&r->bytes, req->key.partition);
-    buf_append_slice(&r->bytes, req->key.sort);
-    buf_append_slice(&r->bytes, req->value);
-    r->op = (uint8_t)req->op;
-    r->level = (uint8_t)req->level;
-    r->bucket = req->key.bucket;
-    r->partition_len = (uint32_t)req->key.partition.len;
-    r->sort_len = (uint32_t)req->key.sort.len;
-    r->scan = req->scan;
-    if (req->op == OP_SCAN)
-        slot_keep_scan(r);
-    if (req->op == OP_UPDATE) {
-        buf_append_slice(&r->bytes, req->update.if_value);
-        r->update = req->update;
-        r->update.if_value.data = NULL;
-    }
-    r->stamp = req->stamp;
-    r->life = req->life;
-    r->with_ring = req->with_ring;
-    r->change = req->change;
+    r->wire = req->wire;
+    copy_request(&r->wire, &c);
+    if (buf_reserve(&r->bytes, c.len) < 0)
+        return -ERR_NO_MEMORY;
+    c = (struct copier){.at = r->bytes.data};
+    copy_request(&r->wire, &c);
+    r->bytes.len = c.len;
+    r->change = op_changes_cluster(&r->wire);
     r->flags = req->flags;
     r->lane = req->lane;
     r->callback = req->callback;
     r->take = req->take;
     r->ctx = req->ctx;
     r->told = req->told;
-    r->held = r->bytes.len;
     return 0;
 }
 
@@ -421,7 +437,6 @@ static void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout
     r->lost = r->late = r->delayed = r->wide = r->has_token = false;
     r->is_strong = r->is_anew = false;
     r->attempts = r->no_quorum = r->n_terms = r->n_unknown = 0;
-    r->attempt = (struct wire_attempt){0};
     r->named.hlc = 0;
     r->conn = r->avoid = POOL_NONE;
     r->code = 0;
@@ -456,7 +471,7 @@ static int submit(struct session *s, uint64_t now_ms, const struct session_reque
     if (e < 0)
         return e;
     slot_reset(r, now_ms, req->timeout_ms);
-    s->bytes += r->held;
+    s->bytes += r->bytes.len;
     if (r->flags & SESSION_PAGE)
         s->n_pages++;
     s->rotor++;
@@ -468,7 +483,7 @@ static int submit(struct session *s, uint64_t now_ms, const struct session_reque
 static void ring_fetch(struct session *s, uint64_t now_ms)
 {
     struct session_request req = {
-        .op = OP_RING, .timeout_ms = SESSION_RING_TIMEOUT_MS, .flags = SESSION_INTERNAL};
+        .wire.op = OP_RING, .timeout_ms = SESSION_RING_TIMEOUT_MS, .flags = SESSION_INTERNAL};
 
     s->ring_wanted = false;
     s->ring_fetching = true;
@@ -498,16 +513,17 @@ bool session_has_room(const struct session *s, size_t bytes)
 
 int session_submit(struct session *s, uint64_t now_ms, const struct session_request *req)
 {
-    int e = request_check(req);
+    const struct wire_request *wire = &req->wire;
+    int e = request_check(wire);
 
     if (e < 0)
         return e;
     if (s->closed)
         return -ERR_CLOSED;
-    if (!session_has_room(s, req->key.partition.len + req->value.len + req->update.if_value.len))
+    if (!session_has_room(s, wire->key.partition.len + wire_request_value_bytes(wire)))
         return -ERR_FULL;
-    if (!s->route && (req->op == OP_PUT || req->op == OP_DELETE) &&
-        kinds_find(&s->kinds, req->key.bucket) == KINDS_NOT_KNOWN)
+    if (!s->route && (wire->op == OP_PUT || wire->op == OP_DELETE) &&
+        kinds_find(&s->kinds, wire->key.bucket) == KINDS_NOT_KNOWN)
         session_ring_want(s, now_ms); /* it tells whether the write can be repeated */
     s->n_pending++;
     e = submit(s, now_ms, req);
@@ -668,7 +684,7 @@ static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot 
         r->attempt_ms = now_ms + (soon ? SESSION_LOOK_AGAIN_MS : slot_share_ms(r));
         if (to != POOL_NONE) {
             slot_move(s, r, SLOT_QUEUED, to);
-            room -= r->held < room ? r->held : room;
+            room -= r->bytes.len < room ? r->bytes.len : room;
         }
     }
     if (to != POOL_NONE)

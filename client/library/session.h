@@ -131,22 +131,15 @@ struct session_done;
 typedef void (*session_take)(const struct session_done *done);
 
 struct session_request {
-    enum wire_op op; /* any but HELLO */
-    enum wire_level level;
-    struct key key;
-    struct slice value;    /* PUT, UPDATE; an OP_BY_ADMIN: the request, packed, without header */
-    struct wire_life life; /* PUT */
-    uint64_t stamp;        /* DELETE: versions above it stay; 0: an ordinary delete */
-    struct wire_scan_request scan;
-    struct wire_update update;
-    bool with_ring; /* STATUS */
-    bool change;    /* an OP_BY_ADMIN: it may change the cluster, so it is a write */
+    /* Any operation but HELLO. The session sets what differs from attempt to attempt: the id, the
+     * deadline, the epoch, the clock's readings and `attempt`. */
+    struct wire_request wire;
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
     session_take take;
     void *ctx;
-    /* Only passed through. UPGRADE, BUCKET: the program's result struct, or NULL. With `take`: the
-     * request's owner, for session_withdraw. */
+    /* Only passed through. The program's result struct, or NULL. With `take`: the request's
+     * owner, for session_withdraw. */
     void *told;
 };
 
@@ -158,7 +151,7 @@ struct session_done {
     uint64_t limit, actual;
     const char *address; /* of the last node tried; "" if there was none */
     uint32_t attempts;
-    bool change;                          /* an OP_BY_ADMIN: may have changed the cluster */
+    bool change;                          /* it may have changed the cluster */
     bool is_strong;                       /* it was known to go to a strong bucket */
     bool was_in_doubt;                    /* write: an attempt's outcome was unknown */
     bool may_be_second;                   /* write: REPEAT may have stored it twice */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
+#include "proto/level.h"
 
 /* ---- connections ------------------------------------------------------------------------- */
 
@@ -163,7 +164,7 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
 
 static bool answer_fits(const struct session_slot *r, const struct wire_response *res)
 {
-    return res->type == op_table[r->op].result;
+    return res->type == op_table[r->wire.op].result;
 }
 
 static uint32_t no_quorum_attempts(const struct session_slot *r)
@@ -231,21 +232,24 @@ uint32_t slot_pause_ms(struct session *s, const struct session_slot *r)
  * continues the same write, so it needs neither REPEAT nor a pause. */
 static bool needs_more(const struct session_slot *r, const struct wire_error *e)
 {
-    return op_writes((enum wire_op)r->op) && !r->is_strong && r->until && e->actual > r->until &&
+    return op_writes(r->wire.op) && !r->is_strong && r->until && e->actual > r->until &&
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 
-/* The text of an UNSUPPORTED: for operations that a node of 0.1.0 does not know, what to do. */
+/* The text of an UNSUPPORTED: for operations that an older node does not know, what to do. */
 static const char *why_unsupported(const struct session_slot *r)
 {
-    if (r->op == OP_UPDATE)
+    const struct wire_request *req = &r->wire;
+    unsigned int since = op_table[req->op].since;
+
+    if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
-    if (r->op == OP_LOGIN || r->op == OP_ACCESS)
+    if (since == LEVEL_ACCESS)
         return LOGIN_NO_USERS;
-    if (r->scan.is_range || r->stamp)
+    if ((req->op == OP_SCAN && req->u.scan.is_range) || slot_has_stamp(r))
         return SESSION_NO_RANGES;
-    if (r->op == OP_BUCKET || wire_life_is_set(&r->life) ||
-        (r->op == OP_SCAN && r->bucket > BUCKET_DEFAULT))
+    if (since == LEVEL_BUCKETS || (req->op == OP_PUT && wire_life_is_set(&req->u.life)) ||
+        (req->op == OP_SCAN && req->key.bucket > BUCKET_DEFAULT))
         return SESSION_TOO_OLD;
     return r->text;
 }
@@ -357,17 +361,17 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
                      const struct wire_response *res, struct session_done *ret)
 {
     bool internal = r->flags & SESSION_INTERNAL;
-    int e = r->op == OP_RING ? ring_set(s, res->u.ring) : 0;
+    int e = r->wire.op == OP_RING ? ring_set(s, res->u.ring) : 0;
 
     if (e < 0) {
         slot_fail(s, r, -e, e == -ERR_NO_MEMORY ? "" : "the node sent an invalid ring");
         return 0;
     }
-    if (r->op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
+    if (r->wire.op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
         pool_unready(&s->pool, r->conn, now_ms);
-    if (r->op == OP_BUCKET)
+    if (r->wire.op == OP_BUCKET)
         note_buckets(s, &res->u.bucket);
-    if (r->op == OP_ACCESS)
+    if (r->wire.op == OP_ACCESS)
         note_access(s, now_ms, r, &res->u.access);
     if (r->is_strong)
         strong_answered(s, now_ms, r, res);
@@ -382,7 +386,7 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     repeat_earn(s);
     if (slot_is_write(r) && now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
-        pool_unease(&s->pool, r->conn, r->held);
+        pool_unease(&s->pool, r->conn, r->bytes.len);
     slot_finish(s, r, ret);
     ret->response = res;
     return 1;

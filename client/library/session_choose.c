@@ -26,14 +26,15 @@ struct candidates {
 
 static uint32_t partition_of(const struct session *s, struct session_slot *r)
 {
-    struct key key = slot_key(r);
+    const struct wire_scan_request *scan = &r->wire.u.scan;
+    struct key key = r->wire.key;
 
-    if (r->scan.range.key.len > 0)
-        key.partition = r->scan.range.key;
-    else if (r->op == OP_SCAN)
-        return r->scan.n_partitions == route_ring(s->route)->n_partitions ? r->scan.partition
-                                                                          : UINT32_MAX;
-    else if (!op_has_key((enum wire_op)r->op))
+    if (r->wire.op == OP_SCAN && scan->range.key.len > 0)
+        key.partition = scan->range.key;
+    else if (r->wire.op == OP_SCAN)
+        return scan->n_partitions == route_ring(s->route)->n_partitions ? scan->partition
+                                                                        : UINT32_MAX;
+    else if (!op_has_key(r->wire.op))
         return UINT32_MAX;
     r->token = route_token(s->route, &key);
     r->has_token = true;
@@ -169,7 +170,7 @@ static uint64_t begun_ms(const struct session_slot *r)
 static bool is_shut(const struct pool_target *t, const struct session_slot *r, uint64_t now_ms)
 {
     return t->refusal.code == ERR_LOGIN && t->shut_ms >= begun_ms(r) && now_ms < t->unready_ms &&
-           r->op != OP_PING;
+           r->wire.op != OP_PING;
 }
 
 /* Anything that is up, the candidates first. */

@@ -304,7 +304,7 @@ void entry_request_refused(struct session *s, uint64_t now_ms, struct session_sl
     struct pool_conn *c = pool_conn(&s->pool, r->conn);
 
     /* A handle without a user may still ping, whatever becomes of its fetches of the ring. */
-    if ((r->flags & SESSION_INTERNAL) || r->op == OP_PING) {
+    if ((r->flags & SESSION_INTERNAL) || r->wire.op == OP_PING) {
         slot_fail(s, r, ERR_LOGIN, r->text);
         return;
     }

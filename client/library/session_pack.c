@@ -32,7 +32,7 @@ static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_m
 
     if (ms > SESSION_STAMP_MS)
         ms = SESSION_STAMP_MS;
-    ms += r->held / SESSION_STAMP_BYTES_PER_MS;
+    ms += r->bytes.len / SESSION_STAMP_BYTES_PER_MS;
     r->until_ms = r->deadline_ms;
     if (slot_may_repeat(r) && !r->late && now_ms + ms < r->deadline_ms)
         r->until_ms = now_ms + ms;
@@ -51,87 +51,37 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
     return (uint32_t)left;
 }
 
-/* An admin request was packed on submit, to keep a list of any length in one buffer. This unpacks
- * it and packs it again with the header of `req`. */
-static int pack_admin(struct session *s, const struct session_slot *r, struct wire_request *req,
-                      struct buf *out)
-{
-    struct slice kept = slot_rest(r);
-    struct wire_request asked;
-    struct arena arena;
-    int e;
-
-    if ((r->flags & SESSION_SECRET) && !pool_conn(&s->pool, r->conn)->is_private)
-        return -ERR_TLS;
-    if (r->flags & SESSION_OWN_PASSWORD)
-        s->login.is_next_sent = true;
-    arena_init(&arena, WIRE_ARENA_BUDGET(kept.len));
-    e = wire_request_unpack(kept, &arena, &asked);
-    if (e == 0) {
-        req->u = asked.u;
-        e = wire_request_pack(req, out);
-    }
-    arena_deinit(&arena);
-    return e;
-}
-
 /* A node that lacks a bucket answers NOT_YET only if the request's epoch is newer than its ring.
  * The id may come from any reply, so such a request carries the newest epoch of all replies. */
 static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
 {
-    if (r->bucket > BUCKET_DEFAULT || r->op == OP_BUCKET || r->op == OP_ACCESS)
+    if (r->wire.key.bucket > BUCKET_DEFAULT || op_table[r->wire.op].access == OP_DEFINITIONS)
         return s->epoch_seen;
     return s->route ? route_ring(s->route)->epoch : 0;
-}
-
-static void fill_update(const struct session_slot *r, struct wire_request *req)
-{
-    struct slice rest = slot_rest(r);
-
-    req->value = slice_of(rest.data, rest.len - r->update.if_value.len);
-    req->u.update = r->update;
-    req->u.update.if_value.data = rest.data + req->value.len;
 }
 
 int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out)
 {
     struct session_slot *r = &s->slots[slot];
-    struct wire_request req = {
-        .id = (uint64_t)r->generation << 32 | slot,
-        .deadline_ms = slot_told_ms(r, now_ms),
-        .ring_epoch = epoch_to_send(s, r),
-        .hlc = slot_hlc_after(s, r),
-        .op = (enum wire_op)r->op,
-        .level = (enum wire_level)r->level,
-        .key = slot_key(r),
-    };
-    int e;
+    struct wire_request *req = &r->wire;
+    int e = -ERR_TLS;
 
-    if (r->bucket > BUCKET_DEFAULT || r->op == OP_UPDATE) {
+    req->id = (uint64_t)r->generation << 32 | slot;
+    req->deadline_ms = slot_told_ms(r, now_ms);
+    req->ring_epoch = epoch_to_send(s, r);
+    req->hlc = slot_hlc_after(s, r);
+    if (req->key.bucket > BUCKET_DEFAULT || req->op == OP_UPDATE)
         strong_prepare(s, r, now_ms);
-        req.attempt = r->attempt;
-    }
     if (slot_is_write(r)) {
         if (!r->is_strong)
             slot_bound(s, r, now_ms);
-        req.until = r->until;
+        req->until = r->until;
     }
-    if (r->op == OP_UPDATE)
-        fill_update(r, &req);
-    if (r->op == OP_PUT) {
-        req.value = slot_rest(r);
-        req.u.life = r->life;
+    if (!(r->flags & SESSION_SECRET) || pool_conn(&s->pool, r->conn)->is_private) {
+        if (r->flags & SESSION_OWN_PASSWORD)
+            s->login.is_next_sent = true;
+        e = wire_request_pack(req, out);
     }
-    if (r->op == OP_SCAN)
-        req.u.scan = r->scan;
-    if (r->op == OP_DELETE)
-        req.u.stamp = r->stamp;
-    if (r->op == OP_STATUS)
-        req.u.status.ring = r->with_ring;
-    if (op_table[r->op].handler == OP_BY_ADMIN)
-        e = pack_admin(s, r, &req, out);
-    else
-        e = wire_request_pack(&req, out);
     if (e < 0) {
         slot_fail(s, r, -e, e == -ERR_TLS ? LOGIN_NOT_PRIVATE : "");
         return e;
@@ -139,7 +89,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     r->attempts++;
     r->sent_ms = now_ms;
     r->attempt_ms = now_ms + slot_share_ms(r);
-    if (r->scan.every_replica) /* the node waits for a silent replica for half of the time */
+    /* the node waits for a silent replica for half of the time */
+    if (req->op == OP_SCAN && req->u.scan.every_replica)
         r->attempt_ms += slot_share_ms(r);
     slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
     if (r->is_strong)

@@ -17,14 +17,11 @@ struct session_slot {
     uint32_t next, prev;
     uint32_t generation;
     uint8_t state; /* enum slot_state */
-    uint8_t op;    /* enum wire_op */
-    uint8_t level;
-    bool lost;    /* write: an earlier attempt may have been stored */
-    bool late;    /* write: the last attempt reached its node after `until` */
-    bool delayed; /* WAIT: stays until attempt_ms, even if a connection comes up */
+    bool lost;     /* write: an earlier attempt may have been stored */
+    bool late;     /* write: the last attempt reached its node after `until` */
+    bool delayed;  /* WAIT: stays until attempt_ms, even if a connection comes up */
     bool has_token;
-    bool with_ring;
-    bool change;    /* an OP_BY_ADMIN: it may change the cluster */
+    bool change;    /* it may change the cluster */
     bool wide;      /* has waited too long for a connection: try all nodes */
     bool is_strong; /* the rules of session_strong.c apply; decided when it is packed */
     bool is_anew;   /* strong write: begun again with a new id */
@@ -41,15 +38,10 @@ struct session_slot {
     uint64_t until_ms;   /* `until` on the client's clock */
     uint64_t above;      /* write: the highest hlc that lost attempts got or may get */
     uint64_t needs;      /* write: the `until` needed to pass a record dated in the future; or 0 */
-    struct buf bytes;    /* keys and value; those of `scan`; or a packed request */
-    uint32_t bucket, partition_len, sort_len;
-    struct wire_scan_request scan; /* points into `bytes` */
-    uint64_t stamp;                /* delete */
-    struct wire_life life;         /* put */
-    struct wire_update update;     /* its if_value is the end of `bytes`; only the length is set */
-    struct wire_attempt attempt;   /* as sent last, and the doubts since; id 0: it has none */
-    struct pool_reading named;     /* the mark that a leader has named for the next attempt */
-    size_t held;
+    /* Points into `bytes`. Its `attempt` is as sent last, with the doubts since; id 0: it has none. */
+    struct wire_request wire;
+    struct buf bytes;
+    struct pool_reading named; /* the mark that a leader has named for the next attempt */
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
     char text[SESSION_TEXT_BYTES];
@@ -58,11 +50,16 @@ struct session_slot {
     void *ctx, *told;
 };
 
+static inline bool slot_has_stamp(const struct session_slot *r)
+{
+    return r->wire.op == OP_DELETE && r->wire.u.stamp;
+}
+
 /* A delete with a stamp has the same effect whenever and however often it arrives, so it is retried
  * like a read, but in a strong bucket like any write. */
 static inline bool slot_is_write(const struct session_slot *r)
 {
-    return (op_writes((enum wire_op)r->op) && (!r->stamp || r->is_strong)) || r->change;
+    return (op_writes(r->wire.op) && (!slot_has_stamp(r) || r->is_strong)) || r->change;
 }
 
 /* A change of the cluster is never repeated: the repeat would be a second change, or be refused
@@ -90,23 +87,6 @@ static inline bool conn_has_room(const struct pool_conn *c)
 {
     return c->state == POOL_UP && !c->blocked && c->flight.n < SESSION_CONN_FLIGHT_MAX &&
            (c->flight.n == 0 || c->flight_bytes < c->flight_bytes_max);
-}
-
-static inline struct key slot_key(const struct session_slot *r)
-{
-    return (struct key){
-        .bucket = r->bucket,
-        .partition = slice_of(r->bytes.data, r->partition_len),
-        .sort = slice_of(r->bytes.data ? r->bytes.data + r->partition_len : NULL, r->sort_len),
-    };
-}
-
-/* The bytes behind the key: a value or a packed request. */
-static inline struct slice slot_rest(const struct session_slot *r)
-{
-    size_t at = (size_t)r->partition_len + r->sort_len;
-
-    return slice_of(r->bytes.data ? r->bytes.data + at : NULL, r->bytes.len - at);
 }
 
 /* The hlc that a write must exceed: the highest that this handle has seen, or that lost attempts of

@@ -120,12 +120,13 @@ static uint64_t next_id(struct session *s)
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */
 static bool classify(const struct session *s, struct session_slot *r)
 {
-    enum kinds_answer kind = r->op == OP_UPDATE ? KINDS_STRONG : kinds_find(&s->kinds, r->bucket);
+    enum kinds_answer kind =
+        r->wire.op == OP_UPDATE ? KINDS_STRONG : kinds_find(&s->kinds, r->wire.key.bucket);
 
     if (r->is_strong)
         return slot_is_write(r);
     /* An attempt that was given up under the rules of other buckets cannot be asked about. */
-    if (!op_has_key((enum wire_op)r->op) || r->lost || (r->stamp && r->attempts > 0))
+    if (!op_has_key(r->wire.op) || r->lost || (slot_has_stamp(r) && r->attempts > 0))
         return false;
     r->is_strong = kind == KINDS_STRONG;
     return slot_is_write(r) && (r->is_strong || (kind == KINDS_NOT_KNOWN && !s->config.direct));
@@ -136,15 +137,15 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     uint64_t mark, clock;
 
     if (!classify(s, r)) {
-        r->attempt = (struct wire_attempt){0};
+        r->wire.attempt = (struct wire_attempt){0};
         return;
     }
-    if (!r->attempt.id)
-        r->attempt.id = next_id(s);
+    if (!r->wire.attempt.id)
+        r->wire.attempt.id = next_id(s);
     mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
     r->named.hlc = 0;
-    r->attempt.mark = mark ? mark : 1;
+    r->wire.attempt.mark = mark ? mark : 1;
     /* An attempt that lies in a stopped node is not carried out long after the call has ended. Of
      * two clocks the later one counts here: a bound that is too early refuses every attempt. */
     clock = mark_advance(pool_target_of(&s->pool, r->conn)->clock, now_ms);
@@ -158,8 +159,8 @@ void strong_note_kinds(struct session *s)
     for (uint32_t i = 0; i < s->n_used; i++) {
         struct session_slot *r = &s->slots[i];
 
-        if (r->state == SLOT_FLIGHT && r->attempt.id && !r->is_strong &&
-            kinds_find(&s->kinds, r->bucket) == KINDS_STRONG) {
+        if (r->state == SLOT_FLIGHT && r->wire.attempt.id && !r->is_strong &&
+            kinds_find(&s->kinds, r->wire.key.bucket) == KINDS_STRONG) {
             r->is_strong = true;
             strong_watch(s, r);
         }
@@ -168,7 +169,7 @@ void strong_note_kinds(struct session *s)
 
 void strong_doubt(struct session_slot *r, uint64_t first)
 {
-    struct wire_attempt *a = &r->attempt;
+    struct wire_attempt *a = &r->wire.attempt;
 
     if (!first)
         first = a->mark;
@@ -193,7 +194,7 @@ static uint32_t pause_ms(struct session *s, const struct session_slot *r, uint32
 static void recv_term(struct session *s, uint64_t now_ms, struct session_slot *r,
                       const struct wire_error *e)
 {
-    if (r->attempt.id && e->limit) {
+    if (r->wire.attempt.id && e->limit) {
         r->is_strong = true; /* no other bucket answers this */
         r->named = (struct pool_reading){.hlc = e->limit, .at_ms = now_ms};
         mark_note_leader(&s->mark, &s->pool, target_of(s, r), now_ms, e->limit);
@@ -209,11 +210,11 @@ static void recv_unknown(struct session *s, uint64_t now_ms, struct session_slot
     slot_note_refusal(r, &(struct wire_error){.code = e->code, .text = e->text});
     strong_doubt(r, e->retryable ? e->limit : 0);
     if (!e->retryable) {
-        if (r->op == OP_UPDATE || !(r->flags & SESSION_REPEAT)) {
+        if (r->wire.op == OP_UPDATE || !(r->flags & SESSION_REPEAT)) {
             slot_fail(s, r, e->code, r->text);
             return;
         }
-        r->attempt = (struct wire_attempt){0}; /* a new write; `lost` remembers the old one */
+        r->wire.attempt = (struct wire_attempt){0}; /* a new write; `lost` remembers the old one */
         r->is_anew = true;
     }
     slot_again(s, r, now_ms, pause_ms(s, r, ++r->n_unknown, SESSION_QUICK_UNKNOWN));
@@ -234,7 +235,7 @@ bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     /* The first two come from a leader that has ruled out the earlier attempts. The third holds for
      * those as well. */
-    if (r->op == OP_UPDATE &&
+    if (r->wire.op == OP_UPDATE &&
         (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW || e->code == ERR_NOT_STRONG))
         r->lost = false;
     return false;

@@ -42,7 +42,7 @@ static const char *why_wrong(const struct quoit_update *u, const struct wire_lif
     return NULL;
 }
 
-const char *update_read(const struct quoit_update *theirs, struct session_request *ret)
+const char *update_read(const struct quoit_update *theirs, struct wire_request *ret)
 {
     struct quoit_update u;
     struct wire_life life;
@@ -59,16 +59,16 @@ const char *update_read(const struct quoit_update *theirs, struct session_reques
         return why;
     ret->op = OP_UPDATE;
     ret->value = slice_of(u.value, u.value_len);
-    ret->update = (struct wire_update){.kind = (uint8_t)u.kind,
-                                       .condition = (uint8_t)u.condition,
-                                       .gives_old = u.gives_old,
-                                       .keeps_life = u.keeps_life,
-                                       .amount = u.amount,
-                                       .life = life};
+    ret->u.update = (struct wire_update){.kind = (uint8_t)u.kind,
+                                         .condition = (uint8_t)u.condition,
+                                         .gives_old = u.gives_old,
+                                         .keeps_life = u.keeps_life,
+                                         .amount = u.amount,
+                                         .life = life};
     if (u.condition == QUOIT_IF_VERSION)
-        ret->update.if_version = (struct version){u.if_version.hlc, u.if_version.actor};
+        ret->u.update.if_version = (struct version){u.if_version.hlc, u.if_version.actor};
     if (u.condition == QUOIT_IF_VALUE)
-        ret->update.if_value = slice_of(u.if_value, u.if_value_len);
+        ret->u.update.if_value = slice_of(u.if_value, u.if_value_len);
     return NULL;
 }
 

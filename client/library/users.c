@@ -255,7 +255,7 @@ int users_fill_access(const struct wire_access_result *from, struct arena *arena
     struct quoit_access ours = {.epoch = from->epoch};
     bool ok = true;
 
-    if (list) {
+    if (list && arena) {
         ours.users = fill_users(list, arena, &ok);
         ours.n_users = list->n_users;
         ours.roles = fill_roles(list->roles, list->n_roles, arena, &ok);

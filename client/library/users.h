@@ -26,7 +26,7 @@ const char *users_read_order(enum quoit_access_order order,
 int users_hash_password(struct users_order *order);
 
 /* Fill the program's struct up to its `size` field; its lists live in the arena. 0, or
- * -ERR_NO_MEMORY with nothing written. */
+ * -ERR_NO_MEMORY with nothing written. Without an arena, users_fill_access gives no lists. */
 int users_fill_whoami(const struct wire_login_result *from, struct arena *arena,
                       struct quoit_whoami *theirs);
 int users_fill_access(const struct wire_access_result *from, struct arena *arena,

@@ -199,11 +199,11 @@ static inline int submit_for(struct story *t, enum wire_op op, const char *key, 
                              uint32_t timeout_ms)
 {
     static const uint8_t large[40 << 10];
-    struct session_request req = {.op = op,
-                                  .key.partition = slice_str(key),
-                                  .value = op != OP_PUT    ? slice_of(NULL, 0)
-                                           : key[0] == 'L' ? slice_of(large, sizeof(large))
-                                                           : slice_str("v"),
+    struct session_request req = {.wire.op = op,
+                                  .wire.key.partition = slice_str(key),
+                                  .wire.value = op != OP_PUT    ? slice_of(NULL, 0)
+                                                : key[0] == 'L' ? slice_of(large, sizeof(large))
+                                                                : slice_str("v"),
                                   .timeout_ms = timeout_ms,
                                   .flags = flags,
                                   .ctx = (void *)(uintptr_t)key};

@@ -2,6 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/library/admin.h"
+#include "client/library/handle.h"
 #include "client/library/sized.h"
 #include "tests/unit/proto/wire_sample.h"
 
@@ -12,7 +13,7 @@ static void a_plan_ties_its_steps_to_its_shares(void **state)
     struct arena arena;
 
     sample_responses(answers);
-    arena_init(&arena, ADMIN_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     assert_int_equal(admin_fill_plan(answers[12].u.plan, &arena, &p), 0);
     assert_int_equal(p->epoch, 41);
     assert_int_equal(p->job, 12);
@@ -40,7 +41,7 @@ static void jobs_come_with_what_waits(void **state)
     struct arena arena;
 
     sample_responses(answers);
-    arena_init(&arena, ADMIN_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     assert_int_equal(admin_fill_jobs(answers[13].u.job, &arena, &j), 0);
     assert_int_equal(j->n_jobs, 2);
     assert_int_equal(j->jobs[0].state, QUOIT_JOB_CANCELLED);
@@ -100,14 +101,13 @@ static void what_makes_no_sense_is_refused_before_it_is_sent(void **state)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct wire_change change;
         struct wire_request asked = {.op = OP_PLAN, .u.plan = {&change, 1, 0}};
-        const char *why;
-        struct buf out;
+        struct wire_request read = {0};
+        struct arena arena = {0};
 
-        buf_init(&out);
         admin_changes(&cases[i].change, 1, &change);
-        assert_int_equal(admin_pack(&asked, &out, &why), cases[i].expect);
-        assert_true((why != NULL) == (cases[i].expect == -ERR_BAD_REQUEST));
-        buf_deinit(&out);
+        assert_int_equal(admin_check(&asked, &arena, &read), cases[i].expect);
+        assert_true((read.wrong != NULL) == (cases[i].expect == -ERR_BAD_REQUEST));
+        arena_deinit(&arena);
     }
 }
 
@@ -146,7 +146,7 @@ static void a_program_with_an_older_struct_gets_what_fits(void **state)
     struct arena arena;
 
     sample_responses(answers);
-    arena_init(&arena, ADMIN_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     fill(&room, sizeof(struct first), sizeof(room));
     assert_int_equal(admin_fill_upgrade(answers[14].u.upgrade, &arena, &room), 0);
     memcpy(&first, &room, sizeof(first));
@@ -170,7 +170,7 @@ static void a_program_with_a_newer_struct_gets_zeros_for_the_rest(void **state)
     struct arena arena;
 
     sample_responses(answers);
-    arena_init(&arena, ADMIN_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     fill(&room, sizeof(struct later), sizeof(room));
     assert_int_equal(admin_fill_upgrade(answers[14].u.upgrade, &arena, &room.later.now), 0);
     assert_int_equal(room.later.now.size, sizeof(struct later));

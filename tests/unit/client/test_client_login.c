@@ -137,8 +137,10 @@ static void begin_lanes(struct story *t)
     t->s.pool.lanes = 8;
     assert_int_equal(session_add_endpoint(&t->s, slice_str("a:1")), 0);
     for (uint32_t lane = 0; lane < 8; lane++) {
-        struct session_request req = {
-            .op = OP_PING, .timeout_ms = 3000, .lane = lane + 1, .ctx = (void *)(uintptr_t) "p"};
+        struct session_request req = {.wire.op = OP_PING,
+                                      .timeout_ms = 3000,
+                                      .lane = lane + 1,
+                                      .ctx = (void *)(uintptr_t) "p"};
 
         assert_int_equal(session_submit(&t->s, t->now, &req), 0);
     }
@@ -455,20 +457,15 @@ static void change_password(struct story *t)
 {
     struct wire_access_request order = {.order = ACCESS_USER_PASSWORD,
                                         .user.name = slice_str("ann")};
-    struct session_request req = {.op = OP_ACCESS,
-                                  .change = true,
+    struct session_request req = {.wire.op = OP_ACCESS,
+                                  .wire.u.access = &order,
                                   .timeout_ms = 3000,
                                   .flags = SESSION_SECRET | SESSION_OWN_PASSWORD,
                                   .ctx = (void *)(uintptr_t) "change"};
-    struct buf packed = {0};
 
-    assert_int_equal(
-        wire_request_pack(&(struct wire_request){.op = OP_ACCESS, .u.access = &order}, &packed), 0);
-    req.value = slice_of(packed.data + 4, packed.len - 4);
     assert_true(login_begin_change(&t->s.login, slice_str("new")));
     assert_false(login_begin_change(&t->s.login, slice_str("newer")));
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
-    buf_deinit(&packed);
 }
 
 static void answer_change(struct story *t, int code)
@@ -477,6 +474,39 @@ static void answer_change(struct story *t, int code)
         .id = sent_of(t, "")->id, .error.code = code, .type = RESULT_ACCESS};
 
     deliver(t, sent_of(t, "")->conn, &res);
+}
+
+static void test_an_order_is_kept_whole_and_its_secrets_are_wiped(void **state)
+{
+    char role[] = "writer";
+    struct slice roles[] = {slice_str(role)};
+    struct wire_access_request order = {
+        .order = ACCESS_USER_ADD,
+        .user = {.name = slice_str("bob"),
+                 .roles = roles,
+                 .n_roles = 1,
+                 .password = {.cost = ACCESS_PASSWORD_COST, .salt = "salt", .hash = "the hash"}}};
+    struct session_request req = {.wire = {.op = OP_ACCESS, .u.access = &order},
+                                  .timeout_ms = 3000,
+                                  .flags = SESSION_SECRET,
+                                  .ctx = (void *)(uintptr_t) "add"};
+    struct slice kept;
+    struct story t;
+
+    ann_is_in(&t);
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    memset(role, 0, sizeof(role));
+    memset(roles, 0, sizeof(roles));
+    memset(&order, 0, sizeof(order));
+    EXPECT(&t, "send a ");
+    assert_true(slice_equal(t.request.u.access->user.roles[0], slice_str("writer")));
+    assert_string_equal((const char *)t.request.u.access->user.password.hash, "the hash");
+    kept = buf_slice(&t.s.slots[(uint32_t)t.request.id].bytes);
+    assert_non_null(memmem(kept.data, kept.len, "the hash", 8));
+    answer_change(&t, 0);
+    EXPECT(&t, "add=OK");
+    assert_null(memmem(kept.data, kept.len, "the hash", 8));
+    end(&t);
 }
 
 static void test_a_node_that_lacks_the_new_password_yet_is_waited_for(void **state)
@@ -577,6 +607,7 @@ int main(void)
         cmocka_unit_test(test_a_refused_connection_is_renewed_if_it_is_old_or_the_files_are_new),
         cmocka_unit_test(test_denied_is_final_and_keeps_the_connection),
         cmocka_unit_test(test_a_strong_write_in_doubt_stays_unknown_after_a_refusal),
+        cmocka_unit_test(test_an_order_is_kept_whole_and_its_secrets_are_wiped),
         cmocka_unit_test(test_a_node_that_lacks_the_new_password_yet_is_waited_for),
         cmocka_unit_test(test_a_change_that_was_refused_keeps_the_old_password),
         cmocka_unit_test(test_after_a_lost_answer_both_passwords_are_tried),

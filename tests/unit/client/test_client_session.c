@@ -420,19 +420,12 @@ static void ask_plan(struct story *t, uint64_t commit_epoch)
 {
     const struct wire_change change = {.kind = CHANGE_ADD, .node = slice_str("n4")};
     struct wire_request asked = {.op = OP_PLAN, .u.plan = {&change, 1, commit_epoch, {0}}};
-    struct session_request req = {.op = OP_PLAN,
-                                  .change = commit_epoch != 0,
+    struct session_request req = {.wire = asked,
                                   .timeout_ms = 3000,
                                   .flags = SESSION_REPEAT, /* which does not hold for changes */
                                   .ctx = (void *)(uintptr_t) "plan"};
-    struct buf packed;
 
-    buf_init(&packed);
-    assert_int_equal(wire_request_pack(&asked, &packed), 0);
-    buf_consume(&packed, LIMIT_FRAME_HEADER_BYTES);
-    req.value = buf_slice(&packed);
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
-    buf_deinit(&packed);
 }
 
 static void test_a_plan_moves_on_and_its_commitment_is_never_sent_again(void **state)
@@ -464,19 +457,12 @@ static void test_a_plan_moves_on_and_its_commitment_is_never_sent_again(void **s
 static void ask_upgrade(struct story *t, uint32_t level)
 {
     struct wire_request asked = {.op = OP_UPGRADE, .u.upgrade_level = level};
-    struct session_request req = {.op = OP_UPGRADE,
-                                  .change = level != 0,
+    struct session_request req = {.wire = asked,
                                   .timeout_ms = 3000,
                                   .flags = SESSION_REPEAT,
                                   .ctx = (void *)(uintptr_t) "level"};
-    struct buf packed;
 
-    buf_init(&packed);
-    assert_int_equal(wire_request_pack(&asked, &packed), 0);
-    buf_consume(&packed, LIMIT_FRAME_HEADER_BYTES);
-    req.value = buf_slice(&packed);
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
-    buf_deinit(&packed);
 }
 
 static void test_a_question_for_levels_moves_on_and_a_raise_is_never_sent_again(void **state)
@@ -719,8 +705,8 @@ static void test_what_waits_behind_a_large_write_makes_a_connection_to_another_n
 
 static void get_on(struct story *t, const char *key, uint32_t lane)
 {
-    struct session_request req = {.op = OP_GET,
-                                  .key.partition = slice_str(key),
+    struct session_request req = {.wire.op = OP_GET,
+                                  .wire.key.partition = slice_str(key),
                                   .timeout_ms = 600,
                                   .lane = lane,
                                   .ctx = (void *)(uintptr_t)key};
@@ -909,8 +895,8 @@ static void test_a_read_that_one_node_cannot_judge_goes_to_another(void **state)
 {
     static const int codes[] = {ERR_CLOCK, ERR_NOT_YET};
     static const struct session_request reads[] = {
-        {.op = OP_GET, .key = {.bucket = 2, .partition = {(const uint8_t *)"k", 1}}},
-        {.op = OP_SCAN, .key.bucket = 2, .scan.n_partitions = 2}};
+        {.wire.op = OP_GET, .wire.key = {.bucket = 2, .partition = {(const uint8_t *)"k", 1}}},
+        {.wire.op = OP_SCAN, .wire.key.bucket = 2, .wire.u.scan.n_partitions = 2}};
     struct story t;
 
     (void)state;
@@ -922,21 +908,21 @@ static void test_a_read_that_one_node_cannot_judge_goes_to_another(void **state)
         assert_int_equal(session_submit(&t.s, t.now, &req), 0);
         EXPECT(&t, "connect b");
         up(&t, 'b');
-        EXPECT(&t, req.op == OP_GET ? "send b k" : "send b ");
+        EXPECT(&t, req.wire.op == OP_GET ? "send b k" : "send b ");
         answer_sent(&t, &t.sent[0], codes[i % ARRAY_LEN(codes)]);
         EXPECT(&t, "connect a");
         up(&t, 'a');
         at(&t, t.now + SESSION_BACKOFF_MAX_MS);
-        EXPECT(&t, req.op == OP_GET ? "send a k" : "send a ");
+        EXPECT(&t, req.wire.op == OP_GET ? "send a k" : "send a ");
         end(&t);
     }
 }
 
 static void test_each_attempt_has_its_life_and_the_epoch_of_its_bucket(void **state)
 {
-    struct session_request req = {.op = OP_PUT,
-                                  .key = {.bucket = 2, .partition = slice_str("k")},
-                                  .life.ttl_ms = 600,
+    struct session_request req = {.wire.op = OP_PUT,
+                                  .wire.key = {.bucket = 2, .partition = slice_str("k")},
+                                  .wire.u.life.ttl_ms = 600,
                                   .timeout_ms = 3000,
                                   .ctx = (void *)(uintptr_t) "k"};
     struct wire_response res = {.type = RESULT_GET, .ring_epoch = 9};
@@ -1079,8 +1065,10 @@ static void test_the_only_node_that_shuts_down_is_asked_again_when_it_is_back_or
 
 static void test_a_stamped_delete_is_sent_again_at_once(void **state)
 {
-    struct session_request req = {
-        .op = OP_DELETE, .key.partition = slice_str("k"), .stamp = 7, .timeout_ms = 3000};
+    struct session_request req = {.wire.op = OP_DELETE,
+                                  .wire.key.partition = slice_str("k"),
+                                  .wire.u.stamp = 7,
+                                  .timeout_ms = 3000};
     struct story t;
 
     (void)state;
@@ -1131,8 +1119,8 @@ static void never_taken(const struct session_done *done)
 static void test_a_page_blocks_no_large_request_and_can_be_withdrawn(void **state)
 {
     struct story t;
-    struct session_request page = {.op = OP_SCAN,
-                                   .scan = {.is_range = true, .range.key = slice_str("r")},
+    struct session_request page = {.wire.op = OP_SCAN,
+                                   .wire.u.scan = {.is_range = true, .range.key = slice_str("r")},
                                    .timeout_ms = 3000,
                                    .flags = SESSION_PAGE,
                                    .take = never_taken,
@@ -1263,9 +1251,9 @@ static void test_the_bytes_held_are_bounded_but_one_request_is_always_taken(void
 {
     struct story t;
     static uint8_t big[700 << 10];
-    struct session_request req = {.op = OP_PUT,
-                                  .key.partition = slice_str("k"),
-                                  .value = slice_of(big, sizeof(big)),
+    struct session_request req = {.wire.op = OP_PUT,
+                                  .wire.key.partition = slice_str("k"),
+                                  .wire.value = slice_of(big, sizeof(big)),
                                   .timeout_ms = 1000,
                                   .ctx = (void *)(uintptr_t) "k"};
 
@@ -1276,7 +1264,7 @@ static void test_the_bytes_held_are_bounded_but_one_request_is_always_taken(void
     at(&t, t.now + 1000);
     run(&t);
     assert_int_equal(t.s.bytes, 0);
-    req.value.len = LIMIT_VALUE_BYTES + 1;
+    req.wire.value.len = LIMIT_VALUE_BYTES + 1;
     assert_int_equal(session_submit(&t.s, t.now, &req), -ERR_VALUE_TOO_LARGE);
     end(&t);
 }
@@ -1693,12 +1681,13 @@ static void test_requests_go_to_the_primary_and_elsewhere_until_it_is_connected(
 
 static void test_the_range_of_a_key_goes_to_its_primary(void **state)
 {
-    struct session_request req = {.op = OP_SCAN, .scan.is_range = true, .timeout_ms = 3000};
+    struct session_request req = {
+        .wire.op = OP_SCAN, .wire.u.scan.is_range = true, .timeout_ms = 3000};
     struct story t;
 
     (void)state;
     begin_with_ring(&t);
-    req.scan.range.key = slice_str(key_in(&t, 1)); /* primary b */
+    req.wire.u.scan.range.key = slice_str(key_in(&t, 1)); /* primary b */
     get(&t, key_in(&t, 1));
     run(&t);
     up(&t, 'b');
@@ -1771,7 +1760,7 @@ static void test_a_newer_epoch_in_an_answer_fetches_the_ring_again(void **state)
 static void test_a_member_that_has_moved_is_found_at_its_new_address(void **state)
 {
     struct session_request req = {
-        .op = OP_RING, .timeout_ms = 1000, .ctx = (void *)(uintptr_t) "R"};
+        .wire.op = OP_RING, .timeout_ms = 1000, .ctx = (void *)(uintptr_t) "R"};
     struct story t;
     const char *k;
 
@@ -1824,7 +1813,7 @@ static void test_an_older_ring_never_replaces_a_newer_one(void **state)
 {
     struct story t;
     struct session_request req = {
-        .op = OP_RING, .timeout_ms = 1000, .ctx = (void *)(uintptr_t) "R"};
+        .wire.op = OP_RING, .timeout_ms = 1000, .ctx = (void *)(uintptr_t) "R"};
 
     (void)state;
     begin_with_ring(&t);

@@ -1,6 +1,7 @@
 /* From the wire's status to the public one: nothing that a node says may lead astray. */
 #include "tests/unit/test.h"
 
+#include "client/library/handle.h"
 #include "client/library/status.h"
 #include "tests/unit/proto/wire_sample.h"
 
@@ -37,7 +38,7 @@ static void any_time_of_hearing_is_a_time(void **state)
     struct arena arena;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        arena_init(&arena, STATUS_ARENA_BYTES);
+        arena_init(&arena, HANDLE_RESULT_BYTES);
         assert_int_equal(filled(cases[i].wire, &arena)->members[0].heard_ms, cases[i].expect);
         arena_deinit(&arena);
     }
@@ -48,7 +49,7 @@ static void members_problems_and_partitions_are_tied_together(void **state)
     struct arena arena;
     const struct quoit_status *s;
 
-    arena_init(&arena, STATUS_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     s = filled(1, &arena);
     assert_int_equal(s->n_members, 5);
     assert_int_equal(s->n_by_live[4], 58);
@@ -73,7 +74,7 @@ static void counts_are_those_of_the_node_that_answers(void **state)
     sample_responses(answers);
     from = *answers[11].u.status;
     from.node_id = from.members[1].member.id;
-    arena_init(&arena, STATUS_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     assert_int_equal(status_fill(&from, &arena, &s), 0);
     for (uint32_t p = 0; p < s->n_partitions; p++) {
         for (uint32_t i = 0; i < s->partitions[p].n_replicas; i++) {
@@ -97,7 +98,7 @@ static void each_member_has_figures_of_strong_buckets(void **state)
     struct arena arena;
     const struct quoit_status *s;
 
-    arena_init(&arena, STATUS_ARENA_BYTES);
+    arena_init(&arena, HANDLE_RESULT_BYTES);
     s = filled(1, &arena);
     assert_true(s->strong[1].n_terms == 1ull << 40 && s->strong[1].n_settled == 2);
     assert_true(s->strong[1].n_conflicts == 3 && s->strong[1].n_led == 4);

@@ -6,8 +6,8 @@
 
 static void ask(struct story *t, const char *key, struct session_request req)
 {
-    req.key.partition = slice_str(key);
-    req.key.bucket = req.key.bucket ? req.key.bucket : STRONG;
+    req.wire.key.partition = slice_str(key);
+    req.wire.key.bucket = req.wire.key.bucket ? req.wire.key.bucket : STRONG;
     req.timeout_ms = req.timeout_ms ? req.timeout_ms : TIMEOUT_MS;
     req.ctx = (void *)(uintptr_t)key;
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
@@ -16,8 +16,9 @@ static void ask(struct story *t, const char *key, struct session_request req)
 static void add(struct story *t, const char *key, uint32_t flags)
 {
     ask(t, key,
-        (struct session_request){
-            .op = OP_UPDATE, .update = {.kind = UPDATE_ADD, .amount = 1}, .flags = flags});
+        (struct session_request){.wire.op = OP_UPDATE,
+                                 .wire.u.update = {.kind = UPDATE_ADD, .amount = 1},
+                                 .flags = flags});
 }
 
 static void reply_to(struct story *t, const struct sent *sent, struct wire_response res)
@@ -78,15 +79,9 @@ static uint64_t await(struct story *t)
 
 static void list_buckets(struct story *t, uint64_t epoch, size_t n_buckets)
 {
-    struct wire_request list = {.op = OP_BUCKET};
-    struct session_request req = {.op = OP_BUCKET, .timeout_ms = TIMEOUT_MS, .ctx = t->text};
-    struct buf packed;
+    struct session_request req = {.wire.op = OP_BUCKET, .timeout_ms = TIMEOUT_MS, .ctx = t->text};
 
-    buf_init(&packed);
-    assert_int_equal(wire_request_pack(&list, &packed), 0);
-    req.value = slice_of(packed.data + 4, packed.len - 4);
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
-    buf_deinit(&packed);
     run(t);
     reply_to(t, sent_of(t, ""),
              (struct wire_response){.u.bucket = {epoch, story_buckets, n_buckets}});
@@ -132,7 +127,8 @@ static void an_update_carries_its_bytes_an_id_and_the_nodes_time(void **state)
     begin_strong(&t);
     pass(&t, 300);
     ask(&t, "k",
-        (struct session_request){.op = OP_UPDATE, .value = slice_str("new!"), .update = update});
+        (struct session_request){
+            .wire.op = OP_UPDATE, .wire.value = slice_str("new!"), .wire.u.update = update});
     EXPECT(&t, "send a k");
     assert_true(slice_equal(t.request.value, slice_str("new!")));
     assert_true(slice_equal(t.request.u.update.if_value, slice_str("old")));
@@ -152,7 +148,7 @@ static void the_mark_is_not_below_a_version_that_was_told(void **state)
     struct story t;
 
     begin_strong(&t);
-    ask(&t, "k", (struct session_request){.op = OP_GET});
+    ask(&t, "k", (struct session_request){.wire.op = OP_GET});
     run(&t);
     assert_int_equal(attempt_of(&t, "k").id, 0);
     reply_to(&t, sent_of(&t, "k"), (struct wire_response){.u.get.version.hlc = node_hlc(&t) + 99});
@@ -165,11 +161,11 @@ static void the_mark_is_not_below_a_version_that_was_told(void **state)
 static void every_write_to_a_strong_bucket_is_sent_again_with_its_doubt(void **state)
 {
     static const struct session_request writes[] = {
-        {.op = OP_UPDATE},
-        {.op = OP_PUT},
-        {.op = OP_PUT, .life.ttl_ms = 5},
-        {.op = OP_DELETE},
-        {.op = OP_DELETE, .stamp = 77, .flags = SESSION_REPEAT}};
+        {.wire.op = OP_UPDATE},
+        {.wire.op = OP_PUT},
+        {.wire.op = OP_PUT, .wire.u.life.ttl_ms = 5},
+        {.wire.op = OP_DELETE},
+        {.wire.op = OP_DELETE, .wire.u.stamp = 77, .flags = SESSION_REPEAT}};
     struct wire_attempt first, second;
     struct story t;
 
@@ -198,7 +194,7 @@ static void other_buckets_get_no_attempt_and_no_repeat(void **state)
 
     for (size_t i = 0; i < ARRAY_LEN(buckets); i++) {
         begin_strong(&t);
-        ask(&t, "k", (struct session_request){.op = OP_PUT, .key.bucket = buckets[i]});
+        ask(&t, "k", (struct session_request){.wire.op = OP_PUT, .wire.key.bucket = buckets[i]});
         pass(&t, SESSION_SILENT_MS);
         EXPECT(&t, "send a k");
         assert_int_equal(attempt_of(&t, "k").id, 0);
@@ -214,7 +210,7 @@ static void an_older_list_of_buckets_does_not_hide_a_strong_one(void **state)
 
     begin_strong(&t);
     list_buckets(&t, 4, 1);
-    ask(&t, "k", (struct session_request){.op = OP_PUT});
+    ask(&t, "k", (struct session_request){.wire.op = OP_PUT});
     run(&t);
     assert_int_not_equal(attempt_of(&t, "k").id, 0);
     end(&t);
@@ -225,7 +221,7 @@ static void begin_without_ring(struct story *t, uint32_t bucket)
 {
     begin(t, "a", false, 16);
     t->has_buckets = true;
-    ask(t, "k", (struct session_request){.op = OP_PUT, .key.bucket = bucket});
+    ask(t, "k", (struct session_request){.wire.op = OP_PUT, .wire.key.bucket = bucket});
     EXPECT(t, "connect a");
     up(t, 'a');
     EXPECT(t, "send a ring; send a k");
@@ -262,7 +258,7 @@ static void a_write_before_the_ring_is_not_repeated_otherwise(void **state)
 
     begin_without_ring(&t, LWW);
     give_ring(&t, 1);
-    ask(&t, "l", (struct session_request){.op = OP_PUT, .key.bucket = LWW});
+    ask(&t, "l", (struct session_request){.wire.op = OP_PUT, .wire.key.bucket = LWW});
     run(&t);
     assert_int_equal(attempt_of(&t, "l").id, 0);
     forget(&t);
@@ -335,7 +331,7 @@ static void terms_without_end_are_a_deadline_and_no_sooner(void **state)
 
     begin_strong(&t);
     start = t.now;
-    ask(&t, "k", (struct session_request){.op = OP_UPDATE, .timeout_ms = 30000});
+    ask(&t, "k", (struct session_request){.wire.op = OP_UPDATE, .timeout_ms = 30000});
     run(&t);
     refuse_always(&t, ERR_TERM);
     EXPECT(&t, "k=DEADLINE");
@@ -488,7 +484,7 @@ static void a_final_unknown_ends_an_update_even_with_repeat(void **state)
     begin_in_doubt(&t, SESSION_REPEAT);
     refuse(&t, "k", ERR_UNKNOWN_OUTCOME, 0);
     EXPECT(&t, "k=UNKNOWN_OUTCOME");
-    ask(&t, "p", (struct session_request){.op = OP_PUT});
+    ask(&t, "p", (struct session_request){.wire.op = OP_PUT});
     run(&t);
     forget(&t);
     refuse(&t, "p", ERR_UNKNOWN_OUTCOME, 0);
@@ -503,7 +499,7 @@ static void with_repeat_a_plain_write_is_begun_anew_but_not_forgotten(void **sta
 
     for (int fails = 0; fails < 2; fails++) {
         begin_strong(&t);
-        ask(&t, "k", (struct session_request){.op = OP_DELETE, .flags = SESSION_REPEAT});
+        ask(&t, "k", (struct session_request){.wire.op = OP_DELETE, .flags = SESSION_REPEAT});
         EXPECT(&t, "send a k");
         id = attempt_of(&t, "k").id;
         refuse(&t, "k", ERR_UNKNOWN_OUTCOME, 0);
@@ -530,13 +526,13 @@ static void a_silent_node_is_probed_left_and_avoided(void **state)
 
     for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
         begin_strong(&t);
-        ask(&t, "k", (struct session_request){.op = ops[i]});
+        ask(&t, "k", (struct session_request){.wire.op = ops[i]});
         EXPECT(&t, "send a k");
         ms = await(&t);
         EXPECT(&t, "probe a");
         pass(&t, 300);
         t.s.rotor = 1;
-        ask(&t, "l", (struct session_request){.op = ops[i]});
+        ask(&t, "l", (struct session_request){.wire.op = ops[i]});
         EXPECT(&t, "send a l");
         assert_int_equal(ms + 300 + await(&t), SESSION_SILENT_MS);
         EXPECT(&t, "send b k; send b l");
@@ -562,11 +558,11 @@ static void no_lane_to_a_silent_node_gets_new_requests(void **state)
         assert_true(pool_start(&t.s.pool, conn, t.now));
         deliver(&t, conn, &hello);
     }
-    ask(&t, "k", (struct session_request){.op = OP_UPDATE, .lane = 1});
+    ask(&t, "k", (struct session_request){.wire.op = OP_UPDATE, .lane = 1});
     pass(&t, SESSION_SILENT_MS);
     EXPECT(&t, "send b k; probe b; send a k");
-    ask(&t, "l", (struct session_request){.op = OP_UPDATE, .lane = 2});
-    ask(&t, "m", (struct session_request){.op = OP_UPDATE, .lane = 2});
+    ask(&t, "l", (struct session_request){.wire.op = OP_UPDATE, .lane = 2});
+    ask(&t, "m", (struct session_request){.wire.op = OP_UPDATE, .lane = 2});
     EXPECT(&t, "send a l; send a m");
     end(&t);
 }
@@ -597,7 +593,7 @@ static void a_busy_node_is_not_even_probed_and_loses_only_reads(void **state)
     begin_strong(&t);
     add(&t, "k", 0);
     t.s.rotor = 1;
-    ask(&t, "g", (struct session_request){.op = OP_GET});
+    ask(&t, "g", (struct session_request){.wire.op = OP_GET});
     EXPECT(&t, "send a k; send a g");
     for (int i = 0; i < 40; i++) {
         pass(&t, 100);

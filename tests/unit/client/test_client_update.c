@@ -27,15 +27,12 @@ static void an_update_that_is_taken_is_valid_on_the_wire(void **state)
                                  .keeps_life = i & 32,
                                  .gives_old = i & 64};
         struct wire_request req = {.id = 1, .op = OP_UPDATE, .key.partition = slice_str("k")};
-        struct session_request asked = {0};
         struct arena arena;
         struct buf out;
 
-        if (update_read(&u, &asked))
+        if (update_read(&u, &req))
             continue;
         n_taken++;
-        req.value = asked.value;
-        req.u.update = asked.update;
         buf_init(&out);
         arena_init(&arena, WIRE_ARENA_BUDGET(100));
         assert_int_equal(wire_request_pack(&req, &out), 0);

@@ -125,7 +125,8 @@ static int teardown(void **state)
 
 static void ping(struct test *t, uint32_t timeout_ms)
 {
-    struct session_request req = {.op = OP_PING, .level = LEVEL_QUORUM, .timeout_ms = timeout_ms};
+    struct session_request req = {
+        .wire.op = OP_PING, .wire.level = LEVEL_QUORUM, .timeout_ms = timeout_ms};
 
     client_uv_refresh(t->edge);
     assert_int_equal(session_submit(&t->session, client_uv_now(t->edge), &req), 0);
