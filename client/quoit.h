@@ -84,7 +84,7 @@ extern "C" {
 #define QUOIT_OWNERS_MAX 8
 #define QUOIT_BUCKET_DEFAULT 1u                /* id of the bucket "default" */
 #define QUOIT_TTL_MS_MAX 3155760000000ull      /* longest time to live: 100 years */
-#define QUOIT_EXPIRES_MS_MAX 0xffffffffffffull /* latest moment of expiry */
+#define QUOIT_EXPIRES_MS_MAX 0xffffffffffffull /* latest expiry time */
 
 /* The topics, in the order in which to read them. */
 /* clang-format off */

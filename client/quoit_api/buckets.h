@@ -26,6 +26,7 @@ struct quoit_bucket {
 QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
                               const struct quoit_options *options, struct quoit_result *ret);
 
+/* The action of quoit_buckets. */
 enum quoit_bucket_order {
     QUOIT_BUCKET_LIST = 0,   /* as the answering node knows them; `bucket` may be NULL */
     QUOIT_BUCKET_FIND = 1,   /* by name; finds a bucket that was just made through another node */
@@ -37,7 +38,7 @@ enum quoit_bucket_order {
 struct quoit_buckets {
     size_t size;    /* sizeof(struct quoit_buckets), set by the program */
     uint64_t epoch; /* of the ring that has these buckets */
-    /* All buckets after the order, by id; valid until the next quoit_buckets or quoit_bucket_id. */
+    /* All buckets afterwards, by id; valid until the next quoit_buckets or quoit_bucket_id. */
     const struct quoit_bucket *buckets;
     size_t n_buckets;
 };
@@ -51,7 +52,7 @@ struct quoit_buckets {
  * -QUOIT_ERR_REFUSED: the name is taken by another definition, there are 256 buckets, or the bucket
  * to drop is "default"; the text says which.
  * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 2, a strong bucket level 3; see the text.
- * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: it is safe to give the order again.
+ * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: it is safe to repeat the call.
  * -QUOIT_ERR_UNSUPPORTED: the node runs 0.1.0.
  * -QUOIT_ERR_BAD_REQUEST: the name or ttl_ms is not valid, or the size was not set. */
 QUOIT_API int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
@@ -101,13 +102,13 @@ struct quoit_update {
     struct quoit_version if_version; /* if its actor is 0, only the hlc is compared */
     const void *if_value;
     size_t if_value_len;
-    /* Not for DEL; needed for EXPIRE. NULL: as the bucket says, but ADD keeps a key's moment. */
+    /* Not for DEL; needed for EXPIRE. NULL: as the bucket says, but ADD keeps a key's expiry. */
     const struct quoit_life *life;
-    bool keeps_life; /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
+    bool keeps_life; /* PUT, ADD: a key that exists keeps its expiry; `life` is for a new one */
     bool gives_old;  /* PUT, DEL: the result has the value that was replaced (get-and-set) */
 };
 
-/* Looks at the key and writes it, in one step. quoit_expiry tells the moment that the key has then.
+/* Looks at the key and writes it, in one step. quoit_expiry tells when the key expires after that.
  *
  * 0: done. The result has the new version, and as its value the sum or the old value.
  * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version, and

@@ -83,6 +83,7 @@ QUOIT_API int quoit_plan(struct quoit *q, const struct quoit_change *changes, si
                          uint64_t commit_epoch, const struct quoit_options *options,
                          struct quoit_result *ret);
 
+/* The action of quoit_job. */
 enum quoit_job_order {
     QUOIT_JOB_LOOK = 0,
     QUOIT_JOB_PAUSE = 1, /* steps that have begun go on */
@@ -111,7 +112,7 @@ struct quoit_job {
     uint32_t limit_mb_s;         /* highest rate into one node; 0: as fast as requests allow */
     uint32_t least_mb_s;         /* rate kept while requests wait, up to the limit; 0: default */
     uint32_t slots_at_once;      /* slots that one node fills at a time; 0: as many as it can */
-    uint32_t replaced_by;        /* CANCELLED: the job that replaced it; 0: by an order */
+    uint32_t replaced_by;        /* CANCELLED: the job that replaced it; 0: none did */
     const char *by;              /* who asked for it: "ann@desk"; "": not known */
 };
 
@@ -134,7 +135,7 @@ struct quoit_jobs {
     const char *why;   /* why the whole job is waiting; "": it is not, or see its steps */
 };
 
-/* Lists the jobs (QUOIT_JOB_LOOK), or gives an order to job `number` (0: the running job). value:
+/* Lists the jobs (QUOIT_JOB_LOOK), or changes job `number` (0: the running job). value:
  * MB/s for LIMIT and LEAST, a number of slots for SLOTS; 0: the default. */
 QUOIT_API int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number,
                               uint32_t value, const struct quoit_options *options,
@@ -146,7 +147,7 @@ QUOIT_API int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t nu
 /* ---- the level of the cluster --------------------------------------------------------------- */
 
 /* A cluster has a level: a number, from 1, that says which formats and messages all members know.
- * (enum quoit_level is something else.) Each quoitd knows a range of levels. To upgrade a cluster,
+ * (enum quoit_level is a consistency.) Each quoitd knows a range of levels. To upgrade a cluster,
  * start the new quoitd on its nodes, one after the other; each node can still go back to the older
  * one. Then raise the level. From then on no quoitd that does not know the new level starts on the
  * data directories of these nodes. A level is never lowered. */

@@ -10,9 +10,9 @@ struct quoit_status;
 struct quoit_plan;
 struct quoit_jobs;
 
-/* How many replicas must have synced a write, or answered a read. */
+/* The consistency of a call: how many replicas must have synced a write, or answered a read. */
 enum quoit_level {
-    QUOIT_LEVEL_DEFAULT = 0, /* in options: the handle's level; in quoit_config: quorum */
+    QUOIT_LEVEL_DEFAULT = 0, /* in options: that of the handle; in quoit_config: quorum */
     QUOIT_ONE = 1,
     QUOIT_QUORUM = 2,
     QUOIT_ALL = 3
@@ -22,7 +22,7 @@ enum quoit_level {
 struct quoit_config {
     const char *endpoints;  /* "host:port,..."; [::1]:port for IPv6; default 127.0.0.1:7400 */
     uint32_t timeout_ms;    /* timeout of a call whose options set none; default 5000 */
-    enum quoit_level level; /* level of a call whose options set none; default quorum */
+    enum quoit_level level; /* consistency of a call whose options set none; default quorum */
     bool direct;            /* use exactly the endpoints given: no ring, no routing */
     uint32_t connections;   /* connections to each node; default 1 */
     uint32_t max_requests;  /* requests in flight; default 4096; beyond: -QUOIT_ERR_FULL */

@@ -68,16 +68,16 @@ QUOIT_API int quoit_ring(struct quoit *q, const struct quoit_options *options,
 
 /* ---- expiry -------------------------------------------------------------------------------- */
 
-/* A value may have a moment of expiry, in milliseconds since 1970. From then on its key is not
+/* A value may have an expiry time, in milliseconds since 1970. From then on its key is not
  * found, and scans leave it out. The nodes' clocks decide, not the program's. Each put replaces the
- * moment together with the value; quoit_put gives it the time to live of its bucket.
+ * expiry time together with the value; quoit_put gives it the time to live of its bucket.
  *
  * Set at most one field besides the size. With none, the bucket decides. */
 struct quoit_life {
     size_t size;         /* sizeof(struct quoit_life), set by the program */
     uint64_t ttl_ms;     /* time to live from now; at most QUOIT_TTL_MS_MAX */
-    uint64_t expires_ms; /* the moment; one in the past acts like a delete */
-    bool forever;        /* no moment, although the bucket has a time to live */
+    uint64_t expires_ms; /* the expiry time; one in the past acts like a delete */
+    bool forever;        /* no expiry time, although the bucket has a time to live */
 };
 
 /* Like quoit_put_async and quoit_put, which they equal if `life` is NULL.
@@ -94,16 +94,16 @@ QUOIT_API int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, 
                               size_t value_len, const struct quoit_life *life,
                               const struct quoit_options *options, struct quoit_result *ret);
 
-/* A moment of 0 means that the value never expires, or that the result has no value. */
+/* An expiry time of 0 means that the value never expires, or that the result has no value. */
 struct quoit_expiry {
     size_t size;         /* sizeof(struct quoit_expiry), set by the program */
-    uint64_t expires_ms; /* get, put, update: the value's moment */
-    uint64_t ttl_ms;     /* get, update: time left by the node's clock; with a moment 1 or more */
-    /* scan: the moment of each of the result's records; borrowed like them */
+    uint64_t expires_ms; /* get, put, update: the value's expiry time */
+    uint64_t ttl_ms;     /* get, update: time left by the node's clock; 1 or more if it expires */
+    /* scan: the expiry time of each of the result's records; borrowed like them */
     const uint64_t *records_expires_ms;
 };
 
-/* Tells the moments that belong to a result: in a callback to that callback's result, otherwise to
+/* Tells the expiry times of a result: in a callback to that callback's result, otherwise to
  * that of the last blocking call with a struct quoit_result. Sends no request. Returns 0, or
  * -QUOIT_ERR_BAD_REQUEST if the size was not set. */
 QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);

@@ -82,7 +82,7 @@ QUOIT_API int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
  * holds up to 16 MiB, or max_bytes if that is less, besides the present page and the next. */
 QUOIT_API int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret);
 
-/* Tells the moment of the record that was given last; 0: it never expires. */
+/* Tells the expiry time of the record that was given last; 0: it never expires. */
 QUOIT_API uint64_t quoit_iter_expires_ms(const struct quoit_iter *it);
 
 /* Sends no request. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST if the size was not
@@ -105,7 +105,7 @@ QUOIT_API int quoit_count(struct quoit *q, const struct quoit_query *query,
                           void *ctx, struct quoit_progress *ret);
 
 /* Deletes the records of a query, which has no limit and no token: each key of which any replica
- * holds a value, at the options' level. Records written after the start stay. This is no
+ * holds a value, at the options' consistency. Records written after the start stay. This is no
  * transaction: readers see the records go one by one, and a failure leaves some. Calling it again
  * is safe, and deletes what has been written since as well.
  *

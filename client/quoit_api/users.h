@@ -5,7 +5,7 @@
 
 /* ---- users, roles, revoked keys and join tokens --------------------------------------------- */
 
-/* Each order reads `name` of struct quoit_access_change and the fields that its comment names. */
+/* Each action reads `name` of struct quoit_access_change and the fields that its comment names. */
 enum quoit_access_order {
     QUOIT_ACCESS_LIST = 0,          /* reads nothing; `change` may be NULL */
     QUOIT_ACCESS_USER_ADD = 1,      /* roles, password, connections */
@@ -60,7 +60,7 @@ struct quoit_join_token {
 };
 
 /* Only QUOIT_ACCESS_LIST fills the lists. They have all changes that were made through this handle,
- * and are valid until the next call with that order. */
+ * and are valid until the next call with that action. */
 struct quoit_access {
     size_t size;    /* sizeof(struct quoit_access), set by the program */
     uint64_t epoch; /* of the ring that has the lists, or the change */
@@ -81,7 +81,7 @@ struct quoit_access {
  * A new password is salted and hashed inside the call, which takes about 50 ms also in the
  * asynchronous form. Only the hash is sent.
  *
- * -QUOIT_ERR_TLS: the order has a password or a parcel, the handle has no TLS, and the node is not
+ * -QUOIT_ERR_TLS: the change has a password or a parcel, the handle has no TLS, and the node is not
  * on a loopback address. Nothing was sent.
  * -QUOIT_ERR_REFUSED: nothing was changed, and the text says why.
  * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 4; see the text.

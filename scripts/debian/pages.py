@@ -1,6 +1,6 @@
 """Copies the manual into a package: `pages.py SOURCE DESTINATION`.
 
-The manual includes the schemas of the client protocol, which explain the fields of its messages.
+The manual includes its drawings, and the schemas that explain the fields of the client protocol.
 
 The pages also link to source files and to pages for developers, which no package has. Such a link
 becomes plain text that names the file.
@@ -11,8 +11,8 @@ import re
 import sys
 from pathlib import Path
 
-PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "proto/README.md", "proto/quoit.proto",
-         "proto/ring.proto"]
+PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "docs/drawings/*.svg", "proto/README.md",
+         "proto/quoit.proto", "proto/ring.proto"]
 LINK = re.compile(r"\[([^\[\]]+)\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)")
 
 

@@ -125,7 +125,7 @@ def records_are_scanned_listed_and_deleted_in_ranges(reader):
 
 
 def the_models_of_data_answer_their_questions(reader):
-    for heading in "Time series", "Chat", "Orders of a customer", "Sort keys that sort":
+    for heading in "Time series", "Chat", "Invoices of a customer", "Sort keys that sort":
         reader.follow("docs/modelling.md", heading)
 
 

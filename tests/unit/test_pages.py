@@ -86,7 +86,9 @@ def every_link_of_the_packaged_pages_resolves(root):
         package = Path(folder).resolve()
         subprocess.run([sys.executable, root / "scripts/debian/pages.py", root, package],
                        check=True)
-        return broken_links(package) + readme_leads_to_every_page(package)
+        lost = [f"no {file.relative_to(root)}" for file in root.glob("docs/drawings/*")
+                if not (package / file.relative_to(root)).exists()]
+        return lost + broken_links(package) + readme_leads_to_every_page(package)
 
 
 def main():
