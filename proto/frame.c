@@ -7,6 +7,7 @@
  */
 #include "proto/frame.h"
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 #include "proto/limits.h"
 
@@ -18,8 +19,7 @@ int frame_next(struct slice in, struct slice *ret_body, size_t *ret_used, size_t
         return 0;
     }
 
-    uint32_t len = (uint32_t)in.data[0] << 24 | (uint32_t)in.data[1] << 16 |
-                   (uint32_t)in.data[2] << 8 | in.data[3];
+    uint32_t len = (uint32_t)bytes_get_be(in.data, LIMIT_FRAME_HEADER_BYTES);
     if (len == 0)
         return -ERR_BAD_REQUEST;
     if (len > LIMIT_FRAME_BYTES)
@@ -47,8 +47,5 @@ int frame_next(struct slice in, struct slice *ret_body, size_t *ret_used, size_t
 
 void frame_header(uint8_t out[4], uint32_t len)
 {
-    out[0] = (uint8_t)(len >> 24);
-    out[1] = (uint8_t)(len >> 16);
-    out[2] = (uint8_t)(len >> 8);
-    out[3] = (uint8_t)len;
+    bytes_put_be(out, len, LIMIT_FRAME_HEADER_BYTES);
 }

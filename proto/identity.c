@@ -1,6 +1,8 @@
 /* identity: the URI that names the holder of a certificate. See identity.h. */
 #include "proto/identity.h"
 
+#include "proto/chars.h"
+
 #include <stdio.h>
 
 #define SCHEME "quoit:"
@@ -17,8 +19,7 @@ bool identity_name_is_valid(struct slice name)
 
 void identity_cluster_text(const struct wire_id *cluster, char ret[IDENTITY_CLUSTER_TEXT_BYTES])
 {
-    for (size_t i = 0; i < WIRE_ID_BYTES; i++)
-        snprintf(ret + 2 * i, 3, "%02x", cluster->b[i]);
+    chars_hex(cluster->b, WIRE_ID_BYTES, ret);
 }
 
 /* RFC 3986, section 2.3. */
@@ -47,40 +48,11 @@ void identity_uri(const struct identity *who, char ret[IDENTITY_URI_BYTES])
     *at = '\0';
 }
 
-static bool take_text(struct slice *from, const char *text)
-{
-    size_t len = strlen(text);
-
-    if (from->len < len || memcmp(from->data, text, len) != 0)
-        return false;
-    *from = slice_of(from->data + len, from->len - len);
-    return true;
-}
-
-static int digit_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static bool take_hex(struct slice *from, uint8_t *ret)
-{
-    if (from->len < 2 || digit_of(from->data[0]) < 0 || digit_of(from->data[1]) < 0)
-        return false;
-    *ret = (uint8_t)(digit_of(from->data[0]) * 16 + digit_of(from->data[1]));
-    *from = slice_of(from->data + 2, from->len - 2);
-    return true;
-}
-
 /* Zero is refused: where a cluster is expected, it stands for any. */
 static bool take_cluster(struct slice *from, struct wire_id *ret)
 {
-    for (size_t i = 0; i < WIRE_ID_BYTES; i++)
-        if (!take_hex(from, &ret->b[i]))
-            return false;
-    return take_text(from, "/") && !wire_id_is_zero(ret);
+    return chars_take_hex(from, WIRE_ID_BYTES, ret->b) && slice_take_text(from, "/") &&
+           !wire_id_is_zero(ret);
 }
 
 static bool read_name(struct slice from, char ret[LIMIT_NAME_BYTES + 1])
@@ -92,7 +64,7 @@ static bool read_name(struct slice from, char ret[LIMIT_NAME_BYTES + 1])
 
         from = slice_of(from.data + 1, from.len - 1);
         if (len == LIMIT_NAME_BYTES || c == '/' || c == '?' || c == '#' ||
-            (c == '%' && !take_hex(&from, &c)))
+            (c == '%' && !chars_take_hex(&from, 1, &c)))
             return false;
         ret[len++] = (char)c;
     }
@@ -102,16 +74,16 @@ static bool read_name(struct slice from, char ret[LIMIT_NAME_BYTES + 1])
 
 bool identity_uri_is_ours(struct slice uri)
 {
-    return take_text(&uri, SCHEME);
+    return slice_take_text(&uri, SCHEME);
 }
 
 bool identity_from_uri(struct slice uri, struct identity *ret)
 {
     struct identity who = {.kind = IDENTITY_USER};
 
-    if (!take_text(&uri, OF_USER)) {
+    if (!slice_take_text(&uri, OF_USER)) {
         who.kind = IDENTITY_NODE;
-        if (!take_text(&uri, OF_NODE) || !take_cluster(&uri, &who.cluster))
+        if (!slice_take_text(&uri, OF_NODE) || !take_cluster(&uri, &who.cluster))
             return false;
     }
     if (!read_name(uri, who.name))

@@ -25,7 +25,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
+   'chars.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
    'wire_access.c', 'wire_access_request.c',
    'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_register.c',

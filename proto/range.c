@@ -12,15 +12,10 @@ int range_check(const struct range *range)
     return range->key.len + range->prefix.len + sort_len > LIMIT_KEY_BYTES ? -ERR_KEY_TOO_LARGE : 0;
 }
 
-static bool begins_with(struct slice bytes, struct slice prefix)
-{
-    return bytes.len >= prefix.len && slice_equal(slice_of(bytes.data, prefix.len), prefix);
-}
-
 bool range_has(const struct range *range, const struct key *key)
 {
     if (range->key.len ? !slice_equal(key->partition, range->key)
-                       : !begins_with(key->partition, range->prefix))
+                       : !slice_begins(key->partition, range->prefix))
         return false;
     if (range->from.len && slice_compare(key->sort, range->from) < 0)
         return false;
@@ -68,8 +63,7 @@ bool prefixes_have(struct slice list, struct slice key)
 
     for (size_t at = 0; at < list.len; at += 2 + len) {
         len = (size_t)list.data[at] << 8 | list.data[at + 1];
-        if (len <= key.len &&
-            slice_equal(slice_of(list.data + at + 2, len), slice_of(key.data, len)))
+        if (slice_begins(key, slice_of(list.data + at + 2, len)))
             return true;
     }
     return false;

@@ -41,6 +41,22 @@ int slice_compare(struct slice a, struct slice b)
     return a.len < b.len ? -1 : 1;
 }
 
+bool slice_take(struct slice *s, size_t len, struct slice *ret)
+{
+    if (s->len < len)
+        return false;
+    *ret = slice_of(s->data, len);
+    *s = slice_from(*s, len);
+    return true;
+}
+
+bool slice_take_text(struct slice *s, const char *text)
+{
+    struct slice taken;
+
+    return slice_begins(*s, slice_str(text)) && slice_take(s, strlen(text), &taken);
+}
+
 void buf_init(struct buf *b)
 {
     *b = (struct buf){0};

@@ -39,6 +39,39 @@ static inline bool slice_equal(struct slice a, struct slice b)
     return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
 }
 
+static inline bool slice_begins(struct slice s, struct slice prefix)
+{
+    return s.len >= prefix.len && slice_equal(slice_of(s.data, prefix.len), prefix);
+}
+
+/* The bytes from `at` on; at <= s.len. */
+static inline struct slice slice_from(struct slice s, size_t at)
+{
+    return slice_of(s.data + at, s.len - at);
+}
+
+/* Takes len bytes, or this text, from the front of *s. False, and *s unchanged: they are not
+ * there. */
+bool slice_take(struct slice *s, size_t len, struct slice *ret);
+bool slice_take_text(struct slice *s, const char *text);
+
+/* Copies s to `to`, where the caller has made room. Returns the end of the copy. */
+static inline uint8_t *slice_put(uint8_t *to, struct slice s)
+{
+    if (s.len > 0)
+        memcpy(to, s.data, s.len);
+    return to + s.len;
+}
+
+/* As slice_put, but moves *to behind the copy, and returns the copy. */
+static inline struct slice slice_keep(uint8_t **to, struct slice s)
+{
+    struct slice copy = slice_of(*to, s.len);
+
+    *to = slice_put(*to, s);
+    return copy;
+}
+
 /* Lexicographic by unsigned bytes, shorter first: the order of keys everywhere. */
 int slice_compare(struct slice a, struct slice b);
 

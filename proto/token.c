@@ -3,10 +3,11 @@
  * libmurmurhash hashes one contiguous run of bytes, so the three parts are put together on the
  * stack. It yields the algorithm's two 64-bit words as numbers of this machine; we use the first as
  * a number and never as bytes, which keeps the token the same on machines of either byte order. The
- * bucket is written big-endian by hand for the same reason.
+ * bucket is written big-endian for the same reason.
  */
 #include "proto/token.h"
 
+#include "proto/bytes.h"
 #include "proto/limits.h"
 
 #include <assert.h>
@@ -17,18 +18,13 @@
 uint64_t token_of(const struct token_space *space, uint32_t bucket, struct slice partition_key)
 {
     uint8_t input[TOKEN_SECRET_BYTES + TOKEN_BUCKET_BYTES + LIMIT_KEY_BYTES];
-    size_t n = TOKEN_SECRET_BYTES;
+    size_t n = TOKEN_SECRET_BYTES + TOKEN_BUCKET_BYTES;
     uint64_t words[2];
 
     assert(partition_key.len <= LIMIT_KEY_BYTES);
     memcpy(input, space->secret, TOKEN_SECRET_BYTES);
-    input[n++] = (uint8_t)(bucket >> 24);
-    input[n++] = (uint8_t)(bucket >> 16);
-    input[n++] = (uint8_t)(bucket >> 8);
-    input[n++] = (uint8_t)bucket;
-    if (partition_key.len)
-        memcpy(input + n, partition_key.data, partition_key.len);
-    n += partition_key.len;
-    lmmh_x64_128(input, (unsigned int)n, space->seed, words);
+    bytes_put_be(input + TOKEN_SECRET_BYTES, bucket, TOKEN_BUCKET_BYTES);
+    slice_put(input + n, partition_key);
+    lmmh_x64_128(input, (unsigned int)(n + partition_key.len), space->seed, words);
     return words[0];
 }

@@ -17,7 +17,8 @@
  * xxHash does not promise its size.
  */
 #include "storage/merge.h"
-#include "storage/bytes.h"
+
+#include "proto/bytes.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -67,13 +68,6 @@ static void encode_header(const struct key *key, const struct state *state,
     bytes_put_le(out + 26, state->value.len, 4);
 }
 
-static uint8_t *put_slice(uint8_t *out, struct slice s)
-{
-    if (s.len)
-        memcpy(out, s.data, s.len);
-    return out + s.len;
-}
-
 static void hash_slice(XXH3_state_t *hash, struct slice s)
 {
     if (s.len)
@@ -110,7 +104,7 @@ static uint64_t digest_of(const struct key *key, const struct state *state)
     if (len > sizeof(bytes)) {
         digest = digest_in_pieces(bytes, key, state->value);
     } else {
-        end = put_slice(put_slice(put_slice(end, key->partition), key->sort), state->value);
+        end = slice_put(slice_put(slice_put(end, key->partition), key->sort), state->value);
         digest = XXH3_64bits(bytes, (size_t)(end - bytes));
     }
     return digest ? digest : DIGEST_FOR_ZERO;

@@ -8,7 +8,7 @@
  * Deliberately not done: no compression, no padding, no length field (the store knows the length).
  */
 #include "storage/record.h"
-#include "storage/bytes.h"
+#include "proto/bytes.h"
 #include "storage/store.h"
 
 #include <assert.h>

@@ -6,6 +6,8 @@
  */
 #include "storage/tally.h"
 
+#include "proto/number.h"
+
 static uint64_t bytes_of(const struct key *key, const struct state *state)
 {
     return key->partition.len + key->sort.len + state->value.len;
@@ -45,12 +47,6 @@ static void add_to_bucket(struct store_buckets *b, struct store_bucket more)
     }
 }
 
-/* In a partial list the record may never have been counted. */
-static uint64_t less(uint64_t count, uint64_t by)
-{
-    return count > by ? count - by : 0;
-}
-
 static void remove_from_bucket(struct store_buckets *b, const struct key *key,
                                const struct state *state)
 {
@@ -59,9 +55,10 @@ static void remove_from_bucket(struct store_buckets *b, const struct key *key,
 
     if (at == b->n || bucket->id != key->bucket)
         return;
-    bucket->n_records = less(bucket->n_records, 1);
-    bucket->n_tombstones = less(bucket->n_tombstones, state_is_gone(state));
-    bucket->n_bytes = less(bucket->n_bytes, bytes_of(key, state));
+    /* In a partial list the record may never have been counted. */
+    bucket->n_records = minus_u64(bucket->n_records, 1);
+    bucket->n_tombstones = minus_u64(bucket->n_tombstones, state_is_gone(state));
+    bucket->n_bytes = minus_u64(bucket->n_bytes, bytes_of(key, state));
     if (bucket->n_records == 0)
         memmove(bucket, bucket + 1, (--b->n - at) * sizeof(*bucket));
 }

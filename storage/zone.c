@@ -28,7 +28,7 @@
 #include <isa-l/crc.h>
 #include <stddef.h>
 
-#include "storage/bytes.h"
+#include "proto/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/tally.h"

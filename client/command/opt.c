@@ -1,7 +1,8 @@
 /* opt: see opt.h. */
 #include "client/command/opt.h"
 
-#include <ctype.h>
+#include "proto/chars.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,47 +31,13 @@ bool opt_is_listed(const enum opt_id *ids, enum opt_id id)
 
 /* ---- did you mean ------------------------------------------------------------------------ */
 
-#define WORD_MAX 64 /* bytes of the longest name of a bucket, user or role */
-
-static bool is_same(char a, char b)
-{
-    return tolower((unsigned char)a) == tolower((unsigned char)b);
-}
-
-/* Edits (insert, drop, replace, swap neighbours) between two short words, whatever their case. */
-static size_t edits(const char *a, const char *b)
-{
-    size_t d[WORD_MAX + 1][WORD_MAX + 1], n = strlen(a), m = strlen(b), i, j, best;
-
-    if (n > WORD_MAX || m > WORD_MAX)
-        return WORD_MAX;
-    for (i = 0; i <= n; i++)
-        d[i][0] = i;
-    for (j = 0; j <= m; j++)
-        d[0][j] = j;
-    for (i = 1; i <= n; i++) {
-        for (j = 1; j <= m; j++) {
-            best = d[i - 1][j - 1] + !is_same(a[i - 1], b[j - 1]);
-            if (d[i - 1][j] + 1 < best)
-                best = d[i - 1][j] + 1;
-            if (d[i][j - 1] + 1 < best)
-                best = d[i][j - 1] + 1;
-            if (i > 1 && j > 1 && is_same(a[i - 1], b[j - 2]) && is_same(a[i - 2], b[j - 1]) &&
-                d[i - 2][j - 2] + 1 < best)
-                best = d[i - 2][j - 2] + 1;
-            d[i][j] = best;
-        }
-    }
-    return d[n][m];
-}
-
 const char *opt_suggest(const char *word, const char *const *names, size_t n)
 {
     size_t i, e, best = 1 + strlen(word) / 3;
     const char *ret = NULL;
 
     for (i = 0; i < n; i++) {
-        e = edits(word, names[i]);
+        e = chars_edits(word, names[i], true);
         if (e <= best && e < strlen(names[i])) {
             if (!ret || e < best)
                 ret = names[i];
@@ -97,7 +64,7 @@ static bool is_password_option(const char *word)
 static int unknown_option(const char *text, size_t len, char *message, size_t size)
 {
     const char *names[N_OPTIONS], *meant;
-    char word[WORD_MAX + 1];
+    char word[CHARS_WORD_MAX + 1];
     size_t i;
 
     for (i = 0; i < N_OPTIONS; i++)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/array.h"
 #include "proto/err.h"
 
 void gaps_deinit(struct gaps *g)
@@ -17,16 +18,11 @@ void gaps_deinit(struct gaps *g)
 
 static int reserve(struct gaps *g)
 {
-    size_t cap = g->cap ? 2 * g->cap : 4;
-    struct quoit_gap *grown;
+    struct quoit_gap *grown = array_grow(g->list, &g->cap, g->n + 1, sizeof(*grown));
 
-    if (g->n < g->cap)
-        return 0;
-    grown = realloc(g->list, cap * sizeof(*grown));
     if (!grown)
         return -ERR_NO_MEMORY;
     g->list = grown;
-    g->cap = cap;
     return 0;
 }
 

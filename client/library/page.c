@@ -24,13 +24,6 @@ size_t page_bytes(const struct wire_scan_result *scan)
     return bytes;
 }
 
-static uint8_t *put(uint8_t *at, struct slice bytes)
-{
-    if (bytes.len > 0)
-        memcpy(at, bytes.data, bytes.len);
-    return at + bytes.len;
-}
-
 struct page *page_new(const struct wire_scan_result *scan, uint64_t now)
 {
     size_t bytes = page_bytes(scan);
@@ -50,13 +43,13 @@ struct page *page_new(const struct wire_scan_result *scan, uint64_t now)
                             .key_len = (uint16_t)r->key.partition.len,
                             .sort_len = (uint16_t)r->key.sort.len};
 
-        at = put(at, slice_of(&head, sizeof(head)));
-        at = put(at, r->key.partition);
-        at = put(at, r->key.sort);
-        at = put(at, r->state.value);
+        at = slice_put(at, slice_of(&head, sizeof(head)));
+        at = slice_put(at, r->key.partition);
+        at = slice_put(at, r->key.sort);
+        at = slice_put(at, r->state.value);
     }
     page->cursor = slice_of(at, scan->cursor.len);
-    put(at, scan->cursor);
+    slice_put(at, scan->cursor);
     return page;
 }
 

@@ -1,6 +1,7 @@
 /* page_token: see page_token.h. */
 #include "client/library/page_token.h"
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 
 #define HEAD_BYTES 11u
@@ -21,8 +22,8 @@ uint32_t page_token_hash(uint32_t hash, struct slice bytes)
 /* The room has been reserved. */
 static void put_number(struct buf *b, uint32_t number, unsigned n_bytes)
 {
-    while (n_bytes-- > 0)
-        b->data[b->len++] = (uint8_t)(number >> 8 * n_bytes);
+    bytes_put_be(b->data + b->len, number, n_bytes);
+    b->len += n_bytes;
 }
 
 static int pack(const struct page_token *token, struct buf *b)
@@ -115,16 +116,12 @@ static int decode(const char *text, struct buf *out)
 }
 
 /* If too few bytes are left, returns UINT32_MAX, which no field of a span may have. */
-static uint32_t take_number(struct slice *s, size_t n_bytes)
+static uint32_t take_number(struct slice *s, unsigned n_bytes)
 {
-    uint32_t number = 0;
+    struct slice bytes;
 
-    if (s->len < n_bytes)
-        return UINT32_MAX;
-    for (size_t i = 0; i < n_bytes; i++)
-        number = number << 8 | s->data[i];
-    *s = slice_of(s->data + n_bytes, s->len - n_bytes);
-    return number;
+    return slice_take(s, n_bytes, &bytes) ? (uint32_t)bytes_get_be(bytes.data, n_bytes)
+                                          : UINT32_MAX;
 }
 
 static int take_span(struct slice *s, struct page_token *token)

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/array.h"
 #include "proto/err.h"
 
 void position_at_cursor(struct position *p, struct slice cursor)
@@ -40,15 +41,10 @@ int spans_add(struct spans *s, uint32_t first, uint32_t last, const struct posit
         s->list[s->n - 1].last = last;
         return 0;
     }
-    if (s->n == s->cap) {
-        size_t cap = s->cap ? 2 * s->cap : 2;
-        struct span *grown = realloc(s->list, cap * sizeof(*grown));
-
-        if (!grown)
-            return -ERR_NO_MEMORY;
-        s->list = grown;
-        s->cap = cap;
-    }
+    struct span *grown = array_grow(s->list, &s->cap, s->n + 1, sizeof(*grown));
+    if (!grown)
+        return -ERR_NO_MEMORY;
+    s->list = grown;
     s->list[s->n] = (struct span){.first = first, .last = last};
     if (is_begun)
         s->list[s->n].position = *position;

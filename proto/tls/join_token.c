@@ -1,6 +1,7 @@
 /* join_token: see join_token.h. */
 #include "proto/tls/join_token.h"
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 #include "proto/tls/secret.h"
 #include <assert.h>
@@ -15,23 +16,15 @@ static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwx
 /* ---- fields ------------------------------------------------------------------------------- */
 
 /* The caller has made sure that there is room. */
-static uint8_t *put(uint8_t *to, const void *bytes, size_t len)
+static uint8_t *put_number(uint8_t *to, uint64_t value, unsigned len)
 {
-    if (len > 0)
-        memcpy(to, bytes, len);
-    return to + len;
-}
-
-static uint8_t *put_number(uint8_t *to, uint64_t value, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        to[i] = (uint8_t)(value >> 8 * (len - 1 - i));
+    bytes_put_be(to, value, len);
     return to + len;
 }
 
 static uint8_t *put_text(uint8_t *to, struct slice text)
 {
-    return put(put_number(to, text.len, 2), text.data, text.len);
+    return slice_put(put_number(to, text.len, 2), text);
 }
 
 static uint8_t *put_address(uint8_t *to, const struct address *a)
@@ -43,34 +36,23 @@ static uint8_t *put_address(uint8_t *to, const struct address *a)
 }
 
 /* These take from the front of *in. False: the bytes end too early, or are not allowed. */
-static bool take(struct slice *in, size_t len, struct slice *ret)
-{
-    if (in->len < len)
-        return false;
-    *ret = slice_of(in->data, len);
-    *in = slice_of(in->data + len, in->len - len);
-    return true;
-}
-
 static bool take_bytes(struct slice *in, size_t len, void *ret)
 {
     struct slice bytes;
 
-    if (!take(in, len, &bytes))
+    if (!slice_take(in, len, &bytes))
         return false;
     memcpy(ret, bytes.data, len);
     return true;
 }
 
-static bool take_number(struct slice *in, size_t len, uint64_t *ret)
+static bool take_number(struct slice *in, unsigned len, uint64_t *ret)
 {
     struct slice bytes;
 
-    *ret = 0;
-    if (!take(in, len, &bytes))
+    if (!slice_take(in, len, &bytes))
         return false;
-    for (size_t i = 0; i < len; i++)
-        *ret = *ret << 8 | bytes.data[i];
+    *ret = bytes_get_be(bytes.data, len);
     return true;
 }
 
@@ -88,7 +70,7 @@ static bool take_text(struct slice *in, struct slice *ret)
 {
     uint64_t len;
 
-    return take_number(in, 2, &len) && take(in, (size_t)len, ret);
+    return take_number(in, 2, &len) && slice_take(in, (size_t)len, ret);
 }
 
 /* Printable ASCII without blanks, so that it can stand in a message. */
@@ -122,18 +104,19 @@ static_assert(sizeof(struct join_token) + 16 * (size_t)JOIN_TOKEN_MEMBERS_MAX + 
 
 static size_t pack(const struct join_token *t, uint8_t bytes[TOKEN_BYTES_MAX])
 {
-    uint8_t *to = put_number(put(bytes, t->cluster.b, WIRE_ID_BYTES), t->made_ms, 8);
+    uint8_t *to =
+        put_number(slice_put(bytes, slice_of(t->cluster.b, WIRE_ID_BYTES)), t->made_ms, 8);
 
     assert(t->n_authorities <= JOIN_TOKEN_AUTHORITIES_MAX &&
            t->n_members <= JOIN_TOKEN_MEMBERS_MAX);
     to = put_number(to, t->n_authorities, 1);
     for (size_t i = 0; i < t->n_authorities; i++)
-        to = put(to, t->authorities[i].b, FINGERPRINT_BYTES);
+        to = slice_put(to, slice_of(t->authorities[i].b, FINGERPRINT_BYTES));
     to = put_text(put_text(to, slice_str(t->name)), slice_str(t->host));
     to = put_number(to, t->n_members, 1);
     for (size_t i = 0; i < t->n_members; i++)
         to = put_address(put_address(to, &t->members[i].client), &t->members[i].peer);
-    return (size_t)(put(to, t->secret, sizeof(t->secret)) - bytes);
+    return (size_t)(slice_put(to, slice_of(t->secret, sizeof(t->secret))) - bytes);
 }
 
 static bool unpack(struct slice in, struct join_token *t)
@@ -200,7 +183,7 @@ int join_token_write(const struct join_token *token, char ret[JOIN_TOKEN_TEXT_BY
     int rc = secret_sha256(slice_of(bytes, len), hash);
 
     if (rc == 0) {
-        put(bytes + len, hash, CHECK_BYTES);
+        memcpy(bytes + len, hash, CHECK_BYTES);
         memcpy(ret, BEGINNING, sizeof(BEGINNING));
         encode(slice_of(bytes, len + CHECK_BYTES), ret + strlen(BEGINNING));
     }
@@ -208,29 +191,19 @@ int join_token_write(const struct join_token *token, char ret[JOIN_TOKEN_TEXT_BY
     return rc;
 }
 
-static bool skip(struct slice *text, const char *beginning)
-{
-    struct slice rest = *text, first;
-
-    if (!take(&rest, strlen(beginning), &first) || !slice_equal(first, slice_str(beginning)))
-        return false;
-    *text = rest;
-    return true;
-}
-
 /* Takes what stands before the digits. Returns a sentence, or NULL. */
 static const char *take_beginning(struct slice *text)
 {
-    if (skip(text, "\xff\xfe") || skip(text, "\xfe\xff"))
+    if (slice_take_text(text, "\xff\xfe") || slice_take_text(text, "\xfe\xff"))
         return "it is in UTF-16. Save the token as plain text, or with `quoit cert token --file`";
-    skip(text, "\xef\xbb\xbf");
+    slice_take_text(text, "\xef\xbb\xbf");
     while (text->len > 0 && is_blank(text->data[0]))
         *text = slice_of(text->data + 1, text->len - 1);
     if (text->len == 0)
         return "it is empty. `quoit cert token` makes a token; has that command failed?";
-    if (skip(text, BEGINNING))
+    if (slice_take_text(text, BEGINNING))
         return NULL;
-    if (skip(text, JOIN_TOKEN_PREFIX) && text->len > 1 && text->data[0] >= '1' &&
+    if (slice_take_text(text, JOIN_TOKEN_PREFIX) && text->len > 1 && text->data[0] >= '1' &&
         text->data[0] <= '9')
         return "the token is of a newer version of quoit. Install that version here";
     return "it is no join token: that is one line, and begins with " BEGINNING
@@ -310,7 +283,7 @@ int join_parcel_open(const struct join_token *token, struct slice sealed,
     int rc;
 
     if (sealed.len < PARCEL_OVERHEAD || sealed.len > ACCESS_PARCEL_BYTES_MAX ||
-        !take(&sealed, SECRET_NONCE_BYTES, &nonce))
+        !slice_take(&sealed, SECRET_NONCE_BYTES, &nonce))
         return -ERR_BAD_REQUEST;
     rc = derive(token, "parcel", key);
     if (rc == 0)

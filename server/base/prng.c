@@ -2,14 +2,7 @@
  * / 2^64, too small to matter for any choice made here. */
 #include "server/base/prng.h"
 
-static uint64_t splitmix(uint64_t *x)
-{
-    uint64_t z = (*x += 0x9e3779b97f4a7c15u);
-
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
+#include "proto/number.h"
 
 static uint64_t rotl(uint64_t x, int k)
 {
@@ -19,7 +12,7 @@ static uint64_t rotl(uint64_t x, int k)
 void prng_init(struct prng *p, uint64_t seed)
 {
     for (int i = 0; i < 4; i++)
-        p->s[i] = splitmix(&seed);
+        p->s[i] = mix_u64(seed += NUMBER_GOLDEN);
 }
 
 uint64_t prng_next(struct prng *p)

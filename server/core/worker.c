@@ -5,6 +5,7 @@
  * that has become runnable, as long as the effect list has room. Nothing in here waits: work that
  * needs time arms a timer, and work that needs the disk or a peer comes back as an event.
  */
+#include "proto/bytes.h"
 #include "server/core/replica/kept.h"
 #include "server/core/replica/replica.h"
 #include "server/core/request/coordinator.h"
@@ -553,10 +554,8 @@ uint64_t worker_deadline_ms(struct worker *w)
  * (coordinator_put.c) and 6 of the worker. */
 static uint64_t actor_of(const struct worker_config *config, bool forced)
 {
-    uint64_t actor = 0;
+    uint64_t actor = bytes_get_be(config->node_id.b, 6);
 
-    for (int i = 0; i < 6; i++)
-        actor = actor << 8 | config->node_id.b[i];
     return actor << 16 | (config->boot & 0x1ff) << 7 | (uint64_t)forced << 6 | config->worker;
 }
 

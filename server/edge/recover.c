@@ -7,6 +7,7 @@
  */
 #include "server/edge/recover.h"
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
@@ -16,7 +17,6 @@
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
 #include "server/edge/process/owner.h"
-#include "storage/bytes.h"
 #include "storage/engine/store_log.h"
 #include <inttypes.h>
 #include <pthread.h>

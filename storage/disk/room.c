@@ -23,6 +23,7 @@
  */
 #include "storage/disk/room.h"
 
+#include "proto/number.h"
 #include "storage/store.h"
 
 /* 1/LEAST_PART of the margin must be free on the file system, even if the data file has room. */
@@ -34,21 +35,6 @@
 /* The data file gives back enough to reach this multiple of the required free space, so that it is
  * not asked again soon. */
 #define GIVE_FACTOR 2u
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t above(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
 
 uint64_t room_kept_bytes(uint64_t fs_bytes)
 {
@@ -81,12 +67,12 @@ static struct share share_of(const struct room_look *look)
 /* Free bytes above the margin, plus one: at exactly the margin the smallest put is accepted. */
 static uint64_t room_in(uint64_t free_bytes, uint64_t kept)
 {
-    return above(free_bytes + 1, kept);
+    return minus_u64(free_bytes + 1, kept);
 }
 
 static uint64_t log_may_have(const struct room_look *look, const struct share *s)
 {
-    return above(s->on_fs + look->log_surplus_bytes, s->all_kept) / ROOM_LOG_PART;
+    return minus_u64(s->on_fs + look->log_surplus_bytes, s->all_kept) / ROOM_LOG_PART;
 }
 
 struct room room_of(const struct room_look *look)
@@ -95,7 +81,7 @@ struct room room_of(const struct room_look *look)
     uint64_t most = map * STORE_SPACE_PERCENT, most_needed = map * (100 + STORE_SPACE_PERCENT) / 2;
     struct room r = {.puts = room_in(most, look->used_bytes),
                      .needed = room_in(most_needed, look->used_bytes),
-                     .missing = above(look->used_bytes, most),
+                     .missing = minus_u64(look->used_bytes, most),
                      .of_map = true,
                      .log_spare = INT64_MAX};
     struct share s;
@@ -114,6 +100,7 @@ struct room room_of(const struct room_look *look)
     r.puts = min_u64(r.puts, of_disk);
     r.needed = min_u64(r.needed,
                        min_u64(room_in(s.all, s.all_kept - half), room_in(s.on_fs, s.on_fs_kept)));
-    r.missing = max_u64(r.missing, max_u64(above(s.all_kept, s.all), above(s.on_fs_kept, s.on_fs)));
+    r.missing =
+        max_u64(r.missing, max_u64(minus_u64(s.all_kept, s.all), minus_u64(s.on_fs_kept, s.on_fs)));
     return r;
 }

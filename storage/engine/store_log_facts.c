@@ -15,13 +15,13 @@
  * The apply thread does not hold that lock while it writes to the data file, which may wait for the
  * disk. It alone takes facts off the dirty list; other threads only add at the head.
  */
+#include "proto/array.h"
+#include "proto/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
-
-#include "storage/bytes.h"
 
 int facts_init(struct facts *f)
 {
@@ -86,19 +86,15 @@ static struct fact_value *durable_value(struct fact *fact, uint64_t durable)
 static struct fact *find_or_add(struct facts *f, struct slice name)
 {
     struct fact *fact = find(f, name), *grown;
-    size_t cap = f->cap ? 2 * f->cap : 16;
 
     if (fact)
         return fact;
     if (f->n == FACTS_MAX)
         return NULL;
-    if (f->n == f->cap) {
-        grown = realloc(f->fact, cap * sizeof(*grown));
-        if (!grown)
-            return NULL;
-        f->fact = grown;
-        f->cap = cap;
-    }
+    grown = array_grow(f->fact, &f->cap, f->n + 1, sizeof(*grown));
+    if (!grown)
+        return NULL;
+    f->fact = grown;
     fact = &f->fact[f->n++];
     *fact = (struct fact){.name_len = name.len, .next_in_chain = *chain_of(f, name)};
     *chain_of(f, name) = (uint32_t)f->n;

@@ -11,6 +11,7 @@
  * between two transactions of the apply thread, because a whole pass may take minutes. On a full
  * disk the reserve file (space.c) is given up.
  */
+#include "proto/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdio.h>
@@ -89,11 +90,6 @@ static int raise_both(struct store_log *s, uint32_t format, char why[COMMIT_WHY_
     return may_be_repeated(undone) ? r : undone;
 }
 
-static uint32_t lower(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
-
 int store_log_mark(struct store *store, uint32_t format, char *why)
 {
     struct store_log *s = log_of(store);
@@ -111,7 +107,7 @@ int store_log_mark(struct store *store, uint32_t format, char *why)
         if (!may_be_repeated(r))
             store_log_fail_disk(s, what);
     }
-    atomic_store(&s->format, lower(s->env.dir_format, s->env.fact_format));
+    atomic_store(&s->format, min_u32(s->env.dir_format, s->env.fact_format));
     pthread_mutex_unlock(&s->mark_lock);
     if (r < 0)
         snprintf(why, STORE_WHY_BYTES, "store %.150s cannot be marked for format %u: %.256s",

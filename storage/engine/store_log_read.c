@@ -11,11 +11,11 @@
  * a moment. Everything read from disk is durable. A table entry reveals its LSN, and so does a wipe
  * that hides a key.
  */
+#include "proto/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdlib.h>
 
-#include "storage/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/scan_page.h"

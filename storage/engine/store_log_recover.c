@@ -11,12 +11,12 @@
  * that do not belong together are refused. A new log counts its groups from 1 on: the same
  * transaction resets the applied positions of the old log.
  */
+#include "proto/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "storage/bytes.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/log/clean_mark.h"
 

@@ -11,6 +11,7 @@
  * nearly all of the budget before it is frozen. The fuller the table, the more of its records share
  * a page on disk, and pages written are the cost of a put.
  */
+#include "proto/array.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdlib.h>
@@ -309,18 +310,11 @@ int table_find(const struct table *t, uint64_t token, struct slice store_key,
 int table_reserve_wipe(struct table *t, struct store_range range)
 {
     size_t need = t->n_wipes + zone_of(range.last) - zone_of(range.first) + 1;
-    size_t cap = t->cap_wipes ? t->cap_wipes : 16;
-    struct table_wipe *grown;
+    struct table_wipe *grown = array_grow(t->wipes, &t->cap_wipes, need, sizeof(*grown));
 
-    while (cap < need)
-        cap *= 2;
-    if (cap == t->cap_wipes)
-        return 0;
-    grown = realloc(t->wipes, cap * sizeof(*grown));
     if (!grown)
         return -ERR_NO_MEMORY;
     t->wipes = grown;
-    t->cap_wipes = cap;
     return 0;
 }
 

@@ -9,12 +9,12 @@
  * value. LMDB would overwrite these pages, so no reader and no crash recovery needs them. The pages
  * are punched out, and the transaction is aborted.
  */
+#include "proto/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "storage/bytes.h"
 #include "storage/disk/fault_guard.h"
 
 /* Largest and smallest run of pages to allocate. The size is halved when no such run is left. */

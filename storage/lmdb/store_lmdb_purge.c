@@ -7,9 +7,8 @@
  * After each delete it seeks again, as wipes do (store_lmdb_txn.c). `after` only rises: if a
  * damaged key breaks the order, the walk skips the records that it cannot reach, and still ends.
  */
+#include "proto/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
-
-#include "storage/bytes.h"
 
 #define PAGE_BYTES 4096
 

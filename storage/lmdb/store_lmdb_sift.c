@@ -26,9 +26,9 @@
  *
  * A sift cannot find entries in pages that no index page leads to.
  */
+#include "proto/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
-#include "storage/bytes.h"
 #include "storage/record.h"
 #include "storage/scrub_fold.h"
 

@@ -17,13 +17,12 @@
  * A wipe seeks again after each delete: LMDB 0.9.24 has had bugs in going on with a cursor that
  * deleted.
  */
+#include "proto/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
-
-#include "storage/bytes.h"
 
 #define ZONE_KEY_BYTES 4u
 #define PAGE_BYTES 4096

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "storage/bytes.h"
+#include "proto/bytes.h"
 #include "storage/disk/store_dir.h"
 #include "storage/record.h"
 

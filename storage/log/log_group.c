@@ -9,10 +9,10 @@
  * The padding is not covered: it is zero by construction and read by nobody.
  */
 #include "storage/log/log_group.h"
-#include "storage/bytes.h"
 
 #include <isa-l/crc.h>
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 
 #define CRC_OFFSET 12u

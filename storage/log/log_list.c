@@ -13,6 +13,7 @@
  * piece: at most 2 per 4 KiB referenced, plus one per chunk (two neighbouring chunks hold at least
  * a chunk's worth of bytes). That is below 600 for a piece of 1 MiB.
  */
+#include "proto/array.h"
 #include "storage/log/log_impl.h"
 
 #include <assert.h>
@@ -22,34 +23,19 @@
 
 #define SPARE_ITEMS_MAX 1024u
 
-static void *grown(void *vector, size_t *cap, size_t need, size_t item_bytes)
-{
-    size_t n = *cap ? 2 * *cap : 16;
-    void *p;
-
-    if (need <= *cap)
-        return vector;
-    while (n < need)
-        n *= 2;
-    p = realloc(vector, n * item_bytes);
-    if (p)
-        *cap = n;
-    return p;
-}
-
 /* Room for one more record: two vectors, an owner, the beginning of a piece. */
 static bool grow_vectors(struct log_list *list)
 {
-    void *p = grown(list->iov, &list->cap_iov, list->n_iov + 2, sizeof(*list->iov));
+    void *p = array_grow(list->iov, &list->cap_iov, list->n_iov + 2, sizeof(*list->iov));
 
     if (!p)
         return false;
     list->iov = p;
-    p = grown(list->owners, &list->cap_owners, list->n_owners + 1, sizeof(struct blob *));
+    p = array_grow(list->owners, &list->cap_owners, list->n_owners + 1, sizeof(struct blob *));
     if (!p)
         return false;
     list->owners = p;
-    p = grown(list->pieces, &list->cap_pieces, list->n_pieces + 1, sizeof(*list->pieces));
+    p = array_grow(list->pieces, &list->cap_pieces, list->n_pieces + 1, sizeof(*list->pieces));
     if (!p)
         return false;
     list->pieces = p;

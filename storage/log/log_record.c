@@ -9,20 +9,15 @@
  * beyond the limits are corrupt too, because no correct writer produces them.
  */
 #include "storage/log/log_record.h"
-#include "storage/bytes.h"
 
 #include <assert.h>
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 
 #define STATE_LENGTH_BYTES 2u
 #define FACT_LENGTH_BYTES 1u
 #define WIPE_BYTES 24u
-
-static struct slice behind(struct slice s, size_t n)
-{
-    return slice_of(s.data + n, s.len - n);
-}
 
 /* Head and value; an empty value is no piece. */
 static void set_pieces(struct log_pieces *p, size_t head_len, struct slice value)
@@ -77,14 +72,14 @@ int log_record_state_decode(struct slice payload, struct slice *ret_store_key,
     if (payload.len < STATE_LENGTH_BYTES)
         return -ERR_CORRUPT;
     len = (size_t)bytes_get_le(payload.data, STATE_LENGTH_BYTES);
-    payload = behind(payload, STATE_LENGTH_BYTES);
+    payload = slice_from(payload, STATE_LENGTH_BYTES);
     if (len > payload.len)
         return -ERR_CORRUPT;
     store_key = slice_of(payload.data, len);
     r = store_key_decode(store_key, &token, &key);
     if (r != 0)
         return r;
-    r = record_decode(store_key, behind(payload, len), ret_state);
+    r = record_decode(store_key, slice_from(payload, len), ret_state);
     if (r == 0)
         *ret_store_key = store_key;
     return r;
@@ -99,11 +94,11 @@ int log_record_fact_decode(struct slice payload, struct slice *ret_name, struct 
     if (payload.len < FACT_LENGTH_BYTES)
         return -ERR_CORRUPT;
     len = payload.data[0];
-    payload = behind(payload, FACT_LENGTH_BYTES);
+    payload = slice_from(payload, FACT_LENGTH_BYTES);
     if (len == 0 || len > LOG_FACT_NAME_MAX || len > payload.len)
         return -ERR_CORRUPT;
     name = slice_of(payload.data, len);
-    r = fact_decode(name, behind(payload, len), ret_value);
+    r = fact_decode(name, slice_from(payload, len), ret_value);
     if (r == 0)
         *ret_name = name;
     return r;

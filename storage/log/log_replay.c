@@ -34,6 +34,7 @@
  * Generations may only grow along the walk. Of two groups of one sequence the higher generation
  * counts: the other is a torn one that a later write elsewhere happened to complete.
  */
+#include "proto/array.h"
 #include "storage/log/log_impl.h"
 
 #include <errno.h>
@@ -139,13 +140,10 @@ static int note(struct search *s, const struct found *f)
                        "written by a newer version of quoit (log format %u, this version knows "
                        "%u); start that version or a newer one",
                        f->group.format, LOG_GROUP_FORMAT);
-    if (s->n == s->cap) {
-        more = realloc(s->found, (s->cap ? 2 * s->cap : 64) * sizeof(*more));
-        if (!more)
-            return -ERR_NO_MEMORY;
-        s->found = more;
-        s->cap = s->cap ? 2 * s->cap : 64;
-    }
+    more = array_grow(s->found, &s->cap, s->n + 1, sizeof(*more));
+    if (!more)
+        return -ERR_NO_MEMORY;
+    s->found = more;
     s->found[s->n++] = *f;
     return 0;
 }

@@ -26,19 +26,10 @@
  * counts as long as it, or something about as large, is outstanding.
  */
 #include "storage/log/log_room.h"
+#include "proto/number.h"
 #include "storage/log/log_group.h"
 
 #include <assert.h>
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint64_t blocks_down(uint64_t bytes)
 {

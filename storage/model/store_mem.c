@@ -28,7 +28,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "storage/bytes.h"
+#include "proto/array.h"
+#include "proto/bytes.h"
 #include "storage/fate.h"
 #include "storage/merge.h"
 #include "storage/model/store_mem_scan.h"
@@ -93,22 +94,6 @@ struct store_mem {
 static struct store_mem *mem_of(struct store *s)
 {
     return (struct store_mem *)s;
-}
-
-/* The array with room for n elements, or NULL (and nothing changed). n > 0. */
-static void *grown(void *array, size_t *cap, size_t n, size_t size)
-{
-    size_t more = *cap ? *cap : 16;
-    void *p = array;
-
-    if (n <= *cap)
-        return p;
-    while (more < n)
-        more *= 2;
-    p = realloc(array, more * size);
-    if (p)
-        *cap = more;
-    return p;
 }
 
 /* ---- entries ------------------------------------------------------------------------------ */
@@ -205,13 +190,14 @@ static void put_in_place(struct store_mem *m, struct entry *e)
 static int reserve(struct store_mem *m, size_t n_journal, size_t n_entries)
 {
     struct journal_record *journal =
-        grown(m->journal, &m->cap_journal, m->n_journal + n_journal + 1, sizeof(*journal));
+        array_grow(m->journal, &m->cap_journal, m->n_journal + n_journal + 1, sizeof(*journal));
     struct entry **entries;
 
     if (!journal)
         return -ERR_NO_MEMORY;
     m->journal = journal;
-    entries = grown(m->entries, &m->cap_entries, m->n_entries + n_entries + 1, sizeof(*entries));
+    entries =
+        array_grow(m->entries, &m->cap_entries, m->n_entries + n_entries + 1, sizeof(*entries));
     if (!entries)
         return -ERR_NO_MEMORY;
     m->entries = entries;
@@ -377,7 +363,7 @@ static int queue_reserve(struct mem_queue *q, size_t n)
         memmove(q->dones, q->dones + q->first, q->n * sizeof(*q->dones));
         q->first = 0;
     }
-    dones = grown(q->dones, &q->cap, q->n + n, sizeof(*dones));
+    dones = array_grow(q->dones, &q->cap, q->n + n, sizeof(*dones));
     if (!dones)
         return -ERR_NO_MEMORY;
     q->dones = dones;
@@ -845,7 +831,7 @@ struct store *store_mem_copy(struct store *s)
         abort();
     struct store_mem *c = mem_of(copy);
 
-    c->entries = grown(NULL, &c->cap_entries, m->n_entries + 1, sizeof(*c->entries));
+    c->entries = array_grow(NULL, &c->cap_entries, m->n_entries + 1, sizeof(*c->entries));
     c->facts = calloc(m->n_facts + 1, sizeof(*c->facts));
     if (!c->entries || !c->facts)
         abort();

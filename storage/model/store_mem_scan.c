@@ -2,7 +2,7 @@
  * from one end of what is left. */
 #include "storage/model/store_mem_scan.h"
 
-#include "storage/bytes.h"
+#include "proto/bytes.h"
 
 /* Indexes first .. end - 1; none if end <= first. */
 struct span {

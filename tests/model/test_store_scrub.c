@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "storage/bytes.h"
+#include "proto/bytes.h"
 #include "storage/log/clean_mark.h"
 #include "storage/zone.h"
 #include "tests/model/log_disk.h"

@@ -41,7 +41,7 @@ SCAN_MUTANTS = [
      "slice_compare(key->sort, range->from) < 0", "slice_compare(key->sort, range->from) <= 0"),
     ("the end of a prefix forgets the carry", "proto",
      "while (len > 0 && prefix.data[len - 1] == UINT8_MAX)", "while (false)"),
-    ("a prefix of keys is ignored", "proto", ": !begins_with(key->partition, range->prefix))",
+    ("a prefix of keys is ignored", "proto", ": !slice_begins(key->partition, range->prefix))",
      ": false)"),
     # the merge
     ("the merge takes a slot's empty page for its end", "server/core",

@@ -26,6 +26,7 @@ unit_tests = {
   'proto': {
     'address': proto_dep,
     'bucket': proto_dep,
+    'common': proto_dep,
     'descriptor': pb_dep,
     'err': proto_dep,
     'frame': proto_dep,

@@ -74,15 +74,14 @@ ROOMS = {
                             "server/edge/process", "server/core/rebalancer",
                             "server/core/membership", "server/core/register",
                             "server/core/placement", "server/core/seam", "server/core/value",
-                            "storage/store.h", "storage/bytes.h", "server/core/access",
-                            "proto/tls"),
+                            "storage/store.h", "server/core/access", "proto/tls"),
     "server/edge/monitor": ("server/edge/security", "server/edge/control", "server/edge/worker",
                             "server/edge/loop", "server/edge/process", "proto/tls",
                             "server/core/value", "server/core/membership/verdict.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
-                    "server/core/access/excerpt.h", "server/core/value", "storage/bytes.h",
-                    "storage/disk", "storage/engine"),
+                    "server/core/access/excerpt.h", "server/core/value", "storage/disk",
+                    "storage/engine"),
     # main.c
     "server": ("server/edge", "server/edge/process"),
 

@@ -1,6 +1,8 @@
 /* bench_keys: see bench_keys.h. */
 #include "client/command/bench/bench_keys.h"
 
+#include "proto/number.h"
+
 #include <math.h>
 
 #define ZIPF_THETA 0.99
@@ -36,10 +38,7 @@ uint64_t bench_zipf_rank(const struct bench_zipf *z, double u)
 /* splitmix64: any seed gives a good start, and it is the hash that scatters ranks. */
 static uint64_t mix(uint64_t x)
 {
-    x += 0x9e3779b97f4a7c15ull;
-    x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9ull;
-    x = (x ^ (x >> 27)) * 0x94d049bb133111ebull;
-    return x ^ (x >> 31);
+    return mix_u64(x + NUMBER_GOLDEN);
 }
 
 void bench_random_init(struct bench_random *r, uint64_t seed)

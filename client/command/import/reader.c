@@ -35,11 +35,6 @@ static bool lose(struct reader *r, uint64_t line, const char *why)
     return false;
 }
 
-static struct slice rest_of(struct slice text, size_t at)
-{
-    return slice_of(text.data + at, text.len - at);
-}
-
 /* ---- a record a line ----------------------------------------------------------------------- */
 
 static bool take_json(struct reader *r, uint64_t line, struct slice text, struct slice source)
@@ -47,7 +42,7 @@ static bool take_json(struct reader *r, uint64_t line, struct slice text, struct
     struct line_record record = {0};
     const char *why = "out of memory";
 
-    while (text.len > 0 && json_skip_blanks(rest_of(text, text.len - 1)).len == 0)
+    while (text.len > 0 && json_skip_blanks(slice_from(text, text.len - 1)).len == 0)
         text.len--;
     if (text.len == 0)
         return true;
@@ -112,7 +107,7 @@ static size_t take_lines(struct reader *r, struct slice text, bool is_end)
         if (!r->skipping)
             goes_on = take_line(r, slice_of(rest.data, len), slice_of(rest.data, len + 1));
         r->skipping = false;
-        rest = rest_of(rest, len + 1);
+        rest = slice_from(rest, len + 1);
     }
     if (goes_on && rest.len > READER_RECORD_BYTES_MAX) {
         if (!r->skipping)
@@ -135,7 +130,7 @@ static uint64_t n_lines(struct slice text)
     uint64_t n = 0;
 
     while (text.len > 0 && (newline = memchr(text.data, '\n', text.len))) {
-        text = rest_of(text, (size_t)(newline - text.data) + 1);
+        text = slice_from(text, (size_t)(newline - text.data) + 1);
         n++;
     }
     return n;
@@ -152,7 +147,7 @@ static struct slice skip_between(struct reader *r, struct slice text)
         if (!(r->between ? c == ',' || c == ']' : c == '[' && !*r->format->array))
             break;
         r->between = c != ']';
-        rest = json_skip_blanks(rest_of(rest, 1));
+        rest = json_skip_blanks(slice_from(rest, 1));
     }
     r->line += n_lines(slice_of(text.data, text.len - rest.len));
     return rest;
@@ -162,7 +157,7 @@ static struct slice skip_between(struct reader *r, struct slice text)
  * and bracket. Returns the bytes that it took; 0: the text is incomplete. */
 static size_t take_outer(struct reader *r, struct slice text)
 {
-    struct slice rest = text, next = json_skip_blanks(rest_of(text, 1)), name;
+    struct slice rest = text, next = json_skip_blanks(slice_from(text, 1)), name;
     size_t len = 1;
 
     if (r->within && text.data[0] == '}') {
@@ -210,7 +205,7 @@ static size_t take_document(struct reader *r, struct slice text, bool is_end)
         object = slice_of(rest.data, len);
         goes_on = is_outer || take_json(r, r->line + 1, object, object);
         r->line += n_lines(object);
-        rest = rest_of(rest, len);
+        rest = slice_from(rest, len);
     }
     if (rest.len > READER_RECORD_BYTES_MAX)
         lose(r, r->line + 1, "longer than any record");
@@ -278,7 +273,7 @@ static bool take_row(struct reader *r)
 static void keep_source(struct reader *r, struct slice text)
 {
     if (r->row.len == 0 && text.len > 0 && text.data[0] == '\n')
-        text = rest_of(text, 1);
+        text = slice_from(text, 1);
     while (r->csv.row_is_done && text.len > 0 &&
            (text.data[text.len - 1] == '\n' || text.data[text.len - 1] == '\r'))
         text.len--;

@@ -6,6 +6,7 @@
 
 #include "client/command/text/magic.h"
 #include "client/command/text/text.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 
 /* ---- raw --------------------------------------------------------------------------------- */
@@ -75,7 +76,6 @@ int line_read_raw(struct slice line, struct buf *scratch, struct line_record *re
 
 static int json_text(struct slice s, struct buf *out)
 {
-    static const char hex[] = "0123456789abcdef";
     int r = buf_reserve(out, 6 * s.len + 2);
     uint8_t c;
     size_t i;
@@ -90,8 +90,7 @@ static int json_text(struct slice s, struct buf *out)
             out->data[out->len++] = c;
         } else if (c < 0x20) {
             memcpy(out->data + out->len, "\\u00", 4);
-            out->data[out->len + 4] = (uint8_t)hex[c >> 4];
-            out->data[out->len + 5] = (uint8_t)hex[c & 15];
+            chars_hex(&c, 1, (char *)out->data + out->len + 4);
             out->len += 6;
         } else {
             out->data[out->len++] = c;

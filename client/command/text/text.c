@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "proto/chars.h"
 #include "proto/err.h"
 
 #define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
@@ -70,55 +71,30 @@ int text_size(const char *text, uint64_t *ret)
 
 /* ---- hex --------------------------------------------------------------------------------- */
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
 int text_hex_decode(struct slice hex, struct buf *out)
 {
-    size_t i = 0, start = out->len;
-    int high, low, r;
-    uint8_t byte;
+    size_t start = out->len;
+    int r = buf_reserve(out, hex.len / 2 + 1);
 
-    while (i < hex.len) {
-        if (hex.data[i] == ' ' || hex.data[i] == ':') {
-            i++;
-            continue;
-        }
-        high = hex_digit(hex.data[i]);
-        low = i + 1 < hex.len ? hex_digit(hex.data[i + 1]) : -1;
-        if (high < 0 || low < 0) {
-            out->len = start;
-            return -ERR_BAD_REQUEST;
-        }
-        byte = (uint8_t)(high << 4 | low);
-        r = buf_append(out, &byte, 1);
-        if (r < 0)
-            return r;
-        i += 2;
+    while (r == 0 && hex.len > 0) {
+        if (hex.data[0] == ' ' || hex.data[0] == ':')
+            hex = slice_from(hex, 1);
+        else if (!chars_take_hex(&hex, 1, &out->data[out->len++]))
+            r = -ERR_BAD_REQUEST;
     }
-    return 0;
+    if (r < 0)
+        out->len = start;
+    return r;
 }
 
 int text_hex_encode(struct slice bytes, struct buf *out)
 {
-    static const char digits[] = "0123456789abcdef";
-    int r = buf_reserve(out, 2 * bytes.len);
-    size_t i;
+    int r = buf_reserve(out, 2 * bytes.len + 1);
 
     if (r < 0)
         return r;
-    for (i = 0; i < bytes.len; i++) {
-        out->data[out->len++] = (uint8_t)digits[bytes.data[i] >> 4];
-        out->data[out->len++] = (uint8_t)digits[bytes.data[i] & 15];
-    }
+    chars_hex(bytes.data, bytes.len, (char *)out->data + out->len);
+    out->len += 2 * bytes.len;
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/command/text/text.h"
 #include "client/command/users/rights.h"
+#include "proto/chars.h"
 #include "proto/wire.h"
 
 #define NAME_BYTES 272u    /* a name of 64 bytes, all escaped */
@@ -18,12 +19,6 @@ static const char *shown(const char *name, char ret[NAME_BYTES])
 static int widen(int width, const char *name)
 {
     return (int)strlen(name) > width ? (int)strlen(name) : width;
-}
-
-static void show_hex(const uint8_t *bytes, size_t n, char *ret)
-{
-    for (size_t i = 0; i < n; i++)
-        snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
 }
 
 /* ---- users --------------------------------------------------------------------------------- */
@@ -59,7 +54,7 @@ static void print_revoked(const struct quoit_access *a)
     if (a->n_revoked > 0)
         printf("\n%-16s  %-24s  %s\n", "REVOKED KEY", "ITS CERTIFICATE ENDS", "OF");
     for (size_t i = 0; i < a->n_revoked; i++) {
-        show_hex(a->revoked[i].key, KEY_BYTES_SHOWN, key);
+        chars_hex(a->revoked[i].key, KEY_BYTES_SHOWN, key);
         text_show_moment(a->revoked[i].expires_ms, moment, sizeof(moment));
         printf("%-16s  %-24s  %s\n", key, moment, shown(a->revoked[i].name, name));
     }
@@ -114,7 +109,7 @@ static json_t *revoked_json(const struct quoit_revoked *r)
     json_t *object = json_object();
     char key[2 * QUOIT_FINGERPRINT_BYTES + 1];
 
-    show_hex(r->key, sizeof(r->key), key);
+    chars_hex(r->key, sizeof(r->key), key);
     cli_json_text(object, "fingerprint", key);
     cli_json_bytes(object, "of", slice_str(r->name));
     cli_json_moment(object, r->expires_ms);

@@ -2,16 +2,9 @@
  * packed: only that shows whether it fits. */
 #include "server/core/access/access_change.h"
 
+#include "proto/array.h"
 #include "proto/level.h"
 #include "server/core/access/access_edit.h"
-
-static bool was_carried_out(const struct wire_access *a, uint64_t id)
-{
-    for (size_t i = 0; i < a->n_change_ids; i++)
-        if (a->change_ids[i] == id)
-            return true;
-    return false;
-}
 
 static bool proof_holds(const struct access *access, const struct access_user *user,
                         const struct access_proof *proof)
@@ -131,8 +124,8 @@ static int change(struct access_edit *e, const struct access_order *order, struc
 {
     int rc = access_edit_open(e);
 
-    if (rc < 0 || was_carried_out(&e->next, order->id))
-        return rc;
+    if (rc < 0 || array_has_u64(e->next.change_ids, e->next.n_change_ids, order->id))
+        return rc; /* 0: the order was carried out before */
     rc = check_asker(e, order);
     if (rc == 0)
         rc = carry_out(e, order);

@@ -5,6 +5,7 @@
  * one. A REVOKE that would take nothing although the role has the right for some of those keys is
  * therefore refused.
  */
+#include "proto/array.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_edit.h"
 
@@ -44,14 +45,6 @@ static size_t grant_at(const struct wire_role *role, const struct wire_grant *g)
     return at;
 }
 
-static bool has_bucket(const struct wire_ring *ring, uint32_t id)
-{
-    for (size_t i = 0; i < ring->n_buckets; i++)
-        if (ring->buckets[i] == id)
-            return true;
-    return false;
-}
-
 static int grant(struct access_edit *e, struct wire_role *role, const struct wire_role *order)
 {
     struct wire_grant *grants =
@@ -65,7 +58,7 @@ static int grant(struct access_edit *e, struct wire_role *role, const struct wir
         const struct wire_grant *g = &order->grants[i];
         size_t at = grant_at(role, g);
 
-        if (g->bucket && !has_bucket(e->ring, g->bucket))
+        if (g->bucket && !array_has_u32(e->ring->buckets, e->ring->n_buckets, g->bucket))
             return access_edit_refuse(e, ERR_UNKNOWN_BUCKET,
                                       "there is no bucket with id %u: `quoit admin bucket list` "
                                       "shows the buckets",

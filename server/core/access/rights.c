@@ -112,16 +112,11 @@ struct need rights_needed(const struct wire_request *req)
 
 /* ---- comparing a user with it -------------------------------------------------------------- */
 
-static bool begins_with(struct slice bytes, struct slice prefix)
-{
-    return prefix.len <= bytes.len && slice_equal(slice_of(bytes.data, prefix.len), prefix);
-}
-
 /* True if the grant lets read some key of the need, but not all. */
 static bool is_within(const struct wire_grant *g, const struct need *need)
 {
     return g->rights & RIGHT_READ && (!g->bucket || g->bucket == need->bucket) &&
-           g->prefix.len > need->key.len && begins_with(g->prefix, need->key);
+           g->prefix.len > need->key.len && slice_begins(g->prefix, need->key);
 }
 
 static bool reads_some(const struct access_user *u, const struct need *need)

@@ -22,16 +22,6 @@ void form_explain(struct form *f, const char *format, ...)
 
 /* ---- who is who -------------------------------------------------------------------------- */
 
-static struct slice keep_text(struct slice s, uint8_t **at)
-{
-    struct slice copy = slice_of(*at, s.len);
-
-    if (s.len > 0)
-        memcpy(*at, s.data, s.len);
-    *at += s.len;
-    return copy;
-}
-
 bool form_keep_member(struct form_peer *peer, const struct wire_member *m)
 {
     uint8_t *at = peer->text;
@@ -40,10 +30,10 @@ bool form_keep_member(struct form_peer *peer, const struct wire_member *m)
         m->client_address.len > LIMIT_ADDRESS_BYTES || m->peer_address.len > LIMIT_ADDRESS_BYTES)
         return false;
     peer->member = *m;
-    peer->member.name = keep_text(m->name, &at);
-    peer->member.zone = keep_text(m->zone, &at);
-    peer->member.client_address = keep_text(m->client_address, &at);
-    peer->member.peer_address = keep_text(m->peer_address, &at);
+    peer->member.name = slice_keep(&at, m->name);
+    peer->member.zone = slice_keep(&at, m->zone);
+    peer->member.client_address = slice_keep(&at, m->client_address);
+    peer->member.peer_address = slice_keep(&at, m->peer_address);
     peer->member.extra = (struct slice){0}; /* of a higher level than this cluster will have */
     peer->heard = true;
     return true;

@@ -11,36 +11,23 @@
  */
 #include "server/core/membership/lineage.h"
 
-#include <endian.h>
+#include "proto/bytes.h"
 
 #define SEEN_BYTES (WIRE_ID_BYTES + LINEAGE_POSITION_BYTES)
 
 /* ---- bytes ----------------------------------------------------------------------------------- */
 
-static uint64_t get_number(const uint8_t *at)
-{
-    uint64_t n;
-
-    memcpy(&n, at, sizeof(n));
-    return le64toh(n);
-}
-
-static uint8_t *put_bytes(uint8_t *at, const void *bytes, size_t len)
-{
-    memcpy(at, bytes, len);
-    return at + len;
-}
-
 static uint8_t *put_number(uint8_t *at, uint64_t n)
 {
-    n = htole64(n);
-    return put_bytes(at, &n, sizeof(n));
+    bytes_put_le(at, n, 8);
+    return at + 8;
 }
 
 static struct wire_position get_position(const uint8_t *at)
 {
-    return (struct wire_position){
-        .boot = get_number(at), .start = get_number(at + 8), .count = get_number(at + 16)};
+    return (struct wire_position){.boot = bytes_get_le(at, 8),
+                                  .start = bytes_get_le(at + 8, 8),
+                                  .count = bytes_get_le(at + 16, 8)};
 }
 
 static uint8_t *put_position(uint8_t *at, const struct wire_position *p)
@@ -58,20 +45,20 @@ static bool is_past_len(uint64_t len)
 /* The fact's own position follows its past, so the two together are the new past. */
 static bool read_fact(struct lineage *l, struct slice fact)
 {
-    uint64_t past_len = fact.len >= 8 ? get_number(fact.data) : 0;
+    uint64_t past_len = fact.len >= 8 ? bytes_get_le(fact.data, 8) : 0;
     size_t at = 8 + (size_t)past_len + LINEAGE_POSITION_BYTES;
 
     if (!is_past_len(past_len) || fact.len < at)
         return false;
     const uint8_t *first = fact.data + 16;
-    uint64_t since_boot = get_number(fact.data + 8);
+    uint64_t since_boot = bytes_get_le(fact.data + 8, 8);
 
     if (past_len == LINEAGE_PAST_BYTES) {
         first += LINEAGE_POSITION_BYTES;
-        since_boot = since_boot > get_number(first) ? since_boot : get_number(first);
+        since_boot = since_boot > bytes_get_le(first, 8) ? since_boot : bytes_get_le(first, 8);
     }
-    uint8_t *end =
-        put_bytes(put_number(l->past, since_boot), first, (size_t)(fact.data + at - first));
+    uint8_t *end = slice_put(put_number(l->past, since_boot),
+                             slice_of(first, (size_t)(fact.data + at - first)));
 
     l->past_len = (size_t)(end - l->past);
     for (; fact.len - at >= SEEN_BYTES && l->n_seen < LINEAGE_SEEN_MAX; at += SEEN_BYTES) {
@@ -89,7 +76,7 @@ void lineage_init(struct lineage *l, struct slice fact, uint64_t boot, uint64_t 
     *l = (struct lineage){.past_len = 8, .own = {.boot = boot, .start = start}, .has_moved = true};
     if (fact.len > 0 && !read_fact(l, fact))
         since_boot = boot;
-    if (since_boot > get_number(l->past))
+    if (since_boot > bytes_get_le(l->past, 8))
         put_number(l->past, since_boot);
 }
 
@@ -182,7 +169,8 @@ static bool lacks(const struct wire_hello *hello, const struct wire_position *se
 {
     struct slice past = hello->starts;
 
-    if (!is_past_len(past.len) || seen->start == hello->start || seen->boot < get_number(past.data))
+    if (!is_past_len(past.len) || seen->start == hello->start ||
+        seen->boot < bytes_get_le(past.data, 8))
         return false;
     for (size_t at = 8; at < past.len; at += LINEAGE_POSITION_BYTES) {
         struct wire_position end = get_position(past.data + at);
@@ -236,11 +224,11 @@ size_t lineage_write(struct lineage *l, uint64_t durable_lsn, uint8_t out[LINEAG
     l->has_news = false;
     l->is_writing = true;
 
-    uint8_t *at = put_bytes(put_number(out, l->past_len), l->past, l->past_len);
+    uint8_t *at = slice_put(put_number(out, l->past_len), slice_of(l->past, l->past_len));
 
     at = put_position(at, &l->own);
     for (uint32_t i = 0; i < l->n_seen; i++)
-        at = put_position(put_bytes(at, l->seen[i].id.b, WIRE_ID_BYTES), &l->seen[i].at);
+        at = put_position(slice_put(at, slice_of(l->seen[i].id.b, WIRE_ID_BYTES)), &l->seen[i].at);
     return (size_t)(at - out);
 }
 

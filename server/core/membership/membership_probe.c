@@ -8,6 +8,7 @@
  * that hears from neither the target nor its helpers may be the slow one itself. It lengthens its
  * time-outs (`health`, Lifeguard's local health multiplier), and shortens them with each success.
  */
+#include "proto/number.h"
 #include "server/core/membership/membership_impl.h"
 
 /* A helper sends NACK when 1/FAVOUR_NACK_PART of the probe's remaining time is left. */
@@ -216,23 +217,18 @@ bool probe_run(struct membership *m, struct membership_effects *out)
     return true;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t probe_deadline_ms(const struct membership *m)
 {
     uint64_t first = UINT64_MAX;
 
     for (uint32_t i = 0; i < PROBES_MAX; i++)
         if (m->probes[i].target != NODE_NONE)
-            first = earlier(first,
+            first = min_u64(first,
                             m->probes[i].indirect ? m->probes[i].end_ms : m->probes[i].indirect_ms);
     for (uint32_t i = 0; i < FAVOURS_MAX && m->n_favours > 0; i++)
         if (m->favours[i].from != NODE_NONE)
             first =
-                earlier(first, m->favours[i].nacked ? m->favours[i].end_ms : m->favours[i].nack_ms);
+                min_u64(first, m->favours[i].nacked ? m->favours[i].end_ms : m->favours[i].nack_ms);
     return first;
 }
 

@@ -17,6 +17,7 @@
  * Candidates count like members, both in the cluster's size and as confirmers. They probe, are
  * probed, suspect and pass rumours on, and rumours must reach them too.
  */
+#include "proto/number.h"
 #include "server/core/membership/membership_impl.h"
 
 #include <assert.h>
@@ -154,14 +155,6 @@ void table_is_back(struct membership *m)
 
 /* ---- profiles ------------------------------------------------------------------------------ */
 
-static uint8_t *put_text(uint8_t *at, struct slice from, struct slice *ret)
-{
-    if (from.len)
-        memcpy(at, from.data, from.len);
-    *ret = slice_of(at, from.len);
-    return at + from.len;
-}
-
 /* Copies it. 0, -ERR_NO_MEMORY. */
 int table_set_profile(struct membership *m, struct node *n, const struct wire_profile *profile)
 {
@@ -174,13 +167,14 @@ int table_set_profile(struct membership *m, struct node *n, const struct wire_pr
 
     if (!bytes)
         return -ERR_NO_MEMORY;
-    at = put_text(bytes->data, from->name, &copy.member.name);
-    at = put_text(at, from->client_address, &copy.member.client_address);
-    at = put_text(at, from->peer_address, &copy.member.peer_address);
-    at = put_text(at, from->zone, &copy.member.zone);
-    at = put_text(at, from->extra, &copy.member.extra);
-    at = put_text(at, profile->software, &copy.software);
-    put_text(at, profile->extra, &copy.extra);
+    at = bytes->data;
+    copy.member.name = slice_keep(&at, from->name);
+    copy.member.client_address = slice_keep(&at, from->client_address);
+    copy.member.peer_address = slice_keep(&at, from->peer_address);
+    copy.member.zone = slice_keep(&at, from->zone);
+    copy.member.extra = slice_keep(&at, from->extra);
+    copy.software = slice_keep(&at, profile->software);
+    copy.extra = slice_keep(&at, profile->extra);
     blob_unref(n->profile_bytes);
     n->profile_bytes = bytes;
     n->profile = copy;
@@ -394,13 +388,6 @@ void table_heard(struct membership *m, struct node *n, uint64_t boot)
         table_learn(m, &alive);
 }
 
-static uint64_t mix(uint64_t x)
-{
-    x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9u;
-    x = (x ^ x >> 27) * 0x94d049bb133111ebu;
-    return x ^ x >> 31;
-}
-
 /* Finalizer of splitmix64 (Steele, Lea, Flood 2014) over the fields; the nodes in any order. */
 uint64_t table_digest(const struct membership *m)
 {
@@ -413,8 +400,8 @@ uint64_t table_digest(const struct membership *m)
         if (!n || !node_matters(n))
             continue;
         memcpy(id, n->id.b, sizeof(id));
-        sum ^= mix(mix(mix(mix(id[0]) + id[1]) + n->boot) +
-                   ((uint64_t)n->refutation << 32 | n->profile.number << 3 | n->state));
+        sum ^= mix_u64(mix_u64(mix_u64(mix_u64(id[0]) + id[1]) + n->boot) +
+                       ((uint64_t)n->refutation << 32 | n->profile.number << 3 | n->state));
     }
     return sum;
 }

@@ -5,6 +5,7 @@
  * messages, and also get messages of their own (membership.c). A rumour about the receiver comes
  * first, so that a suspect learns of the suspicion (Lifeguard's "buddy system").
  */
+#include "proto/array.h"
 #include "server/core/membership/membership_impl.h"
 
 #include <stdlib.h>
@@ -128,14 +129,6 @@ void tell_all(struct membership *m, struct node *to, enum wire_gossip_kind kind,
     e->gossip.n_rumours = n;
 }
 
-static bool is_among(uint32_t handle, const uint32_t *handles, uint32_t n)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (handles[i] == handle)
-            return true;
-    return false;
-}
-
 struct node *pick_node(struct membership *m, node_fits_fn *fits, const uint32_t *except,
                        uint32_t n_except)
 {
@@ -144,7 +137,7 @@ struct node *pick_node(struct membership *m, node_fits_fn *fits, const uint32_t 
     for (uint32_t i = 0; i < m->n_order; i++) {
         struct node *n = m->nodes[m->order[(start + i) % m->n_order]];
 
-        if (fits(n) && !is_among(n->handle, except, n_except))
+        if (fits(n) && !array_has_u32(except, n_except, n->handle))
             return n;
     }
     return NULL;

@@ -1,9 +1,8 @@
 /* verdict: see verdict.h. */
 #include "server/core/membership/verdict.h"
 
+#include "proto/chars.h"
 #include "server/core/value/quorum.h"
-#include <stdarg.h>
-#include <stdio.h>
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
 static const uint32_t worrying = LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_CLOCK | LOAD_HANGS |
@@ -76,77 +75,59 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
 
 /* ---- in words ------------------------------------------------------------------------------ */
 
-struct text {
-    char *at;
-    size_t size, len;
-};
-
-static void add(struct text *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-static void add(struct text *t, const char *fmt, ...)
-{
-    va_list args;
-    int n;
-
-    va_start(args, fmt);
-    n = vsnprintf(t->at + t->len, t->size - t->len, fmt, args);
-    va_end(args);
-    if (n > 0)
-        t->len = t->len + (size_t)n < t->size ? t->len + (size_t)n : t->size - 1;
-}
-
 static const char *plural(uint32_t n, const char *one, const char *more)
 {
     return n == 1 ? one : more;
 }
 
-static void add_nodes(struct text *t, const struct verdict *v)
+static void add_nodes(char *text, size_t size, const struct verdict *v)
 {
     uint32_t n_away = v->n_members - v->n_up;
 
     if (v->n_awaited > 0)
-        add(t, "this node is starting, and has not heard of %u of %u nodes yet", v->n_awaited,
-            v->n_members);
+        chars_append(text, size, "this node is starting, and has not heard of %u of %u nodes yet",
+                     v->n_awaited, v->n_members);
     else if (n_away == 0)
-        add(t, "%u of %u nodes up", v->n_up, v->n_members);
+        chars_append(text, size, "%u of %u nodes up", v->n_up, v->n_members);
     else
-        add(t, "%u of %u nodes %s not up", n_away, v->n_members, plural(n_away, "is", "are"));
+        chars_append(text, size, "%u of %u nodes %s not up", n_away, v->n_members,
+                     plural(n_away, "is", "are"));
 }
 
 /* If replicas are missing, reports the partitions that have the fewest. */
-static void add_replicas(struct text *t, const struct verdict *v)
+static void add_replicas(char *text, size_t size, const struct verdict *v)
 {
     uint32_t live = 0;
 
     if (v->n_full == v->n_partitions && v->n_behind > 0) {
-        add(t, "; %u %s not caught up yet", v->n_behind, plural(v->n_behind, "has", "have"));
+        chars_append(text, size, "; %u %s not caught up yet", v->n_behind,
+                     plural(v->n_behind, "has", "have"));
         return;
     }
     if (v->n_full == v->n_partitions) {
-        add(t, "; every key has its %u %s", v->n_replicas,
-            plural(v->n_replicas, "replica", "replicas"));
+        chars_append(text, size, "; every key has its %u %s", v->n_replicas,
+                     plural(v->n_replicas, "replica", "replicas"));
         return;
     }
     while (live < v->n_replicas && v->n_by_live[live] == 0)
         live++;
-    add(t, "; %u of %u partitions %s %u of %u replicas", v->n_by_live[live], v->n_partitions,
-        plural(v->n_by_live[live], "has", "have"), live, v->n_replicas);
+    chars_append(text, size, "; %u of %u partitions %s %u of %u replicas", v->n_by_live[live],
+                 v->n_partitions, plural(v->n_by_live[live], "has", "have"), live, v->n_replicas);
 }
 
 size_t verdict_text(const struct verdict *v, char *ret, size_t size)
 {
-    struct text t = {.at = ret, .size = size};
-
     ret[0] = '\0';
     if (v->n_no_quorum > 0)
-        add(&t, "%u of %u partitions cannot be read or written at quorum; ", v->n_no_quorum,
-            v->n_partitions);
+        chars_append(ret, size, "%u of %u partitions cannot be read or written at quorum; ",
+                     v->n_no_quorum, v->n_partitions);
     else if (v->n_no_write > 0)
-        add(&t, "%u of %u partitions cannot be written at quorum; ", v->n_no_write,
-            v->n_partitions);
-    add_nodes(&t, v);
-    add_replicas(&t, v);
+        chars_append(ret, size, "%u of %u partitions cannot be written at quorum; ", v->n_no_write,
+                     v->n_partitions);
+    add_nodes(ret, size, v);
+    add_replicas(ret, size, v);
     if (v->n_joining > 0)
-        add(&t, "; %u %s being filled", v->n_joining,
-            plural(v->n_joining, "replica is", "replicas are"));
-    return t.len;
+        chars_append(ret, size, "; %u %s being filled", v->n_joining,
+                     plural(v->n_joining, "replica is", "replicas are"));
+    return strlen(ret);
 }

@@ -10,6 +10,7 @@
 #define QUOIT_CORE_CLAIM_IMPL_H
 
 #include "proto/limits.h"
+#include "proto/number.h"
 #include "proto/slice.h"
 #include "server/core/placement/claim.h"
 
@@ -55,11 +56,7 @@ struct claim_work {
 /* The hash that breaks ties. Changing it changes the computed tables. */
 static inline uint64_t claim_mix(uint64_t a, uint64_t b)
 {
-    uint64_t z = a * 0x9e3779b97f4a7c15u + b * 0xc2b2ae3d27d4eb4fu + 0x165667b19e3779f9u;
-
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
+    return mix_u64(a * NUMBER_GOLDEN + b * 0xc2b2ae3d27d4eb4fu + 0x165667b19e3779f9u);
 }
 
 /* Allocates n elements of `size` bytes, with every byte set to `fill`. NULL if out of memory. */

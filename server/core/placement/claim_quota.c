@@ -20,6 +20,7 @@
  * All arithmetic is 128-bit fixed point, so every compiler computes the same table. With at most
  * 2^14 partitions, weights below 2^32 and 2^10 nodes, the largest sum is 2^(14 + 60 + 32 + 10).
  */
+#include "proto/number.h"
 #include "server/core/placement/claim_impl.h"
 
 #include "proto/err.h"
@@ -38,11 +39,6 @@ struct quota {
     fixed *zone_share, *node_share;
     uint32_t *zone_quota, *zone_most;
 };
-
-static uint32_t min_u32(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
 
 static fixed clip(fixed v, fixed low, fixed high)
 {

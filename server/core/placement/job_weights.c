@@ -9,6 +9,8 @@
  * The list is stored as bytes (struct wire_job): per member, its id and its weight. Member indices
  * would not do, because they change whenever a member joins or leaves.
  */
+#include "proto/array.h"
+#include "proto/bytes.h"
 #include "server/core/placement/job.h"
 
 #define ENTRY_BYTES (WIRE_ID_BYTES + sizeof(uint32_t))
@@ -16,19 +18,18 @@
 static void write_entry(uint8_t *to, const struct wire_id *id, uint32_t weight)
 {
     memcpy(to, id->b, WIRE_ID_BYTES);
-    for (unsigned k = 0; k < 4; k++)
-        to[WIRE_ID_BYTES + k] = (uint8_t)(weight >> (24 - 8 * k));
+    bytes_put_be(to + WIRE_ID_BYTES, weight, 4);
 }
 
 /* Returns false if the job has not changed the member's weight. */
 static bool find_weight(struct slice weights, const struct wire_id *id, uint32_t *ret)
 {
     for (size_t at = 0; at + ENTRY_BYTES <= weights.len; at += ENTRY_BYTES) {
-        const uint8_t *entry = weights.data + at, *w = entry + WIRE_ID_BYTES;
+        const uint8_t *entry = weights.data + at;
 
         if (memcmp(entry, id->b, WIRE_ID_BYTES) != 0)
             continue;
-        *ret = (uint32_t)w[0] << 24 | (uint32_t)w[1] << 16 | (uint32_t)w[2] << 8 | w[3];
+        *ret = (uint32_t)bytes_get_be(entry + WIRE_ID_BYTES, 4);
         return true;
     }
     return false;
@@ -62,9 +63,8 @@ static bool is_needed(const struct job_edit *e, uint32_t member)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
 
-    for (size_t i = 0; i < e->next.n_voters; i++)
-        if (e->voters[i] == member)
-            return true;
+    if (array_has_u32(e->voters, e->next.n_voters, member))
+        return true;
     for (size_t k = 0; k < n_flat; k++)
         if (e->slot_state[k] != SLOT_NONE && e->slot_member[k] == member)
             return true;

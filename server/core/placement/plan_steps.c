@@ -20,6 +20,7 @@
  * The simulation also picks a source for each REPLACE and GROW: the holder with the fewest copies
  * read from it.
  */
+#include "proto/number.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <stdlib.h>
@@ -35,14 +36,6 @@ struct ranked {
  * is one of these. */
 #define URGENCY_DRAIN (LIMIT_SLOTS_MAX + 1)
 #define URGENCY_BALANCE (LIMIT_SLOTS_MAX + 2)
-
-/* The finalizer of splitmix64. */
-static uint64_t scatter(uint64_t z)
-{
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
 
 /* ---- the list ---------------------------------------------------------------------------- */
 
@@ -102,7 +95,7 @@ static uint32_t list_kind(struct plan_work *w, uint32_t partition, enum plan_ste
                                      .from = before[s],
                                      .to = after[s],
                                      .source = before[s]};
-        r->scatter = scatter(partition + 1);
+        r->scatter = mix_u64(partition + 1);
         r->urgency = kind != PLAN_STEP_MOVE                   ? live + n
                      : w->plan.members[before[s]].weight == 0 ? URGENCY_DRAIN
                                                               : URGENCY_BALANCE;

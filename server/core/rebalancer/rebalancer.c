@@ -12,6 +12,7 @@
  * A step first records its event; then every part advances as far as it can. So nothing depends on
  * the order of events, and a later event makes up for a lost one.
  */
+#include "proto/number.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <assert.h>
@@ -182,17 +183,12 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     level_go_on(r);
 }
 
-static uint64_t sooner(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
 {
-    uint64_t changes_ms = sooner(orders_deadline_ms(r), address_deadline_ms(r));
-    uint64_t job_ms = sooner(report_deadline_ms(r), drive_deadline_ms(r));
+    uint64_t changes_ms = min_u64(orders_deadline_ms(r), address_deadline_ms(r));
+    uint64_t job_ms = min_u64(report_deadline_ms(r), drive_deadline_ms(r));
 
-    return sooner(sooner(changes_ms, job_ms), level_deadline_ms(r));
+    return min_u64(min_u64(changes_ms, job_ms), level_deadline_ms(r));
 }
 
 /* ---- life -------------------------------------------------------------------------------- */

@@ -18,11 +18,11 @@
  * A mark is never removed, so a reply stays true. A raise that fails half way does no harm: the
  * marked members cannot go back to an older program, and the next order continues the raise.
  */
+#include "proto/chars.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/level.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 /* Most members named in a sentence; further ones are only counted. */
@@ -188,22 +188,6 @@ enum missing {
     MISSING_NOT
 };
 
-struct text {
-    char *bytes;
-    size_t len, size;
-};
-
-__attribute__((format(printf, 2, 3))) static void add(struct text *t, const char *format, ...)
-{
-    va_list args;
-    int n;
-
-    va_start(args, format);
-    n = vsnprintf(t->bytes + t->len, t->size - t->len, format, args);
-    va_end(args);
-    t->len = n > 0 && (size_t)n < t->size - t->len ? t->len + (size_t)n : t->size - 1;
-}
-
 static enum missing missing_of(const struct rebalancer *r, size_t member)
 {
     if (r->raise.is_marked[member])
@@ -215,7 +199,7 @@ static enum missing missing_of(const struct rebalancer *r, size_t member)
 
 /* Appends the members that are missing for this reason, as in "n2, n3 and n5". Returns their
  * number; *ret_error is the error of the first. */
-static uint32_t add_names(const struct rebalancer *r, enum missing why, struct text *t,
+static uint32_t add_names(const struct rebalancer *r, enum missing why, char *text, size_t size,
                           int *ret_error)
 {
     const struct wire_ring *w = ring_wire(r->ring);
@@ -230,45 +214,45 @@ static uint32_t add_names(const struct rebalancer *r, enum missing why, struct t
         if (k == 0)
             *ret_error = r->raise.error[i];
         else
-            add(t, k + 1 == n ? " and " : ", ");
-        add(t, "%.*s", (int)w->members[i].name.len, (const char *)w->members[i].name.data);
+            chars_append(text, size, k + 1 == n ? " and " : ", ");
+        chars_append(text, size, "%.*s", (int)w->members[i].name.len,
+                     (const char *)w->members[i].name.data);
         k++;
     }
     if (n > n_named)
-        add(t, " and %u more", n - n_named);
+        chars_append(text, size, " and %u more", n - n_named);
     return n;
 }
 
-static void add_reason(const struct rebalancer *r, enum missing why, struct text *t)
+static void add_reason(const struct rebalancer *r, enum missing why, char *text, size_t size)
 {
-    size_t before = t->len;
+    size_t before = strlen(text);
     uint32_t n;
     int error = 0;
 
-    if (t->len > 0)
-        add(t, "; ");
-    n = add_names(r, why, t, &error);
+    if (before > 0)
+        chars_append(text, size, "; ");
+    n = add_names(r, why, text, size, &error);
     if (n == 0) {
-        t->len = before;
-        t->bytes[before] = 0;
+        text[before] = '\0';
     } else if (why == MISSING_SILENT) {
-        add(t, n == 1 ? " has not answered: start it, or remove it first"
-                      : " have not answered: start them, or remove them first");
+        chars_append(text, size,
+                     n == 1 ? " has not answered: start it, or remove it first"
+                            : " have not answered: start them, or remove them first");
     } else if (why == MISSING_OLD) {
-        add(t, " %s too old for level %u: start a newer version on %s first", n == 1 ? "is" : "are",
-            r->order.value, n == 1 ? "it" : "them");
+        chars_append(text, size, " %s too old for level %u: start a newer version on %s first",
+                     n == 1 ? "is" : "are", r->order.value, n == 1 ? "it" : "them");
     } else {
-        add(t, " could not mark %s: %s", n == 1 ? "its directory" : "their directories",
-            err_text(error));
+        chars_append(text, size, " could not mark %s: %s",
+                     n == 1 ? "its directory" : "their directories", err_text(error));
     }
 }
 
 void level_tell_missing(struct rebalancer *r)
 {
-    struct text t = {.bytes = r->order.why, .size = sizeof(r->order.why)};
-
+    r->order.why[0] = '\0';
     for (enum missing why = MISSING_SILENT; why < MISSING_NOT; why++)
-        add_reason(r, why, &t);
+        add_reason(r, why, r->order.why, sizeof(r->order.why));
 }
 
 /* ---- going on ---------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
  * the step's target announces. Only the driver knows which nodes it cannot reach, and that the
  * voters come to no decision.
  */
+#include "proto/array.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <stdio.h>
@@ -160,10 +161,7 @@ static const char *why_damaged(const struct rebalancer *r, const struct wire_ste
 
 static bool is_damaged(const struct wire_load *target, uint64_t incarnation)
 {
-    for (size_t i = 0; target && i < target->n_damaged; i++)
-        if (target->damaged[i] == incarnation)
-            return true;
-    return false;
+    return target && array_has_u64(target->damaged, target->n_damaged, incarnation);
 }
 
 static const char *why_halted(const struct rebalancer *r, const struct wire_step *step,

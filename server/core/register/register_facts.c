@@ -24,29 +24,16 @@
  */
 #include "server/core/register/register_facts.h"
 
+#include "proto/bytes.h"
+
 #define FORMAT 1u
-
-static void put_u64(uint8_t *out, uint64_t v)
-{
-    for (unsigned i = 0; i < 8; i++)
-        out[i] = (uint8_t)(v >> (56 - 8 * i));
-}
-
-static uint64_t get_u64(const uint8_t *in)
-{
-    uint64_t v = 0;
-
-    for (unsigned i = 0; i < 8; i++)
-        v = v << 8 | in[i];
-    return v;
-}
 
 void register_promise_pack(const struct wire_ballot *promise, uint8_t out[REGISTER_PROMISE_BYTES])
 {
     out[0] = FORMAT;
-    put_u64(out + 1, promise->counter);
+    bytes_put_be(out + 1, promise->counter, 8);
     memcpy(out + 9, promise->node.b, WIRE_ID_BYTES);
-    put_u64(out + 25, promise->attempt);
+    bytes_put_be(out + 25, promise->attempt, 8);
 }
 
 /* Unpacks the ballot at the start of either fact. */
@@ -58,9 +45,9 @@ static int unpack_ballot(struct slice fact, struct wire_ballot *ret)
         return -ERR_FORMAT;
     if (fact.len < REGISTER_PROMISE_BYTES || fact.data[0] != FORMAT)
         return -ERR_CORRUPT;
-    ballot.counter = get_u64(fact.data + 1);
+    ballot.counter = bytes_get_be(fact.data + 1, 8);
     memcpy(ballot.node.b, fact.data + 9, WIRE_ID_BYTES);
-    ballot.attempt = get_u64(fact.data + 25);
+    ballot.attempt = bytes_get_be(fact.data + 25, 8);
     if (ballot.counter == 0 || ballot.counter > LIMIT_REGISTER_COUNTER ||
         wire_id_is_zero(&ballot.node))
         return -ERR_CORRUPT;

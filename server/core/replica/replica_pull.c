@@ -5,6 +5,7 @@
  * in one scan. Scans go on until the reply is full or enough records were examined; the cursor says
  * up to where, and the asker continues there. A record of ours that fails its checksum is left out.
  */
+#include "proto/array.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -143,17 +144,12 @@ static int append(struct pull_job *job, struct slice *s)
 
 static int job_add(struct pull_job *job, const struct wire_record *r)
 {
-    struct wire_record *copy;
+    struct wire_record *copy =
+        array_grow(job->records, &job->cap, job->n_records + 1, sizeof *copy);
 
-    if (job->n_records == job->cap) {
-        size_t cap = job->cap ? 2 * job->cap : 32;
-
-        copy = realloc(job->records, cap * sizeof *copy);
-        if (!copy)
-            return -ERR_NO_MEMORY;
-        job->records = copy;
-        job->cap = cap;
-    }
+    if (!copy)
+        return -ERR_NO_MEMORY;
+    job->records = copy;
     copy = &job->records[job->n_records];
     *copy = *r;
     if (append(job, &copy->key.partition) < 0 || append(job, &copy->key.sort) < 0 ||

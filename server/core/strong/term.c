@@ -7,6 +7,7 @@
  *
  * Clocks only suggest numbers and stamps. Any higher number is as safe.
  */
+#include "proto/number.h"
 #include "server/core/strong/strong_impl.h"
 
 #include "server/core/upkeep/fill.h"
@@ -27,11 +28,6 @@
  * then doubles, from 1 ms to 2^TERM_DUELS_MAX: enough for the rival to finish a slow write. */
 #define TERM_DUEL_MS 500u
 #define TERM_DUELS_MAX 8u
-
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 struct term *term_of(const struct worker *w, uint32_t partition)
 {
@@ -66,7 +62,7 @@ struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above)
 {
     struct term *t = term_of(w, partition);
 
-    t->stamp = higher(higher(higher(t->stamp, above), t->number) + 1, term_now(w));
+    t->stamp = max_u64(max_u64(max_u64(t->stamp, above), t->number) + 1, term_now(w));
     /* Clients' next marks are to lie above it. But a stamp that is ahead, as after a restart,
      * take the clock to the edge of the guard, where slower nodes refuse our lww puts. */
     if (version_wall_ms(t->stamp) <= version_wall_ms(term_now(w)))
@@ -112,7 +108,7 @@ void term_heard(struct worker *w, uint32_t partition, uint64_t lowest)
     if (!w->strong->terms || partition >= LIMIT_PARTITIONS_MAX)
         return; /* a reply that we have not asked for */
     t = term_of(w, partition);
-    t->heard = higher(t->heard, lowest);
+    t->heard = max_u64(t->heard, lowest);
     if (lowest > t->number)
         term_end(w, partition, t->number);
 }
@@ -148,9 +144,9 @@ static uint64_t next_number(struct worker *w, uint32_t partition, const struct t
 {
     const struct floor *own = floor_of(w, partition);
     uint64_t now = term_now(w), back = t->is_forced ? 0 : version_hlc_from_ms(TERM_BACK_MS);
-    uint64_t taken = higher(t->heard, higher(own->promised.term, own->opened.hlc));
+    uint64_t taken = max_u64(t->heard, max_u64(own->promised.term, own->opened.hlc));
 
-    return higher(taken + 1, now > back ? now - back : 0) + prng_below(&w->prng, TERM_LOTS);
+    return max_u64(taken + 1, now > back ? now - back : 0) + prng_below(&w->prng, TERM_LOTS);
 }
 
 void term_take(struct worker *w, struct op *op, struct effects *out)

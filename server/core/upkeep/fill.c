@@ -10,6 +10,7 @@
  */
 #include "server/core/upkeep/fill.h"
 
+#include "proto/array.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -93,17 +94,11 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
 {
     struct fills *fs = w->fills;
     const struct floor *floor = floor_of(w, partition);
-    struct fill *f;
+    struct fill *f = array_grow(fs->list, &fs->cap, fs->n + 1, sizeof *f);
 
-    if (fs->n == fs->cap) {
-        uint32_t cap = fs->cap ? 2 * fs->cap : 16;
-
-        f = realloc(fs->list, cap * sizeof *f);
-        if (!f)
-            return -ERR_NO_MEMORY;
-        fs->list = f;
-        fs->cap = cap;
-    }
+    if (!f)
+        return -ERR_NO_MEMORY;
+    fs->list = f;
     f = &fs->list[fs->n++];
     *f = (struct fill){.partition = partition,
                        .stage = FILL_STAGE_NEW,

@@ -144,7 +144,8 @@ struct fill {
 
 struct fills {
     struct fill *list;
-    uint32_t n, cap;
+    uint32_t n;
+    size_t cap;
     uint32_t cursor;
     uint64_t n_questions;
     struct fill_permit permit;

@@ -1,16 +1,6 @@
 /* records: see records.h. */
 #include "server/core/value/records.h"
 
-static struct slice put_bytes(uint8_t **at, struct slice s)
-{
-    struct slice copy = slice_of(*at, s.len);
-
-    if (s.len)
-        memcpy(*at, s.data, s.len);
-    *at += s.len;
-    return copy;
-}
-
 size_t records_size(const struct wire_record *records, size_t n)
 {
     size_t bytes = n * sizeof *records + _Alignof(struct wire_record);
@@ -36,12 +26,12 @@ struct blob *records_copy(const struct wire_record *records, size_t n, struct sl
     at += n * sizeof *records;
     for (size_t i = 0; i < n; i++) {
         copy[i] = records[i];
-        copy[i].key.partition = put_bytes(&at, records[i].key.partition);
-        copy[i].key.sort = put_bytes(&at, records[i].key.sort);
-        copy[i].state.value = put_bytes(&at, records[i].state.value);
+        copy[i].key.partition = slice_keep(&at, records[i].key.partition);
+        copy[i].key.sort = slice_keep(&at, records[i].key.sort);
+        copy[i].state.value = slice_keep(&at, records[i].state.value);
     }
     if (cursor)
-        *cursor = put_bytes(&at, *cursor);
+        *cursor = slice_keep(&at, *cursor);
     *ret = copy;
     return blob;
 }

@@ -17,13 +17,7 @@
  */
 #include "server/core/value/voters.h"
 
-static bool holds(const uint32_t *list, size_t n, uint32_t member)
-{
-    for (size_t i = 0; i < n; i++)
-        if (list[i] == member)
-            return true;
-    return false;
-}
+#include "proto/array.h"
 
 uint32_t voters_count(size_t n_usable)
 {
@@ -47,8 +41,8 @@ static bool is_better(const struct wire_ring *ring, const uint32_t *chosen, uint
                       uint32_t b)
 {
     uint32_t zone_a = n_in_zone(ring, chosen, n, a), zone_b = n_in_zone(ring, chosen, n, b);
-    bool is_a = holds(ring->voters, ring->n_voters, a),
-         is_b = holds(ring->voters, ring->n_voters, b);
+    bool is_a = array_has_u32(ring->voters, ring->n_voters, a),
+         is_b = array_has_u32(ring->voters, ring->n_voters, b);
 
     if (zone_a != zone_b)
         return zone_a < zone_b;
@@ -83,7 +77,7 @@ uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_M
         uint32_t best = UINT32_MAX;
 
         for (uint32_t i = 0; i < ring->n_members; i++)
-            if (ring->members[i].weight > 0 && !holds(out, k, i) &&
+            if (ring->members[i].weight > 0 && !array_has_u32(out, k, i) &&
                 (best == UINT32_MAX || is_better(ring, out, k, i, best)))
                 best = i;
         insert(out, k, best);
@@ -103,7 +97,7 @@ struct voters_step voters_next(const struct wire_ring *ring, const bool *can_vot
     uint32_t n_able = 0;
 
     for (uint32_t i = n; i-- > 0;) {
-        if (holds(ring->voters, ring->n_voters, wanted[i]))
+        if (array_has_u32(ring->voters, ring->n_voters, wanted[i]))
             continue;
         if (can(can_vote, wanted[i])) {
             add = (struct voters_step){VOTERS_ADD, wanted[i]};
@@ -113,7 +107,7 @@ struct voters_step voters_next(const struct wire_ring *ring, const bool *can_vot
         }
     }
     for (size_t i = 0; i < ring->n_voters; i++)
-        if (!holds(wanted, n, ring->voters[i]) &&
+        if (!array_has_u32(wanted, n, ring->voters[i]) &&
             (remove.move == VOTERS_STAY || can(can_vote, remove.member) ||
              !can(can_vote, ring->voters[i])))
             remove = (struct voters_step){VOTERS_REMOVE, ring->voters[i]};

@@ -19,6 +19,7 @@
  */
 #include "server/edge/control/ring_keeper.h"
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 #include "server/core/access/excerpt.h"
 #include "server/core/membership/form.h"
@@ -26,7 +27,6 @@
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
-#include "storage/bytes.h"
 #include <inttypes.h>
 
 /* Cookies of our writes. form_driver.c has cookie 1 on the same queue. */

@@ -22,6 +22,7 @@
  * ends.
  */
 #include "server/edge/process/disk.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -51,21 +52,16 @@ __attribute__((format(printf, 2, 3))) static void say(char why[DISK_WHY_BYTES], 
 
 void disk_id_text(const struct wire_id *id, char out[2 * WIRE_ID_BYTES + 1])
 {
-    for (size_t i = 0; i < WIRE_ID_BYTES; i++)
-        snprintf(out + 2 * i, 3, "%02x", id->b[i]);
+    chars_hex(id->b, WIRE_ID_BYTES, out);
 }
 
 int disk_id_parse(const char *text, struct wire_id *ret)
 {
-    struct wire_id id;
-    if (strlen(text) != 2 * WIRE_ID_BYTES ||
-        strspn(text, "0123456789abcdef") != 2 * (size_t)WIRE_ID_BYTES)
+    struct slice digits = slice_str(text);
+
+    if (digits.len != 2 * WIRE_ID_BYTES || strspn(text, "0123456789abcdef") != digits.len)
         return -ERR_CORRUPT;
-    for (size_t i = 0; i < WIRE_ID_BYTES; i++) {
-        char pair[3] = {text[2 * i], text[2 * i + 1], 0};
-        id.b[i] = (uint8_t)strtoul(pair, NULL, 16);
-    }
-    *ret = id;
+    chars_take_hex(&digits, WIRE_ID_BYTES, ret->b);
     return 0;
 }
 

@@ -1,4 +1,5 @@
 /* joining_plan: the options that follow from a join token. See joining.h. */
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/tls/secret.h"
 #include "proto/tls/secret_file.h"
@@ -42,8 +43,8 @@ int joining_mark(const struct join_token *token, char ret[JOINING_MARK_BYTES])
     uint8_t lock[ACCESS_SECRET_BYTES];
     int rc = join_token_lock(token, lock);
 
-    for (size_t i = 0; rc == 0 && i < sizeof(lock); i++)
-        snprintf(ret + 2 * i, 3, "%02x", lock[i]);
+    if (rc == 0)
+        chars_hex(lock, sizeof(lock), ret);
     return rc;
 }
 

@@ -15,6 +15,7 @@
  * Deliberately not done: files, rotation, syslog. stderr is what service managers collect.
  */
 #include "server/edge/process/log.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "server/edge/process/log_json.h"
 #include <limits.h>
@@ -228,7 +229,6 @@ void log_die(const char *fmt, ...)
 
 void log_text_into(struct slice s, char *out, size_t cap)
 {
-    static const char hex[] = "0123456789abcdef";
     bool quote = s.len == 0;
     size_t n = 0;
 
@@ -242,10 +242,7 @@ void log_text_into(struct slice s, char *out, size_t cap)
             out[n++] = '\\';
             out[n++] = (char)c;
         } else if (c < ' ' || c >= 127) {
-            out[n++] = '\\';
-            out[n++] = 'x';
-            out[n++] = hex[c >> 4];
-            out[n++] = hex[c & 15];
+            n += (size_t)snprintf(out + n, cap - n, "\\x%02x", c);
         } else {
             out[n++] = (char)c;
         }
@@ -285,6 +282,6 @@ struct log_text log_date(uint64_t ms)
 struct log_text log_id(const struct wire_id *id)
 {
     struct log_text t;
-    snprintf(t.s, sizeof(t.s), "%02x%02x%02x", id->b[0], id->b[1], id->b[2]);
+    chars_hex(id->b, 3, t.s);
     return t;
 }

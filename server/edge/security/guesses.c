@@ -9,6 +9,8 @@
  * An IPv6 network has a leaky bucket besides: each guess takes NETWORK_GUESS_MS to drain.
  */
 #include "server/edge/security/guesses.h"
+
+#include "proto/number.h"
 #include <netinet/in.h>
 #include <stddef.h>
 #include <string.h>
@@ -40,22 +42,14 @@ struct guesser guesser_of(const struct sockaddr_storage *from)
     return who;
 }
 
-/* The finaliser of splitmix64. */
-static uint64_t mix(uint64_t z)
-{
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
-
 static size_t set_index(const struct guesses *g, struct guesser who)
 {
-    return mix(mix(who.bits ^ g->seed) ^ who.host) % GUESSES_SETS;
+    return mix_u64(mix_u64(who.bits ^ g->seed) ^ who.host) % GUESSES_SETS;
 }
 
 static size_t network_index(const struct guesses *g, struct guesser who)
 {
-    return mix(who.bits ^ g->seed) % GUESSES_NETWORKS;
+    return mix_u64(who.bits ^ g->seed) % GUESSES_NETWORKS;
 }
 
 /* Guesses of the row that still count: those with this mark, or all if it is 0. */

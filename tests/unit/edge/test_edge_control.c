@@ -483,7 +483,7 @@ static void ask_for(struct rig *r, struct wire_change change, uint32_t deadline_
     letter->u.question.request = blob_copy(body);
     letter->u.question.encode = wire_response_pack;
     buf_deinit(&frame);
-    admin_take(&r->control.admin, &r->control, letter);
+    admin_take(&r->control, letter);
 }
 
 static void ask_to_add(struct rig *r, const char *name, uint32_t deadline_ms)

@@ -1,6 +1,6 @@
-/* bytes: integers of n bytes (1 .. 8) in little- or big-endian order, for all formats on disk. */
-#ifndef QUOIT_STORAGE_BYTES_H
-#define QUOIT_STORAGE_BYTES_H
+/* bytes: integers of n bytes (1 .. 8) in little- or big-endian order, for all formats. */
+#ifndef QUOIT_PROTO_BYTES_H
+#define QUOIT_PROTO_BYTES_H
 
 #include <endian.h>
 #include <stdint.h>
@@ -23,8 +23,8 @@ static inline uint64_t bytes_get_le(const uint8_t *in, unsigned n)
 
 static inline void bytes_put_be(uint8_t *out, uint64_t value, unsigned n)
 {
-    for (unsigned i = 0; i < n; i++)
-        out[i] = (uint8_t)(value >> (8 * (n - 1 - i)));
+    value = htobe64(value << (64 - 8 * n));
+    memcpy(out, &value, n);
 }
 
 static inline uint64_t bytes_get_be(const uint8_t *in, unsigned n)

@@ -1,0 +1,111 @@
+/* The small functions that all rooms share: chars, bytes, numbers, arrays, cursors into slices. */
+#include "proto/array.h"
+#include "proto/bytes.h"
+#include "proto/chars.h"
+#include "proto/number.h"
+#include "tests/unit/test.h"
+
+static void text_is_cut_to_its_buffer(void **state)
+{
+    char text[8];
+
+    assert_string_equal(chars_copy(text, sizeof(text), (struct slice){0}), "");
+    assert_string_equal(chars_copy(text, sizeof(text), slice_str("12345678")), "1234567");
+    chars_copy(text, sizeof(text), slice_str("ab"));
+    chars_append(text, sizeof(text), "%d", 12);
+    assert_string_equal(text, "ab12");
+    chars_append(text, sizeof(text), "%s", "3456");
+    chars_append(text, sizeof(text), "more");
+    assert_string_equal(text, "ab12345");
+}
+
+static void hexadecimal_is_written_small_and_read_in_either_case(void **state)
+{
+    struct slice text = slice_str("09aFf0/");
+    uint8_t bytes[3];
+    char again[7];
+
+    assert_true(chars_take_hex(&text, 3, bytes));
+    assert_true(slice_equal(text, slice_str("/")));
+    chars_hex(bytes, 3, again);
+    assert_string_equal(again, "09aff0");
+    assert_false(chars_take_hex(&(struct slice){(const uint8_t *)"0g", 2}, 1, bytes));
+    assert_false(chars_take_hex(&(struct slice){(const uint8_t *)"00", 1}, 1, bytes));
+}
+
+static void case_and_swaps_are_cheap_only_if_lenient(void **state)
+{
+    char word[CHARS_WORD_MAX + 2] = {0};
+
+    assert_int_equal(chars_edits("kitten", "sitting", false), 3);
+    assert_int_equal(chars_edits("", "abc", true), 3);
+    assert_int_equal(chars_edits("Stauts", "status", false), 3);
+    assert_int_equal(chars_edits("Stauts", "status", true), 1);
+    memset(word, 'a', CHARS_WORD_MAX);
+    assert_int_equal(chars_edits(word, word, false), 0);
+    word[CHARS_WORD_MAX] = 'a';
+    assert_int_equal(chars_edits(word, word, false), CHARS_WORD_MAX);
+}
+
+static void a_slice_is_taken_from_its_front_or_not_at_all(void **state)
+{
+    struct slice s = slice_str("quoit://x"), taken;
+    uint8_t room[4], *at = room;
+
+    assert_false(slice_take_text(&s, "quoit:/x"));
+    assert_false(slice_take(&s, 10, &taken));
+    assert_true(slice_take_text(&s, "quoit:"));
+    assert_true(slice_take(&s, 2, &taken) && slice_equal(taken, slice_str("//")));
+    assert_true(slice_begins(s, slice_str("x")) && !slice_begins(s, slice_str("xy")));
+    assert_ptr_equal(slice_keep(&at, taken).data, room);
+    assert_ptr_equal(slice_put(at, s), room + 3);
+    assert_memory_equal(room, "//x", 3);
+}
+
+static void big_endian_numbers_keep_their_low_bytes(void **state)
+{
+    uint8_t bytes[9] = {0};
+
+    for (unsigned n = 1; n <= 8; n++) {
+        bytes_put_be(bytes, 0x0807060504030201, n);
+        assert_true(bytes[0] == n && bytes[n - 1] == 1 && bytes[n] == 0);
+        assert_true(bytes_get_be(bytes, n) == (0x0807060504030201 & UINT64_MAX >> (64 - 8 * n)));
+    }
+}
+
+static void the_mix_is_that_of_splitmix64(void **state)
+{
+    assert_true(mix_u64(NUMBER_GOLDEN) == 0xe220a8397b1dcdaf);
+}
+
+static void an_array_doubles_and_keeps_its_items(void **state)
+{
+    uint32_t *array = NULL;
+    size_t cap = 0;
+
+    for (uint32_t n = 0; n <= ARRAY_CAP_FIRST; n++) {
+        array = array_grow(array, &cap, n + 1, sizeof(*array));
+        assert_non_null(array);
+        array[n] = n;
+    }
+    assert_int_equal(cap, 2 * ARRAY_CAP_FIRST);
+    array = array_grow(array, &cap, 4 * ARRAY_CAP_FIRST + 1, sizeof(*array));
+    assert_int_equal(cap, 8 * ARRAY_CAP_FIRST);
+    assert_true(array_has_u32(array, 4, 3) && !array_has_u32(array, 4, 4));
+    free(array);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(text_is_cut_to_its_buffer),
+        cmocka_unit_test(hexadecimal_is_written_small_and_read_in_either_case),
+        cmocka_unit_test(case_and_swaps_are_cheap_only_if_lenient),
+        cmocka_unit_test(a_slice_is_taken_from_its_front_or_not_at_all),
+        cmocka_unit_test(big_endian_numbers_keep_their_low_bytes),
+        cmocka_unit_test(the_mix_is_that_of_splitmix64),
+        cmocka_unit_test(an_array_doubles_and_keeps_its_items),
+    };
+
+    return cmocka_run_group_tests_name("common", tests, NULL, NULL);
+}
