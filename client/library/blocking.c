@@ -1,7 +1,8 @@
 /* blocking: the blocking functions of quoit.h.
  *
  * A blocking call is an asynchronous request, and turns of the edge until the request has ended.
- * Its callback copies the result into the handle, so that the result outlives the turn.
+ * Its callback copies the result into the handle, so that the result outlives the turn. Inside a
+ * callback the request is refused when it is submitted, so a handle has one such call at a time.
  */
 #include "client/library/handle.h"
 #include "client/library/update.h"
@@ -69,7 +70,6 @@ static void lose_value(struct quoit_result *result)
 
 void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
-    const bool *is_update = ctx; /* or NULL */
     struct quoit_result *out = &q->waited;
 
     *out = *r;
@@ -79,7 +79,7 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
     if (keep_bytes(q, r, out) < 0) {
         *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
         out->text = err_text(out->code);
-        if (r->code == 0 && is_update && *is_update)
+        if (r->code == 0 && q->op == OP_UPDATE)
             lose_value(out);
     }
     out->text = handle_copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
@@ -135,8 +135,7 @@ int quoit_update(struct quoit *q, const void *key, size_t key_len,
                  const struct quoit_update *update, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    bool is_update = true;
-    int r = quoit_update_async(q, key, key_len, update, options, handle_on_waited, &is_update);
+    int r = quoit_update_async(q, key, key_len, update, options, handle_on_waited, NULL);
 
     return wait_for(q, r, ret);
 }

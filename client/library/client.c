@@ -161,9 +161,9 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
     case RESULT_LOGIN:
         return told ? users_fill_whoami(&res->u.login, arena_for(q, res), told) : 0;
     case RESULT_ACCESS: /* a change has no lists, and leaves those of the last LIST alone */
-        return told ? users_fill_access(&res->u.access, done->change ? NULL : arena_for(q, res),
-                                        told)
-                    : 0;
+        if (!told)
+            return 0;
+        return users_fill_access(&res->u.access, done->change ? NULL : arena_for(q, res), told);
     default: /* no function of the library asks for it */
         return -ERR_INTERNAL;
     }
@@ -185,6 +185,7 @@ void handle_on_done(void *ctx, const struct session_done *done)
         done->take(done);
     if (!done->callback)
         return;
+    q->op = done->op;
     q->filled = RESULT_NONE;
     q->expiry = (struct quoit_expiry){0};
     q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;

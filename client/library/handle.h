@@ -45,7 +45,8 @@ struct quoit {
     /* Indexed by enum wire_result, which is shorter than the table of operations: the lists of the
      * last result of each kind, and of the last blocking one. */
     struct arena results[OP_TABLE_LINES], kept_results[OP_TABLE_LINES];
-    enum wire_result filled;    /* the arena of the result handed to a callback, or RESULT_NONE */
+    enum wire_op op;            /* of the result handed to a callback */
+    enum wire_result filled;    /* the arena that this result uses, or RESULT_NONE */
     struct arena kept_many;     /* results of the last call with many keys */
     struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
 };
