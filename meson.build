@@ -42,6 +42,7 @@ zstd_dep = dependency('libzstd', version: '>= 1.4')
 
 subdir('proto')
 subdir('storage')
+subdir('client/json')  # before the server, which may link it
 subdir('server')
 subdir('client')
 # scripts/package builds a copy of the tree without tests.

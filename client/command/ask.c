@@ -11,7 +11,7 @@
 int ask_possible(const struct cli *cli, const char *yes, const char *dry_run)
 {
     /* The user must be able to see what the question is about. */
-    bool sees = !cli_is_json(cli) && !cli->quiet && cli->out_tty && cli->err_tty;
+    bool sees = cli_talks(cli) && cli->out_tty && cli->err_tty;
 
     if (cli->opt.of[OPT_YES] || cli->opt.of[OPT_DRY_RUN] || (sees && isatty(STDIN_FILENO)))
         return CLI_OK;

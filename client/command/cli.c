@@ -16,8 +16,6 @@
 #include "proto/bucket.h"
 #include "proto/limits.h"
 
-#define COLUMNS 80
-
 const struct quoit_options cli_at_once = {.flags = QUOIT_FAIL_FAST};
 
 /* ---- options ----------------------------------------------------------------------------- */
@@ -288,14 +286,13 @@ int cli_key(const struct cli *cli, const char *arg, struct buf *out)
     return CLI_OK;
 }
 
-void cli_show_key(const struct cli *cli, struct slice key, char ret[CLI_SHOWN_KEY_BYTES])
+struct text cli_show_key(const struct cli *cli, struct slice key)
 {
-    char shown[200], sort[100];
+    struct text t = text_shown(key, 200);
 
-    text_show(key, shown, sizeof(shown));
-    text_show(slice_of(cli->sort, cli->sort_len), sort, sizeof(sort));
-    snprintf(ret, CLI_SHOWN_KEY_BYTES, "%s%s%s", shown, *shown && *sort ? " --sort " : "",
-             *shown ? sort : "");
+    if (key.len > 0 && cli->sort_len > 0)
+        text_append(&t, " --sort %s", text_shown(slice_of(cli->sort, cli->sort_len), 100).s);
+    return t;
 }
 
 struct quoit_options cli_key_options(const struct cli *cli)
@@ -322,14 +319,11 @@ int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct slice key))
 
 static void report_too_large(const char *name, const struct stat *st)
 {
-    char size[32];
-
-    if (!S_ISREG(st->st_mode)) {
+    if (S_ISREG(st->st_mode))
+        report("put %s: value is %s, the limit is 8 MiB. Split it.", name,
+               text_bytes((uint64_t)st->st_size).s);
+    else
         report("put: %s has more than 8 MiB, the limit of a value. Split it.", name);
-        return;
-    }
-    text_show_bytes((uint64_t)st->st_size, size, sizeof(size));
-    report("put %s: value is %s, the limit is 8 MiB. Split it.", name, size);
 }
 
 static int read_all(int fd, const char *name, struct buf *out)
@@ -375,38 +369,6 @@ int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *
     r = read_all(fd, arg + 1, out);
     close(fd);
     return r;
-}
-
-void cli_words_to(FILE *to, const char *text, int indent)
-{
-    int column = indent;
-
-    while (*text) {
-        int len = (int)strcspn(text, " ");
-
-        if (column > indent && column + 1 + len > COLUMNS) {
-            fprintf(to, "\n%*s", indent, "");
-            column = indent;
-        } else if (column > indent) {
-            fputc(' ', to);
-            column++;
-        }
-        fprintf(to, "%.*s", len, text);
-        column += len;
-        text += len + (text[len] == ' ');
-    }
-    fputc('\n', to);
-}
-
-void cli_words(const char *text, int indent)
-{
-    cli_words_to(stdout, text, indent);
-}
-
-void cli_id_hex(const uint8_t id[16], char ret[33])
-{
-    for (int i = 0; i < 16; i++)
-        snprintf(ret + 2 * i, 3, "%02x", id[i]);
 }
 
 static int write_shown(const struct cli *cli, struct slice bytes,
@@ -456,73 +418,35 @@ int cli_finish(int code)
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-void cli_json_bytes(json_t *object, const char *name, struct slice bytes)
+struct field cli_field_bytes(const char *name, struct slice bytes)
 {
-    const char *data = bytes.len ? (const char *)bytes.data : "";
-    char name_b64[64];
-    struct buf b64;
+    struct buf b64 = {0};
+    json_t *object = NULL;
 
-    if (text_is_utf8(bytes)) {
-        json_object_set_new(object, name, json_stringn(data, bytes.len));
-        return;
-    }
-    buf_init(&b64);
-    if (text_base64_encode(bytes, &b64) == 0) {
-        snprintf(name_b64, sizeof(name_b64), "%s_b64", name);
-        json_object_set_new(object, name_b64, json_stringn((char *)b64.data, b64.len));
-    }
+    if (text_is_utf8(bytes))
+        return field_json(name, json_stringn(bytes.len ? (const char *)bytes.data : "", bytes.len));
+    if (text_base64_encode(bytes, &b64) == 0)
+        object = json_pack("{s+:s%}", name, "_b64", (const char *)b64.data, b64.len);
     buf_deinit(&b64);
+    return field_json(NULL, object);
 }
 
-void cli_json_key(const struct cli *cli, json_t *object, struct slice key)
+struct field cli_field_key(const struct cli *cli, struct slice key)
 {
-    cli_json_bytes(object, "key", key);
-    if (cli->sort_len > 0)
-        cli_json_bytes(object, "sort_key", slice_of(cli->sort, cli->sort_len));
+    struct field row = cli_field_bytes("key", key);
+
+    if (cli->sort_len == 0)
+        return row;
+    return field_json(
+        NULL, FIELDS({row, cli_field_bytes("sort_key", slice_of(cli->sort, cli->sort_len))}));
 }
 
-void cli_json_int(json_t *object, const char *name, uint64_t value)
+struct field cli_field_expiry(uint64_t expires_ms)
 {
-    json_object_set_new(object, name, json_integer((json_int_t)value));
-}
+    struct field ms = field_known("expires_ms", expires_ms > 0, expires_ms);
+    struct field text = field_text("expires", expires_ms ? text_moment(expires_ms).s : NULL);
 
-void cli_json_known(json_t *object, const char *name, bool known, uint64_t value)
-{
-    json_object_set_new(object, name, known ? json_integer((json_int_t)value) : json_null());
-}
-
-void cli_json_text(json_t *object, const char *name, const char *text)
-{
-    json_object_set_new(object, name, text ? json_string(text) : json_null());
-}
-
-void cli_json_id(json_t *object, const char *name, const uint8_t id[16])
-{
-    char hex[33];
-
-    cli_id_hex(id, hex);
-    json_object_set_new(object, name, json_string(hex));
-}
-
-void cli_json_version(json_t *object, const struct quoit_version *version)
-{
-    char text[64];
-
-    if (version->hlc == 0 && version->actor == 0)
-        return;
-    condition_show_version(version, text);
-    cli_json_text(object, "version", text);
-    text_show_moment(version->hlc >> 16, text, sizeof(text));
-    cli_json_text(object, "written", text);
-}
-
-void cli_json_moment(json_t *object, uint64_t expires_ms)
-{
-    char text[64];
-
-    text_show_moment(expires_ms, text, sizeof(text));
-    cli_json_known(object, "expires_ms", expires_ms > 0, expires_ms);
-    cli_json_text(object, "expires", expires_ms ? text : NULL);
+    return field_json(NULL, FIELDS({ms, text}));
 }
 
 int cli_json_print(const struct cli *cli, json_t *object)

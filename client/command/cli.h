@@ -6,11 +6,11 @@
 #ifndef QUOIT_CLIENT_CLI_H
 #define QUOIT_CLIENT_CLI_H
 
-#include <jansson.h>
-#include <stdio.h>
-
 #include "client/command/password.h"
+#include "client/command/screen.h"
+#include "client/command/text/text.h"
 #include "client/command/verbs.h"
+#include "client/json/fields.h"
 #include "client/quoit.h"
 #include "proto/slice.h"
 
@@ -44,7 +44,7 @@ enum cli_output {
 /* In front of a local variable: calls `deinit` with its address when it goes out of scope. */
 #define CLEANUP(deinit) __attribute__((cleanup(deinit)))
 
-#define CLI_SHOWN_KEY_BYTES 320
+#define CLI_REASON_BYTES 300     /* of a node's sentence within a message; a longer one is cut */
 #define CLI_HINT_TIMEOUT_MS 500u /* of a request that only serves a hint; a person waits for it */
 #define CLI_SEE_RIGHTS "`quoit whoami` shows your rights."
 
@@ -77,6 +77,12 @@ static inline bool cli_is_verb(const struct cli *cli, const char *name)
 static inline bool cli_is_json(const struct cli *cli)
 {
     return cli->output == OUTPUT_JSON || cli->output == OUTPUT_JSONL;
+}
+
+/* True if stdout gets sentences: neither JSON nor --quiet is asked for. */
+static inline bool cli_talks(const struct cli *cli)
+{
+    return !cli_is_json(cli) && !cli->quiet;
 }
 
 /* True if the only argument is a `-` that does not stand behind `--`. */
@@ -177,7 +183,7 @@ int cli_choice(const struct cli *cli, enum opt_id id, unsigned *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
 /* A key for a message, with the sort key of --sort as it is typed: "room:7 --sort 10:00". */
-void cli_show_key(const struct cli *cli, struct slice key, char ret[CLI_SHOWN_KEY_BYTES]);
+struct text cli_show_key(const struct cli *cli, struct slice key);
 /* The options of a get, put or del. They point into `cli`. */
 struct quoit_options cli_key_options(const struct cli *cli);
 /* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit
@@ -185,11 +191,6 @@ struct quoit_options cli_key_options(const struct cli *cli);
 int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct slice key));
 /* Appends the value: literal, `-` standard input, `@file`. */
 int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *out);
-/* Prints text wrapped at 80 columns and indented by `indent`. The cursor must already be at that
- * column. */
-void cli_words_to(FILE *to, const char *text, int indent);
-void cli_words(const char *text, int indent); /* on stdout */
-void cli_id_hex(const uint8_t id[16], char ret[33]);
 /* Writes stored data to stdout: unchanged to a pipe or file; to a terminal with control characters
  * escaped, so that the terminal does not act on them. 0, -QUOIT_ERR_IO, -QUOIT_ERR_NO_MEMORY. */
 int cli_write(const struct cli *cli, struct slice bytes);
@@ -199,18 +200,12 @@ int cli_write_json(const struct cli *cli, struct slice json);
  * pipe) and turns CLI_OK into CLI_ERROR. */
 int cli_finish(int code);
 
-/* Sets name, or name_b64 when the bytes are not UTF-8. */
-void cli_json_bytes(json_t *object, const char *name, struct slice bytes);
-/* Sets key, and sort_key if --sort gives one. */
-void cli_json_key(const struct cli *cli, json_t *object, struct slice key);
-void cli_json_int(json_t *object, const char *name, uint64_t value);
-/* Sets the value, or null if `known` is false. */
-void cli_json_known(json_t *object, const char *name, bool known, uint64_t value);
-void cli_json_text(json_t *object, const char *name, const char *text); /* NULL: null */
-void cli_json_id(json_t *object, const char *name, const uint8_t id[16]);
-void cli_json_version(json_t *object, const struct quoit_version *version);
-/* Sets expires_ms and expires, both null for 0. */
-void cli_json_moment(json_t *object, uint64_t expires_ms);
+/* Rows for FIELDS. This one is `name`, or name_b64 when the bytes are not UTF-8. */
+struct field cli_field_bytes(const char *name, struct slice bytes);
+/* key, and sort_key if --sort gives one. */
+struct field cli_field_key(const struct cli *cli, struct slice key);
+/* expires_ms and expires, both null for 0. */
+struct field cli_field_expiry(uint64_t expires_ms);
 /* Prints the object and releases it: indented for json, on one line for jsonl. */
 int cli_json_print(const struct cli *cli, json_t *object);
 

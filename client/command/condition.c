@@ -23,10 +23,9 @@ const char *condition_option(const struct opt_values *opt)
     return NULL;
 }
 
-void condition_show_version(const struct quoit_version *version, char ret[CONDITION_VERSION_BYTES])
+struct text condition_show_version(const struct quoit_version *version)
 {
-    snprintf(ret, CONDITION_VERSION_BYTES, "%016" PRIx64 "-%016" PRIx64, version->hlc,
-             version->actor);
+    return text_format("%016" PRIx64 "-%016" PRIx64, version->hlc, version->actor);
 }
 
 static bool is_digits(const char *text)

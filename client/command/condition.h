@@ -3,15 +3,14 @@
 #define QUOIT_CLIENT_CONDITION_H
 
 #include "client/command/opt.h"
+#include "client/command/text/text.h"
 #include "client/quoit.h"
-
-#define CONDITION_VERSION_BYTES 34
 
 /* The name of an option that is given and needs a strong bucket, without the dashes; or NULL. */
 const char *condition_option(const struct opt_values *opt);
 
-/* Writes a version as get and put print it: two numbers of 16 hexadecimal digits. */
-void condition_show_version(const struct quoit_version *version, char ret[CONDITION_VERSION_BYTES]);
+/* A version as get and put print it: two numbers of 16 hexadecimal digits. */
+struct text condition_show_version(const struct quoit_version *version);
 /* Reads such a version, or a fencing token: the hlc in decimal, which leaves the actor 0. */
 bool condition_parse_version(const char *text, struct quoit_version *ret);
 /* Reads a whole number of 64 bits in decimal, with or without a sign. */

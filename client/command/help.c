@@ -175,23 +175,18 @@ int help_main(const char *topic)
 
 /* ---- the tables, for generators ---------------------------------------------------------- */
 
-static void set_string(json_t *object, const char *name, const char *value)
+/* A text that a row lacks is left out. */
+static struct field given(const char *name, const char *text)
 {
-    if (value)
-        json_object_set_new(object, name, json_string(value));
+    return FIELD_IF(text, field_text(name, text));
 }
 
 static json_t *dump_option(const struct opt *o)
 {
-    json_t *object = json_object();
     char letter[2] = {o->letter, '\0'};
 
-    set_string(object, "name", o->name);
-    set_string(object, "letter", o->letter ? letter : NULL);
-    set_string(object, "arg", o->arg);
-    set_string(object, "env", o->env);
-    set_string(object, "help", o->help);
-    return object;
+    return FIELDS({given("name", o->name), given("letter", o->letter ? letter : NULL),
+                   given("arg", o->arg), given("env", o->env), given("help", o->help)});
 }
 
 static json_t *dump_ids(const enum opt_id *ids)
@@ -205,34 +200,29 @@ static json_t *dump_ids(const enum opt_id *ids)
 
 static json_t *dump_verb(const struct verb *v)
 {
-    json_t *object = json_object();
-
-    set_string(object, "name", v->name);
-    set_string(object, "usage", v->usage);
-    set_string(object, "summary", v->summary);
-    set_string(object, "about", v->about);
-    set_string(object, "examples", v->examples);
-    set_string(object, "outputs", v->outputs);
-    set_string(object, "exits", v->exits);
-    set_string(object, "see_also", v->see_also);
-    json_object_set_new(object, "options", dump_ids(v->options));
-    return object;
+    return FIELDS({
+        given("name", v->name),
+        given("usage", v->usage),
+        given("summary", v->summary),
+        given("about", v->about),
+        given("examples", v->examples),
+        given("outputs", v->outputs),
+        given("exits", v->exits),
+        given("see_also", v->see_also),
+        field_json("options", dump_ids(v->options)),
+    });
 }
 
 int help_dump(void)
 {
-    json_t *root = json_object(), *list = json_array();
-    int id;
+    json_t *root, *options = json_array(), *verbs = json_array();
 
-    for (id = OPT_END + 1; id < OPT_COUNT; id++)
-        json_array_append_new(list, dump_option(opt_find((enum opt_id)id)));
-    json_object_set_new(root, "options", list);
-    list = json_array();
+    for (int id = OPT_END + 1; id < OPT_COUNT; id++)
+        json_array_append_new(options, dump_option(opt_find((enum opt_id)id)));
     for (size_t i = 0; verb_at(i); i++)
-        json_array_append_new(list, dump_verb(verb_at(i)));
-    json_object_set_new(root, "verbs", list);
-    set_string(root, "exit_codes", exit_codes);
-    set_string(root, "version", quoit_version_string());
+        json_array_append_new(verbs, dump_verb(verb_at(i)));
+    root = json_pack("{s:o, s:o, s:s, s:s}", "options", options, "verbs", verbs, "exit_codes",
+                     exit_codes, "version", quoit_version_string());
     json_dumpf(root, stdout, JSON_INDENT(1));
     putchar('\n');
     json_decref(root);

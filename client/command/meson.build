@@ -44,8 +44,8 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
-  'admin/bucket_view.c', 'admin/endpoints.c', 'admin/job.c', 'admin/plan_view.c',
-  'admin/status_json.c', 'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
+  'admin/endpoints.c', 'admin/job.c', 'admin/plan_view.c',
+  'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'lock/lease.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
   'verbs.c')
@@ -59,14 +59,13 @@ configure_file(output: 'verb_list.h', configuration: {
   'VERB_LIST_NAMES': ', '.join(verb_names), 'VERB_LIST_ADDRESSES': '&' + ', &'.join(verb_names)})
 
 # The command uses the library through quoit.h only; cli_dep is for tests of its helpers.
-jansson_dep = dependency('jansson')
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'admin/pace.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
     'condition.c', 'histogram.c', 'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
-    'progress.c', 'report.c', 'text/life.c', 'text/lines.c', 'text/magic.c', 'text/text.c'],
-  dependencies: [proto_dep, jansson_dep, math_dep], include_directories: root_inc)
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, jansson_dep, math_dep],
+    'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c', 'text/text.c'],
+  dependencies: [json_dep, math_dep], include_directories: root_inc)
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, math_dep],
   include_directories: root_inc)
 
 # What the verb import is made of, for its tests.

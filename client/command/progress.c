@@ -70,17 +70,15 @@ void progress_text(struct progress *p, double fraction, const char *text)
 
 void progress_show(struct progress *p, double fraction, uint64_t count, double per_second)
 {
-    char done[32], rate[32], text[80];
+    struct text text;
 
     if (!is_due(p))
         return;
-    text_show_count(count, done, sizeof(done));
-    text_show_count((uint64_t)per_second, rate, sizeof(rate));
-    snprintf(text, sizeof(text), "%s  %s/s", done, rate);
+    text = text_format("%s  %s/s", text_count(count).s, text_count((uint64_t)per_second).s);
     if (fraction < 0)
-        fprintf(stderr, "\r\033[K%s  %s", p->what, text);
+        fprintf(stderr, "\r\033[K%s  %s", p->what, text.s);
     else
-        draw(p, fraction, text);
+        draw(p, fraction, text.s);
 }
 
 void progress_clear(struct progress *p)

@@ -12,7 +12,6 @@
 #include "client/command/text/text.h"
 
 #define REPORT_BYTES_MAX 2048
-#define REPORT_COLUMNS 80
 #define REPORT_INDENT 7 /* strlen("quoit: ") */
 
 /* Width of a word in columns, counted as code points, which is enough for messages. */
@@ -43,7 +42,7 @@ static void print_wrapped(const char *text)
         len = strcspn(text, " \n");
         text_show(slice_of(text, len), word, sizeof(word));
         width = columns(word, strlen(word));
-        if (!first && column + 1 + width > REPORT_COLUMNS) {
+        if (!first && column + 1 + width > SCREEN_COLUMNS) {
             fprintf(stderr, "\n%*s", REPORT_INDENT, "");
             column = REPORT_INDENT;
         } else if (!first) {
@@ -135,12 +134,9 @@ static void report_limit(const struct cli *cli, const char *head, const struct q
     bool key = r->code == -QUOIT_ERR_KEY_TOO_LARGE;
     const char *keys = cli->sort_len ? "key with its sort key" : "key";
     const char *values = cli->opt.of[OPT_IF_VALUE] ? "value with its --if-value" : "value";
-    char limit[32], actual[32];
 
-    text_show_bytes(r->limit, limit, sizeof(limit));
-    text_show_bytes(r->actual, actual, sizeof(actual));
-    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : values, actual, limit,
-           key ? "" : " Split it.");
+    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : values, text_bytes(r->actual).s,
+           text_bytes(r->limit).s, key ? "" : " Split it.");
 }
 
 static void report_unreachable(const struct cli *cli, const struct quoit_result *r)
@@ -198,20 +194,17 @@ void report_not_strong(const struct cli *cli, const char *what)
 static void report_unknown(const struct cli *cli, const char *head, const char *key,
                            const struct quoit_result *r)
 {
-    char why[300], look[CLI_SHOWN_KEY_BYTES + 120] = "";
+    struct text why = text_shown(slice_str(r->text), CLI_REASON_BYTES), look = {""};
     const char *bucket = cli->opt.of[OPT_BUCKET];
 
     if (strcmp(r->text, "no answer in time") == 0)
-        snprintf(why, sizeof(why), "no answer in %g s", cli->config.timeout_ms / 1e3);
-    else
-        text_show(slice_str(r->text), why, sizeof(why));
+        why = text_format("no answer in %g s", cli->config.timeout_ms / 1e3);
     if (*key)
-        snprintf(look, sizeof(look), " (`quoit get %s%s%s%s`%s)", bucket ? "-b " : "",
-                 bucket ? bucket : "", bucket ? " " : "", key,
-                 cli->opt.of[OPT_SORT] ? " with this --sort" : "");
+        look = text_format(" (`quoit get %s%s`%s)", bucket ? text_format("-b %s ", bucket).s : "",
+                           key, cli->opt.of[OPT_SORT] ? " with this --sort" : "");
     report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Look first%s, then "
            "decide.",
-           head, why, look);
+           head, why.s, look.s);
 }
 
 static const char *access_advice(const struct cli *cli, int code)
@@ -231,27 +224,25 @@ void report_access_advice(const struct cli *cli, int code)
 {
     const char *advice = access_advice(cli, code);
 
-    if (!advice)
-        return;
-    fprintf(stderr, "%*s", REPORT_INDENT, "");
-    cli_words_to(stderr, advice, REPORT_INDENT);
+    if (advice)
+        screen_words_to(stderr, "", REPORT_INDENT, advice);
 }
 
 int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
-    char head[CLI_SHOWN_KEY_BYTES + 64], shown[CLI_SHOWN_KEY_BYTES], text[QUOIT_WHY_BYTES];
+    struct text shown = cli_show_key(cli, key);
+    struct text what_key = text_format("%s%s%s", what, key.len ? " " : "", shown.s);
+    struct text why = text_shown(slice_str(r->text), QUOIT_WHY_BYTES);
+    const char *head = what_key.s, *text = why.s;
     bool says_unwritten = is_write(cli, what) && !strstr(r->text, "nothing was written");
 
-    cli_show_key(cli, key, shown);
-    text_show(slice_str(r->text), text, sizeof(text));
-    snprintf(head, sizeof(head), "%s%s%s", what, key.len ? " " : "", shown);
     switch (-r->code) {
     case QUOIT_ERR_UNREACHABLE:
         report_unreachable(cli, r);
         break;
     case QUOIT_ERR_UNKNOWN_OUTCOME:
-        report_unknown(cli, head, shown, r);
+        report_unknown(cli, head, shown.s, r);
         break;
     case QUOIT_ERR_DEADLINE:
         report("%s: no answer in %g s%s%s%s.", head, cli->config.timeout_ms / 1e3,
@@ -317,7 +308,7 @@ int report_unknown_change(const char *what, const char *text, const char *advice
 
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *r)
 {
-    char text[300];
+    char text[CLI_REASON_BYTES];
 
     text_show(slice_str(r->text), text, sizeof(text));
     switch (-r->code) {

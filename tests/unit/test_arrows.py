@@ -19,7 +19,7 @@ import sys
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 
 # What every room of the command may include.
-COMMAND = ("client", "client/command", "client/command/text")
+COMMAND = ("client", "client/json", "client/command", "client/command/text")
 
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
@@ -77,7 +77,8 @@ ROOMS = {
                             "storage/store.h", "server/core/access", "proto/tls"),
     "server/edge/monitor": ("server/edge/security", "server/edge/control", "server/edge/worker",
                             "server/edge/loop", "server/edge/process", "proto/tls",
-                            "server/core/value", "server/core/membership/verdict.h"),
+                            "server/core/value", "server/core/membership/verdict.h",
+                            "client/json", "client/library/status.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
                     "server/core/access/excerpt.h", "server/core/value", "storage/disk",
@@ -89,9 +90,10 @@ ROOMS = {
     "client": ("client/quoit_api",),
     "client/quoit_api": (),
     "client/library": ("client", "proto/tls"),
+    "client/json": ("client",),
     "client/command/text": ("client",),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
-    "client/command": ("client", "client/command/text"),
+    "client/command": ("client", "client/json", "client/command/text"),
     "client/command/admin": COMMAND,
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),

@@ -4,11 +4,11 @@
  * the same name while the question is open stays. A set names the id too, since the right admin
  * for one bucket is given by id.
  */
-#include "client/command/admin/bucket_view.h"
 #include "client/command/ask.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
 #include "client/command/text/text.h"
+#include "client/json/status_json.h"
 #include "proto/bucket.h"
 
 struct task {
@@ -24,8 +24,6 @@ struct task {
 static int report_order(const struct task *t, enum quoit_bucket_order order,
                         const struct quoit_result *r)
 {
-    char text[300];
-
     if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
         const char *meant = t->name ? cli_bucket_meant(t->cli->q, t->name) : NULL;
 
@@ -33,10 +31,9 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
                t->what, meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "");
         return CLI_NOT_FOUND;
     }
-    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
-        text_show(slice_str(r->text), text, sizeof(text));
-        return report_unknown_change(t->what, text, NULL);
-    }
+    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_unknown_change(t->what, text_shown(slice_str(r->text), CLI_REASON_BYTES).s,
+                                     NULL);
     if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
         return report_request(t->cli, t->what, r);
     return report_change(t->cli, t->what, r);
@@ -84,28 +81,49 @@ static const struct quoit_status *count(const struct task *t)
 
 /* ---- list, show -------------------------------------------------------------------------- */
 
-static int widen(int width, const char *name)
+/* "1,204", "about 1,204", or "?" without counts. */
+static struct text show_records(const struct bucket_view *v)
 {
-    return (int)strlen(name) > width ? (int)strlen(name) : width;
+    return text_format("%s%s", v->is_estimate ? "about " : "",
+                       v->is_counted ? text_count(v->n_records).s : "?");
+}
+
+static void print_buckets(const struct quoit_bucket *buckets, size_t n,
+                          const struct quoit_status *status)
+{
+    struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
+                                  {"ID", COLUMN_RIGHT, 4},
+                                  {"KIND", COLUMN_LEFT, 6},
+                                  {"TTL", COLUMN_LEFT, 12},
+                                  {"RECORDS", COLUMN_RIGHT, 18},
+                                  {"SIZE", COLUMN_RIGHT, 10}}};
+
+    for (size_t i = 0; i < n; i++) {
+        struct bucket_view v = bucket_view(&buckets[i], status);
+
+        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s", v.bucket.name, v.bucket.id, bucket_view_kind(&v),
+                  life_show(v.bucket.ttl_ms).s, show_records(&v).s,
+                  v.is_counted ? text_bytes(v.n_bytes).s : "?");
+    }
+    table_print(&t);
 }
 
 static int list_json(const struct task *t, const struct quoit_status *status)
 {
-    json_t *root = json_object(), *list = json_array();
+    json_t *list = json_array();
 
     for (size_t i = 0; i < t->told.n_buckets; i++) {
         struct bucket_view v = bucket_view(&t->told.buckets[i], status);
 
         json_array_append_new(list, bucket_view_json(&v));
     }
-    cli_json_int(root, "epoch", t->told.epoch);
-    json_object_set_new(root, "buckets", list);
-    return cli_json_print(t->cli, root);
+    return cli_json_print(t->cli,
+                          FIELDS({field_int("epoch", t->told.epoch), field_json("buckets", list)}));
 }
 
 static int list(struct task *t)
 {
-    int code = give(t, QUOIT_BUCKET_LIST, 0), width = widen(0, "BUCKET");
+    int code = give(t, QUOIT_BUCKET_LIST, 0);
     const struct quoit_status *status;
 
     if (code != CLI_OK)
@@ -113,14 +131,7 @@ static int list(struct task *t)
     status = count(t);
     if (cli_is_json(t->cli))
         return list_json(t, status);
-    for (size_t i = 0; i < t->told.n_buckets; i++)
-        width = widen(width, t->told.buckets[i].name);
-    bucket_view_heading(width);
-    for (size_t i = 0; i < t->told.n_buckets; i++) {
-        struct bucket_view v = bucket_view(&t->told.buckets[i], status);
-
-        bucket_view_row(&v, width);
-    }
+    print_buckets(t->told.buckets, t->told.n_buckets, status);
     return CLI_OK;
 }
 
@@ -129,15 +140,15 @@ static int show(struct task *t)
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
     int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
-    int width = widen(widen(0, "BUCKET"), t->name);
+    const struct quoit_status *status;
 
     if (code != CLI_OK)
         return code;
-    v = bucket_view(&bucket, count(t));
+    status = count(t);
+    v = bucket_view(&bucket, status);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, bucket_view_json(&v));
-    bucket_view_heading(width);
-    bucket_view_row(&v, width);
+    print_buckets(&bucket, 1, status);
     return CLI_OK;
 }
 
@@ -147,7 +158,6 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
 {
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
-    char ttl[64];
     int code = give_and_find(t, order, id, &bucket);
 
     if (code != CLI_OK)
@@ -157,11 +167,11 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
         return cli_json_print(t->cli, bucket_view_json(&v));
     if (t->cli->quiet)
         return CLI_OK;
-    life_show(bucket.ttl_ms, ttl, sizeof(ttl));
     printf("%s %s is %s: values put without --ttl %s%s.\n",
            bucket.kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", t->name,
            order == QUOIT_BUCKET_SET ? "set" : "ready",
-           bucket.ttl_ms ? "expire after " : "never expire", bucket.ttl_ms ? ttl : "");
+           bucket.ttl_ms ? "expire after " : "never expire",
+           bucket.ttl_ms ? life_show(bucket.ttl_ms).s : "");
     if (order == QUOIT_BUCKET_SET)
         printf("Values that are stored already keep their time.\n");
     return CLI_OK;
@@ -184,34 +194,26 @@ static int set(struct task *t)
 
 static void print_loss(const struct bucket_view *v)
 {
-    char records[64], size[32], text[256];
-
-    bucket_view_records(v, records, sizeof(records));
-    text_show_bytes(v->n_bytes, size, sizeof(size));
     if (v->is_counted)
-        snprintf(text, sizeof(text), "Dropping bucket %s deletes %s record%s (%s) for good.",
-                 v->bucket.name, records, text_plural(v->n_records), size);
+        screen_words("", 0, "Dropping bucket %s deletes %s record%s (%s) for good.", v->bucket.name,
+                     show_records(v).s, text_plural(v->n_records), text_bytes(v->n_bytes).s);
     else
-        snprintf(text, sizeof(text),
-                 "Dropping bucket %s deletes all its records for good; they could not be counted.",
-                 v->bucket.name);
-    cli_words(text, 0);
+        screen_words(
+            "", 0,
+            "Dropping bucket %s deletes all its records for good; they could not be counted.",
+            v->bucket.name);
 }
 
 static int drop_json(const struct task *t, const struct bucket_view *v, bool dropped)
 {
-    json_t *object = bucket_view_json(v);
-
-    json_object_set_new(object, "dropped", json_boolean(dropped));
-    return cli_json_print(t->cli, object);
+    return cli_json_print(t->cli, fields_add(bucket_view_json(v), field_bool("dropped", dropped)));
 }
 
 static int drop(struct task *t)
 {
-    bool json = cli_is_json(t->cli), talks = !json && !t->cli->quiet;
+    bool json = cli_is_json(t->cli), talks = cli_talks(t->cli);
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
-    char question[128];
     int code;
 
     if (!strcmp(t->name, BUCKET_DEFAULT_NAME)) {
@@ -226,8 +228,7 @@ static int drop(struct task *t)
         print_loss(&v);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return json ? drop_json(t, &v, false) : CLI_OK;
-    snprintf(question, sizeof(question), "Drop bucket %s?", t->name);
-    code = ask(t->cli, question);
+    code = ask(t->cli, text_format("Drop bucket %s?", t->name).s);
     if (code == CLI_OK)
         code = give(t, QUOIT_BUCKET_DROP, bucket.id);
     if (code != CLI_OK)

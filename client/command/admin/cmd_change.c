@@ -135,14 +135,9 @@ static void describe(struct change *c)
 
 static int report_refused(const struct change *c, const struct quoit_plan *plan)
 {
-    char text[1024];
-
     fprintf(stderr, "Refused: %s. Nothing was changed.\n", c->asked);
-    for (size_t i = 0; i < plan->n_refusals; i++) {
-        text_show(slice_str(plan->refusals[i]), text, sizeof(text));
-        fputs("  - ", stderr);
-        cli_words_to(stderr, text, 4);
-    }
+    for (size_t i = 0; i < plan->n_refusals; i++)
+        screen_words_to(stderr, "  -", 4, text_safe(plan->refusals[i]).s);
     return CLI_SAFETY;
 }
 
@@ -169,7 +164,6 @@ static int report_stale(struct change *c, uint64_t epoch)
 static void report_committed(const struct change *c, const struct quoit_plan *plan, size_t n_seen)
 {
     bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
-    char data[32];
 
     printf("Job %u is committed.%s\n", plan->job,
            detach            ? ""
@@ -177,10 +171,9 @@ static void report_committed(const struct change *c, const struct quoit_plan *pl
                              : "");
     if (plan->n_steps == n_seen)
         return;
-    text_show_bytes(plan->n_bytes, data, sizeof(data));
     printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
            plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
-           text_plural(plan->n_steps), data);
+           text_plural(plan->n_steps), text_bytes(plan->n_bytes).s);
 }
 
 static int commit(struct change *c, uint64_t epoch, size_t n_seen)

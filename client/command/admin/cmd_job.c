@@ -21,125 +21,119 @@
 /* ---- JSON -------------------------------------------------------------------------------- */
 
 /* An empty text becomes null. */
-static void set_text(json_t *object, const char *name, const char *text)
+static struct field field_said(const char *name, const char *text)
 {
-    cli_json_text(object, name, *text ? text : NULL);
+    return field_text(name, *text ? text : NULL);
 }
 
 static json_t *job_json(const struct quoit_job *job)
 {
-    json_t *object = json_object();
-
-    cli_json_int(object, "job", job->number);
-    cli_json_text(object, "state", job_state_word(job));
-    cli_json_text(object, "asked", job->text);
-    cli_json_int(object, "begun_ms", job->begun_ms);
-    cli_json_known(object, "ended_ms", job->ended_ms > 0, job->ended_ms);
-    cli_json_int(object, "slots", job->n_steps);
-    cli_json_int(object, "bytes", job->n_bytes);
-    cli_json_int(object, "limit_mb_s", job->limit_mb_s);
-    cli_json_int(object, "least_mb_s", job->least_mb_s);
-    cli_json_int(object, "slots_at_once", job->slots_at_once);
-    cli_json_known(object, "replaced_by", job->replaced_by > 0, job->replaced_by);
-    set_text(object, "by", job->by);
-    return object;
+    return FIELDS({
+        field_int("job", job->number),
+        field_text("state", job_state_word(job)),
+        field_text("asked", job->text),
+        field_int("begun_ms", job->begun_ms),
+        field_known("ended_ms", job->ended_ms > 0, job->ended_ms),
+        field_int("slots", job->n_steps),
+        field_int("bytes", job->n_bytes),
+        field_int("limit_mb_s", job->limit_mb_s),
+        field_int("least_mb_s", job->least_mb_s),
+        field_int("slots_at_once", job->slots_at_once),
+        field_known("replaced_by", job->replaced_by > 0, job->replaced_by),
+        field_said("by", job->by),
+    });
 }
 
-static const char *kind_word(const struct quoit_job_step *step)
+static json_t *jobs_json(const struct quoit_jobs *all)
 {
-    static const char *const kinds[] = {"?", "move", "replace", "grow"};
+    json_t *list = FIELDS_LIST(all->jobs, all->n_jobs, job_json);
 
-    return kinds[step->kind];
+    return FIELDS({field_int("epoch", all->epoch), field_json("jobs", list)});
 }
 
-static json_t *steps_json(const struct quoit_jobs *all)
+static json_t *step_json(const struct quoit_job_step *step)
 {
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < all->n_steps; i++) {
-        const struct quoit_job_step *step = &all->steps[i];
-        json_t *object = json_object();
-
-        cli_json_text(object, "kind", kind_word(step));
-        cli_json_int(object, "partition", step->partition);
-        cli_json_int(object, "slot", step->slot);
-        set_text(object, "from", step->from);
-        cli_json_text(object, "to", step->to);
-        json_object_set_new(object, "begun", json_boolean(step->begun));
-        set_text(object, "why", step->why);
-        json_array_append_new(list, object);
-    }
-    return list;
+    return FIELDS({
+        field_text("kind", job_step_word(step->kind)),
+        field_int("partition", step->partition),
+        field_int("slot", step->slot),
+        field_said("from", step->from),
+        field_text("to", step->to),
+        field_bool("begun", step->begun),
+        field_said("why", step->why),
+    });
 }
 
 /* The job's JSON, plus the fields that are known only while it is under way. */
 static json_t *view_json(const struct job_view *v)
 {
-    json_t *object = job_json(v->job);
     bool ended = job_has_ended(v->job);
 
-    cli_json_int(object, "slots_left", ended ? 0 : v->all->n_left);
-    cli_json_int(object, "slots_under_way", ended ? 0 : v->all->n_begun);
-    cli_json_known(object, "seconds_left", v->seconds_left > 0, v->seconds_left);
-    cli_json_int(object, "pause_us", v->all->pause_us);
-    set_text(object, "why", ended || v->all->n_steps > 0 ? "" : v->all->why);
-    json_object_set_new(object, "steps", ended ? json_array() : steps_json(v->all));
-    return object;
+    return FIELDS({
+        field_json(NULL, job_json(v->job)),
+        field_int("slots_left", ended ? 0 : v->all->n_left),
+        field_int("slots_under_way", ended ? 0 : v->all->n_begun),
+        field_known("seconds_left", v->seconds_left > 0, v->seconds_left),
+        field_int("pause_us", v->all->pause_us),
+        field_said("why", ended || v->all->n_steps > 0 ? "" : v->all->why),
+        field_json("steps", FIELDS_LIST(v->all->steps, ended ? 0 : v->all->n_steps, step_json)),
+    });
 }
 
 /* ---- jobs -------------------------------------------------------------------------------- */
 
-static void show_time(uint64_t ms, char *ret, size_t size)
+static struct text show_time(uint64_t ms)
 {
     time_t seconds = (time_t)(ms / 1000);
+    struct text t;
     struct tm tm;
 
-    if (!localtime_r(&seconds, &tm) || strftime(ret, size, "%Y-%m-%d %H:%M", &tm) == 0)
-        snprintf(ret, size, "?");
+    if (!localtime_r(&seconds, &tm) || strftime(t.s, sizeof(t.s), "%Y-%m-%d %H:%M", &tm) == 0)
+        return text_format("?");
+    return t;
 }
 
-static void show_took(const struct quoit_job *job, char *ret, size_t size)
+static struct text show_took(const struct quoit_job *job)
 {
     if (job->ended_ms < job->begun_ms)
-        snprintf(ret, size, "-");
-    else
-        text_show_seconds((job->ended_ms - job->begun_ms) / 1000, ret, size);
+        return text_format("-");
+    return text_seconds((job->ended_ms - job->begun_ms) / 1000);
 }
 
 /* "add n4 n5 (ann@desk), replaced by job 13" */
-static void show_what(const struct quoit_job *job, char *ret, size_t size)
+static struct text show_what(const struct quoit_job *job)
 {
-    char what[300], by[80] = "", replaced[32] = "";
+    struct text t = text_safe(job->text);
 
-    text_show(slice_str(job->text), what, sizeof(what));
     if (*job->by)
-        snprintf(by, sizeof(by), " (%s)", job->by);
+        text_append(&t, " (%s)", job->by);
     if (job->replaced_by)
-        snprintf(replaced, sizeof(replaced), ", replaced by job %u", job->replaced_by);
-    snprintf(ret, size, "%s%s%s", what, by, replaced);
+        text_append(&t, ", replaced by job %u", job->replaced_by);
+    return t;
 }
 
 static void print_jobs(const struct quoit_jobs *all)
 {
-    char begun[32], took[32], data[32], text[420];
+    struct table t = {.columns = {{"JOB", COLUMN_RIGHT, 4},
+                                  {"STATE", COLUMN_LEFT, 9},
+                                  {"BEGUN", COLUMN_LEFT, 16},
+                                  {"TOOK", COLUMN_LEFT, 12},
+                                  {"SLOTS", COLUMN_RIGHT, 6},
+                                  {"DATA", COLUMN_RIGHT, 9},
+                                  {"WHAT"}}};
 
-    printf("%4s  %-9s  %-16s  %-12s  %6s  %9s  %s\n", "JOB", "STATE", "BEGUN", "TOOK", "SLOTS",
-           "DATA", "WHAT");
     for (size_t i = 0; i < all->n_jobs; i++) {
         const struct quoit_job *job = &all->jobs[i];
 
-        show_time(job->begun_ms, begun, sizeof(begun));
-        show_took(job, took, sizeof(took));
-        text_show_bytes(job->n_bytes, data, sizeof(data));
-        show_what(job, text, sizeof(text));
-        printf("%4u  %-9s  %-16s  %-12s  %6u  %9s  %s\n", job->number, job_state_word(job), begun,
-               took, job->n_steps, data, text);
+        table_row(&t, "%u\t%s\t%s\t%s\t%u\t%s\t%s", job->number, job_state_word(job),
+                  show_time(job->begun_ms).s, show_took(job).s, job->n_steps,
+                  text_bytes(job->n_bytes).s, show_what(job).s);
     }
+    table_print(&t);
 }
 
 static int cmd_admin_jobs(struct cli *cli)
 {
-    json_t *root, *list;
     struct quoit_result r;
     int code = cli_connect(cli);
 
@@ -148,13 +142,7 @@ static int cmd_admin_jobs(struct cli *cli)
     if (quoit_job(cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) < 0)
         return report_request(cli, "admin jobs", &r);
     if (cli_is_json(cli)) {
-        root = json_object();
-        list = json_array();
-        for (size_t i = 0; i < r.jobs->n_jobs; i++)
-            json_array_append_new(list, job_json(&r.jobs->jobs[i]));
-        cli_json_int(root, "epoch", r.jobs->epoch);
-        json_object_set_new(root, "jobs", list);
-        code = cli_json_print(cli, root);
+        code = cli_json_print(cli, jobs_json(r.jobs));
     } else if (r.jobs->n_jobs > 0) {
         print_jobs(r.jobs);
     } else {
@@ -165,11 +153,6 @@ static int cmd_admin_jobs(struct cli *cli)
 
 /* ---- one job ----------------------------------------------------------------------------- */
 
-static void print_label(const char *label)
-{
-    printf("%-*s", LABEL_COLUMNS, label);
-}
-
 /* Steps with the same source and destination, or the same reason to wait, share a line. */
 static bool is_alike(const struct quoit_job_step *a, const struct quoit_job_step *b)
 {
@@ -178,20 +161,16 @@ static bool is_alike(const struct quoit_job_step *a, const struct quoit_job_step
     return a->kind == b->kind && !strcmp(a->from, b->from) && !strcmp(a->to, b->to);
 }
 
-static void print_group(const struct quoit_job_step *s, size_t n)
+static void print_group(const char *label, const struct quoit_job_step *s, size_t n)
 {
-    char from[80], to[80], why[300];
+    struct text head = text_format("%-*s%4zu  ", LABEL_COLUMNS, label, n);
 
-    text_show(slice_str(s->from), from, sizeof(from));
-    text_show(slice_str(s->to), to, sizeof(to));
-    text_show(slice_str(s->why), why, sizeof(why));
-    printf("%4zu  ", n);
-    if (*why)
-        cli_words(why, LABEL_COLUMNS + 6);
-    else if (*from)
-        printf("%s %s -> %s\n", kind_word(s), from, to);
+    if (*s->why)
+        screen_words(head.s, LABEL_COLUMNS + 6, "%s",
+                     text_shown(slice_str(s->why), CLI_REASON_BYTES).s);
     else
-        printf("%s -> %s\n", kind_word(s), to);
+        printf("%s%s%s%s -> %s\n", head.s, job_step_word(s->kind), *s->from ? " " : "",
+               text_safe(s->from).s, text_safe(s->to).s);
 }
 
 static void print_steps(const struct quoit_jobs *all, bool waiting)
@@ -207,8 +186,7 @@ static void print_steps(const struct quoit_jobs *all, bool waiting)
             continue;
         for (n = 0; j < all->n_steps; j++)
             n += is_alike(&all->steps[j], s);
-        print_label(n_groups++ ? "" : waiting ? "Waiting" : "Under way");
-        print_group(s, n);
+        print_group(n_groups++ ? "" : waiting ? "Waiting" : "Under way", s, n);
     }
 }
 
@@ -216,80 +194,54 @@ static void print_steps(const struct quoit_jobs *all, bool waiting)
  * can set one. */
 static void print_bounds(const struct quoit_job *job)
 {
-    print_label("Limit");
     if (job->limit_mb_s)
-        printf("%u MB/s into each node\n", job->limit_mb_s);
+        printf("Limit      %u MB/s into each node\n", job->limit_mb_s);
     else
-        puts("none: as much as requests allow");
-    if (job->least_mb_s) {
-        print_label("Least");
-        printf("%u MB/s into each node, however long requests wait\n", job->least_mb_s);
-    }
-    if (job->slots_at_once) {
-        print_label("At once");
-        printf("%u slot%s into each node\n", job->slots_at_once, text_plural(job->slots_at_once));
-    }
+        printf("Limit      none: as much as requests allow\n");
+    if (job->least_mb_s)
+        printf("Least      %u MB/s into each node, however long requests wait\n", job->least_mb_s);
+    if (job->slots_at_once)
+        printf("At once    %u slot%s into each node\n", job->slots_at_once,
+               text_plural(job->slots_at_once));
 }
 
 static void print_progress(const struct job_view *v)
 {
-    char text[256], pause[32];
-
-    job_show(v, text, sizeof(text));
     if (v->job->state == QUOIT_JOB_CANCELLING) {
-        print_label("Slots");
-        puts(text);
+        printf("Slots      %s\n", job_show(v).s);
         return;
     }
-    print_label("Data");
-    puts(text);
-    print_label("Slots");
-    printf("%u of %u %s changed hands, %u %s under way\n", v->n_done, v->job->n_steps,
+    printf("Data       %s\n", job_show(v).s);
+    printf("Slots      %u of %u %s changed hands, %u %s under way\n", v->n_done, v->job->n_steps,
            v->n_done == 1 ? "has" : "have", v->all->n_begun, v->all->n_begun == 1 ? "is" : "are");
-    if (v->all->pause_us) {
-        text_show_us(v->all->pause_us, pause, sizeof(pause));
-        print_label("Pauses");
-        printf("%s (p99) when a slot changes hands\n", pause);
-    }
+    if (v->all->pause_us)
+        printf("Pauses     %s (p99) when a slot changes hands\n", text_us(v->all->pause_us).s);
     print_bounds(v->job);
 }
 
 static void print_job(const struct job_view *v)
 {
-    char asked[300], begun[32], took[32], drained[300];
-    bool ended = job_has_ended(v->job);
+    const struct quoit_job *job = v->job;
+    bool ended = job_has_ended(job);
 
-    text_show(slice_str(v->job->text), asked, sizeof(asked));
-    show_time(v->job->begun_ms, begun, sizeof(begun));
-    show_took(v->job, took, sizeof(took));
-    printf("Job %u  %s   %s", v->job->number, asked, job_state_word(v->job));
+    printf("Job %u  %s   %s", job->number, text_safe(job->text).s, job_state_word(job));
     if (!ended && v->fraction >= 0)
         printf(", %.0f %%", v->fraction * 100);
     printf("\n\n");
-    print_label("Begun");
-    printf("%s%s%s%s%s\n", begun, *v->job->by ? " by " : "", v->job->by, ended ? ", took " : "",
-           ended ? took : "");
-    if (v->job->replaced_by) {
-        print_label("Replaced");
-        printf("by job %u\n", v->job->replaced_by);
-    }
+    printf("Begun      %s%s%s%s%s\n", show_time(job->begun_ms).s, *job->by ? " by " : "", job->by,
+           ended ? ", took " : "", ended ? show_took(job).s : "");
+    if (job->replaced_by)
+        printf("Replaced   by job %u\n", job->replaced_by);
     if (ended) {
-        char data[32];
-
-        text_show_bytes(v->job->n_bytes, data, sizeof(data));
-        print_label("Planned");
-        printf("%u slot%s, %s\n", v->job->n_steps, text_plural(v->job->n_steps), data);
-        if (job_drained(v->job, drained, sizeof(drained))) {
-            print_label("Left");
-            printf("%s: can be switched off\n", drained);
-        }
+        printf("Planned    %u slot%s, %s\n", job->n_steps, text_plural(job->n_steps),
+               text_bytes(job->n_bytes).s);
+        if (*job_drained(job).s)
+            printf("Left       %s: can be switched off\n", job_drained(job).s);
         return;
     }
     print_progress(v);
-    if (v->all->n_steps == 0 && *v->all->why) {
-        print_label("Waiting");
-        cli_words(v->all->why, LABEL_COLUMNS);
-    }
+    if (v->all->n_steps == 0 && *v->all->why)
+        screen_words("Waiting", LABEL_COLUMNS, "%s", v->all->why);
     print_steps(v->all, true);
     print_steps(v->all, false);
 }

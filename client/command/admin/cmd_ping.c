@@ -25,38 +25,31 @@ static uint64_t clock_us(void)
 
 static json_t *ping_json(const struct ping *p)
 {
-    json_t *object = json_object();
-    struct buf id;
+    json_t *object =
+        FIELDS({field_text("endpoint", p->endpoint), field_bool("ok", p->r.code == 0)});
+    json_t *more;
 
-    cli_json_text(object, "endpoint", p->endpoint);
-    json_object_set_new(object, "ok", json_boolean(p->r.code == 0));
-    if (p->r.code < 0) {
-        cli_json_text(object, "error", quoit_error_name(p->r.code));
-        cli_json_bytes(object, "text", slice_str(p->r.text));
-        return object;
-    }
-    buf_init(&id);
-    if (text_hex_encode(slice_of(p->r.node_id, sizeof(p->r.node_id)), &id) == 0)
-        json_object_set_new(object, "id", json_stringn((char *)id.data, id.len));
-    buf_deinit(&id);
-    cli_json_bytes(object, "node", slice_str(p->r.name));
-    cli_json_bytes(object, "software", slice_str(p->r.software));
-    json_object_set_new(object, "serving", json_boolean(p->r.serving));
-    json_object_set_new(object, "us", json_integer((json_int_t)p->us));
-    return object;
+    if (p->r.code < 0)
+        more = FIELDS({field_text("error", quoit_error_name(p->r.code)),
+                       cli_field_bytes("text", slice_str(p->r.text))});
+    else
+        more = FIELDS({
+            field_id("id", p->r.node_id),
+            cli_field_bytes("node", slice_str(p->r.name)),
+            cli_field_bytes("software", slice_str(p->r.software)),
+            field_bool("serving", p->r.serving),
+            field_int("us", p->us),
+        });
+    return fields_add(object, field_json(NULL, more));
 }
 
 static void ping_print(const struct ping *p)
 {
-    char name[80], software[80], us[32];
-
     if (p->r.code < 0)
         return; /* reported on stderr */
-    text_show(slice_str(p->r.name), name, sizeof(name));
-    text_show(slice_str(p->r.software), software, sizeof(software));
-    text_show_us(p->us, us, sizeof(us));
-    printf("%-24s %-12s %-12s %-11s %s\n", p->endpoint, name, software,
-           p->r.serving ? "serving" : "not serving", us);
+    printf("%-24s %-12s %-12s %-11s %s\n", p->endpoint, text_shown(slice_str(p->r.name), 80).s,
+           text_shown(slice_str(p->r.software), 80).s, p->r.serving ? "serving" : "not serving",
+           text_us(p->us).s);
 }
 
 /* One endpoint; a second ping on the open connection gives the time of a round trip alone. */

@@ -11,19 +11,31 @@
 
 #include "client/command/admin/endpoints.h"
 #include "client/command/admin/job.h"
-#include "client/command/admin/status_json.h"
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
+#include "client/json/status_json.h"
 
 #define COUNT_TIMEOUT_MS 1500u /* a node counts for one second at most */
-#define NAME_COLUMNS 11        /* longer names are cut */
-#define ZONE_COLUMNS 6
+#define LABEL_COLUMNS 8
+#define NAMES_BYTES 511 /* of the names in a message; the rest is cut */
 #define ID_DIGITS 6
 #define WAIT_SHOWN_MS 1000u /* shorter waits of requests are ordinary */
 
 static bool is_up(const struct quoit_member *m)
 {
     return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
+}
+
+/* The last report of a member that is not up is too old to be shown. */
+static bool has_load(const struct quoit_member *m)
+{
+    return m->has_load && is_up(m);
+}
+
+/* The members, and behind them the candidates. */
+static const struct quoit_member *node_at(const struct quoit_status *s, size_t i)
+{
+    return i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
 }
 
 /* ---- the screen -------------------------------------------------------------------------- */
@@ -60,21 +72,15 @@ static void print_verdict(const struct cli *cli, const struct quoit_status *s,
 {
     static const char *const colours[] = {"", "32", "33", "31"};
     const char *word = status_verdict_word(s->verdict), *text = consequence(s);
-    char told[1200];
-    bool colour = cli->out_tty && !getenv("NO_COLOR");
     int len = (int)strlen(word), indent = len < 8 ? 10 : len + 2;
+    struct text label = text_format("%s", word);
 
-    if (colour)
-        printf("\033[1;%sm%s\033[0m%*s", colours[s->verdict], word, indent - len, "");
-    else
-        printf("%-*s", indent, word);
-    snprintf(told, sizeof(told), "%s%s%s", s->text, job ? "; 1 job " : "",
-             job ? job_state_word(job->job) : "");
-    cli_words(told, indent);
-    if (!text)
-        return;
-    printf("%*s", indent, "");
-    cli_words(text, indent);
+    if (cli->out_tty && !getenv("NO_COLOR"))
+        label = text_format("\033[1;%sm%s\033[0m%*s", colours[s->verdict], word, indent - len, "");
+    screen_words(label.s, indent, "%s%s%s", s->text, job ? "; 1 job " : "",
+                 job ? job_state_word(job->job) : "");
+    if (text)
+        screen_words("", indent, "%s", text);
 }
 
 static const struct quoit_member *answerer(const struct quoit_status *s)
@@ -88,31 +94,26 @@ static const struct quoit_member *answerer(const struct quoit_status *s)
 static void print_cluster(const struct quoit_status *s)
 {
     const struct quoit_member *by = answerer(s);
-    char id[33], text[1024];
-    size_t n = 0, n_away = 0;
+    struct text voters = {""};
+    size_t n_away = 0;
 
-    cli_id_hex(s->cluster_id, id);
-    printf("\ncluster %.*s   epoch %" PRIu64 "   %u partitions x %u   seen by %s\n", ID_DIGITS, id,
-           s->epoch, s->n_partitions, s->n_replicas, by ? by->name : "a node outside the ring");
-    for (size_t i = 0; i < s->n_members && n < sizeof(text) - 1; i++) {
+    printf("\ncluster %.*s   epoch %" PRIu64 "   %u partitions x %u   seen by %s\n", ID_DIGITS,
+           text_id(s->cluster_id).s, s->epoch, s->n_partitions, s->n_replicas,
+           by ? by->name : "a node outside the ring");
+    for (size_t i = 0; i < s->n_members; i++) {
         if (!s->members[i].voter)
             continue;
         n_away += !is_up(&s->members[i]);
-        n += (size_t)snprintf(text + n, sizeof(text) - n, "%s ", s->members[i].name);
+        text_append(&voters, "%s%s", *voters.s ? " " : "", s->members[i].name);
     }
-    if (n == 0 || n >= sizeof(text))
-        return;
-    n--;
     if (n_away > 0)
-        snprintf(text + n, sizeof(text) - n, ", %zu not up", n_away);
-    else
-        snprintf(text + n, sizeof(text) - n, ", all up");
-    printf("voters ");
-    cli_words(text, 7);
+        screen_words("voters", 7, "%s, %zu not up", voters.s, n_away);
+    else if (*voters.s)
+        screen_words("voters", 7, "%s, all up", voters.s);
 }
 
 /* "12 s", "4 min", "3 h", "2 d" */
-static void show_duration(uint64_t ms, char *ret, size_t size)
+static struct text show_duration(uint64_t ms)
 {
     static const struct {
         uint64_t ms;
@@ -122,7 +123,7 @@ static void show_duration(uint64_t ms, char *ret, size_t size)
 
     while (i < 4 && ms < units[i].ms)
         i++;
-    snprintf(ret, size, "%" PRIu64 " %s", ms / units[i].ms, units[i].unit);
+    return text_format("%" PRIu64 " %s", ms / units[i].ms, units[i].unit);
 }
 
 /* True if slots are moving to the member. The job tells, since the ring names a moving slot's old
@@ -135,52 +136,30 @@ static bool is_filling(const struct quoit_member *m, const struct job_view *job)
     return job && m->n_joining > 0;
 }
 
-static void show_state(const struct quoit_member *m, const struct job_view *job, char *ret,
-                       size_t size)
+static struct text show_state(const struct quoit_member *m, const struct job_view *job)
 {
-    const char *word = status_state_word(m->state);
-    char since[32];
-
-    show_duration(m->state_ms, since, sizeof(since));
     if (m->state == QUOIT_DOWN)
-        snprintf(ret, size, "DOWN %s", since);
-    else if (m->candidate)
-        snprintf(ret, size, "candidate");
-    else if (is_up(m) && m->weight == 0)
-        snprintf(ret, size, "leaving");
-    else
-        snprintf(ret, size, "%s",
-                 is_up(m) && m->has_load && m->hangs    ? "hangs"
-                 : is_up(m) && is_filling(m, job)       ? "filling"
-                 : is_up(m) && m->has_load && m->behind ? "behind"
-                                                        : word);
+        return text_format("DOWN %s", show_duration(m->state_ms).s);
+    return text_format("%s", m->candidate                     ? "candidate"
+                             : is_up(m) && m->weight == 0     ? "leaving"
+                             : has_load(m) && m->hangs        ? "hangs"
+                             : is_up(m) && is_filling(m, job) ? "filling"
+                             : has_load(m) && m->behind       ? "behind"
+                                                              : status_state_word(m->state));
 }
 
-static void show_rate(uint64_t n, char *ret, size_t size)
+static struct text show_rate(uint64_t n)
 {
     if (n < 1000)
-        snprintf(ret, size, "%" PRIu64, n);
-    else if (n < 1000000)
-        snprintf(ret, size, "%.1fk", (double)n / 1e3);
-    else
-        snprintf(ret, size, "%.1fM", (double)n / 1e6);
+        return text_format("%" PRIu64, n);
+    if (n < 1000000)
+        return text_format("%.1fk", (double)n / 1e3);
+    return text_format("%.1fM", (double)n / 1e6);
 }
 
-/* The load that a member reports, as text; "-" for a member that is not up. */
-struct shown_load {
-    char data[32], disk[16], ops[24], p99[32];
-};
-
-static void show_load(const struct quoit_member *m, struct shown_load *ret)
+static struct text show_p99(const struct quoit_member *m)
 {
-    *ret = (struct shown_load){.data = "-", .disk = "-", .ops = "-", .p99 = "-"};
-    if (!m->has_load || !is_up(m))
-        return;
-    text_show_bytes(m->n_bytes, ret->data, sizeof(ret->data));
-    snprintf(ret->disk, sizeof(ret->disk), "%u %%", m->disk_percent);
-    show_rate(m->ops_per_s, ret->ops, sizeof(ret->ops));
-    if (m->p99_us)
-        text_show_us(m->p99_us, ret->p99, sizeof(ret->p99));
+    return m->p99_us ? text_us(m->p99_us) : text_format("-");
 }
 
 static int compare_members(const void *a, const void *b)
@@ -195,26 +174,15 @@ static int compare_members(const void *a, const void *b)
     return strverscmp(m->name, n->name);
 }
 
-static int cut_columns(const char *text, int max)
+static void add_row(struct table *t, const struct quoit_member *m, const struct job_view *job)
 {
-    int len = (int)strlen(text);
+    struct text load = {"-\t-\t-\t-"};
 
-    return len < max ? len : max;
-}
-
-static void print_row(const struct quoit_member *m, const struct job_view *job, int name_columns,
-                      int zone_columns)
-{
-    char name[NAME_COLUMNS + 1], zone[ZONE_COLUMNS + 1], state[48];
-    struct shown_load load;
-
-    text_show(slice_str(m->name), name, sizeof(name));
-    text_show(slice_str(*m->zone ? m->zone : "-"), zone, sizeof(zone));
-    show_state(m, job, state, sizeof(state));
-    show_load(m, &load);
-    printf("%-*s %c  %-10s  %-*s  %6u  %5u  %9s  %5s  %6s  %7s\n", name_columns, name,
-           m->voter ? 'v' : ' ', state, zone_columns, zone, m->weight, m->n_slots, load.data,
-           load.disk, load.ops, load.p99);
+    if (has_load(m))
+        load = text_format("%s\t%u %%\t%s\t%s", text_bytes(m->n_bytes).s, m->disk_percent,
+                           show_rate(m->ops_per_s).s, show_p99(m).s);
+    table_row(t, "%s\t%s\t%s\t%s\t%u\t%u\t%s", m->name, m->voter ? "v" : "", show_state(m, job).s,
+              *m->zone ? m->zone : "-", m->weight, m->n_slots, load.s);
 }
 
 static bool has_strong_bucket(const struct quoit_status *s)
@@ -225,41 +193,21 @@ static bool has_strong_bucket(const struct quoit_status *s)
     return false;
 }
 
-static void print_strong_row(const struct quoit_member *m, const struct quoit_strong_status *strong,
-                             int name_columns)
-{
-    const uint64_t numbers[] = {strong->n_led, strong->n_terms, strong->n_settled,
-                                strong->n_conflicts, strong->n_waiting};
-    char name[NAME_COLUMNS + 1], shown[24] = "-";
-
-    text_show(slice_str(m->name), name, sizeof(name));
-    printf("%-*s", name_columns, name);
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        if (m->has_load && is_up(m))
-            show_rate(numbers[i], shown, sizeof(shown));
-        printf("  %9s", shown);
-    }
-    putchar('\n');
-}
-
-/* Writes "a request at n1 has waited 2 s for the leader: n2 has not answered".
+/* Prints "a request at n1 has waited 2 s for the leader: n2 has not answered".
  * False: none has waited long. */
-static bool show_wait(const struct quoit_member *m, const struct quoit_strong_status *strong,
-                      char *ret, size_t size)
+static bool print_wait(const char *label, int indent, const struct quoit_member *m,
+                       const struct quoit_strong_status *strong)
 {
     static const char *const reasons[] = {"an answer", "the leader", "the start of a term",
                                           "earlier requests for its key",
                                           "a majority of the replicas"};
     const struct quoit_member *on = strong->longest_on;
-    char time[32], who[128] = "";
 
-    if (!m->has_load || !is_up(m) || strong->longest_ms < WAIT_SHOWN_MS)
+    if (!has_load(m) || strong->longest_ms < WAIT_SHOWN_MS)
         return false;
-    show_duration(strong->longest_ms, time, sizeof(time));
-    if (on)
-        snprintf(who, sizeof(who), ": %s has not answered", on->name);
-    snprintf(ret, size, "a request at %s has waited %s for %s%s", m->name, time,
-             reasons[strong->longest_for], who);
+    screen_words(label, indent, "a request at %s has waited %s for %s%s", m->name,
+                 show_duration(strong->longest_ms).s, reasons[strong->longest_for],
+                 on ? text_format(": %s has not answered", on->name).s : "");
     return true;
 }
 
@@ -267,66 +215,74 @@ static bool show_wait(const struct quoit_member *m, const struct quoit_strong_st
 static void print_strong(const struct quoit_status *s, const struct quoit_member *const *sorted,
                          int name_columns)
 {
-    int columns = name_columns > 6 ? name_columns : 6;
-    char text[320];
-    size_t n = 0;
+    struct table t = {.columns = {{"STRONG", COLUMN_LEFT, name_columns, SCREEN_NAME_COLUMNS},
+                                  {"LEADS", COLUMN_RIGHT, 9},
+                                  {"TERMS", COLUMN_RIGHT, 9},
+                                  {"SETTLED", COLUMN_RIGHT, 9},
+                                  {"CONFLICTS", COLUMN_RIGHT, 9},
+                                  {"WAITING", COLUMN_RIGHT, 9}}};
+    bool has_wait = false;
 
-    printf("\n%-*s  %9s  %9s  %9s  %9s  %9s\n", columns, "STRONG", "LEADS", "TERMS", "SETTLED",
-           "CONFLICTS", "WAITING");
-    for (size_t i = 0; i < s->n_members; i++)
-        print_strong_row(sorted[i], status_strong_of(s, sorted[i]), columns);
     for (size_t i = 0; i < s->n_members; i++) {
-        if (!show_wait(sorted[i], status_strong_of(s, sorted[i]), text, sizeof(text)))
-            continue;
-        printf("%s", n++ ? "        " : "\nWAITS   ");
-        cli_words(text, 8);
+        const struct quoit_strong_status *strong = status_strong_of(s, sorted[i]);
+
+        if (has_load(sorted[i]))
+            table_row(&t, "%s\t%s\t%s\t%s\t%s\t%s", sorted[i]->name, show_rate(strong->n_led).s,
+                      show_rate(strong->n_terms).s, show_rate(strong->n_settled).s,
+                      show_rate(strong->n_conflicts).s, show_rate(strong->n_waiting).s);
+        else
+            table_row(&t, "%s\t-\t-\t-\t-\t-", sorted[i]->name);
     }
+    putchar('\n');
+    table_print(&t);
+    for (size_t i = 0; i < s->n_members; i++)
+        has_wait |= print_wait(has_wait ? "" : "\nWAITS   ", LABEL_COLUMNS, sorted[i],
+                               status_strong_of(s, sorted[i]));
 }
 
 /* The same for one member. */
 static void print_strong_member(const struct quoit_member *m,
                                 const struct quoit_strong_status *strong)
 {
-    char text[320];
-
-    if (m->candidate || !m->has_load || !is_up(m))
+    if (m->candidate || !has_load(m))
         return;
-    snprintf(text, sizeof(text),
-             "partitions led %u, terms %" PRIu64 ", settled reads %" PRIu64 ", conflicts %" PRIu64
-             ", waiting %u",
-             strong->n_led, strong->n_terms, strong->n_settled, strong->n_conflicts,
-             strong->n_waiting);
-    printf("%-9s ", "strong");
-    cli_words(text, 10);
-    if (!show_wait(m, strong, text, sizeof(text)))
-        return;
-    printf("%-9s ", "waits");
-    cli_words(text, 10);
+    screen_words("strong", 10,
+                 "partitions led %u, terms %" PRIu64 ", settled reads %" PRIu64
+                 ", conflicts %" PRIu64 ", waiting %u",
+                 strong->n_led, strong->n_terms, strong->n_settled, strong->n_conflicts,
+                 strong->n_waiting);
+    print_wait("waits", 10, m, strong);
 }
 
 /* Candidates last. */
 static int print_members(const struct quoit_status *s, const struct job_view *job)
 {
+    struct table t = {.columns = {{"NODE", COLUMN_GROWS, .width_max = SCREEN_NAME_COLUMNS},
+                                  {"", COLUMN_CLOSE, 1}, /* v for a voter */
+                                  {"STATE", COLUMN_LEFT, 10},
+                                  {"ZONE", COLUMN_GROWS, .width_max = SCREEN_ZONE_COLUMNS},
+                                  {"WEIGHT", COLUMN_RIGHT},
+                                  {"SLOTS", COLUMN_RIGHT},
+                                  {"DATA", COLUMN_RIGHT, 9},
+                                  {"DISK", COLUMN_RIGHT, 5},
+                                  {"OPS/S", COLUMN_RIGHT, 6},
+                                  {"P99", COLUMN_RIGHT, 7}}};
     size_t n_all = s->n_members + s->n_candidates;
     const struct quoit_member **sorted = calloc(n_all + 1, sizeof(*sorted));
-    int name_columns = 4, zone_columns = 4, n;
 
-    if (!sorted)
-        return report_exit(CLI_ERROR, "out of memory");
-    for (size_t i = 0; i < n_all; i++) {
-        sorted[i] = i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
-        n = cut_columns(sorted[i]->name, NAME_COLUMNS);
-        name_columns = n > name_columns ? n : name_columns;
-        n = cut_columns(sorted[i]->zone, ZONE_COLUMNS);
-        zone_columns = n > zone_columns ? n : zone_columns;
+    if (!sorted) {
+        report("out of memory");
+        return CLI_ERROR;
     }
-    qsort(sorted, n_all, sizeof(*sorted), compare_members);
-    printf("\n%-*s    %-10s  %-*s  %6s  %5s  %9s  %5s  %6s  %7s\n", name_columns, "NODE", "STATE",
-           zone_columns, "ZONE", "WEIGHT", "SLOTS", "DATA", "DISK", "OPS/S", "P99");
     for (size_t i = 0; i < n_all; i++)
-        print_row(sorted[i], job, name_columns, zone_columns);
+        sorted[i] = node_at(s, i);
+    qsort(sorted, n_all, sizeof(*sorted), compare_members);
+    for (size_t i = 0; i < n_all; i++)
+        add_row(&t, sorted[i], job);
+    putchar('\n');
+    table_print(&t);
     if (has_strong_bucket(s))
-        print_strong(s, sorted, name_columns);
+        print_strong(s, sorted, t.columns[0].width);
     free(sorted);
     return CLI_OK;
 }
@@ -334,25 +290,21 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
 /* Prints all details of one member. */
 static void print_member(const struct quoit_member *m, const struct job_view *job)
 {
-    char id[33], state[48], heard[32] = "never", keys[32];
-    struct shown_load load;
-
-    cli_id_hex(m->id, id);
-    show_state(m, job, state, sizeof(state));
-    show_load(m, &load);
-    if (m->heard_ms >= 0)
-        show_duration((uint64_t)m->heard_ms, heard, sizeof(heard));
-    text_show_count(m->n_keys, keys, sizeof(keys));
-    printf("%-9s %s%s\n", "node", m->name, m->voter ? ", a voter" : "");
-    printf("%-9s %s; heard %s%s\n", "state", state, heard, m->heard_ms >= 0 ? " ago" : "");
-    printf("%-9s %s, start %" PRIu64 ", %s\n", "id", id, m->boot,
+    printf("node      %s%s\n", m->name, m->voter ? ", a voter" : "");
+    printf("state     %s; heard %s%s\n", show_state(m, job).s,
+           m->heard_ms >= 0 ? show_duration((uint64_t)m->heard_ms).s : "never",
+           m->heard_ms >= 0 ? " ago" : "");
+    printf("id        %s, start %" PRIu64 ", %s\n", text_id(m->id).s, m->boot,
            *m->software ? m->software : "software not known");
-    printf("%-9s %s\n%-9s %s\n", "clients", m->client, "peers", m->peer);
-    printf("%-9s %s, weight %u\n", "zone", *m->zone ? m->zone : "none", m->weight);
-    printf("%-9s %u, %u of them being filled\n", "slots", m->n_slots, m->n_joining);
-    if (m->has_load && is_up(m))
-        printf("%-9s %s in %s; %s of the disk used\n%-9s %s per second, p99 %s\n", "keys", keys,
-               load.data, load.disk, "requests", load.ops, load.p99);
+    printf("clients   %s\n", m->client);
+    printf("peers     %s\n", m->peer);
+    printf("zone      %s, weight %u\n", *m->zone ? m->zone : "none", m->weight);
+    printf("slots     %u, %u of them being filled\n", m->n_slots, m->n_joining);
+    if (!has_load(m))
+        return;
+    printf("keys      %s in %s; %u %% of the disk used\n", text_count(m->n_keys).s,
+           text_bytes(m->n_bytes).s, m->disk_percent);
+    printf("requests  %s per second, p99 %s\n", show_rate(m->ops_per_s).s, show_p99(m).s);
 }
 
 /* True if an earlier problem had the same advice. */
@@ -368,22 +320,15 @@ static bool is_told(const struct quoit_status *s, size_t i, const struct quoit_m
 /* "JOB 12  add n7 n8 n9   54 %   52.0/95.9 GiB  287 MiB/s  2 min 33 s left" */
 static void print_job(const struct job_view *v)
 {
-    char label[24], text[512], progress[160], asked[300], pause[32];
-
-    snprintf(label, sizeof(label), "JOB %u", v->job->number);
-    text_show(slice_str(v->job->text), asked, sizeof(asked));
-    job_show(v, progress, sizeof(progress));
-    if (v->fraction < 0)
-        snprintf(text, sizeof(text), "%s   %s", asked, progress);
-    else
-        snprintf(text, sizeof(text), "%s   %.0f %%   %s", asked, v->fraction * 100, progress);
-    printf("\n%-7s ", label);
-    cli_words(text, 8);
+    putchar('\n');
+    screen_words(text_format("JOB %u ", v->job->number).s, LABEL_COLUMNS, "%s   %s%s",
+                 text_safe(v->job->text).s,
+                 v->fraction < 0 ? "" : text_format("%.0f %%   ", v->fraction * 100).s,
+                 job_show(v).s);
     printf("%8s%u slot%s under way, %u to go", "", v->all->n_begun, text_plural(v->all->n_begun),
            v->all->n_left);
-    text_show_us(v->all->pause_us, pause, sizeof(pause));
     if (v->all->pause_us)
-        printf("; slot pause p99 %s", pause);
+        printf("; slot pause p99 %s", text_us(v->all->pause_us).s);
     putchar('\n');
 }
 
@@ -400,37 +345,31 @@ static bool has_name_of_member(const struct quoit_status *s, const struct quoit_
 /* Lists the nodes that hold no data yet, and how to add them. */
 static void print_candidates(const struct quoit_status *s)
 {
-    char names[1024] = "", text[2200];
-    size_t n = 0;
+    struct text names = {""};
 
-    for (size_t i = 0; i < s->n_candidates && n < sizeof(names); i++)
+    for (size_t i = 0; i < s->n_candidates; i++)
         if (is_up(&s->candidates[i]) && !has_name_of_member(s, &s->candidates[i]))
-            n += (size_t)snprintf(names + n, sizeof(names) - n, " %s", s->candidates[i].name);
-    if (n == 0)
-        return;
-    snprintf(text, sizeof(text), "in no ring yet, so without data:%s. To use: quoit admin add%s",
-             names, names);
-    printf("%-8s", "NEW");
-    cli_words(text, 8);
+            text_append(&names, " %s", s->candidates[i].name);
+    if (*names.s)
+        screen_words("NEW", LABEL_COLUMNS,
+                     "in no ring yet, so without data:%s. To use: quoit admin add%s", names.s,
+                     names.s);
 }
 
 /* Reminds of a level that can be raised. That is not a problem, so it would be forgotten. */
 static void print_levels(const struct quoit_status *s)
 {
-    char text[200];
-
-    if (s->level_possible <= s->level)
-        return;
-    snprintf(text, sizeof(text),
-             "every node knows level %u, and the cluster has level %u: see quoit admin upgrade",
-             s->level_possible, s->level);
-    printf("%-8s", "UPGRADE");
-    cli_words(text, 8);
+    if (s->level_possible > s->level)
+        screen_words(
+            "UPGRADE", LABEL_COLUMNS,
+            "every node knows level %u, and the cluster has level %u: see quoit admin upgrade",
+            s->level_possible, s->level);
 }
 
 static void print_problems(const struct quoit_status *s, const struct quoit_member *only)
 {
     bool first = true, in_notes = false;
+    size_t n = 0;
 
     putchar('\n');
     for (size_t i = 0; i < s->n_problems; i++) {
@@ -439,21 +378,21 @@ static void print_problems(const struct quoit_status *s, const struct quoit_memb
         bool begins_notes = !in_notes && status_is_note(&s->problems[i]);
 
         in_notes |= begins_notes;
-        printf("%-8s", begins_notes ? "NOTE" : first ? "WRONG" : "");
-        cli_words(s->problems[i].text, 8);
+        screen_words(begins_notes ? "NOTE"
+                     : first      ? "WRONG"
+                                  : "",
+                     LABEL_COLUMNS, "%s", s->problems[i].text);
         first = false;
     }
-    printf("%-8s", "TO DO");
-    if (first)
-        puts("nothing");
-    for (size_t i = 0, n = 0; i < s->n_problems; i++) {
+    for (size_t i = 0; i < s->n_problems; i++) {
         const char *advice = s->problems[i].advice;
 
         if (!status_concerns(s->problems[i].member, only) || !*advice || is_told(s, i, only))
             continue;
-        printf("%s", n++ ? "        " : "");
-        cli_words(advice, 8);
+        screen_words(n++ ? "" : "TO DO", LABEL_COLUMNS, "%s", advice);
     }
+    if (n == 0)
+        printf("TO DO   %s", first ? "nothing\n" : "");
 }
 
 static int print_screen(const struct cli *cli, const struct quoit_status *s,
@@ -487,22 +426,18 @@ static int find_member(const struct quoit_status *s, const char *name,
                        const struct quoit_member **ret)
 {
     size_t len = strlen(name);
-    char id[33], names[512];
-    size_t n = 0;
+    struct text names = {""};
 
     for (size_t i = 0; i < s->n_members + s->n_candidates; i++) {
-        const struct quoit_member *m =
-            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+        const struct quoit_member *m = node_at(s, i);
 
-        cli_id_hex(m->id, id);
-        if (!strcmp(m->name, name) || (len >= 4 && !strncmp(id, name, len))) {
+        if (!strcmp(m->name, name) || (len >= 4 && !strncmp(text_id(m->id).s, name, len))) {
             *ret = m;
             return CLI_OK;
         }
-        if (n < sizeof(names) - 1)
-            n += (size_t)snprintf(names + n, sizeof(names) - n, " %s", m->name);
+        text_append(&names, " %s", m->name);
     }
-    report("admin status: there is no node %s; there are%s", name, names);
+    report("admin status: there is no node %s; there are%.*s", name, NAMES_BYTES, names.s);
     return CLI_NOT_FOUND;
 }
 
@@ -539,7 +474,7 @@ static int show(struct cli *cli, const struct quoit_status *s)
     if (code != CLI_OK)
         return code;
     if (json)
-        code = status_print_json(cli, s, only);
+        code = cli_json_print(cli, status_json(s, only, cli->opt.of[OPT_VNODES] != NULL));
     else if (!cli->quiet)
         code = print_screen(cli, s, only, look_for_job(cli->q, &job) ? &job : NULL);
     if (code == CLI_OK && cli->opt.of[OPT_CHECK] && !is_healthy(s, only))

@@ -18,7 +18,6 @@
 #define NAME_BYTES 36 /* a name on the screen, with its NUL; longer ones are cut */
 #define SOFTWARE_BYTES 28
 #define NAMES_SHOWN 8 /* names in one sentence; further nodes are only counted */
-#define SENTENCE_BYTES 1024
 
 struct upgrade {
     struct cli *cli;
@@ -51,28 +50,24 @@ static bool is_named(const struct quoit_node_levels *n, uint32_t level)
     return level ? lacks(n, level) : !has_told(n) && !has_none(n);
 }
 
-/* Lists the nodes that is_named selects, as "n1, n2 and n3". Returns their number. */
-static size_t name_nodes(const struct quoit_upgrade *u, uint32_t level, char *ret, size_t size)
+/* Lists the nodes that is_named selects, as "n1, n2 and n3"; "" if there are none. */
+static struct text name_nodes(const struct quoit_upgrade *u, uint32_t level)
 {
-    size_t n = 0, total = 0, len = 0;
-    char name[80];
+    struct text t = {""};
+    size_t n = 0, total = 0;
 
     for (size_t i = 0; i < u->n_nodes; i++)
         total += is_named(&u->nodes[i], level);
     for (size_t i = 0; i < u->n_nodes && n < NAMES_SHOWN; i++) {
         if (!is_named(&u->nodes[i], level))
             continue;
-        text_show(slice_str(u->nodes[i].name), name, sizeof(name));
-        len += (size_t)snprintf(ret + len, size - len, "%s%s",
-                                n == 0           ? ""
-                                : n + 1 == total ? " and "
-                                                 : ", ",
-                                name);
-        n++;
+        if (n++ > 0)
+            text_append(&t, n == total ? " and " : ", ");
+        text_append(&t, "%s", text_safe(u->nodes[i].name).s);
     }
     if (total > n)
-        snprintf(ret + len, size - len, " and %zu other%s", total - n, text_plural(total - n));
-    return total;
+        text_append(&t, " and %zu other%s", total - n, text_plural(total - n));
+    return t;
 }
 
 /* The next level to aim for: the lowest of the nodes' highest levels that is above the cluster's.
@@ -89,93 +84,72 @@ static uint32_t next_level(const struct quoit_upgrade *u)
 }
 
 /* What to do next, in one sentence; "" if nothing. */
-static void advise(const struct quoit_upgrade *u, char *ret, size_t size)
+static struct text advise(const struct quoit_upgrade *u)
 {
-    char names[SENTENCE_BYTES / 2 + 200];
     uint32_t next = next_level(u);
+    struct text lacking = name_nodes(u, next), silent = name_nodes(u, 0);
 
-    *ret = '\0';
-    if (name_nodes(u, next, names, sizeof(names)) > 0)
-        snprintf(ret, size, "upgrade quoitd on %s first: level %u is not known there", names, next);
-    else if (next > u->level && name_nodes(u, 0, names, sizeof(names)) > 0)
-        snprintf(ret, size,
-                 "find out why the levels of %s are not known: `quoit admin status` shows which "
-                 "nodes are not up",
-                 names);
-    else if (u->possible > u->level)
-        snprintf(ret, size,
-                 "every node knows level %u: `quoit admin upgrade %u` raises the cluster",
-                 u->possible, u->possible);
+    if (*lacking.s)
+        return text_format("upgrade quoitd on %s first: level %u is not known there", lacking.s,
+                           next);
+    if (next > u->level && *silent.s)
+        return text_format(
+            "find out why the levels of %s are not known: `quoit admin status` shows which "
+            "nodes are not up",
+            silent.s);
+    if (u->possible > u->level)
+        return text_format("every node knows level %u: `quoit admin upgrade %u` raises the cluster",
+                           u->possible, u->possible);
+    return (struct text){""};
 }
 
-/* True, with the reason in `ret`, if the raise is certain to fail. */
-static bool is_refused(const struct upgrade *u, char *ret, size_t size)
+/* Why the raise is certain to fail; "" if it is not. */
+static struct text refusal(const struct upgrade *u)
 {
-    char names[SENTENCE_BYTES / 2 + 200];
+    struct text names = name_nodes(&u->told, u->wanted);
 
     if (u->wanted < u->told.level)
-        snprintf(ret, size, "the cluster is at level %u, and a level is never lowered",
-                 u->told.level);
-    else if (name_nodes(&u->told, u->wanted, names, sizeof(names)) > 0)
-        snprintf(ret, size, "level %u is not known on %s. Upgrade quoitd there first", u->wanted,
-                 names);
-    else
-        return false;
-    return true;
+        return text_format("the cluster is at level %u, and a level is never lowered",
+                           u->told.level);
+    if (*names.s)
+        return text_format("level %u is not known on %s. Upgrade quoitd there first", u->wanted,
+                           names.s);
+    return (struct text){""};
 }
 
 /* ---- the screen -------------------------------------------------------------------------- */
 
-struct row {
-    char name[NAME_BYTES], software[SOFTWARE_BYTES], levels[32];
-};
-
-static void fill_row(const struct quoit_node_levels *n, struct row *ret)
+static struct text show_levels(const struct quoit_node_levels *n)
 {
-    text_show(slice_str(n->name), ret->name, sizeof(ret->name));
-    text_show(slice_str(*n->software ? n->software : "-"), ret->software, sizeof(ret->software));
     if (!has_told(n))
-        snprintf(ret->levels, sizeof(ret->levels), has_none(n) ? "none" : "not known");
-    else if (n->least == n->most)
-        snprintf(ret->levels, sizeof(ret->levels), "%u", n->most);
-    else
-        snprintf(ret->levels, sizeof(ret->levels), "%u to %u", n->least, n->most);
+        return text_format(has_none(n) ? "none" : "not known");
+    return n->least == n->most ? text_format("%u", n->most)
+                               : text_format("%u to %u", n->least, n->most);
 }
 
 static void print_nodes(const struct quoit_upgrade *u)
 {
-    int name = 4, software = 8;
-    struct row row;
+    struct table t = {.columns = {{"NODE", COLUMN_GROWS}, {"SOFTWARE", COLUMN_GROWS}, {"LEVELS"}}};
 
     for (size_t i = 0; i < u->n_nodes; i++) {
-        fill_row(&u->nodes[i], &row);
-        name = (int)strlen(row.name) > name ? (int)strlen(row.name) : name;
-        software = (int)strlen(row.software) > software ? (int)strlen(row.software) : software;
-    }
-    printf("\n%-*s  %-*s  %s\n", name, "NODE", software, "SOFTWARE", "LEVELS");
-    for (size_t i = 0; i < u->n_nodes; i++) {
-        fill_row(&u->nodes[i], &row);
-        printf("%-*s  %-*s  %s\n", name, row.name, software, row.software, row.levels);
+        const struct quoit_node_levels *n = &u->nodes[i];
+
+        table_row(&t, "%s\t%s\t%s", text_shown(slice_str(n->name), NAME_BYTES).s,
+                  text_shown(slice_str(*n->software ? n->software : "-"), SOFTWARE_BYTES).s,
+                  show_levels(n).s);
     }
     putchar('\n');
-}
-
-static void print_line(const char *label, const char *text)
-{
-    int columns = (int)strlen(label) + 3;
-
-    printf("%-*s", columns, label);
-    cli_words(text, columns);
+    table_print(&t);
+    putchar('\n');
 }
 
 static void print_levels(const struct upgrade *u)
 {
-    char advice[SENTENCE_BYTES];
+    struct text advice = advise(&u->told);
 
     printf("The cluster is at level %u.\n", u->told.level);
     print_nodes(&u->told);
-    advise(&u->told, advice, sizeof(advice));
-    print_line("TO DO", *advice ? advice : "nothing");
+    screen_words("TO DO", 8, "%s", *advice.s ? advice.s : "nothing");
 }
 
 static void print_raise(const struct upgrade *u)
@@ -183,53 +157,49 @@ static void print_raise(const struct upgrade *u)
     printf("Raise the cluster from level %u to level %u. Nothing has been changed yet.\n",
            u->told.level, u->wanted);
     print_nodes(&u->told);
-    print_line("Way back", "only a backup: once the level is raised, no older version of quoitd "
-                           "starts on the data directories of these nodes");
+    screen_words("Way back", 11,
+                 "only a backup: once the level is raised, no older version of quoitd "
+                 "starts on the data directories of these nodes");
 }
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
 static json_t *node_json(const struct quoit_node_levels *n)
 {
-    json_t *object = json_object();
-
-    cli_json_text(object, "node", n->name);
-    cli_json_id(object, "id", n->id);
-    cli_json_text(object, "software", n->software);
-    cli_json_known(object, "least", has_told(n), n->least);
-    cli_json_known(object, "most", has_told(n), n->most);
-    return object;
+    return FIELDS({
+        field_text("node", n->name),
+        field_id("id", n->id),
+        field_text("software", n->software),
+        field_known("least", has_told(n), n->least),
+        field_known("most", has_told(n), n->most),
+    });
 }
 
 static int print_json(const struct upgrade *u, bool raised)
 {
-    json_t *root = json_object(), *nodes = json_array();
-    char advice[SENTENCE_BYTES];
+    json_t *object = FIELDS({
+        field_int("level", u->told.level),
+        field_int("possible", u->told.possible),
+        field_bool("raised", raised),
+        field_text("advice", advise(&u->told).s),
+        field_json("nodes", FIELDS_LIST(u->told.nodes, u->told.n_nodes, node_json)),
+    });
 
-    advise(&u->told, advice, sizeof(advice));
-    cli_json_int(root, "level", u->told.level);
-    cli_json_int(root, "possible", u->told.possible);
-    json_object_set_new(root, "raised", json_boolean(raised));
-    cli_json_text(root, "advice", advice);
-    for (size_t i = 0; i < u->told.n_nodes; i++)
-        json_array_append_new(nodes, node_json(&u->told.nodes[i]));
-    json_object_set_new(root, "nodes", nodes);
-    return cli_json_print(u->cli, root);
+    return cli_json_print(u->cli, object);
 }
 
 /* ---- asking ------------------------------------------------------------------------------ */
 
 static int report_raise(const struct upgrade *u, const struct quoit_result *r)
 {
-    char text[300];
+    struct text text = text_shown(slice_str(r->text), CLI_REASON_BYTES);
 
-    text_show(slice_str(r->text), text, sizeof(text));
     switch (-r->code) {
     case QUOIT_ERR_UNKNOWN_OUTCOME:
         report(
             "admin upgrade %u: %s. OUTCOME UNKNOWN: the level may have been raised, or may still "
             "be. `quoit admin upgrade` shows the current level; raising it again does no harm.",
-            u->wanted, text);
+            u->wanted, text.s);
         break;
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_NO_QUORUM:
@@ -239,10 +209,10 @@ static int report_raise(const struct upgrade *u, const struct quoit_result *r)
         report("admin upgrade %u: the level was not raised: %s.\nOther nodes may be prepared for "
                "level %u already. These cannot go back to an older version. The same command goes "
                "on from there.",
-               u->wanted, text, u->wanted);
+               u->wanted, text.s, u->wanted);
         return r->code == -QUOIT_ERR_DEADLINE ? CLI_ERROR : exit_of_code(r->code);
     case QUOIT_ERR_LEVEL:
-        report("admin upgrade %u: refused, nothing was changed: %s.", u->wanted, text);
+        report("admin upgrade %u: refused, nothing was changed: %s.", u->wanted, text.s);
         break;
     default:
         return report_change(u->cli, "admin upgrade", r);
@@ -300,25 +270,24 @@ static int show_done(const struct upgrade *u, const char *since)
 static int raise_level(struct upgrade *u)
 {
     bool json = cli_is_json(u->cli), dry_run = u->cli->opt.of[OPT_DRY_RUN] != NULL;
-    char why[SENTENCE_BYTES], question[64];
+    struct text why = refusal(u);
     int code;
 
     if (u->wanted == u->told.level)
         return show_done(u, "already");
-    if (is_refused(u, why, sizeof(why))) {
+    if (*why.s) {
         if (json)
             print_json(u, false);
-        report("admin upgrade %u: refused, nothing was changed: %s.", u->wanted, why);
+        report("admin upgrade %u: refused, nothing was changed: %s.", u->wanted, why.s);
         return CLI_SAFETY;
     }
     if (json && dry_run)
         return print_json(u, false);
-    if (!json && !u->cli->quiet)
+    if (cli_talks(u->cli))
         print_raise(u);
     if (dry_run)
         return CLI_OK;
-    snprintf(question, sizeof(question), "Raise the level to %u?", u->wanted);
-    code = ask(u->cli, question);
+    code = ask(u->cli, text_format("Raise the level to %u?", u->wanted).s);
     if (code == CLI_OK)
         code = call(u, u->wanted);
     return code == CLI_OK ? show_done(u, "now") : code;

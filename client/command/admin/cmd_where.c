@@ -5,50 +5,40 @@
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
 
-static int where_json(struct cli *cli, struct slice key, const struct quoit_place *place)
+static json_t *owner_json(const struct quoit_owner *o)
 {
-    json_t *object = json_object(), *owners = json_array(), *owner;
-    char text[33];
-    uint32_t i;
+    return FIELDS({
+        cli_field_bytes("node", slice_str(o->node)),
+        field_id("id", o->id),
+        field_int("slot", o->slot),
+        cli_field_bytes("client", slice_str(o->client)),
+        cli_field_bytes("peer", slice_str(o->peer)),
+        field_bool("primary", o->primary),
+    });
+}
 
-    cli_json_bytes(object, "key", key);
-    snprintf(text, sizeof(text), "%016" PRIx64, place->token);
-    cli_json_text(object, "token", text);
-    json_object_set_new(object, "partition", json_integer(place->partition));
-    json_object_set_new(object, "epoch", json_integer((json_int_t)place->epoch));
-    for (i = 0; i < place->n_owners; i++) {
-        const struct quoit_owner *o = &place->owners[i];
-
-        owner = json_object();
-        cli_json_bytes(owner, "node", slice_str(o->node));
-        cli_json_id(owner, "id", o->id);
-        json_object_set_new(owner, "slot", json_integer(o->slot));
-        cli_json_bytes(owner, "client", slice_str(o->client));
-        cli_json_bytes(owner, "peer", slice_str(o->peer));
-        json_object_set_new(owner, "primary", json_boolean(o->primary));
-        json_array_append_new(owners, owner);
-    }
-    json_object_set_new(object, "owners", owners);
-    return cli_json_print(cli, object);
+static json_t *where_json(struct slice key, const struct quoit_place *place)
+{
+    return FIELDS({
+        cli_field_bytes("key", key),
+        field_text("token", text_format("%016" PRIx64, place->token).s),
+        field_int("partition", place->partition),
+        field_int("epoch", place->epoch),
+        field_json("owners", FIELDS_LIST(place->owners, place->n_owners, owner_json)),
+    });
 }
 
 static int where_table(struct slice key, const struct quoit_place *place)
 {
-    char shown[200], name[80], client[300], peer[300];
-    uint32_t i;
-
-    text_show(key, shown, sizeof(shown));
-    printf("%s   partition %u of %u   token %016" PRIx64 "   epoch %" PRIu64 "\n\n", shown,
-           place->partition, place->n_partitions, place->token, place->epoch);
+    printf("%s   partition %u of %u   token %016" PRIx64 "   epoch %" PRIu64 "\n\n",
+           text_shown(key, 200).s, place->partition, place->n_partitions, place->token,
+           place->epoch);
     printf("SLOT  NODE          CLIENTS                 PEERS\n");
-    for (i = 0; i < place->n_owners; i++) {
+    for (uint32_t i = 0; i < place->n_owners; i++) {
         const struct quoit_owner *o = &place->owners[i];
 
-        text_show(slice_str(o->node), name, sizeof(name));
-        text_show(slice_str(o->client), client, sizeof(client));
-        text_show(slice_str(o->peer), peer, sizeof(peer));
-        printf("%4u  %-12s  %-22s  %-22s%s\n", o->slot, name, client, peer,
-               o->primary ? "  primary" : "");
+        printf("%4u  %-12s  %-22s  %-22s%s\n", o->slot, text_safe(o->node).s,
+               text_safe(o->client).s, text_safe(o->peer).s, o->primary ? "  primary" : "");
     }
     return CLI_OK;
 }
@@ -71,7 +61,7 @@ static int where(struct cli *cli, struct slice key)
         return report_result(cli, "where", key, &r);
     }
     if (cli_is_json(cli))
-        return where_json(cli, key, &place);
+        return cli_json_print(cli, where_json(key, &place));
     return where_table(key, &place);
 }
 

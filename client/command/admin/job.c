@@ -63,24 +63,22 @@ static int follow_detach(struct follow *f)
 static int follow_end(struct follow *f, const struct job_view *v)
 {
     bool done = v->job->state == QUOIT_JOB_DONE;
-    bool talk = !f->cli->quiet && f->cli->output != OUTPUT_JSON && f->cli->output != OUTPUT_JSONL;
+    bool talk = cli_talks(f->cli);
     uint64_t ms = v->job->ended_ms > v->job->begun_ms ? v->job->ended_ms - v->job->begun_ms : 0;
-    char took[32], data[32], drained[300];
+    struct text took = text_seconds(ms / 1000), drained = job_drained(v->job);
 
     progress_clear(&f->bar);
-    text_show_seconds(ms / 1000, took, sizeof(took));
-    text_show_bytes(v->job->n_bytes, data, sizeof(data));
     if (talk && done)
         printf("Job %u is done: %u slot%s, %s, in %s.\n", f->number, v->job->n_steps,
-               text_plural(v->job->n_steps), data, took);
-    if (talk && job_drained(v->job, drained, sizeof(drained)))
-        printf("Can be switched off: %s\n", drained);
+               text_plural(v->job->n_steps), text_bytes(v->job->n_bytes).s, took.s);
+    if (talk && *drained.s)
+        printf("Can be switched off: %s\n", drained.s);
     else if (talk && !done && v->job->replaced_by)
         printf("Job %u was replaced after %s by job %u, which decides what becomes of the rest: "
                "quoit admin job\n",
-               f->number, took, v->job->replaced_by);
+               f->number, took.s, v->job->replaced_by);
     else if (talk && !done)
-        printf("Job %u was cancelled after %s. What had moved by then stays.\n", f->number, took);
+        printf("Job %u was cancelled after %s. What had moved by then stays.\n", f->number, took.s);
     if (done)
         job_advise_keys(f->cli, v->job->text);
     return done ? CLI_OK : CLI_PARTIAL;
@@ -88,17 +86,16 @@ static int follow_end(struct follow *f, const struct job_view *v)
 
 static void follow_show(struct follow *f, uint64_t now_ms, const struct job_view *v)
 {
-    char text[160];
+    struct text text = job_show(v);
 
-    job_show(v, text, sizeof(text));
-    progress_text(&f->bar, v->fraction, text);
+    progress_text(&f->bar, v->fraction, text.s);
     if (f->cli->err_tty || f->cli->quiet || now_ms - f->line_ms < JOB_LINE_MS)
         return;
     f->line_ms = now_ms;
     if (v->fraction < 0)
-        fprintf(stderr, "job %u  %s\n", f->number, text);
+        fprintf(stderr, "job %u  %s\n", f->number, text.s);
     else
-        fprintf(stderr, "job %u  %.0f %%  %s\n", f->number, v->fraction * 100, text);
+        fprintf(stderr, "job %u  %.0f %%  %s\n", f->number, v->fraction * 100, text.s);
 }
 
 /* Polls once. Returns the exit code, or a negative number to go on. */

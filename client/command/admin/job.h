@@ -21,15 +21,16 @@ struct job_view {
 bool job_has_ended(const struct quoit_job *job);
 /* "running", "paused", "done", "cancelled", "cancelling", "replaced" */
 const char *job_state_word(const struct quoit_job *job);
+/* "move", "replace", "grow" */
+const char *job_step_word(enum quoit_step_kind kind);
 /* Fills *ret for job `number`, or for the newest job if that is 0. False: no such job. */
 bool job_view(const struct quoit_jobs *all, uint32_t number, const struct pace *pace,
               struct job_view *ret);
-/* Formats the progress, as "52.0/95.9 GiB 287 MiB/s 2 min 33 s left", or what the job waits for. */
-void job_show(const struct job_view *v, char *ret, size_t size);
+/* The progress, as "52.0/95.9 GiB 287 MiB/s 2 min 33 s left", or what the job waits for. */
+struct text job_show(const struct job_view *v);
 
-/* Lists the nodes that a finished job has drained, which can be switched off. False: there are
- * none. */
-bool job_drained(const struct quoit_job *job, char *ret, size_t size);
+/* The nodes that a finished job has drained, which can be switched off; "" if there are none. */
+struct text job_drained(const struct quoit_job *job);
 /* Prints how to revoke the keys of the nodes that a job takes away; nothing if there are none.
  * asked: the job's text. */
 void job_print_keys(FILE *to, const char *asked);

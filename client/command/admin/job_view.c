@@ -27,6 +27,13 @@ const char *job_state_word(const struct quoit_job *job)
     return (size_t)job->state < sizeof(words) / sizeof(words[0]) ? words[job->state] : words[0];
 }
 
+const char *job_step_word(enum quoit_step_kind kind)
+{
+    static const char *const words[] = {"?", "move", "replace", "grow"};
+
+    return words[kind];
+}
+
 /* Why the job is stalled; NULL while any slot makes progress, since the others then only wait for
  * their turn. */
 static const char *why_it_waits(const struct quoit_jobs *all)
@@ -91,38 +98,33 @@ bool job_view(const struct quoit_jobs *all, uint32_t number, const struct pace *
     return true;
 }
 
-void job_show(const struct job_view *v, char *ret, size_t size)
+struct text job_show(const struct job_view *v)
 {
-    char data[64], rate[32], left[32], shown[56];
+    struct text t = text_bytes_pair(v->bytes_done, "/", v->job->n_bytes);
 
-    text_show_sizes(v->bytes_done, "/", v->job->n_bytes, data, sizeof(data));
-    if (v->job->state == QUOIT_JOB_CANCELLING) {
-        snprintf(ret, size, "cancelled: %u %s finished first", v->all->n_left,
-                 v->all->n_left == 1 ? "slot is" : "slots are");
-    } else if (v->job->state == QUOIT_JOB_PAUSED) {
-        snprintf(ret, size, "%s  paused", data);
-    } else if (v->seconds_left) {
-        text_show_bytes(v->bytes_per_s, rate, sizeof(rate));
-        text_show_seconds(v->seconds_left, left, sizeof(left));
-        snprintf(ret, size, "%s  %s%s%s left", data, v->bytes_per_s ? rate : "",
-                 v->bytes_per_s ? "/s  " : "", left);
-    } else if (v->why) { /* only the cause; `quoit admin job` shows the advice too */
-        text_show(slice_of(v->why, strcspn(v->why, ":")), shown, sizeof(shown));
-        snprintf(ret, size, "%s  waits: %s", data, shown);
-    } else {
-        snprintf(ret, size, "%s", data);
-    }
+    if (v->job->state == QUOIT_JOB_CANCELLING)
+        return text_format("cancelled: %u %s finished first", v->all->n_left,
+                           v->all->n_left == 1 ? "slot is" : "slots are");
+    if (v->job->state == QUOIT_JOB_PAUSED)
+        text_append(&t, "  paused");
+    else if (v->seconds_left && v->bytes_per_s)
+        text_append(&t, "  %s/s  %s left", text_bytes(v->bytes_per_s).s,
+                    text_seconds(v->seconds_left).s);
+    else if (v->seconds_left)
+        text_append(&t, "  %s left", text_seconds(v->seconds_left).s);
+    else if (v->why) /* only the cause; `quoit admin job` shows the advice too */
+        text_append(&t, "  waits: %s", text_shown(slice_of(v->why, strcspn(v->why, ":")), 56).s);
+    return t;
 }
 
-bool job_drained(const struct quoit_job *job, char *ret, size_t size)
+struct text job_drained(const struct quoit_job *job)
 {
     const char *at = strncmp(job->text, "drain ", 6) ? strstr(job->text, ", drain ") : job->text;
 
     if (!at || job->state != QUOIT_JOB_DONE)
-        return false;
+        return (struct text){""};
     at += *at == ',' ? 8 : 6;
-    text_show(slice_of(at, strcspn(at, ",")), ret, size);
-    return true;
+    return text_shown(slice_of(at, strcspn(at, ",")), TEXT_BYTES);
 }
 
 /* ---- the keys of nodes that leave ---------------------------------------------------------- */
@@ -172,20 +174,17 @@ static bool joins(const char *asked, struct slice node)
 }
 
 /* As a word for the shell; a name has no quotes. Certificates do not know a node by its id. */
-static void show_node(struct slice node, char *ret, size_t size)
+static struct text show_node(struct slice node)
 {
-    char name[LIMIT_NAME_BYTES + 1];
+    struct text name = text_shown(node, LIMIT_NAME_BYTES + 1);
 
-    text_show(node, name, sizeof(name));
-    if (node.len == 32 && strspn(name, "0123456789abcdefABCDEF") == node.len)
-        snprintf(ret, size, "NAME");
-    else
-        snprintf(ret, size, strpbrk(name, "!#$&()*;<>?[]`{|}~") ? "'%s'" : "%s", name);
+    if (node.len == 32 && strspn(name.s, "0123456789abcdefABCDEF") == node.len)
+        return text_format("NAME");
+    return strpbrk(name.s, "!#$&()*;<>?[]`{|}~") ? text_format("'%s'", name.s) : name;
 }
 
 void job_print_keys(FILE *to, const char *asked)
 {
-    char name[LIMIT_NAME_BYTES + 3];
     size_t n_told = 0;
 
     for (struct naming n = {.at = asked}; next_node(&n);) {
@@ -195,12 +194,12 @@ void job_print_keys(FILE *to, const char *asked)
             continue;
         if (n_told++ == 0)
             fputs("A node that leaves keeps its key to the whole cluster. Once it has left:\n", to);
-        show_node(n.node, name, sizeof(name));
         if (has_namesake)
             fprintf(
                 to,
                 "  quoit cert node %s    # and copy it over, unless the new node has a new key\n",
-                name);
-        fprintf(to, "  quoit cert revoke node %s%s\n", name, has_namesake ? " --older" : "");
+                show_node(n.node).s);
+        fprintf(to, "  quoit cert revoke node %s%s\n", show_node(n.node).s,
+                has_namesake ? " --older" : "");
     }
 }

@@ -226,80 +226,72 @@ static void merge(struct team *team)
     }
 }
 
-static void set_latency(json_t *o, const struct histogram *h)
+static struct field latency_field(const struct histogram *h)
 {
-    json_object_set_new(o, "p50_us", json_real((double)histogram_quantile(h, 0.5) / 1e3));
-    json_object_set_new(o, "p99_us", json_real((double)histogram_quantile(h, 0.99) / 1e3));
-    json_object_set_new(o, "p999_us", json_real((double)histogram_quantile(h, 0.999) / 1e3));
-    json_object_set_new(o, "max_us", json_real((double)h->max / 1e3));
+    json_t *latency = FIELDS({
+        field_real("p50_us", (double)histogram_quantile(h, 0.5) / 1e3),
+        field_real("p99_us", (double)histogram_quantile(h, 0.99) / 1e3),
+        field_real("p999_us", (double)histogram_quantile(h, 0.999) / 1e3),
+        field_real("max_us", (double)h->max / 1e3),
+    });
+
+    return field_json(NULL, latency);
 }
 
 static json_t *side_json(const struct team *team, const struct histogram *h)
 {
-    json_t *o = json_object();
-
-    json_object_set_new(o, "ops", json_integer((json_int_t)h->count));
-    json_object_set_new(o, "ops_per_s", json_real((double)h->count / team->seconds));
-    set_latency(o, h);
-    return o;
+    return FIELDS({field_int("ops", h->count),
+                   field_real("ops_per_s", (double)h->count / team->seconds), latency_field(h)});
 }
 
 static json_t *codes_json(const struct bench_stats *s)
 {
     json_t *o = json_object();
-    int i;
 
-    for (i = 0; i < BENCH_ERROR_CODES; i++) {
+    for (int i = 0; i < BENCH_ERROR_CODES; i++) {
         if (s->error_codes[i])
-            json_object_set_new(o, quoit_error_name(-i),
-                                json_integer((json_int_t)s->error_codes[i]));
+            fields_add(o, field_int(quoit_error_name(-i), s->error_codes[i]));
     }
     return o;
 }
 
-static void set_config(json_t *o, const struct bench_config *c)
-{
-    static const char *const distributions[] = {"uniform", "zipf", "latest"};
-    char mix[2] = {c->mix, '\0'};
-
-    if (c->mix)
-        cli_json_text(o, "mix", mix);
-    json_object_set_new(o, "reads_percent", json_integer((json_int_t)c->reads));
-    cli_json_text(o, "write", writes[c->write]);
-    json_object_set_new(o, "keys", json_integer((json_int_t)c->keys));
-    json_object_set_new(o, "value_size", json_integer((json_int_t)c->value_size));
-    json_object_set_new(o, "clients", json_integer((json_int_t)c->clients));
-    json_object_set_new(o, "depth", json_integer((json_int_t)c->depth));
-    cli_json_text(o, "distribution", distributions[c->distribution]);
-    json_object_set_new(o, "rate", json_integer((json_int_t)c->rate));
-}
-
 static json_t *result_json(const struct team *team)
 {
+    static const char *const distributions[] = {"uniform", "zipf", "latest"};
+    const struct cli *cli = team->bench.cli;
+    const struct bench_config *c = team->config;
     const struct bench_stats *s = team->stats;
     struct histogram *all = calloc(1, sizeof(*all));
-    json_t *o = json_object();
+    json_t *o;
 
     if (!all)
-        return o;
+        return json_object();
     histogram_merge(all, &s->reads);
     histogram_merge(all, &s->writes);
-    json_object_set_new(o, "ops", json_integer((json_int_t)all->count));
-    json_object_set_new(o, "seconds", json_real(team->seconds));
-    json_object_set_new(o, "ops_per_s", json_real((double)all->count / team->seconds));
-    json_object_set_new(o, "errors", json_integer((json_int_t)s->errors));
-    json_object_set_new(o, "not_found", json_integer((json_int_t)s->not_found));
-    cli_json_int(o, "conflicts", s->conflicts);
-    set_latency(o, all);
-    json_object_set_new(o, "reads", side_json(team, &s->reads));
-    json_object_set_new(o, "writes", side_json(team, &s->writes));
-    json_object_set_new(o, "error_codes", codes_json(s));
-    json_object_set_new(o, "client_cpu_seconds", json_real(team->client_cpu));
-    set_config(o, team->config);
-    if (team->bench.cli->opt.of[OPT_BUCKET])
-        cli_json_text(o, "bucket", team->bench.cli->opt.of[OPT_BUCKET]);
-    if (team->bench.cli->life.ttl_ms)
-        cli_json_int(o, "ttl_ms", team->bench.cli->life.ttl_ms);
+    o = FIELDS({
+        field_int("ops", all->count),
+        field_real("seconds", team->seconds),
+        field_real("ops_per_s", (double)all->count / team->seconds),
+        field_int("errors", s->errors),
+        field_int("not_found", s->not_found),
+        field_int("conflicts", s->conflicts),
+        latency_field(all),
+        field_json("reads", side_json(team, &s->reads)),
+        field_json("writes", side_json(team, &s->writes)),
+        field_json("error_codes", codes_json(s)),
+        field_real("client_cpu_seconds", team->client_cpu),
+        FIELD_IF(c->mix, field_text("mix", text_format("%c", c->mix).s)),
+        field_int("reads_percent", c->reads),
+        field_text("write", writes[c->write]),
+        field_int("keys", c->keys),
+        field_int("value_size", c->value_size),
+        field_int("clients", c->clients),
+        field_int("depth", c->depth),
+        field_text("distribution", distributions[c->distribution]),
+        field_int("rate", c->rate),
+        FIELD_IF(cli->opt.of[OPT_BUCKET], field_text("bucket", cli->opt.of[OPT_BUCKET])),
+        FIELD_IF(cli->life.ttl_ms, field_int("ttl_ms", cli->life.ttl_ms)),
+    });
     free(all);
     return o;
 }
@@ -307,19 +299,13 @@ static json_t *result_json(const struct team *team)
 static void print_side(const char *name, const json_t *o)
 {
     static const char *const columns[] = {"p50_us", "p99_us", "p999_us", "max_us"};
-    char text[32];
-    size_t i;
 
-    text_show_count((uint64_t)json_number_value(json_object_get(o, "ops")), text, sizeof(text));
-    printf("%-7s %12s", name, text);
-    text_show_count((uint64_t)json_number_value(json_object_get(o, "ops_per_s")), text,
-                    sizeof(text));
-    printf(" %11s", text);
-    for (i = 0; i < 4; i++) {
-        text_show_us((uint64_t)(json_number_value(json_object_get(o, columns[i])) + 0.5), text,
-                     sizeof(text));
-        printf(" %10s", text);
-    }
+    printf("%-7s %12s %11s", name,
+           text_count((uint64_t)json_number_value(json_object_get(o, "ops"))).s,
+           text_count((uint64_t)json_number_value(json_object_get(o, "ops_per_s"))).s);
+    for (size_t i = 0; i < 4; i++)
+        printf(" %10s",
+               text_us((uint64_t)(json_number_value(json_object_get(o, columns[i])) + 0.5)).s);
     putchar('\n');
 }
 
@@ -327,12 +313,10 @@ static void print_table(const struct team *team, const json_t *o)
 {
     const struct bench_config *c = team->config;
     const struct bench_stats *s = team->stats;
-    char count[32];
     int i;
 
-    text_show_count(s->reads.count + s->writes.count, count, sizeof(count));
-    printf("%s operation%s in %.1f s, %" PRIu64 " error%s, %" PRIu64 " not found\n\n", count,
-           text_plural(s->reads.count + s->writes.count), team->seconds, s->errors,
+    printf("%s in %.1f s, %" PRIu64 " error%s, %" PRIu64 " not found\n\n",
+           text_counted(s->reads.count + s->writes.count, "operation").s, team->seconds, s->errors,
            text_plural(s->errors), s->not_found);
     printf("%-7s %12s %11s %10s %10s %10s %10s\n", "", "OPS", "OPS/S", "P50", "P99", "P99.9",
            "MAX");

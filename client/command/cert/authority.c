@@ -189,19 +189,17 @@ static int adopt(struct authority *a, struct slice cluster)
 int authority_create(struct authority *a, const struct wire_id *cluster, uint64_t expires_ms)
 {
     CLEANUP(pair_deinit) struct pair pair = {0};
-    char id[33];
+    struct text id = text_format("%s\n", text_id(cluster->b).s);
     int code;
 
     a->cluster = *cluster;
-    cli_id_hex(cluster->b, id);
-    id[32] = '\n';
     if (authority_state(a) == AUTHORITY_BROUGHT)
-        return adopt(a, slice_of(id, sizeof(id)));
+        return adopt(a, slice_str(id.s));
     code = signer_make_authority(expires_ms, &pair);
     if (code == CLI_OK) {
         const struct folder_file files[] = {{TLS_FILE_AUTHORITY, buf_slice(&pair.chain_pem)},
                                             {FILE_KEY, buf_slice(&pair.key_pem)},
-                                            {FILE_CLUSTER, slice_of(id, sizeof(id))}};
+                                            {FILE_CLUSTER, slice_str(id.s)}};
 
         code = folder_replace(a->folder, files, sizeof(files) / sizeof(files[0]));
     }

@@ -6,18 +6,13 @@
 #include "client/command/text/text.h"
 
 #define DETAIL_INDENT 11
+#define KEY_DIGITS 16 /* of a fingerprint in a table: enough to tell keys apart */
 
-bool cert_view_talks(const struct cli *cli)
+struct text cert_view_time(uint64_t ms)
 {
-    return !cli_is_json(cli) && !cli->quiet;
-}
+    struct text moment = text_moment(ms);
 
-void cert_view_time(uint64_t ms, char ret[VIEW_TIME_BYTES])
-{
-    char moment[64];
-
-    text_show_moment(ms, moment, sizeof(moment));
-    snprintf(ret, VIEW_TIME_BYTES, "%.10s %.5s UTC", moment, moment + 11);
+    return text_format("%.10s %.5s UTC", moment.s, moment.s + 11);
 }
 
 const char *cert_view_state(const struct certificate *c)
@@ -31,72 +26,55 @@ const char *cert_view_state(const struct certificate *c)
 
 void cert_view_say(FILE *to, const char *format, ...)
 {
-    char text[2 * VIEW_WORD_BYTES], shown[2 * VIEW_WORD_BYTES];
+    char text[2 * TEXT_BYTES], shown[2 * TEXT_BYTES];
     va_list args;
 
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     text_show(slice_str(text), shown, sizeof(shown));
-    cli_words_to(to, shown, 0);
+    screen_words_to(to, "", 0, shown);
 }
 
-const char *cert_view_word(const char *word, char ret[VIEW_WORD_BYTES])
+struct text cert_view_word(const char *word)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                 "%+,-./:=@_";
     const char *quote = word[strspn(word, plain)] ? "'" : "";
-    char shown[VIEW_WORD_BYTES / 2];
-    size_t len = 0;
+    struct text shown = text_shown(slice_str(word), TEXT_BYTES / 2), t = text_format("%s", quote);
 
-    text_show(slice_str(word), shown, sizeof(shown));
-    len += (size_t)snprintf(ret, 2, "%s", quote);
-    for (const char *c = shown; *c && len < VIEW_WORD_BYTES - 16; c++)
-        len += (size_t)(*c == '\'' ? snprintf(ret + len, 5, "'\\''")
-                                   : snprintf(ret + len, 2, "%c", *c));
-    snprintf(ret + len, 2, "%s", quote);
-    return ret;
+    for (const char *c = shown.s; *c && strlen(t.s) < TEXT_BYTES - 16; c++)
+        text_append(&t, "%s%c", *c == '\'' ? "'\\'" : "", *c);
+    text_append(&t, "%s", quote);
+    return t;
 }
 
-const char *cert_view_dir(const struct authority *a, char ret[VIEW_WORD_BYTES])
+struct text cert_view_dir(const struct authority *a)
 {
-    char word[VIEW_WORD_BYTES];
-
-    *ret = '\0';
-    if (strcmp(a->dir, AUTHORITY_DIR_DEFAULT) != 0)
-        snprintf(ret, VIEW_WORD_BYTES, " --dir %.1010s", cert_view_word(a->dir, word));
-    return ret;
+    if (!strcmp(a->dir, AUTHORITY_DIR_DEFAULT))
+        return (struct text){""};
+    return text_format(" --dir %s", cert_view_word(a->dir).s);
 }
 
-const char *cert_view_reach(const struct cli *cli, char ret[VIEW_WORD_BYTES])
+struct text cert_view_reach(const struct cli *cli)
 {
-    bool has_tls = cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS];
-    bool has_endpoints = cli->opt.of[OPT_ENDPOINTS] && !cli->opt.from_env[OPT_ENDPOINTS];
-    char tls[VIEW_WORD_BYTES], endpoints[VIEW_WORD_BYTES];
+    struct text t = {""};
 
-    snprintf(ret, VIEW_WORD_BYTES, "%s%.500s%s%.500s", has_tls ? " --tls " : "",
-             has_tls ? cert_view_word(cli->opt.of[OPT_TLS], tls) : "", has_endpoints ? " -e " : "",
-             has_endpoints ? cert_view_word(cli->opt.of[OPT_ENDPOINTS], endpoints) : "");
-    return ret;
+    if (cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS])
+        text_append(&t, " --tls %.500s", cert_view_word(cli->opt.of[OPT_TLS]).s);
+    if (cli->opt.of[OPT_ENDPOINTS] && !cli->opt.from_env[OPT_ENDPOINTS])
+        text_append(&t, " -e %.500s", cert_view_word(cli->opt.of[OPT_ENDPOINTS]).s);
+    return t;
 }
 
-const char *cert_view_address(const struct certificate *node, unsigned port,
-                              char ret[VIEW_WORD_BYTES])
+struct text cert_view_address(const struct certificate *node, unsigned port)
 {
-    char text[HOST_BYTES + 16];
     struct hosts hosts;
     const char *host;
 
     certificate_hosts(node, &hosts);
     host = hosts.n > 0 && !host_is_wildcard(hosts.list[0]) ? hosts.list[0] : "HOST";
-    snprintf(text, sizeof(text), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
-    return cert_view_word(text, ret);
-}
-
-static void detail(const char *label, const char *text)
-{
-    printf("  %-*s", DETAIL_INDENT - 2, label);
-    cli_words(text, DETAIL_INDENT);
+    return cert_view_word(text_format(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port).s);
 }
 
 void cert_view_details(const struct certificate *c, const char *path, const struct wire_id *cluster)
@@ -108,63 +86,53 @@ void cert_view_details(const struct certificate *c, const char *path, const stru
     if (c->who.kind == IDENTITY_NODE)
         cluster = &c->who.cluster;
     if (path)
-        detail("in", cert_view_word(path, text));
+        screen_words("  in", DETAIL_INDENT, "%s", cert_view_word(path).s);
     certificate_hosts(c, &hosts);
     for (size_t i = 0; i < hosts.n; i++)
         len +=
             (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", i ? " " : "", hosts.list[i]);
     if (hosts.n > 0)
-        detail("hosts", text);
-    if (cluster) {
-        cli_id_hex(cluster->b, text);
-        detail("cluster", text);
-    }
-    fingerprint_text(&c->who.key, text);
-    detail("key", text);
+        screen_words_to(stdout, "  hosts", DETAIL_INDENT, text);
+    if (cluster)
+        screen_words("  cluster", DETAIL_INDENT, "%s", text_id(cluster->b).s);
+    screen_words("  key", DETAIL_INDENT, "%s", fingerprint_text(&c->who.key).s);
 }
 
-void cert_view_heading(void)
+struct table cert_view_table(void)
 {
-    printf("%-20s %-*s  %-20s  %s\n", "WHO", VIEW_KEY_DIGITS, "KEY", "UNTIL", "NOTE");
+    return (struct table){.columns = {{"WHO", COLUMN_LEFT, 20},
+                                      {"KEY", COLUMN_CLOSE, KEY_DIGITS},
+                                      {"UNTIL", COLUMN_LEFT, 20},
+                                      {"NOTE"}}};
 }
 
-void cert_view_row(const struct certificate *c, const char *note)
+void cert_view_row(struct table *t, const struct certificate *c, const char *note)
 {
-    char holder[HOLDER_TEXT_BYTES], key[FINGERPRINT_TEXT_BYTES], until[VIEW_TIME_BYTES];
-
-    certificate_holder(c, holder);
-    fingerprint_text(&c->who.key, key);
-    cert_view_time(c->who.expires_ms, until);
-    printf("%-20s %.*s  %s%s%s\n", holder, VIEW_KEY_DIGITS, key, until, *note ? "  " : "", note);
+    table_row(t, "%s\t%.*s\t%s%s%s", certificate_holder(c).s, KEY_DIGITS,
+              fingerprint_text(&c->who.key).s, cert_view_time(c->who.expires_ms).s,
+              *note ? "\t" : "", note);
 }
 
 json_t *cert_view_json(const struct certificate *c, const char *path, const struct wire_id *cluster)
 {
-    json_t *object = json_object(), *list = json_array();
-    char text[FINGERPRINT_TEXT_BYTES];
+    json_t *list = json_array();
     struct hosts hosts;
 
     if (c->who.kind == IDENTITY_NODE)
         cluster = &c->who.cluster;
-    cli_json_text(object, "kind", certificate_kind(c));
-    cli_json_text(object, "name", c->who.kind == IDENTITY_OTHER ? NULL : c->who.name);
-    if (cluster)
-        cli_json_id(object, "cluster", cluster->b);
-    else
-        cli_json_text(object, "cluster", NULL);
     certificate_hosts(c, &hosts);
     for (size_t i = 0; i < hosts.n; i++)
         json_array_append_new(list, json_string(hosts.list[i]));
-    json_object_set_new(object, "hosts", list);
-    fingerprint_text(&c->who.key, text);
-    cli_json_text(object, "fingerprint", text);
-    cli_json_text(object, "state", cert_view_state(c));
-    cli_json_moment(object, c->who.expires_ms);
-    if (path)
-        cli_json_bytes(object, "path", slice_str(path));
-    else
-        cli_json_text(object, "path", NULL);
-    return object;
+    return FIELDS({
+        field_text("kind", certificate_kind(c)),
+        field_text("name", c->who.kind == IDENTITY_OTHER ? NULL : c->who.name),
+        field_id("cluster", cluster ? cluster->b : NULL),
+        field_json("hosts", list),
+        field_text("fingerprint", fingerprint_text(&c->who.key).s),
+        field_text("state", cert_view_state(c)),
+        cli_field_expiry(c->who.expires_ms),
+        path ? cli_field_bytes("path", slice_str(path)) : field_text("path", NULL),
+    });
 }
 
 int cert_view_finish(const struct cli *cli, json_t *list)

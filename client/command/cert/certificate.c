@@ -17,10 +17,9 @@ uint64_t certificate_now_ms(void)
     return (uint64_t)time(NULL) * 1000;
 }
 
-void fingerprint_text(const struct fingerprint *key, char ret[FINGERPRINT_TEXT_BYTES])
+struct text fingerprint_text(const struct fingerprint *key)
 {
-    for (size_t i = 0; i < FINGERPRINT_BYTES; i++)
-        snprintf(ret + 2 * i, 3, "%02x", key->b[i]);
+    return text_hex(key->b, FINGERPRINT_BYTES);
 }
 
 void name_encode(const char *name, char ret[NAME_ENCODED_BYTES])
@@ -113,12 +112,11 @@ const char *certificate_kind(const struct certificate *c)
     return c->is_authority ? "authority" : "other";
 }
 
-void certificate_holder(const struct certificate *c, char ret[HOLDER_TEXT_BYTES])
+struct text certificate_holder(const struct certificate *c)
 {
     if (c->who.kind == IDENTITY_OTHER)
-        snprintf(ret, HOLDER_TEXT_BYTES, c->is_authority ? "authority" : "no holder of quoit");
-    else
-        snprintf(ret, HOLDER_TEXT_BYTES, "%s %s", certificate_kind(c), c->who.name);
+        return text_format(c->is_authority ? "authority" : "no holder of quoit");
+    return text_format("%s %s", certificate_kind(c), c->who.name);
 }
 
 bool certificate_same_holder(const struct identity *a, const struct identity *b)

@@ -3,11 +3,10 @@
 #define QUOIT_CLIENT_CERT_CERTIFICATE_H
 
 #include "client/command/cert/hosts.h"
+#include "client/command/text/text.h"
 #include "proto/identity.h"
 
 #define NAME_ENCODED_BYTES (3u * LIMIT_NAME_BYTES + 1u)
-#define FINGERPRINT_TEXT_BYTES (2u * FINGERPRINT_BYTES + 1u)
-#define HOLDER_TEXT_BYTES (LIMIT_NAME_BYTES + 16u)
 /* The common name of an authority that `quoit cert` makes begins with this. */
 #define AUTHORITY_NAME_PREFIX "quoit authority "
 
@@ -44,10 +43,10 @@ bool certificate_is_from_quoit(const struct certificate *c);
 /* "node", "user", "authority" or "other". */
 const char *certificate_kind(const struct certificate *c);
 /* "node n1", "user ann", "authority", "no holder of quoit" */
-void certificate_holder(const struct certificate *c, char ret[HOLDER_TEXT_BYTES]);
+struct text certificate_holder(const struct certificate *c);
 bool certificate_same_holder(const struct identity *a, const struct identity *b);
 
-void fingerprint_text(const struct fingerprint *key, char ret[FINGERPRINT_TEXT_BYTES]);
+struct text fingerprint_text(const struct fingerprint *key);
 /* Percent-encodes a name, to be the name of a file. */
 void name_encode(const char *name, char ret[NAME_ENCODED_BYTES]);
 /* Milliseconds since 1970. */

@@ -22,16 +22,12 @@ int cluster_order(struct cluster *c, enum quoit_access_order order,
 
 static int check_cluster(const struct cluster *c, const struct authority *a)
 {
-    char ours[33], theirs[33];
-
     if (wire_id_is_zero(&a->cluster) ||
         memcmp(a->cluster.b, c->status->cluster_id, WIRE_ID_BYTES) == 0)
         return CLI_OK;
-    cli_id_hex(a->cluster.b, ours);
-    cli_id_hex(c->status->cluster_id, theirs);
     report("refused, nothing was changed: the authority in %s is that of cluster %.6s, but the "
            "node that answers belongs to cluster %.6s. Check --dir and --endpoints.",
-           a->dir, ours, theirs);
+           a->dir, text_id(a->cluster.b).s, text_id(c->status->cluster_id).s);
     return CLI_SAFETY;
 }
 

@@ -45,22 +45,23 @@ static int add_revoked(struct task *t)
 static int tell(const struct task *t)
 {
     char file[SECRET_PATH_BYTES];
+    struct table table = cert_view_table();
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->listed.n; i++)
         json_array_append_new(list, cert_view_json(&t->listed.list[i], NULL, NULL));
-    if (!cert_view_talks(t->cli))
+    if (!cli_talks(t->cli))
         return cert_view_finish(t->cli, list);
     json_decref(list);
     secret_file_path(t->a.folder, TLS_FILE_REVOKED, file);
     cert_view_say(stdout, "Wrote %s, which lists %zu certificate%s.", file, t->listed.n,
                   text_plural(t->listed.n));
+    for (size_t i = 0; i < t->listed.n; i++)
+        cert_view_row(&table, &t->listed.list[i], "revoked");
     if (t->listed.n > 0) {
         putchar('\n');
-        cert_view_heading();
+        table_print(&table);
     }
-    for (size_t i = 0; i < t->listed.n; i++)
-        cert_view_row(&t->listed.list[i], "revoked");
     putchar('\n');
     cert_view_say(stdout,
                   "The folders in %s have it too. Next, copy it beside ca.crt on every client and "

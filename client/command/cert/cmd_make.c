@@ -21,7 +21,7 @@ struct task {
 
 static int run_task(const struct cli *cli, int (*run)(struct task *t))
 {
-    struct task t = {.cli = cli, .made = json_array(), .talks = cert_view_talks(cli)};
+    struct task t = {.cli = cli, .made = json_array(), .talks = cli_talks(cli)};
     const char *id = cli->opt.of[OPT_CLUSTER];
     int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
 
@@ -42,13 +42,11 @@ static int run_task(const struct cli *cli, int (*run)(struct task *t))
 static void tell(struct task *t, const char *what, const struct certificate *c, const char *path)
 {
     const struct wire_id *cluster = c->is_authority ? &t->a.cluster : NULL;
-    char until[VIEW_TIME_BYTES];
 
     json_array_append_new(t->made, cert_view_json(c, path, cluster));
     if (!t->talks)
         return;
-    cert_view_time(c->who.expires_ms, until);
-    cert_view_say(stdout, "%s, valid until %s.", what, until);
+    cert_view_say(stdout, "%s, valid until %s.", what, cert_view_time(c->who.expires_ms).s);
     cert_view_details(c, path, cluster);
 }
 
@@ -90,7 +88,7 @@ static void advise_key(const struct task *t)
 
 static int make_first(struct task *t, uint64_t expires_ms)
 {
-    char dir[VIEW_WORD_BYTES];
+    struct text dir = cert_view_dir(&t->a);
     int code = authority_lock(&t->a);
 
     if (code == CLI_OK)
@@ -98,16 +96,15 @@ static int make_first(struct task *t, uint64_t expires_ms)
     if (code != CLI_OK || !t->talks)
         return code;
     advise_key(t);
-    cert_view_dir(&t->a, dir);
     printf("\nNext, a certificate for each node, and one for the first user:\n"
            "  quoit cert node NAME HOST%s\n  quoit cert user root%s\n",
-           dir, dir);
+           dir.s, dir.s);
     return CLI_OK;
 }
 
 static int make_next(struct task *t, uint64_t expires_ms)
 {
-    char dir[VIEW_WORD_BYTES];
+    struct text dir = cert_view_dir(&t->a);
     int code = authority_open(&t->a);
 
     if (code == CLI_OK && authority_is_changing(&t->a)) {
@@ -126,37 +123,34 @@ static int make_next(struct task *t, uint64_t expires_ms)
                   "It signs from now on, and each ca.crt in %s holds both authorities. "
                   "Next, in this order, and without a restart:",
                   t->a.dir);
-    cert_view_dir(&t->a, dir);
     printf("  1. Copy ca.crt, and nothing else, to every node and every client.\n"
            "  2. Renew each node and user, and copy the new folders:\n"
            "       quoit cert node NAME%s\n       quoit cert user NAME%s\n"
            "  3. quoit cert authority --retire%s\n",
-           dir, dir, dir);
+           dir.s, dir.s, dir.s);
     return CLI_OK;
 }
 
 /* Refuses while the last certificate of a holder is valid and from an old authority. */
 static int check_renewed(const struct task *t)
 {
-    char names[VIEW_WORD_BYTES] = "", holder[HOLDER_TEXT_BYTES];
     const struct authority *a = &t->a;
-    size_t len = 0;
+    struct text names = {""};
 
-    for (size_t i = 0; i < a->issued.n && len < sizeof(names); i++) {
+    for (size_t i = 0; i < a->issued.n; i++) {
         const struct certificate *c = &a->issued.list[i];
 
         if (c != issue_newest(a, &c->who) || c->who.expires_ms <= certificate_now_ms() ||
             certificate_is_from(c, a->signer.certificate))
             continue;
-        certificate_holder(c, holder);
-        len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s", len ? ", " : "", holder);
+        text_append(&names, "%s%s", *names.s ? ", " : "", certificate_holder(c).s);
     }
-    if (len == 0 || t->cli->opt.of[OPT_YES])
+    if (!*names.s || t->cli->opt.of[OPT_YES])
         return CLI_OK;
     report("refused, nothing was changed: these have no certificate of the new authority, and "
            "would be locked out: %s. Renew them with `quoit cert node` and `quoit cert user`; or, "
            "if they are no longer needed, add --yes.",
-           names);
+           names.s);
     return CLI_SAFETY;
 }
 
@@ -215,7 +209,8 @@ static int cmd_cert_authority(struct cli *cli)
 
 static int make_holder(struct task *t, const struct wish *wish)
 {
-    char folder[SECRET_PATH_BYTES], holder[HOLDER_TEXT_BYTES], what[HOLDER_TEXT_BYTES + 32];
+    char folder[SECRET_PATH_BYTES];
+    struct text what;
     bool renews = issue_newest(&t->a, &wish->who) != NULL;
     int code = issue_to_folder(t->cli, &t->a, wish);
     const struct certificate *c = issue_newest(&t->a, &wish->who);
@@ -223,60 +218,54 @@ static int make_holder(struct task *t, const struct wish *wish)
     if (code != CLI_OK)
         return code;
     authority_folder_of(&t->a, &wish->who, folder);
-    certificate_holder(c, holder);
-    snprintf(what, sizeof(what), "%s the certificate of %s", renews ? "Renewed" : "Made", holder);
-    tell(t, what, c, folder);
+    what = text_format("%s the certificate of %s", renews ? "Renewed" : "Made",
+                       certificate_holder(c).s);
+    tell(t, what.s, c, folder);
     return CLI_OK;
 }
 
-static const char *folder_word(const struct task *t, const struct identity *who,
-                               char ret[VIEW_WORD_BYTES])
+static struct text folder_word(const struct task *t, const struct identity *who)
 {
     char folder[SECRET_PATH_BYTES];
 
     authority_folder_of(&t->a, who, folder);
-    return cert_view_word(folder, ret);
+    return cert_view_word(folder);
 }
 
 static void advise_start(const struct task *t, const struct identity *who)
 {
-    char folder[VIEW_WORD_BYTES], clients[VIEW_WORD_BYTES], peers[VIEW_WORD_BYTES];
     const struct certificate *c = issue_newest(&t->a, who);
 
     printf("\nNext, copy the node's folder to its machine, and start it there:\n"
            "  quoitd --data /var/lib/quoit --tls %s \\\n"
            "         --listen %s --peer-listen %s\n",
-           folder_word(t, who, folder), cert_view_address(c, CLIENT_PORT, clients),
-           cert_view_address(c, PEER_PORT, peers));
+           folder_word(t, who).s, cert_view_address(c, CLIENT_PORT).s,
+           cert_view_address(c, PEER_PORT).s);
 }
 
 /* The address of the node whose certificate was made last. */
-static const char *endpoint(const struct task *t, char ret[VIEW_WORD_BYTES])
+static struct text endpoint(const struct task *t)
 {
     for (size_t i = t->a.issued.n; i > 0; i--) {
         if (t->a.issued.list[i - 1].who.kind == IDENTITY_NODE)
-            return cert_view_address(&t->a.issued.list[i - 1], CLIENT_PORT, ret);
+            return cert_view_address(&t->a.issued.list[i - 1], CLIENT_PORT);
     }
-    return "HOST:7400";
+    return text_format("HOST:7400");
 }
 
 /* Prints the beginning of a command of this user, up to the verb. */
 static void advise_as(const struct task *t, const struct identity *who)
 {
-    char folder[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
-
-    printf("  quoit --tls %s -e %s ", folder_word(t, who, folder), endpoint(t, address));
+    printf("  quoit --tls %s -e %s ", folder_word(t, who).s, endpoint(t).s);
 }
 
 static void advise_renewed(const struct task *t, const struct identity *who)
 {
-    char name[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
-
     printf("\nNext, copy the three files over the old ones; no restart is needed. The old key\n"
            "stays valid until its own end, unless you then revoke it:\n"
            "  quoit cert revoke %s %s --older -e %s%s\n",
-           who->kind == IDENTITY_NODE ? "node" : "user", cert_view_word(who->name, name),
-           endpoint(t, address), cert_view_dir(&t->a, dir));
+           who->kind == IDENTITY_NODE ? "node" : "user", cert_view_word(who->name).s, endpoint(t).s,
+           cert_view_dir(&t->a).s);
 }
 
 static void advise_new(const struct task *t, const struct identity *who)
@@ -368,7 +357,6 @@ static int run_init(struct task *t)
 {
     struct wish node, root = {.who = root_user};
     int code = issue_wish(t->cli, IDENTITY_NODE, &node);
-    char dir[VIEW_WORD_BYTES], address[VIEW_WORD_BYTES];
 
     if (code != CLI_OK)
         return code;
@@ -386,7 +374,7 @@ static int run_init(struct task *t)
     advise_as(t, &root.who);
     printf("admin status\nAnother machine joins with a token:\n"
            "  quoit cert token NAME HOST -e %s%s\n",
-           endpoint(t, address), cert_view_dir(&t->a, dir));
+           endpoint(t).s, cert_view_dir(&t->a).s);
     return CLI_OK;
 }
 

@@ -25,7 +25,7 @@ struct task {
     struct identity holder;
     struct certificates chosen; /* to be revoked, the oldest first */
     struct certificates own;    /* of --tls; empty if it has none */
-    char cluster_id[33];        /* of the cluster that answers */
+    struct text cluster_id;     /* of the cluster that answers */
     bool is_dangerous;
 };
 
@@ -217,22 +217,20 @@ static void check_authority_of_user(const struct task *t, const struct certifica
         certificates_read(&trusted, file) == CLI_OK && !leads_to(chain, &trusted))
         report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
                "cluster. The key stays valid in every other one: check --tls and --endpoints.",
-               file, t->cluster_id);
+               file, t->cluster_id.s);
 }
 
 /* Otherwise the key would be called revoked, and still work in its own cluster. */
 static int check_cluster_of_node(const struct task *t)
 {
     const uint8_t *asked = t->cluster.status->cluster_id;
-    char its[33];
 
     if (t->holder.kind != IDENTITY_NODE || wire_id_is_zero(&t->holder.cluster) ||
         memcmp(t->holder.cluster.b, asked, WIRE_ID_BYTES) == 0)
         return CLI_OK;
-    cli_id_hex(t->holder.cluster.b, its);
     report("refused, nothing was changed: the certificate is for cluster %.6s, but the node that "
            "answers belongs to cluster %.6s. Check --dir and --endpoints.",
-           its, t->cluster_id);
+           text_id(t->holder.cluster.b).s, t->cluster_id.s);
     return CLI_SAFETY;
 }
 
@@ -260,21 +258,22 @@ static int print_json(const struct task *t, bool is_done)
     for (size_t i = 0; i < t->chosen.n; i++)
         json_array_append_new(list, cert_view_json(&t->chosen.list[i], NULL, NULL));
     return cli_json_print(t->cli, json_pack("{s:o, s:b, s:s}", "certificates", list, "revoked",
-                                            (int)is_done, "cluster", t->cluster_id));
+                                            (int)is_done, "cluster", t->cluster_id.s));
 }
 
 static void print_chosen(const struct task *t)
 {
     const struct certificate *newest = issue_newest(&t->a, &t->holder);
+    struct table table = cert_view_table();
 
     printf("To be revoked, for good:\n\n");
-    cert_view_heading();
     for (size_t i = 0; i < t->chosen.n; i++) {
         const struct certificate *c = &t->chosen.list[i];
 
-        cert_view_row(c,
+        cert_view_row(&table, c,
                       newest && fingerprint_equal(&c->who.key, &newest->who.key) ? "newest" : "");
     }
+    table_print(&table);
 }
 
 static bool is_own(const struct task *t, const struct certificate *c)
@@ -284,11 +283,10 @@ static bool is_own(const struct task *t, const struct certificate *c)
 
 static int give_order(struct task *t, const struct certificate *c)
 {
-    char holder[HOLDER_TEXT_BYTES];
+    struct text holder = certificate_holder(c);
     struct quoit_access_change change = {
-        .size = sizeof(change), .name = holder, .expires_ms = c->who.expires_ms};
+        .size = sizeof(change), .name = holder.s, .expires_ms = c->who.expires_ms};
 
-    certificate_holder(c, holder);
     memcpy(change.key, c->who.key.b, sizeof(change.key));
     return cluster_order(&t->cluster, QUOIT_ACCESS_KEY_REVOKE, &change);
 }
@@ -318,10 +316,10 @@ static int give_orders(struct task *t)
 static void print_done(const struct task *t)
 {
     const struct quoit_access *access = &t->cluster.access;
-    char reach[VIEW_WORD_BYTES], dir[VIEW_WORD_BYTES];
 
     printf("\nRevoked %zu key%s in cluster %.6s. Connections that use %s end within a second.\n",
-           t->chosen.n, text_plural(t->chosen.n), t->cluster_id, t->chosen.n == 1 ? "it" : "them");
+           t->chosen.n, text_plural(t->chosen.n), t->cluster_id.s,
+           t->chosen.n == 1 ? "it" : "them");
     for (size_t i = 0; t->holder.kind == IDENTITY_USER && i < access->n_users; i++) {
         if (access->users[i].has_password && !strcmp(access->users[i].name, t->holder.name))
             cert_view_say(stdout,
@@ -331,12 +329,12 @@ static void print_done(const struct task *t)
     if (authority_state(&t->a) == AUTHORITY_READY)
         printf("Only this cluster knows that. Next, for clients and for any later cluster:\n"
                "  quoit cert crl%s%s\n",
-               cert_view_reach(t->cli, reach), cert_view_dir(&t->a, dir));
+               cert_view_reach(t->cli).s, cert_view_dir(&t->a).s);
 }
 
 static int revoke_chosen(struct task *t)
 {
-    bool talks = cert_view_talks(t->cli), is_dry = t->cli->opt.of[OPT_DRY_RUN];
+    bool talks = cli_talks(t->cli), is_dry = t->cli->opt.of[OPT_DRY_RUN];
     int code;
 
     if (t->chosen.n == 0) {
@@ -374,7 +372,7 @@ static int run(struct task *t, struct certificates *of_file)
         code = cluster_open(&t->cluster, t->cli, &t->a);
     if (code != CLI_OK)
         return code;
-    cli_id_hex(t->cluster.status->cluster_id, t->cluster_id);
+    t->cluster_id = text_id(t->cluster.status->cluster_id);
     if (is_file && t->holder.kind == IDENTITY_USER)
         check_authority_of_user(t, of_file);
     code = check_cluster_of_node(t);

@@ -16,21 +16,19 @@ static bool expires_soon(const struct certificate *c)
 static void show_one(const struct cli *cli, const struct certificate *c, const char *file,
                      json_t *list)
 {
-    char holder[HOLDER_TEXT_BYTES], begins[VIEW_TIME_BYTES], until[VIEW_TIME_BYTES];
+    struct text holder = certificate_holder(c), until = cert_view_time(c->who.expires_ms);
     uint64_t now_ms = certificate_now_ms();
 
     json_array_append_new(list, cert_view_json(c, file, NULL));
     if (cli_is_json(cli))
         return;
-    certificate_holder(c, holder);
-    cert_view_time(c->begins_ms, begins);
-    cert_view_time(c->who.expires_ms, until);
     if (c->who.expires_ms <= now_ms)
-        cert_view_say(stdout, "%s: EXPIRED on %s", holder, until);
+        cert_view_say(stdout, "%s: EXPIRED on %s", holder.s, until.s);
     else if (c->begins_ms > now_ms)
-        cert_view_say(stdout, "%s: NOT YET VALID; from %s until %s", holder, begins, until);
+        cert_view_say(stdout, "%s: NOT YET VALID; from %s until %s", holder.s,
+                      cert_view_time(c->begins_ms).s, until.s);
     else
-        cert_view_say(stdout, "%s: valid until %s%s", holder, until,
+        cert_view_say(stdout, "%s: valid until %s%s", holder.s, until.s,
                       expires_soon(c) ? "; EXPIRES SOON" : "");
     cert_view_details(c, file, NULL);
 }
@@ -91,8 +89,8 @@ static const char *note_on(const struct authority *a, const struct certificate *
     return c->is_authority ? soon : "AUTHORITY RETIRED";
 }
 
-static void list_one(const struct cli *cli, const struct authority *a, const struct certificate *c,
-                     json_t *list)
+static void list_one(const struct authority *a, const struct certificate *c, json_t *list,
+                     struct table *t)
 {
     char folder[SECRET_PATH_BYTES];
     const char *path = a->folder;
@@ -102,8 +100,8 @@ static void list_one(const struct cli *cli, const struct authority *a, const str
         path = folder_has(folder, TLS_FILE_CERTIFICATE) ? folder : NULL;
     }
     json_array_append_new(list, cert_view_json(c, path, c->is_authority ? &a->cluster : NULL));
-    if (!cli_is_json(cli))
-        cert_view_row(c, note_on(a, c));
+    if (t)
+        cert_view_row(t, c, note_on(a, c));
 }
 
 /* The authorities, and the last certificate of each holder. */
@@ -111,23 +109,22 @@ static int show_authority(const struct cli *cli, const char *dir, json_t *list)
 {
     struct authority a;
     int code = authority_init(&a, dir);
-    char id[33];
+    struct table table = cert_view_table(), *t = cli_is_json(cli) ? NULL : &table;
 
     if (code == CLI_OK)
         code = authority_read(&a);
     if (code == CLI_OK)
         code = issue_read_record(&a);
-    if (code == CLI_OK && !cli_is_json(cli)) {
-        cli_id_hex(a.cluster.b, id);
-        cert_view_say(stdout, "Cluster %s, in %s", id, a.dir);
-        putchar('\n');
-        cert_view_heading();
-    }
     for (size_t i = 0; code == CLI_OK && i < a.trusted.n; i++)
-        list_one(cli, &a, &a.trusted.list[i], list);
+        list_one(&a, &a.trusted.list[i], list, t);
     for (size_t i = 0; code == CLI_OK && i < a.issued.n; i++) {
         if (&a.issued.list[i] == issue_newest(&a, &a.issued.list[i].who))
-            list_one(cli, &a, &a.issued.list[i], list);
+            list_one(&a, &a.issued.list[i], list, t);
+    }
+    if (code == CLI_OK && t) {
+        cert_view_say(stdout, "Cluster %s, in %s", text_id(a.cluster.b).s, a.dir);
+        putchar('\n');
+        table_print(t);
     }
     authority_deinit(&a);
     return code;

@@ -193,39 +193,34 @@ static void protect_output(void)
 
 static int print_json(const struct task *t)
 {
-    json_t *object = json_object();
+    json_t *object = FIELDS({
+        field_text("node", t->token.name),
+        field_text("token", t->file ? NULL : t->text),
+        cli_field_expiry(t->token.made_ms + ACCESS_TOKEN_MS),
+        field_json("certificate", cert_view_json(&t->pair.chain.list[0], NULL, NULL)),
+    });
 
-    cli_json_text(object, "node", t->token.name);
-    cli_json_text(object, "token", t->file ? NULL : t->text);
-    cli_json_moment(object, t->token.made_ms + ACCESS_TOKEN_MS);
-    json_object_set_new(object, "certificate", cert_view_json(&t->pair.chain.list[0], NULL, NULL));
     return cli_json_print(t->cli, object);
 }
 
 static void advise(const struct task *t)
 {
-    char until[VIEW_TIME_BYTES], ends[VIEW_TIME_BYTES], word[VIEW_WORD_BYTES],
-        reach[VIEW_WORD_BYTES];
-    const char *name = t->file ? strrchr(t->file, '/') : NULL;
+    const char *file = t->file ? t->file : "FILE", *slash = strrchr(file, '/');
     FILE *to = t->file ? stdout : stderr;
 
     fflush(stdout);
-    cert_view_time(t->token.made_ms + ACCESS_TOKEN_MS, until);
-    cert_view_time(t->pair.chain.list[0].who.expires_ms, ends);
     cert_view_say(to,
                   "Made a join token for node %s at %s%s%s. It works once, until %s; keep it "
                   "secret. The node's certificate is valid until %s.",
                   t->token.name, t->token.host, t->file ? ", in " : "", t->file ? t->file : "",
-                  until, ends);
+                  cert_view_time(t->token.made_ms + ACCESS_TOKEN_MS).s,
+                  cert_view_time(t->pair.chain.list[0].who.expires_ms).s);
     fprintf(to,
             "\nNext, %s that machine, and there:\n  quoitd --data /var/lib/quoit --join-token %s\n",
             t->file ? "copy the file to" : "put the token into a file on",
-            cert_view_word(name      ? name + 1
-                           : t->file ? t->file
-                                     : "FILE",
-                           word));
+            cert_view_word(slash ? slash + 1 : file).s);
     fprintf(to, "Then give the node its share of the data:\n  quoit%s admin add %s\n",
-            cert_view_reach(t->cli, reach), cert_view_word(t->token.name, word));
+            cert_view_reach(t->cli).s, cert_view_word(t->token.name).s);
 }
 
 static int hand_over(struct task *t)

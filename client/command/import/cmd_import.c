@@ -183,8 +183,6 @@ static void on_heading(void *ctx, struct slice source)
 
 static void show_record(const struct import *im, const struct line_record *r)
 {
-    char key[IMPORT_SHOWN_BYTES], sort[IMPORT_SHOWN_BYTES], value[IMPORT_SHOWN_BYTES];
-    char moment[64] = "";
     struct buf line = {0};
 
     if (cli_is_json(im->cli)) {
@@ -193,13 +191,10 @@ static void show_record(const struct import *im, const struct line_record *r)
         buf_deinit(&line);
         return;
     }
-    text_show(r->key, key, sizeof(key));
-    text_show(r->sort_key, sort, sizeof(sort));
-    text_show(r->value, value, sizeof(value));
-    if (r->expires_ms)
-        text_show_moment(r->expires_ms, moment, sizeof(moment));
-    printf("%s%s%s = %s%s%s\n", key, *sort ? " --sort " : "", sort, value,
-           *moment ? "   expires " : "", moment);
+    printf("%s%s%s = %s%s%s\n", text_shown(r->key, IMPORT_SHOWN_BYTES).s,
+           r->sort_key.len ? " --sort " : "", text_shown(r->sort_key, IMPORT_SHOWN_BYTES).s,
+           text_shown(r->value, IMPORT_SHOWN_BYTES).s, r->expires_ms ? "   expires " : "",
+           r->expires_ms ? text_moment(r->expires_ms).s : "");
 }
 
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)

@@ -227,16 +227,14 @@ static int one_column(const struct csv *row, const char *name, size_t *ret, char
 static int no_name_twice(const struct columns *c, char *why, size_t size)
 {
     json_t *seen = json_object();
-    char name[100];
     int r = seen ? 0 : -ERR_NO_MEMORY;
 
     for (size_t i = 0; r == 0 && i < c->n_columns; i++) {
         if (*c->names[i] && json_object_get(seen, c->names[i])) {
-            text_show(slice_str(c->names[i]), name, sizeof(name));
             snprintf(why, size,
                      "several columns are named %s, so the row cannot be stored as JSON: rename "
                      "one, or name the column to store with --value",
-                     name);
+                     text_shown(slice_str(c->names[i]), 100).s);
             r = -ERR_BAD_REQUEST;
         }
         json_object_set_new(seen, c->names[i], json_true());
@@ -340,14 +338,10 @@ static int take_first_row(struct columns *c, const struct csv *row, const struct
 
 static int refuse_separator(char separator, char *why, size_t size)
 {
-    char shown[8] = "TAB";
-
-    if (separator != '\t')
-        text_show(slice_of(&separator, 1), shown, sizeof(shown));
     snprintf(why, size,
              "%s separates no columns in it: --separator names the character that does, and "
              "without it the separator is detected",
-             shown);
+             separator == '\t' ? "TAB" : text_shown(slice_of(&separator, 1), 8).s);
     return -ERR_BAD_REQUEST;
 }
 

@@ -142,7 +142,6 @@ const char *format_binary(struct slice text)
 static int refuse_encoding(struct slice text, char *why, size_t size)
 {
     const uint8_t *newline;
-    char shown[60];
 
     for (uint64_t line = 1; text.len > 0 && (newline = memchr(text.data, '\n', text.len)); line++) {
         struct slice this = slice_of(text.data, (size_t)(newline - text.data));
@@ -150,11 +149,10 @@ static int refuse_encoding(struct slice text, char *why, size_t size)
         if (!text_is_utf8(this)) {
             while (this.len > 1 && text_is_utf8(slice_of(this.data, this.len < 20 ? this.len : 20)))
                 this = slice_of(this.data + 1, this.len - 1);
-            text_show(this, shown, sizeof(shown));
             snprintf(why, size,
                      "line %" PRIu64 " is not UTF-8 (%s): name its encoding, as in "
                      "--encoding windows-1252",
-                     line, shown);
+                     line, text_shown(this, 60).s);
             return -ERR_BAD_REQUEST;
         }
         text = slice_of(newline + 1, text.len - this.len - 1);

@@ -57,13 +57,12 @@ void mistakes_unknown(struct mistakes *m, uint64_t line, const char *why, struct
 
 void mistakes_print(const struct mistakes *m)
 {
-    char item[MISTAKE_TEXT_BYTES + 64], line[32];
+    char item[MISTAKE_TEXT_BYTES + 64];
     size_t column = 0, len;
 
     for (uint64_t i = 0; i < m->n_named; i++) {
-        text_show_count(m->named[i].line, line, sizeof(line));
-        len = (size_t)snprintf(item, sizeof(item), "line %s: %s%s", line, m->named[i].text,
-                               i + 1 < m->n_named ? ";" : "");
+        len = (size_t)snprintf(item, sizeof(item), "line %s: %s%s", text_count(m->named[i].line).s,
+                               m->named[i].text, i + 1 < m->n_named ? ";" : "");
         if (column == 0 || column + 2 + len > MISTAKES_COLUMNS) {
             fprintf(stderr, "%s%*s", column ? "\n" : "", (int)MISTAKES_INDENT, "");
             column = MISTAKES_INDENT;

@@ -283,18 +283,14 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 /* Counts a record that the library refused to send. */
 static void count_limit(struct sender *s, const struct flight *f, int code)
 {
-    char text[MISTAKE_TEXT_BYTES], size[32];
+    struct text why = text_format("%s", quoit_error_text(code));
 
-    if (code == -QUOIT_ERR_KEY_TOO_LARGE) {
-        snprintf(text, sizeof(text), "key is %zu bytes, limit %u", f->key_len + f->sort_key_len,
-                 QUOIT_KEY_BYTES_MAX);
-    } else if (code == -QUOIT_ERR_VALUE_TOO_LARGE) {
-        text_show_bytes(f->value_len, size, sizeof(size));
-        snprintf(text, sizeof(text), "value is %s, limit 8 MiB", size);
-    } else {
-        snprintf(text, sizeof(text), "%s", quoit_error_text(code));
-    }
-    count_mistake(s, f, text);
+    if (code == -QUOIT_ERR_KEY_TOO_LARGE)
+        why = text_format("key is %zu bytes, limit %u", f->key_len + f->sort_key_len,
+                          QUOIT_KEY_BYTES_MAX);
+    else if (code == -QUOIT_ERR_VALUE_TOO_LARGE)
+        why = text_format("value is %s, limit 8 MiB", text_bytes(f->value_len).s);
+    count_mistake(s, f, why.s);
 }
 
 static void put_ready(struct sender *s)

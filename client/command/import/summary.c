@@ -14,15 +14,10 @@
 static void report_mistakes(const struct summary *s)
 {
     const struct mistakes *m = s->mistakes;
-    char stored[32], all[32], refused[32], unknown[64] = "";
 
-    text_show_count(s->sender->stored, stored, sizeof(stored));
-    text_show_count(s->sender->stored + mistakes_all(m), all, sizeof(all));
-    text_show_count(m->n_refused, refused, sizeof(refused));
-    if (m->n_unknown > 0)
-        snprintf(unknown, sizeof(unknown), ", %" PRIu64 " of unknown outcome", m->n_unknown);
-    report("import: %s of %s line%s stored, %s refused%s:", stored, all,
-           text_plural(s->sender->stored + mistakes_all(m)), refused, unknown);
+    report("import: %s of %s stored, %s refused%s:", text_count(s->sender->stored).s,
+           text_counted(s->sender->stored + mistakes_all(m), "line").s, text_count(m->n_refused).s,
+           m->n_unknown > 0 ? text_format(", %" PRIu64 " of unknown outcome", m->n_unknown).s : "");
     mistakes_print(m);
 }
 
@@ -67,59 +62,50 @@ static void report_stop(const struct summary *s)
 /* Records that will vanish although neither the file nor --ttl says so are told of with -q too. */
 static void report_lives(const struct summary *s)
 {
-    char count[32];
-
-    text_show_count(s->sender->n_expired, count, sizeof(count));
     if (s->sender->n_expired > 0 && !s->cli->quiet)
-        report("import: %s record%s had expired already; such a record deletes its key.", count,
-               text_plural(s->sender->n_expired));
-    text_show_count(s->n_skipped, count, sizeof(count));
+        report("import: %s had expired already; such a record deletes its key.",
+               text_counted(s->sender->n_expired, "record").s);
     if (s->n_skipped > 0 && !s->cli->quiet)
-        report("import: %s record%s skipped: expired already, by this machine's clock. In a strong "
+        report("import: %s skipped: expired already, by this machine's clock. In a strong "
                "bucket such a record leaves its key as it is.",
-               count, text_plural(s->n_skipped));
-    text_show_count(s->sender->n_bucket_ttl, count, sizeof(count));
+               text_counted(s->n_skipped, "record").s);
     if (s->sender->n_bucket_ttl > 0)
-        report(
-            "import: %s record%s without a moment got the bucket's time to live, and will expire. "
-            "To keep such records for ever, import again with --ttl never.",
-            count, text_plural(s->sender->n_bucket_ttl));
+        report("import: %s without a moment got the bucket's time to live, and will expire. "
+               "To keep such records for ever, import again with --ttl never.",
+               text_counted(s->sender->n_bucket_ttl, "record").s);
 }
 
 /* Told with -q too: a wrong key column would pass for a complete import. */
 static void report_repeats(const struct summary *s, uint64_t n_records, bool is_trial)
 {
     const struct repeats *r = s->repeats;
-    char count[32], line[32], rest[32], remain[80] = "";
+    struct text remain = {""};
 
     if (r->n == 0)
         return;
-    text_show_count(r->n, count, sizeof(count));
-    text_show_count(r->first_line, line, sizeof(line));
-    text_show_count(n_records - r->n, rest, sizeof(rest));
     if (!r->has_forgotten && n_records > r->n &&
         (is_trial || (mistakes_all(s->mistakes) + s->sender->n_left == 0 && !interrupted())))
-        snprintf(remain, sizeof(remain), ", which leaves %s record%s", rest,
-                 text_plural(n_records - r->n));
+        remain = text_format(", which leaves %s", text_counted(n_records - r->n, "record").s);
     report(
         "import: %s%s %s the same key as an earlier one and %s it%s. The first is in line %s, key "
         "%s.%s",
-        r->has_forgotten ? "at least " : "", count, r->n == 1 ? "row has" : "rows have",
-        is_trial ? "would replace" : "replaced", remain, line, r->first_key,
+        r->has_forgotten ? "at least " : "", text_count(r->n).s,
+        r->n == 1 ? "row has" : "rows have", is_trial ? "would replace" : "replaced", remain.s,
+        text_count(r->first_line).s, r->first_key,
         s->has_columns ? " To keep all rows, name a --key that is unique, or with --sort the "
                          "column that tells the rows of a key apart."
                        : "");
 }
 
-static void report_left_out(const struct summary *s, const char *count, const char *line)
+static void report_left_out(const struct summary *s)
 {
     const struct remark *r = &s->remarks->of[REMARK_LEFT_OUT];
     bool are_many = strstr(r->names, ", ") != NULL;
     const char *noun = are_many ? "the members " : "the member ";
 
-    report("import: %s%s %s left out of %s record%s (%sin line %s).", s->is_json ? noun : "",
-           r->names, are_many ? "were" : "was", count, text_plural(r->n),
-           r->n > 1 ? "the first " : "", line);
+    report("import: %s%s %s left out of %s (%sin line %s).", s->is_json ? noun : "", r->names,
+           are_many ? "were" : "was", text_counted(r->n, "record").s, r->n > 1 ? "the first " : "",
+           text_count(r->first_line).s);
 }
 
 /* Short rows and swallowed ones are told of with -q too: data may be lost. */
@@ -140,66 +126,57 @@ static void report_remarks(const struct summary *s)
         [REMARK_NO_VALUE] = {"no value, or null in place of base64", "record",
                              " The value is taken as empty."},
     };
-    char count[32], line[32];
 
     for (size_t i = 0; i < REMARK_KINDS; i++) {
         const struct remark *r = &s->remarks->of[i];
 
         if (r->n == 0 || (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED))
             continue;
-        text_show_count(r->n, count, sizeof(count));
-        text_show_count(r->first_line, line, sizeof(line));
         if (i == REMARK_LEFT_OUT)
-            report_left_out(s, count, line);
+            report_left_out(s);
         else
-            report("import: %s%s (%s %s%s, %sin line %s).%s", texts[i].what, r->names, count,
-                   texts[i].noun, text_plural(r->n), r->n > 1 ? "the first " : "", line,
-                   texts[i].advice);
+            report("import: %s%s (%s, %sin line %s).%s", texts[i].what, r->names,
+                   text_counted(r->n, texts[i].noun).s, r->n > 1 ? "the first " : "",
+                   text_count(r->first_line).s, texts[i].advice);
     }
+}
+
+/* A count that is left out while it is 0. */
+static struct field field_some(const char *name, uint64_t n)
+{
+    return FIELD_IF(n > 0, field_int(name, n));
 }
 
 static int summary_json(const struct summary *s)
 {
-    json_t *o = json_object();
+    const struct sender *sender = s->sender;
+    json_t *object = FIELDS({
+        field_int("records", sender->stored),
+        field_int("bytes", sender->stored_bytes),
+        field_some("records_expired", sender->n_expired + s->n_skipped),
+        field_some("records_skipped", s->n_skipped),
+        field_some("records_replaced", s->repeats->n),
+        field_some("records_short", s->remarks->of[REMARK_SHORT].n),
+        field_some("records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n),
+        field_some("records_with_bucket_ttl", sender->n_bucket_ttl),
+        field_real("seconds", s->seconds),
+        field_real("ops_per_s", (double)sender->stored / s->seconds),
+        field_int("errors", mistakes_all(s->mistakes) + sender->n_left),
+        field_real("p50_us", (double)histogram_quantile(sender->latency, 0.5) / 1e3),
+        field_real("p99_us", (double)histogram_quantile(sender->latency, 0.99) / 1e3),
+        field_real("max_us", (double)sender->latency->max / 1e3),
+    });
 
-    json_object_set_new(o, "records", json_integer((json_int_t)s->sender->stored));
-    json_object_set_new(o, "bytes", json_integer((json_int_t)s->sender->stored_bytes));
-    if (s->sender->n_expired + s->n_skipped > 0)
-        cli_json_int(o, "records_expired", s->sender->n_expired + s->n_skipped);
-    if (s->n_skipped > 0)
-        cli_json_int(o, "records_skipped", s->n_skipped);
-    if (s->repeats->n > 0)
-        cli_json_int(o, "records_replaced", s->repeats->n);
-    if (s->remarks->of[REMARK_SHORT].n > 0)
-        cli_json_int(o, "records_short", s->remarks->of[REMARK_SHORT].n);
-    if (s->remarks->of[REMARK_SWALLOWED].n > 0)
-        cli_json_int(o, "records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n);
-    if (s->sender->n_bucket_ttl > 0)
-        cli_json_int(o, "records_with_bucket_ttl", s->sender->n_bucket_ttl);
-    json_object_set_new(o, "seconds", json_real(s->seconds));
-    json_object_set_new(o, "ops_per_s", json_real((double)s->sender->stored / s->seconds));
-    json_object_set_new(
-        o, "errors",
-        json_integer((json_int_t)mistakes_all(s->mistakes) + (json_int_t)s->sender->n_left));
-    json_object_set_new(o, "p50_us",
-                        json_real((double)histogram_quantile(s->sender->latency, 0.5) / 1e3));
-    json_object_set_new(o, "p99_us",
-                        json_real((double)histogram_quantile(s->sender->latency, 0.99) / 1e3));
-    json_object_set_new(o, "max_us", json_real((double)s->sender->latency->max / 1e3));
-    return cli_json_print(s->cli, o);
+    return cli_json_print(s->cli, object);
 }
 
 static void summary_line(const struct summary *s)
 {
-    char count[32], rate[32], p50[32], p99[32];
-
-    text_show_count(s->sender->stored, count, sizeof(count));
-    text_show_count((uint64_t)((double)s->sender->stored / s->seconds), rate, sizeof(rate));
-    text_show_us(histogram_quantile(s->sender->latency, 0.5) / 1000, p50, sizeof(p50));
-    text_show_us(histogram_quantile(s->sender->latency, 0.99) / 1000, p99, sizeof(p99));
-    report("import: %s record%s, %.1f MB in %.1f s\n%s/s, p50 %s, p99 %s", count,
-           text_plural(s->sender->stored), (double)s->sender->stored_bytes / 1e6, s->seconds, rate,
-           p50, p99);
+    report("import: %s, %.1f MB in %.1f s\n%s/s, p50 %s, p99 %s",
+           text_counted(s->sender->stored, "record").s, (double)s->sender->stored_bytes / 1e6,
+           s->seconds, text_count((uint64_t)((double)s->sender->stored / s->seconds)).s,
+           text_us(histogram_quantile(s->sender->latency, 0.5) / 1000).s,
+           text_us(histogram_quantile(s->sender->latency, 0.99) / 1000).s);
 }
 
 static int exit_code(const struct summary *s)
@@ -259,13 +236,10 @@ void summary_print_nothing(const struct summary *s)
 /* What a dry run cannot see, or what an import would delete. */
 static void report_trial_lives(const struct summary *s, uint64_t n_expired)
 {
-    char count[32];
-
-    text_show_count(n_expired, count, sizeof(count));
     if (n_expired > 0)
         report("import: %s record%s expired already; such a record deletes its key, but a strong "
                "bucket skips it.",
-               count, n_expired == 1 ? " has" : "s have");
+               text_count(n_expired).s, n_expired == 1 ? " has" : "s have");
     if (s->cli->opt.of[OPT_BUCKET] && !s->cli->quiet)
         report(
             "import: a dry run asks no node, so the bucket and its time to live were not checked.");
@@ -273,13 +247,9 @@ static void report_trial_lives(const struct summary *s, uint64_t n_expired)
 
 int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired)
 {
-    char records[32], refused[32];
-
-    text_show_count(n_records, records, sizeof(records));
-    text_show_count(s->mistakes->n_refused, refused, sizeof(refused));
     if (!s->cli->quiet || s->mistakes->n_refused > 0)
-        report("import: %s record%s can be stored, %s cannot; nothing was stored", records,
-               text_plural(n_records), refused);
+        report("import: %s can be stored, %s cannot; nothing was stored",
+               text_counted(n_records, "record").s, text_count(s->mistakes->n_refused).s);
     report_repeats(s, n_records, true);
     report_remarks(s);
     report_trial_lives(s, n_expired);

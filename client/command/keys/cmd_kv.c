@@ -42,23 +42,20 @@ static int print_get(struct cli *cli, struct slice key, const struct quoit_resul
 static int print_ttl(struct cli *cli, struct slice key, const struct quoit_result *r,
                      const struct quoit_expiry *e)
 {
-    char left[64];
+    json_t *object;
 
-    if (cli_is_json(cli)) {
-        json_t *object = json_object();
-
-        cli_json_key(cli, object, key);
-        json_object_set_new(object, "found", json_boolean(r->code == 0));
-        if (r->code == 0) {
-            cli_json_moment(object, e->expires_ms);
-            cli_json_known(object, "ttl_ms", e->expires_ms > 0, e->ttl_ms);
-        }
-        return cli_json_print(cli, object);
+    if (!cli_is_json(cli)) {
+        if (r->code == 0)
+            puts(life_show(e->ttl_ms).s);
+        return CLI_OK;
     }
-    life_show(e->ttl_ms, left, sizeof(left));
-    if (r->code == 0)
-        puts(left);
-    return CLI_OK;
+    object = FIELDS({
+        cli_field_key(cli, key),
+        field_bool("found", r->code == 0),
+        FIELD_IF(r->code == 0, cli_field_expiry(e->expires_ms)),
+        FIELD_IF(r->code == 0, field_known("ttl_ms", e->expires_ms > 0, e->ttl_ms)),
+    });
+    return cli_json_print(cli, object);
 }
 
 /* 1 if a record of the key has a sort key, 0 if none has, -1 if that is not known in time. */
@@ -102,8 +99,7 @@ void hint_sort_keys(const struct cli *cli)
     CLEANUP(buf_deinit) struct buf key = {0};
     int has = 0;
 
-    if (cli->quiet || cli_is_json(cli) || cli->opt.of[OPT_SORT] ||
-        (!cli->err_tty && !cli_is_verb(cli, "del")))
+    if (!cli_talks(cli) || cli->opt.of[OPT_SORT] || (!cli->err_tty && !cli_is_verb(cli, "del")))
         return;
     /* A scan that is denied would stand in the audit log. */
     if (!cli->err_tty && login_reach(cli, QUOIT_RIGHT_READ) != LOGIN_REACH_ALL)
@@ -123,7 +119,6 @@ static int get(struct cli *cli, struct slice key)
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
     struct quoit_expiry e;
-    char shown[CLI_SHOWN_KEY_BYTES];
     int code;
 
     quoit_get(cli->q, key.data, key.len, &options, &r);
@@ -133,14 +128,11 @@ static int get(struct cli *cli, struct slice key)
     code = cli_is_verb(cli, "ttl") ? print_ttl(cli, key, &r, &e) : print_get(cli, key, &r, &e);
     if (r.code != QUOIT_NOT_FOUND)
         return code;
-    if (!cli->quiet) {
-        cli_show_key(cli, key, shown);
-        if (cli->opt.from_env[OPT_BUCKET])
-            report("%s %s: not found in bucket %s (QUOIT_BUCKET)", cli->verb->name, shown,
-                   cli->opt.of[OPT_BUCKET]);
-        else
-            report("%s %s: not found", cli->verb->name, shown);
-    }
+    if (!cli->quiet && cli->opt.from_env[OPT_BUCKET])
+        report("%s %s: not found in bucket %s (QUOIT_BUCKET)", cli->verb->name,
+               cli_show_key(cli, key).s, cli->opt.of[OPT_BUCKET]);
+    else if (!cli->quiet)
+        report("%s %s: not found", cli->verb->name, cli_show_key(cli, key).s);
     hint_sort_keys(cli);
     return CLI_NOT_FOUND;
 }

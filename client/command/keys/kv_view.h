@@ -10,6 +10,8 @@ json_t *kv_view_get_json(const struct cli *cli, struct slice key, const struct q
 /* Of a put or del that succeeded. */
 json_t *kv_view_write_json(const struct cli *cli, struct slice key, const struct quoit_result *r,
                            const struct quoit_expiry *e);
+/* The row `existed`, if that is known. */
+struct field kv_view_existed(enum quoit_existed existed);
 /* Prints a value that was found, on stdout. */
 void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_result *r,
                    const struct quoit_expiry *e);

@@ -99,13 +99,13 @@ static json_t *outcome_json(const struct outcome *o)
     if (!is_done && !o->existed)
         r.version = (struct quoit_version){0}; /* that of a deletion is no use in a condition */
     object = kv_view_write_json(o->cli, o->key, &r, &o->expiry);
-    json_object_set_new(object, "done", json_boolean(is_done));
+    fields_add(object, field_bool("done", is_done));
     if (o->before != QUOIT_EXISTED_NOT_KNOWN)
-        json_object_set_new(object, "existed", json_boolean(o->existed));
+        fields_add(object, field_bool("existed", o->existed));
     if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
-        cli_json_bytes(object, "value", value_of(o));
+        fields_add(object, cli_field_bytes("value", value_of(o)));
     else if (is_done && o->existed && o->update->gives_old)
-        cli_json_bytes(object, "old_value", value_of(o));
+        fields_add(object, cli_field_bytes("old_value", value_of(o)));
     return object;
 }
 
@@ -132,21 +132,18 @@ static void say_conflict(const struct outcome *o, const char *key)
                                           [QUOIT_IF_VERSION] = "the key has another version",
                                           [QUOIT_IF_VALUE] = "the key has another value"};
     const char *reason = reasons[o->update->condition];
-    char value[SHOWN_VALUE_BYTES], version[CONDITION_VERSION_BYTES];
 
     if (!o->existed || !reason) {
         report("%s %s: refused, nothing was written: the key does not exist.", o->what, key);
         return;
     }
-    text_show(value_of(o), value, sizeof(value));
-    condition_show_version(&o->r.version, version);
     report("%s %s: refused, nothing was written: %s.\nversion %s\nvalue   \"%s\"", o->what, key,
-           reason, version, value);
+           reason, condition_show_version(&o->r.version).s,
+           text_shown(value_of(o), SHOWN_VALUE_BYTES).s);
 }
 
 static int tell(const struct outcome *o)
 {
-    char key[CLI_SHOWN_KEY_BYTES];
     int code = cli_is_json(o->cli) ? cli_json_print(o->cli, outcome_json(o)) : print_raw(o);
 
     if (o->r.code == 0) {
@@ -159,15 +156,15 @@ static int tell(const struct outcome *o)
             kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry, o->before);
         return CLI_OK;
     }
-    cli_show_key(o->cli, o->key, key);
     fflush(stdout);
     if (o->r.code == QUOIT_NOT_FOUND) {
         if (!o->cli->quiet)
-            report("%s %s: not found; nothing was written", o->what, key);
+            report("%s %s: not found; nothing was written", o->what,
+                   cli_show_key(o->cli, o->key).s);
         return CLI_NOT_FOUND;
     }
-    if (!o->cli->quiet && !cli_is_json(o->cli))
-        say_conflict(o, key);
+    if (cli_talks(o->cli))
+        say_conflict(o, cli_show_key(o->cli, o->key).s);
     return CLI_CONFLICT;
 }
 

@@ -29,7 +29,7 @@ struct lock {
     struct keeper keeper;
     bool had_answer, had_failure; /* while waiting */
     bool is_lost;                 /* the cluster has said that the key is not ours */
-    char why[400];                /* that the lease was lost, or that the last renewal failed */
+    struct text why;              /* that the lease was lost, or that the last renewal failed */
 };
 
 /* ---- signals ------------------------------------------------------------------------------- */
@@ -81,36 +81,29 @@ static struct lease_moments moments_of(const struct lock *l)
 }
 
 /* Of a conflict: "ann@desk pid 4711 9f3c...", and a warning if that key is no lease. */
-static void show_holder(const struct lock *l, const struct quoit_result *r, char *ret, size_t size)
+static struct text show_holder(const struct lock *l, const struct quoit_result *r)
 {
     struct quoit_expiry expiry = {.size = sizeof(expiry)};
-    char value[200];
 
     quoit_expiry(l->lease.q, &expiry);
-    text_show(slice_of(r->value, r->value_len), value, sizeof(value));
-    snprintf(ret, size, "\"%s\"%s", value,
-             expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
+    return text_format(
+        "\"%s\"%s", text_shown(slice_of(r->value, r->value_len), 200).s,
+        expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
 }
 
 /* Says once for whom it waits, and once that requests fail. */
 static void say_waiting(struct lock *l, const struct quoit_result *r)
 {
-    char holder[300];
-
-    if (r->code == QUOIT_CONFLICT && !l->had_answer && !l->cli->quiet) {
-        show_holder(l, r, holder, sizeof(holder));
-        report("lock %s: waiting for %s", l->name, holder);
-    } else if (r->code != QUOIT_CONFLICT && !l->had_failure && !l->cli->quiet) {
+    if (r->code == QUOIT_CONFLICT && !l->had_answer && !l->cli->quiet)
+        report("lock %s: waiting for %s", l->name, show_holder(l, r).s);
+    else if (r->code != QUOIT_CONFLICT && !l->had_failure && !l->cli->quiet)
         report("lock %s: %s; trying again", l->name, r->text);
-    }
     l->had_answer |= r->code == QUOIT_CONFLICT;
     l->had_failure |= r->code != QUOIT_CONFLICT;
 }
 
 static int give_up(const struct lock *l, const struct quoit_result *r)
 {
-    char holder[300], waited[64];
-
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
         report("lock %s: %s. The command was not run. If the lock was taken, it expires by itself.",
                l->name, r->text);
@@ -118,12 +111,10 @@ static int give_up(const struct lock *l, const struct quoit_result *r)
     }
     if (r->code != QUOIT_CONFLICT)
         return report_result(l->cli, "lock", l->lease.key, r);
-    show_holder(l, r, holder, sizeof(holder));
-    life_show(l->wait_ms, waited, sizeof(waited));
     if (!l->cli->quiet)
         report("lock %s: %sheld by %s%s%s. The command was not run.", l->name,
-               l->wait_ms ? "still " : "", holder, l->wait_ms ? " after " : "",
-               l->wait_ms ? waited : "");
+               l->wait_ms ? "still " : "", show_holder(l, r).s, l->wait_ms ? " after " : "",
+               l->wait_ms ? life_show(l->wait_ms).s : "");
     return CLI_CONFLICT;
 }
 
@@ -180,17 +171,13 @@ static int take(struct lock *l)
 
 static void note_loss(struct lock *l, const struct quoit_result *r)
 {
-    char holder[300];
-
     l->is_lost = true;
-    if (r->code != QUOIT_CONFLICT) {
-        snprintf(l->why, sizeof(l->why), "its bucket was dropped");
-    } else if (quoit_existed(l->lease.q) == QUOIT_EXISTED_YES) {
-        show_holder(l, r, holder, sizeof(holder));
-        snprintf(l->why, sizeof(l->why), "it is held by %s now", holder);
-    } else {
-        snprintf(l->why, sizeof(l->why), "its key was deleted, or has expired");
-    }
+    if (r->code != QUOIT_CONFLICT)
+        l->why = text_format("its bucket was dropped");
+    else if (quoit_existed(l->lease.q) == QUOIT_EXISTED_YES)
+        l->why = text_format("it is held by %s now", show_holder(l, r).s);
+    else
+        l->why = text_format("its key was deleted, or has expired");
 }
 
 /* Returns the moment for the next renewal. One whose outcome is unknown counts as not done. */
@@ -200,7 +187,7 @@ static uint64_t renew(struct lock *l)
     struct quoit_result r;
 
     if (lease_renew(&l->lease, m.stop_ms, &r) == 0) {
-        l->why[0] = '\0';
+        l->why.s[0] = '\0';
         m = moments_of(l);
         keeper_set(&l->keeper, &m);
         return m.renew_ms;
@@ -212,7 +199,7 @@ static uint64_t renew(struct lock *l)
                    &(struct lease_moments){.kill_ms = kill_ms < m.kill_ms ? kill_ms : m.kill_ms});
         note_loss(l, &r);
     } else {
-        snprintf(l->why, sizeof(l->why), "it could not be renewed in time (%s)", r.text);
+        l->why = text_format("it could not be renewed in time (%s)", r.text);
     }
     return lease_now_ms() + RENEW_PAUSE_MS;
 }
@@ -255,13 +242,13 @@ static int finish(struct lock *l, struct keeper_end end)
         note_loss(l, &r);
     if (end.was_stopped) {
         report("lock %s: LOST: %s. The command was stopped; its work may be half done.", l->name,
-               *l->why ? l->why : "it was not renewed in time, as this process was held up");
+               *l->why.s ? l->why.s : "it was not renewed in time, as this process was held up");
         return CLI_LOCK_LOST;
     }
     if (l->is_lost) {
         report("lock %s: LOST: %s. The command has ended with exit code %d, but another may have "
                "run beside it.",
-               l->name, l->why, end.exit_code);
+               l->name, l->why.s, end.exit_code);
         return CLI_LOCK_LOST;
     }
     if (r.code < 0)

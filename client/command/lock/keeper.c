@@ -66,13 +66,12 @@ void keeper_passed_signals(sigset_t *ret)
 
 static int set_environment(const char *name, const struct quoit_version *version)
 {
-    char token[24], text[CONDITION_VERSION_BYTES];
+    char token[24];
 
     snprintf(token, sizeof(token), "%" PRIu64, version->hlc);
-    condition_show_version(version, text);
     unsetenv("QUOIT_PASSWORD_FD"); /* the command does not get that descriptor */
     return setenv("QUOIT_LOCK", name, 1) | setenv("QUOIT_FENCING_TOKEN", token, 1) |
-           setenv("QUOIT_LOCK_VERSION", text, 1);
+           setenv("QUOIT_LOCK_VERSION", condition_show_version(version).s, 1);
 }
 
 static _Noreturn void become_command(const struct heritage *h, const struct quoit_version *version,

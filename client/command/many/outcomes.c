@@ -21,15 +21,14 @@ static void print_json(struct outcomes *o, json_t *object)
 
     compact.output = OUTPUT_JSONL;
     if (o->from_input)
-        cli_json_int(object, "line", o->last_place);
+        fields_add(object, field_int("line", o->last_place));
     o->output_lost |= cli_json_print(&compact, object) != CLI_OK;
 }
 
-static json_t *failure_json(json_t *object, int code, const char *text)
+static json_t *failure_json(struct field key, int code, const char *text)
 {
-    cli_json_text(object, "error", quoit_error_name(code));
-    cli_json_bytes(object, "text", slice_str(text));
-    return object;
+    return FIELDS({key, field_text("error", quoit_error_name(code)),
+                   cli_field_bytes("text", slice_str(text))});
 }
 
 /* Counts a failure. True if it is among those that are named. */
@@ -48,39 +47,28 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
 {
     bool is_named = count_failure(o, r->code);
 
-    if (cli_is_json(o->cli)) {
-        json_t *object = json_object();
-
-        cli_json_key(o->cli, object, key);
-        print_json(o, failure_json(object, r->code, r->text));
-    }
+    if (cli_is_json(o->cli))
+        print_json(o, failure_json(cli_field_key(o->cli, key), r->code, r->text));
     if (cli_fails_every_key(r->code)) {
         is_named = !o->said_common_reason;
         o->said_common_reason = true;
     }
-    if (is_named && r->code == -QUOIT_ERR_DENIED && o->was_denied) {
-        char shown[CLI_SHOWN_KEY_BYTES];
-
-        cli_show_key(o->cli, key, shown);
-        report("%s %s: you lack the right for this key, too.", o->cli->verb->name, shown);
-    } else if (is_named) {
+    if (is_named && r->code == -QUOIT_ERR_DENIED && o->was_denied)
+        report("%s %s: you lack the right for this key, too.", o->cli->verb->name,
+               cli_show_key(o->cli, key).s);
+    else if (is_named)
         report_result(o->cli, o->cli->verb->name, key, r);
-    }
     o->was_denied |= r->code == -QUOIT_ERR_DENIED;
 }
 
 static void not_found(struct outcomes *o, struct slice key, const struct quoit_result *r,
                       const struct quoit_expiry *e)
 {
-    char shown[CLI_SHOWN_KEY_BYTES];
-
     o->n_not_found++;
-    if (cli_is_json(o->cli)) {
+    if (cli_is_json(o->cli))
         print_json(o, kv_view_get_json(o->cli, key, r, e));
-    } else if (!o->cli->quiet && o->n_not_found <= OUTCOMES_NAMED_MAX) {
-        cli_show_key(o->cli, key, shown);
-        report("get %s: not found", shown);
-    }
+    else if (!o->cli->quiet && o->n_not_found <= OUTCOMES_NAMED_MAX)
+        report("get %s: not found", cli_show_key(o->cli, key).s);
 }
 
 static void print_line(struct outcomes *o, struct slice key, const struct quoit_result *r)
@@ -103,9 +91,7 @@ static void done(struct outcomes *o, struct slice key, const struct quoit_result
         json_t *object = o->op == MANY_GET ? kv_view_get_json(o->cli, key, r, e)
                                            : kv_view_write_json(o->cli, key, r, e);
 
-        if (existed != QUOIT_EXISTED_NOT_KNOWN)
-            json_object_set_new(object, "existed", json_boolean(existed == QUOIT_EXISTED_YES));
-        print_json(o, object);
+        print_json(o, fields_add(object, kv_view_existed(existed)));
     } else if (o->cli->output == OUTPUT_TABLE) {
         if (o->n_done > 0)
             putchar('\n');
@@ -133,37 +119,27 @@ void outcomes_mistake(struct outcomes *o, uint64_t line, const char *why)
 {
     o->last_place = line;
     if (cli_is_json(o->cli))
-        print_json(o, failure_json(json_object(), -QUOIT_ERR_BAD_REQUEST, why));
+        print_json(o, failure_json((struct field){0}, -QUOIT_ERR_BAD_REQUEST, why));
     if (count_failure(o, -QUOIT_ERR_BAD_REQUEST))
         report("%s: line %" PRIu64 ": %s.", o->cli->verb->name, line, why);
 }
 
 /* ---- all keys ------------------------------------------------------------------------------ */
 
-/* Writes ", 12 failed", or nothing for 0. */
-static void show_part(uint64_t n, const char *what, char ret[64])
+/* ", 12 failed", or nothing for 0. */
+static struct text show_part(uint64_t n, const char *what)
 {
-    char count[32];
-
-    text_show_count(n, count, sizeof(count));
-    ret[0] = '\0';
-    if (n > 0)
-        snprintf(ret, 64, ", %s %s", count, what);
+    return n > 0 ? text_format(", %s %s", text_count(n).s, what) : (struct text){""};
 }
 
 static void summarise(const struct outcomes *o, bool has_unnamed)
 {
     static const char *const done_is[] = {
         [MANY_GET] = "found", [MANY_PUT] = "stored", [MANY_DEL] = "deleted"};
-    char done[32], missing[64], refused[64], unknown[64];
-    uint64_t n_done = o->n_done - o->n_absent;
 
-    text_show_count(n_done, done, sizeof(done));
-    show_part(o->n_not_found + o->n_absent, "not found", missing);
-    show_part(o->n_failed, "failed", refused);
-    show_part(o->n_unknown, "of UNKNOWN OUTCOME", unknown);
-    report("%s: %s key%s %s%s%s%s.%s", o->cli->verb->name, done, text_plural(n_done),
-           done_is[o->op], missing, refused, unknown,
+    report("%s: %s %s%s%s%s.%s", o->cli->verb->name, text_counted(o->n_done - o->n_absent, "key").s,
+           done_is[o->op], show_part(o->n_not_found + o->n_absent, "not found").s,
+           show_part(o->n_failed, "failed").s, show_part(o->n_unknown, "of UNKNOWN OUTCOME").s,
            has_unnamed && !cli_is_json(o->cli) ? " With -o jsonl each key has its line." : "");
 }
 

@@ -14,10 +14,8 @@ static int print_count(const struct ending *e)
             printf("%" PRIu64 "\n", e->progress.n_records);
         return CLI_OK;
     }
-    object = json_object();
-    cli_json_int(object, "records", e->progress.n_records);
-    ending_json(e, object);
-    cli_json_text(object, "page", e->progress.page);
+    object = FIELDS({field_int("records", e->progress.n_records), ending_field(e),
+                     field_text("page", e->progress.page)});
     return cli_json_print(e->cli, object);
 }
 

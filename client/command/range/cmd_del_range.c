@@ -11,20 +11,6 @@
 #include "client/command/range/meter.h"
 #include "client/command/text/text.h"
 
-static bool talks(const struct cli *cli)
-{
-    return !cli_is_json(cli) && !cli->quiet;
-}
-
-/* "1 record", "1,200 records" */
-static void show_records(uint64_t n, char ret[48])
-{
-    char count[32];
-
-    text_show_count(n, count, sizeof(count));
-    snprintf(ret, 48, "%s record%s", count, text_plural(n));
-}
-
 static bool lacks_quorum(const struct ending *e)
 {
     for (size_t i = 0; i < e->progress.n_gaps; i++) {
@@ -40,26 +26,13 @@ static void print_loss(const struct ending *e)
 {
     const struct selection *selection = e->selection;
     const char *bucket = e->cli->opt.of[OPT_BUCKET];
-    char records[48], shown[200], text[512];
+    struct slice keys = buf_slice(selection->key.len ? &selection->key : &selection->prefix);
 
-    show_records(e->progress.n_records, records);
-    text_show(buf_slice(selection->key.len ? &selection->key : &selection->prefix), shown,
-              sizeof(shown));
-    snprintf(text, sizeof(text), "This would delete %s%s of %s %s%s%s.",
-             e->code < 0 ? "at least " : "", records,
-             selection->key.len ? "the key" : "keys that begin with", shown,
-             bucket ? " in bucket " : "", bucket ? bucket : "");
-    cli_words(text, 0);
+    screen_words("", 0, "This would delete %s%s of %s %s%s%s.", e->code < 0 ? "at least " : "",
+                 text_counted(e->progress.n_records, "record").s,
+                 selection->key.len ? "the key" : "keys that begin with", text_shown(keys, 200).s,
+                 bucket ? " in bucket " : "", bucket ? bucket : "");
     fflush(stdout);
-}
-
-static int print_count_json(const struct ending *e)
-{
-    json_t *object = json_object();
-
-    cli_json_int(object, "records", e->progress.n_records);
-    ending_json(e, object);
-    return cli_json_print(e->cli, object);
 }
 
 static int count(const struct cli *cli, const struct selection *selection)
@@ -75,8 +48,9 @@ static int count(const struct cli *cli, const struct selection *selection)
     if (interrupted())
         return report_exit(CLI_INTERRUPTED, "nothing was changed");
     if (cli_is_json(cli) && !ending_is_refusal(&e))
-        printed = print_count_json(&e);
-    else if (talks(cli) && (e.code == 0 || ending_is_partial(&e)))
+        printed = cli_json_print(
+            cli, FIELDS({field_int("records", e.progress.n_records), ending_field(&e)}));
+    else if (cli_talks(cli) && (e.code == 0 || ending_is_partial(&e)))
         print_loss(&e);
     code = ending_report(&e);
     if (code == CLI_NO_QUORUM)
@@ -91,25 +65,23 @@ static int count(const struct cli *cli, const struct selection *selection)
 static int print_deleted(const struct ending *e)
 {
     const struct quoit_progress *p = &e->progress;
-    char deleted[48], newer[48];
 
     if (cli_is_json(e->cli)) {
-        json_t *object = json_object();
+        json_t *object = FIELDS({
+            field_int("deleted", p->n_records),
+            field_int("newer", p->n_newer),
+            field_int("failed", p->n_failed),
+            field_text("unheard", p->unheard && *p->unheard ? p->unheard : NULL),
+            ending_field(e),
+        });
 
-        cli_json_int(object, "deleted", p->n_records);
-        cli_json_int(object, "newer", p->n_newer);
-        cli_json_int(object, "failed", p->n_failed);
-        cli_json_text(object, "unheard", p->unheard && *p->unheard ? p->unheard : NULL);
-        ending_json(e, object);
         return cli_json_print(e->cli, object);
     }
-    if (!talks(e->cli))
+    if (!cli_talks(e->cli))
         return CLI_OK;
-    show_records(p->n_records, deleted);
-    show_records(p->n_newer, newer);
-    printf("Deleted %s.\n", deleted);
+    printf("Deleted %s.\n", text_counted(p->n_records, "record").s);
     if (p->n_newer > 0)
-        printf("Kept %s, written after the delete began.\n", newer);
+        printf("Kept %s, written after the delete began.\n", text_counted(p->n_newer, "record").s);
     return CLI_OK;
 }
 
@@ -119,14 +91,13 @@ static int report_rest(const struct ending *e)
     const struct quoit_progress *p = &e->progress;
     const char *what = e->selection->what;
     bool has_unheard = p->unheard && *p->unheard;
-    char failed[48];
     int code = ending_report(e);
 
-    show_records(p->n_failed, failed);
     if (code == CLI_INTERRUPTED)
         report("%s: interrupted; deletes that were on their way may be done too.", what);
     else if (p->n_failed > 0)
-        report("%s: the delete of %s failed, or may have.", what, failed);
+        report("%s: the delete of %s failed, or may have.", what,
+               text_counted(p->n_failed, "record").s);
     if (has_unheard)
         report("%s: INCOMPLETE: the replicas on %s were not read. A record that only they hold "
                "comes back with them.",

@@ -237,22 +237,18 @@ static int export_all(struct export *ex)
 static void report_other_buckets(const struct export *ex)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
-    CLEANUP(buf_deinit) struct buf names = {0};
+    struct text names = {""};
     struct quoit_result r;
-    char shown[EXPORT_NAMES_BYTES];
 
     if (quoit_buckets(ex->cli->q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, &r) < 0 ||
         told.n_buckets < 2)
         return;
-    for (size_t i = 1; i < told.n_buckets; i++) { /* by id, so default is the first */
-        buf_append_slice(&names, slice_str(i > 1 ? ", " : ""));
-        buf_append_slice(&names, slice_str(told.buckets[i].name));
-    }
-    text_show(buf_slice(&names), shown, sizeof(shown));
+    for (size_t i = 1; i < told.n_buckets; i++) /* by id, so default is the first */
+        text_append(&names, "%s%s", i > 1 ? ", " : "", told.buckets[i].name);
     report(
         "this export holds only the bucket default, and not %s. Export each bucket with --bucket "
         "NAME; with --bucket default this is not said.",
-        shown);
+        text_shown(slice_str(names.s), EXPORT_NAMES_BYTES).s);
 }
 
 static int cmd_export(struct cli *cli)

@@ -61,11 +61,9 @@ static int print_records(struct scan *s)
 static int print_rest(const struct ending *e)
 {
     struct cli compact = *e->cli;
-    json_t *object = json_object();
+    json_t *object = FIELDS({field_text("page", e->progress.page), ending_field(e)});
 
     compact.output = OUTPUT_JSONL;
-    cli_json_text(object, "page", e->progress.page);
-    ending_json(e, object);
     json_object_del(object, "complete"); /* this line itself says that it is not */
     return cli_json_print(&compact, object);
 }

@@ -157,21 +157,21 @@ void ending_tell_page(const struct ending *e, const char *sentence)
 
 /* ---- for scripts --------------------------------------------------------------------------- */
 
-void ending_json(const struct ending *e, json_t *object)
+struct field ending_field(const struct ending *e)
 {
     json_t *missing = json_array();
 
     for (size_t i = 0; i < e->progress.n_gaps; i++) {
         const struct quoit_gap *g = &e->progress.gaps[i];
-        json_t *gap = json_object();
-
         /* For the library, the query of a key has the one partition 0. */
-        cli_json_int(gap, "first", e->selection->partition + g->first);
-        cli_json_int(gap, "last", e->selection->partition + g->last);
-        cli_json_text(gap, "error", quoit_error_name(g->code));
-        cli_json_bytes(gap, "text", slice_str(g->text));
+        json_t *gap = FIELDS({
+            field_int("first", e->selection->partition + g->first),
+            field_int("last", e->selection->partition + g->last),
+            field_text("error", quoit_error_name(g->code)),
+            cli_field_bytes("text", slice_str(g->text)),
+        });
+
         json_array_append_new(missing, gap);
     }
-    json_object_set_new(object, "complete", json_boolean(e->code == 0));
-    json_object_set_new(object, "missing", missing);
+    return field_json(NULL, json_pack("{s:b, s:o}", "complete", e->code == 0, "missing", missing));
 }

@@ -25,8 +25,8 @@ bool ending_is_partial(const struct ending *e);
 int ending_report(const struct ending *e);
 /* Tells the token on stderr, if there is one, behind a sentence. */
 void ending_tell_page(const struct ending *e, const char *sentence);
-/* Sets complete and missing. */
-void ending_json(const struct ending *e, json_t *object);
+/* The rows complete and missing. */
+struct field ending_field(const struct ending *e);
 
 /* For the help of the verbs that end with ending_report. */
 #define ENDING_EXITS                                                                               \

@@ -69,12 +69,11 @@ static int add_table(struct rows *rows, const struct line_record *record)
 {
     struct line_record heading = {
         .key = slice_str("KEY"), .sort_key = slice_str("SORT KEY"), .value = slice_str("VALUE")};
-    char expires[64] = "never";
+    struct text expires =
+        record->expires_ms ? text_moment(record->expires_ms) : text_format("never");
     int r = rows->n_rows == 0 ? add_cells(rows, &heading, "EXPIRES") : 0;
 
-    if (record->expires_ms)
-        text_show_moment(record->expires_ms, expires, sizeof(expires));
-    return r < 0 ? r : add_cells(rows, record, expires);
+    return r < 0 ? r : add_cells(rows, record, expires.s);
 }
 
 int rows_add(struct rows *rows, const struct line_record *record)

@@ -1,10 +1,6 @@
 /* life: see life.h. */
 #include "client/command/text/life.h"
 
-#include <stdio.h>
-
-#include "client/command/text/text.h"
-
 #define LIFE_EXACT_MS 10000u /* a shorter time is shown to the millisecond */
 
 static bool is_bare_number(const char *text)
@@ -35,15 +31,11 @@ const char *life_parse(const char *text, struct quoit_life *ret)
     return NULL;
 }
 
-void life_show(uint64_t ttl_ms, char *ret, size_t size)
+struct text life_show(uint64_t ttl_ms)
 {
-    char count[32];
-
-    text_show_count(ttl_ms, count, sizeof(count));
     if (ttl_ms == 0)
-        snprintf(ret, size, "never");
-    else if (ttl_ms < LIFE_EXACT_MS && ttl_ms % 1000 != 0)
-        snprintf(ret, size, "%s ms", count);
-    else
-        text_show_seconds(ttl_ms / 1000, ret, size);
+        return text_format("never");
+    if (ttl_ms < LIFE_EXACT_MS && ttl_ms % 1000 != 0)
+        return text_format("%s ms", text_count(ttl_ms).s);
+    return text_seconds(ttl_ms / 1000);
 }

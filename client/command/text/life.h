@@ -2,12 +2,13 @@
 #ifndef QUOIT_CLIENT_LIFE_H
 #define QUOIT_CLIENT_LIFE_H
 
+#include "client/command/text/text.h"
 #include "client/quoit.h"
 
 /* Reads the value of --ttl: a time with its unit, or "never". Returns what is wrong with it, as a
  * static sentence, or NULL. */
 const char *life_parse(const char *text, struct quoit_life *ret);
 /* "1,500 ms", "9 min 58 s", "30 d"; "never" for 0. */
-void life_show(uint64_t ttl_ms, char *ret, size_t size);
+struct text life_show(uint64_t ttl_ms);
 
 #endif

@@ -2,6 +2,7 @@
 #include "client/command/text/text.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -404,82 +405,125 @@ void text_show(struct slice bytes, char *ret, size_t size)
     ret[at < size ? at : size - 1] = '\0';
 }
 
+/* ---- texts for people, as values --------------------------------------------------------- */
+
+struct text text_format(const char *format, ...)
+{
+    struct text t;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(t.s, sizeof(t.s), format, args);
+    va_end(args);
+    return t;
+}
+
+void text_append(struct text *t, const char *format, ...)
+{
+    size_t len = strlen(t->s);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(t->s + len, sizeof(t->s) - len, format, args);
+    va_end(args);
+}
+
+struct text text_shown(struct slice bytes, size_t size)
+{
+    struct text t;
+
+    text_show(bytes, t.s, size < sizeof(t.s) ? size : sizeof(t.s));
+    return t;
+}
+
+struct text text_safe(const char *string)
+{
+    return text_shown(slice_str(string), TEXT_BYTES);
+}
+
+struct text text_hex(const uint8_t *bytes, size_t n)
+{
+    struct text t;
+
+    chars_hex(bytes, n < TEXT_BYTES / 2 ? n : TEXT_BYTES / 2 - 1, t.s);
+    return t;
+}
+
+struct text text_id(const uint8_t id[16])
+{
+    return text_hex(id, 16);
+}
+
 const char *text_plural(uint64_t n)
 {
     return n == 1 ? "" : "s";
 }
 
-void text_show_bytes(uint64_t n, char *ret, size_t size)
-{
-    static const char *const names[] = {"KiB", "MiB", "GiB", "TiB"};
-    double value = (double)n / 1024;
-    int i = 0;
+static const char *const size_units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
 
-    if (n < 1024) {
-        snprintf(ret, size, "%" PRIu64 " bytes", n);
-        return;
-    }
-    while (value >= 1024 && i < 3) {
-        value /= 1024;
-        i++;
-    }
-    if (value == (double)(uint64_t)value)
-        snprintf(ret, size, "%.0f %s", value, names[i]);
-    else
-        snprintf(ret, size, "%.1f %s", value, names[i]);
+/* The place in size_units of the largest unit that the size reaches. */
+static int unit_of(uint64_t n)
+{
+    int unit = 0;
+
+    for (; n >= 1024 && unit < 4; n /= 1024)
+        unit++;
+    return unit;
+}
+
+static double in_unit(uint64_t n, int unit)
+{
+    return (double)n / (double)(1ull << 10 * unit);
+}
+
+struct text text_bytes(uint64_t n)
+{
+    int unit = unit_of(n);
+    double value = in_unit(n, unit);
+
+    return text_format("%.*f %s", value != (double)(uint64_t)value, value, size_units[unit]);
 }
 
 /* Four digits at most, one behind the point where there is room. */
-static void show_in_unit(uint64_t n, int unit, char *ret, size_t size)
+static struct text show_in_unit(uint64_t n, int unit)
 {
-    double value = (double)n;
+    double value = in_unit(n, unit);
 
-    for (int i = 0; i < unit; i++)
-        value /= 1024;
-    snprintf(ret, size, n == 0 || unit == 0 || value >= 99.95 ? "%.0f" : "%.1f", value);
+    return text_format(n == 0 || unit == 0 || value >= 99.95 ? "%.0f" : "%.1f", value);
 }
 
-void text_show_sizes(uint64_t a, const char *between, uint64_t b, char *ret, size_t size)
+struct text text_bytes_pair(uint64_t a, const char *between, uint64_t b)
 {
-    static const char *const names[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
-    uint64_t larger = a > b ? a : b;
-    char first[32], second[32];
-    int unit = 0;
+    int unit = unit_of(a > b ? a : b);
 
-    while (larger >= 1024 && unit < 4) {
-        larger /= 1024;
-        unit++;
-    }
-    show_in_unit(a, unit, first, sizeof(first));
-    show_in_unit(b, unit, second, sizeof(second));
-    snprintf(ret, size, "%s%s%s %s", first, between, second, names[unit]);
+    return text_format("%s%s%s %s", show_in_unit(a, unit).s, between, show_in_unit(b, unit).s,
+                       size_units[unit]);
 }
 
-void text_show_count(uint64_t n, char *ret, size_t size)
+struct text text_count(uint64_t n)
 {
-    char digits[24];
-    int len = snprintf(digits, sizeof(digits), "%" PRIu64, n), i;
-    size_t at = 0;
+    struct text digits = text_format("%" PRIu64, n), t = {""};
 
-    for (i = 0; i < len && at + 2 < size; i++) {
-        if (i > 0 && (len - i) % 3 == 0)
-            ret[at++] = ',';
-        ret[at++] = digits[i];
-    }
-    ret[at] = '\0';
+    for (size_t i = 0, len = strlen(digits.s); i < len; i++)
+        text_append(&t, "%s%c", i > 0 && (len - i) % 3 == 0 ? "," : "", digits.s[i]);
+    return t;
 }
 
-void text_show_us(uint64_t us, char *ret, size_t size)
+struct text text_counted(uint64_t n, const char *noun)
+{
+    return text_format("%s %s%s", text_count(n).s, noun, text_plural(n));
+}
+
+struct text text_us(uint64_t us)
 {
     if (us < 1000)
-        snprintf(ret, size, "%" PRIu64 " us", us);
-    else if (us < 1000000)
-        snprintf(ret, size, "%.1f ms", (double)us / 1e3);
-    else
-        snprintf(ret, size, "%.1f s", (double)us / 1e6);
+        return text_format("%" PRIu64 " us", us);
+    if (us < 1000000)
+        return text_format("%.1f ms", (double)us / 1e3);
+    return text_format("%.1f s", (double)us / 1e6);
 }
 
-void text_show_seconds(uint64_t seconds, char *ret, size_t size)
+struct text text_seconds(uint64_t seconds)
 {
     static const struct {
         uint64_t seconds;
@@ -492,18 +536,17 @@ void text_show_seconds(uint64_t seconds, char *ret, size_t size)
         i++;
     rest = i < 3 ? seconds % units[i].seconds / units[i + 1].seconds : 0;
     if (rest)
-        snprintf(ret, size, "%" PRIu64 " %s %" PRIu64 " %s", seconds / units[i].seconds,
-                 units[i].unit, rest, units[i + 1].unit);
-    else
-        snprintf(ret, size, "%" PRIu64 " %s", seconds / units[i].seconds, units[i].unit);
+        return text_format("%" PRIu64 " %s %" PRIu64 " %s", seconds / units[i].seconds,
+                           units[i].unit, rest, units[i + 1].unit);
+    return text_format("%" PRIu64 " %s", seconds / units[i].seconds, units[i].unit);
 }
 
-void text_show_moment(uint64_t ms, char *ret, size_t size)
+struct text text_moment(uint64_t ms)
 {
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm = {0};
 
     gmtime_r(&seconds, &tm);
-    snprintf(ret, size, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900, tm.tm_mon + 1,
-             tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(ms % 1000));
+    return text_format("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900, tm.tm_mon + 1,
+                       tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(ms % 1000));
 }

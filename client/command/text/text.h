@@ -1,5 +1,5 @@
 /* text: converts bytes and numbers to and from text: hex, escapes, base64, durations, sizes.
- * Pure. */
+ * Texts for people are returned as values, so that a caller needs no buffer. Pure. */
 #ifndef QUOIT_CLIENT_TEXT_H
 #define QUOIT_CLIENT_TEXT_H
 
@@ -42,19 +42,41 @@ int text_show_lines(struct slice bytes, struct buf *out);
 /* Like text_show_lines, for JSON, which stays JSON: such characters are written \uHHHH. */
 int text_show_json(struct slice json, struct buf *out);
 
+/* ---- texts for people, as values ---- */
+
+#define TEXT_BYTES 1024 /* a dozen lines of a screen; a longer text is cut */
+
+/* The result of a call lasts until the end of the statement: printf("%s", text_bytes(n).s). To keep
+ * it longer, keep the struct, never a pointer into it. */
+struct text {
+    char s[TEXT_BYTES];
+};
+
+struct text text_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void text_append(struct text *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* What text_show writes into `size` bytes, which are at most TEXT_BYTES. */
+struct text text_shown(struct slice bytes, size_t size);
+/* The same for a string, which is cut only by TEXT_BYTES. */
+struct text text_safe(const char *string);
+/* "00ff10" */
+struct text text_hex(const uint8_t *bytes, size_t n);
+/* The id of a node or a cluster. */
+struct text text_id(const uint8_t id[16]);
 /* "12.4 MiB", "8 MiB", "612 bytes" */
-void text_show_bytes(uint64_t n, char *ret, size_t size);
+struct text text_bytes(uint64_t n);
 /* Two sizes in the unit of the larger: "48.0 -> 32.1 GiB", with " -> " between them. */
-void text_show_sizes(uint64_t a, const char *between, uint64_t b, char *ret, size_t size);
+struct text text_bytes_pair(uint64_t a, const char *between, uint64_t b);
 /* The ending of a noun after the number n: "" for 1, else "s". */
 const char *text_plural(uint64_t n);
 /* "34,924" */
-void text_show_count(uint64_t n, char *ret, size_t size);
+struct text text_count(uint64_t n);
+/* "1 record", "1,200 records" */
+struct text text_counted(uint64_t n, const char *noun);
 /* "930 us", "2.6 ms", "1.3 s" */
-void text_show_us(uint64_t us, char *ret, size_t size);
+struct text text_us(uint64_t us);
 /* "45 s", "2 min 33 s", "3 h 5 min", "2 d 4 h" */
-void text_show_seconds(uint64_t seconds, char *ret, size_t size);
+struct text text_seconds(uint64_t seconds);
 /* Milliseconds since 1970 as "2026-03-01T12:00:00.250Z" */
-void text_show_moment(uint64_t ms, char *ret, size_t size);
+struct text text_moment(uint64_t ms);
 
 #endif

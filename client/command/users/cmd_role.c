@@ -110,9 +110,8 @@ static int print_roles(struct order *o, const struct quoit_role *roles, size_t n
         view_roles(roles, n, &buckets);
         return CLI_OK;
     }
-    object = json_object();
-    cli_json_int(object, "epoch", o->list.epoch);
-    json_object_set_new(object, "roles", view_roles_json(roles, n, &buckets));
+    object = FIELDS({field_int("epoch", o->list.epoch),
+                     field_json("roles", view_roles_json(roles, n, &buckets))});
     return cli_json_print(o->cli, object);
 }
 
@@ -183,7 +182,7 @@ static void print_rest(struct order *o)
     struct quoit_buckets buckets = {.size = sizeof(buckets)};
     const struct quoit_role *role;
 
-    if (o->cli->quiet || cli_is_json(o->cli) ||
+    if (!cli_talks(o->cli) ||
         quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, NULL) < 0 ||
         quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, NULL) < 0)
         return;

@@ -13,26 +13,26 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
                  const struct quoit_buckets *buckets)
 {
     bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
-    char name[80];
 
     if (cli_is_json(cli)) {
-        json_t *object = json_object();
+        json_t *object = FIELDS({
+            field_text("user", is_nobody ? NULL : who->user),
+            field_text("by", is_nobody ? NULL : by_word(who->by)),
+            field_json("roles", view_roles_json(who->roles, who->n_roles, buckets)),
+        });
 
-        cli_json_text(object, "user", is_nobody ? NULL : who->user);
-        cli_json_text(object, "by", is_nobody ? NULL : by_word(who->by));
-        json_object_set_new(object, "roles", view_roles_json(who->roles, who->n_roles, buckets));
         return cli_json_print(cli, object);
     }
     if (is_nobody) {
         printf("Nobody is logged in: this node serves plain text to everybody who reaches it.\n");
         return CLI_OK;
     }
-    text_show(slice_str(who->user), name, sizeof(name));
-    printf("You are %s, logged in by %s.\n", name, by_word(who->by));
+    printf("You are %s, logged in by %s.\n", text_safe(who->user).s, by_word(who->by));
     if (who->n_roles == 0) {
-        cli_words("You have no role, and so no rights; an admin gives one with `quoit admin user "
-                  "grant`.",
-                  0);
+        screen_words(
+            "", 0,
+            "You have no role, and so no rights; an admin gives one with `quoit admin user "
+            "grant`.");
         return CLI_OK;
     }
     putchar('\n');

@@ -214,12 +214,12 @@ void order_say(const struct order *o, const char *format, ...)
     char text[VIEW_GRANT_BYTES + 256];
     va_list args;
 
-    if (o->cli->quiet || cli_is_json(o->cli))
+    if (!cli_talks(o->cli))
         return;
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    cli_words(text, 0);
+    screen_words_to(stdout, "", 0, text);
     fflush(stdout); /* before the notes on stderr */
 }
 
@@ -231,11 +231,11 @@ int order_end(const struct order *o, json_t *grant)
         json_decref(grant);
         return CLI_OK;
     }
-    object = json_object();
-    cli_json_text(object, o->kind, o->change.name);
-    cli_json_text(object, "action", o->action->word);
-    cli_json_known(object, "epoch", !o->cli->opt.of[OPT_DRY_RUN], o->epoch);
-    if (grant)
-        json_object_set_new(object, "grant", grant);
+    object = FIELDS({
+        field_text(o->kind, o->change.name),
+        field_text("action", o->action->word),
+        field_known("epoch", !o->cli->opt.of[OPT_DRY_RUN], o->epoch),
+        field_json("grant", grant),
+    });
     return cli_json_print(o->cli, object);
 }

@@ -40,19 +40,18 @@ bool rights_parse(const char *text, uint32_t *ret)
     return true;
 }
 
-void rights_show(uint32_t rights, char ret[RIGHTS_TEXT_BYTES])
+struct text rights_show(uint32_t rights)
 {
-    size_t len = 0;
+    struct text t = {""};
 
-    ret[0] = '\0';
     for (size_t i = 0; i < N_NAMES; i++) {
         if (rights & names[i].right)
-            len += (size_t)snprintf(ret + len, RIGHTS_TEXT_BYTES - len, "%s%s", len ? "," : "",
-                                    names[i].name);
+            text_append(&t, "%s%s", *t.s ? "," : "", names[i].name);
         rights &= ~names[i].right;
     }
     if (rights)
-        snprintf(ret + len, RIGHTS_TEXT_BYTES - len, "%sother", len ? "," : "");
+        text_append(&t, "%sother", *t.s ? "," : "");
+    return t;
 }
 
 const char *rights_misfit(uint32_t rights, bool has_bucket, bool has_prefix)

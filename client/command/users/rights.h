@@ -2,14 +2,13 @@
 #ifndef QUOIT_CLIENT_RIGHTS_H
 #define QUOIT_CLIENT_RIGHTS_H
 
+#include "client/command/text/text.h"
 #include "client/quoit_access.h"
-
-#define RIGHTS_TEXT_BYTES 32u /* all four, and "other" */
 
 /* False if an item is no right, or is empty. */
 bool rights_parse(const char *text, uint32_t *ret);
 /* Rights of a newer version appear as "other". */
-void rights_show(uint32_t rights, char ret[RIGHTS_TEXT_BYTES]);
+struct text rights_show(uint32_t rights);
 /* NULL, or why no grant can have these rights together with a bucket or a prefix. */
 const char *rights_misfit(uint32_t rights, bool has_bucket, bool has_prefix);
 

@@ -6,7 +6,7 @@
 #include "client/command/cli.h"
 
 #define VIEW_PREFIX_BYTES (4 * QUOIT_KEY_BYTES_MAX + 8) /* the longest prefix, all escaped */
-#define VIEW_GRANT_BYTES (VIEW_PREFIX_BYTES + 256)
+#define VIEW_GRANT_BYTES (VIEW_PREFIX_BYTES + 2 * TEXT_BYTES + 64)
 
 /* The users, root among them; then revoked keys and open join tokens, if there are any. */
 void view_users(const struct quoit_access *access);

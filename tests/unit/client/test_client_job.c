@@ -31,14 +31,12 @@ static void expect(uint32_t rate, uint64_t seconds_left, const char *shown)
 {
     struct pace pace = {0};
     struct job_view v;
-    char text[160];
 
     pace_look(&pace, 0, all.n_left + rate);
     pace_look(&pace, 1000, all.n_left);
     assert_true(job_view(&all, 0, &pace, &v));
     assert_int_equal(v.seconds_left, seconds_left);
-    job_show(&v, text, sizeof(text));
-    assert_string_equal(text, shown);
+    assert_string_equal(job_show(&v).s, shown);
 }
 
 static void it_takes_as_long_as_the_rate_says(void **state)
@@ -76,19 +74,15 @@ static void it_takes_no_time_while_nothing_goes_on(void **state)
 
 static void who_was_drained_can_be_switched_off(void **state)
 {
-    char drained[32];
-
     begin();
     job.text = "drain n1 n2, add n7";
-    assert_false(job_drained(&job, drained, sizeof(drained)));
+    assert_string_equal(job_drained(&job).s, "");
     job.state = QUOIT_JOB_DONE;
-    assert_true(job_drained(&job, drained, sizeof(drained)));
-    assert_string_equal(drained, "n1 n2");
+    assert_string_equal(job_drained(&job).s, "n1 n2");
     job.text = "add n4, drain n1";
-    assert_true(job_drained(&job, drained, sizeof(drained)));
-    assert_string_equal(drained, "n1");
+    assert_string_equal(job_drained(&job).s, "n1");
     job.text = "add drain";
-    assert_false(job_drained(&job, drained, sizeof(drained)));
+    assert_string_equal(job_drained(&job).s, "");
 }
 
 /* The lines after the first. */

@@ -173,25 +173,29 @@ static void test_durations_and_sizes(void **state)
 
 static void test_numbers_for_people(void **state)
 {
-    char text[32];
-
     (void)state;
-    text_show_count(34924, text, sizeof(text));
-    assert_string_equal(text, "34,924");
-    text_show_count(999, text, sizeof(text));
-    assert_string_equal(text, "999");
-    text_show_count(1000000, text, sizeof(text));
-    assert_string_equal(text, "1,000,000");
-    text_show_bytes(612, text, sizeof(text));
-    assert_string_equal(text, "612 bytes");
-    text_show_bytes(8 << 20, text, sizeof(text));
-    assert_string_equal(text, "8 MiB");
-    text_show_bytes(13002342, text, sizeof(text));
-    assert_string_equal(text, "12.4 MiB");
-    text_show_us(930, text, sizeof(text));
-    assert_string_equal(text, "930 us");
-    text_show_us(2600, text, sizeof(text));
-    assert_string_equal(text, "2.6 ms");
+    assert_string_equal(text_count(34924).s, "34,924");
+    assert_string_equal(text_count(999).s, "999");
+    assert_string_equal(text_count(1000000).s, "1,000,000");
+    assert_string_equal(text_bytes(612).s, "612 bytes");
+    assert_string_equal(text_bytes(8 << 20).s, "8 MiB");
+    assert_string_equal(text_bytes(13002342).s, "12.4 MiB");
+    assert_string_equal(text_us(930).s, "930 us");
+    assert_string_equal(text_us(2600).s, "2.6 ms");
+    assert_string_equal(text_counted(1, "key").s, "1 key");
+    assert_string_equal(text_counted(1200, "key").s, "1,200 keys");
+    assert_string_equal(text_hex((const uint8_t *)"\x00\xff", 2).s, "00ff");
+}
+
+static void test_a_text_is_cut_at_its_size(void **state)
+{
+    struct text t = text_format("%*s", TEXT_BYTES - 3, "");
+
+    text_append(&t, "%d", 1234);
+    text_append(&t, "5");
+    assert_string_equal(t.s + TEXT_BYTES - 3, "12");
+    assert_int_equal(strlen(text_shown(slice_str(t.s), 2 * TEXT_BYTES).s), TEXT_BYTES - 1);
+    assert_string_equal(text_safe("a\tb").s, "a\\x09b");
 }
 
 static void test_two_sizes_have_one_unit(void **state)
@@ -205,11 +209,9 @@ static void test_two_sizes_have_one_unit(void **state)
                  {0, 32ull << 30, "0 -> 32.0 GiB"},
                  {1023ull << 30, 5 << 20, "1023 -> 0.0 GiB"},
                  {100ull << 40, 1ull << 60, "100 -> 1048576 TiB"}};
-    char text[64];
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        text_show_sizes(cases[i].a, " -> ", cases[i].b, text, sizeof(text));
-        assert_string_equal(text, cases[i].expect);
+        assert_string_equal(text_bytes_pair(cases[i].a, " -> ", cases[i].b).s, cases[i].expect);
     }
 }
 
@@ -220,11 +222,9 @@ static void test_times_have_two_units(void **state)
         const char *expect;
     } cases[] = {{0, "0 s"},           {59, "59 s"},  {60, "1 min"},      {153, "2 min 33 s"},
                  {11100, "3 h 5 min"}, {3605, "1 h"}, {187200, "2 d 4 h"}};
-    char text[32];
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        text_show_seconds(cases[i].seconds, text, sizeof(text));
-        assert_string_equal(text, cases[i].expect);
+        assert_string_equal(text_seconds(cases[i].seconds).s, cases[i].expect);
     }
 }
 
@@ -589,15 +589,13 @@ static void test_a_time_to_live_has_a_unit_or_is_never(void **state)
         {"", "one number"},     {"1h30m", "one number"}, {"1M", "one number"},
         {"1w", "one number"},   {"infs", "one number"},  {"36526d", "100 years"}};
     struct quoit_life life;
-    char shown[64];
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(good); i++) {
         assert_null(life_parse(good[i].text, &life));
         assert_int_equal(life.ttl_ms, good[i].ms);
         assert_int_equal(life.forever, good[i].ms == 0);
-        life_show(life.ttl_ms, shown, sizeof(shown));
-        assert_string_equal(shown, good[i].shown);
+        assert_string_equal(life_show(life.ttl_ms).s, good[i].shown);
     }
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
         const char *why = life_parse(bad[i][0], &life);
@@ -618,6 +616,7 @@ int main(void)
         cmocka_unit_test(test_suggestions_are_close_or_none),
         cmocka_unit_test(test_durations_and_sizes),
         cmocka_unit_test(test_numbers_for_people),
+        cmocka_unit_test(test_a_text_is_cut_at_its_size),
         cmocka_unit_test(test_two_sizes_have_one_unit),
         cmocka_unit_test(test_times_have_two_units),
         cmocka_unit_test(test_nothing_a_terminal_obeys_is_shown),

@@ -104,18 +104,15 @@ static void a_new_password_is_long_enough_and_can_be_typed(void **state)
 static void rights_are_read_as_they_are_shown(void **state)
 {
     static const char *const wrong[] = {"", ",", "read,", ",read", "rea", "reader", "read write"};
-    char text[RIGHTS_TEXT_BYTES];
     uint32_t rights = 0;
 
     for (uint32_t set = 1; set < 16; set++) {
-        rights_show(set, text);
-        assert_true(rights_parse(text, &rights));
+        assert_true(rights_parse(rights_show(set).s, &rights));
         assert_int_equal(rights, set);
     }
     assert_true(rights_parse("write,read,write", &rights));
     assert_int_equal(rights, QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE);
-    rights_show(31, text);
-    assert_string_equal(text, "read,write,admin,monitor,other");
+    assert_string_equal(rights_show(31).s, "read,write,admin,monitor,other");
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
         assert_false(rights_parse(wrong[i], &rights));
 }

@@ -1,0 +1,53 @@
+/* screen: text for people in at most 80 columns: tables, and sentences behind a label.
+ *
+ *     struct table t = {.columns = {{"NODE", COLUMN_GROWS}, {"SIZE", COLUMN_RIGHT, 10}}};
+ *
+ *     table_row(&t, "%s\t%s", name, text_bytes(n_bytes).s);
+ *     table_print(&t);
+ *
+ * Widths count bytes, and nothing is escaped here: what may hold other bytes than printable ASCII
+ * goes through text_shown first. Records of the store, which have no end, are shown by range/rows.c.
+ */
+#ifndef QUOIT_CLIENT_SCREEN_H
+#define QUOIT_CLIENT_SCREEN_H
+
+#include <stdio.h>
+
+#include "proto/slice.h"
+
+#define SCREEN_COLUMNS 80
+#define SCREEN_NAME_COLUMNS 11 /* of a node's name in a wide table; a longer one is cut */
+#define SCREEN_ZONE_COLUMNS 6
+#define TABLE_COLUMNS_MAX 12 /* more do not fit a screen */
+
+enum column_flag {
+    COLUMN_LEFT = 0,
+    COLUMN_RIGHT = 1,
+    COLUMN_GROWS = 2, /* as wide as its widest cell; in others a wide cell pushes its row aside */
+    COLUMN_CLOSE = 4  /* one blank in front of it instead of two */
+};
+
+struct column {
+    const char *title;
+    unsigned flags; /* enum column_flag */
+    int width;      /* the least; that of the title counts too */
+    int width_max;  /* cells are cut to this, as by text_shown; 0: they are not */
+};
+
+struct table {
+    struct column columns[TABLE_COLUMNS_MAX];
+    struct buf rows; /* each ends in a zero byte, and has TABs between its cells */
+};
+
+/* Adds a row, whose cells are separated by TABs. It may have fewer cells than there are columns. */
+void table_row(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Prints the titles and the rows on stdout, and frees the rows. No line ends in padding. */
+void table_print(struct table *t);
+
+/* Prints the label, padded to `indent` columns, and behind it the text, wrapped with that indent. */
+void screen_words(const char *label, int indent, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* The same for a text that is ready, on any stream. */
+void screen_words_to(FILE *to, const char *label, int indent, const char *text);
+
+#endif

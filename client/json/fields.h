@@ -1,0 +1,52 @@
+/* fields: a JSON object as a table, with one row for each member.
+ *
+ *     json_t *object = FIELDS({
+ *         field_text("node", m->name),
+ *         field_known("bytes", m->has_load, m->n_bytes),
+ *         FIELD_IF(is_verbose, field_json("steps", FIELDS_LIST(steps, n_steps, step_json))),
+ *     });
+ *
+ * The members keep the order of the rows. A row owns its value and hands it to the object. A row
+ * without a value is left out: that is also what becomes of a text that is not UTF-8, and of a
+ * value for which there is no memory.
+ */
+#ifndef QUOIT_CLIENT_JSON_FIELDS_H
+#define QUOIT_CLIENT_JSON_FIELDS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct field {
+    const char *name; /* NULL: `value` is an object, and the row stands for all its members */
+    json_t *value;
+};
+
+struct field field_json(const char *name, json_t *value);
+struct field field_int(const char *name, uint64_t value);
+struct field field_known(const char *name, bool is_known, uint64_t value); /* null if not known */
+struct field field_bool(const char *name, bool value);
+struct field field_real(const char *name, double value);
+struct field field_text(const char *name, const char *text); /* null for NULL */
+struct field field_texts(const char *name, const char *const *texts, size_t n);
+struct field field_id(const char *name, const uint8_t *id); /* 16 bytes in hexadecimal, or null */
+/* The row, or nothing. The row is not made if the condition is false. */
+#define FIELD_IF(condition, row) ((condition) ? (row) : (struct field){0})
+
+/* Appends one row to an object. Returns the object. */
+json_t *fields_add(json_t *object, struct field row);
+json_t *fields_object(const struct field *rows, size_t n);
+/* The object of some rows in braces. */
+#define FIELDS(...)                                                                                \
+    fields_object((struct field[])__VA_ARGS__,                                                     \
+                  sizeof((struct field[])__VA_ARGS__) / sizeof(struct field))
+/* The array of item_json(&items[i]) for each i below n. */
+#define FIELDS_LIST(items, n, item_json)                                                           \
+    ({                                                                                             \
+        json_t *list_ = json_array();                                                              \
+        for (size_t i_ = 0; i_ < (n); i_++)                                                        \
+            json_array_append_new(list_, item_json(&(items)[i_]));                                 \
+        list_;                                                                                     \
+    })
+
+#endif

@@ -1,0 +1,239 @@
+/* status_json: see status_json.h. */
+#include "client/json/status_json.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char *const problem_words[] = {
+    "other",    "down",        "stopped", "never_came", "no_space",   "clock",      "more",
+    "voters",   "behind",      "hangs",   "leaving",    "unfinished", "unreached",  "low_space",
+    "uprooted", "was_suspect", "expired", "tls_files",  "expires",    "plain_text", "user_expires"};
+
+const char *status_verdict_word(enum quoit_verdict verdict)
+{
+    static const char *const words[] = {"?", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
+
+    return words[verdict];
+}
+
+const char *status_state_word(enum quoit_state state)
+{
+    static const char *const words[] = {"unheard", "up", "suspect", "down", "stopped"};
+
+    return words[state];
+}
+
+bool status_concerns(const struct quoit_member *m, const struct quoit_member *only)
+{
+    return !only || m == only;
+}
+
+const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
+                                                   const struct quoit_member *m)
+{
+    static const struct quoit_strong_status nothing;
+
+    return m->candidate ? &nothing : &s->strong[m - s->members];
+}
+
+static const char *problem_word(uint32_t kind)
+{
+    return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
+                                                                   : problem_words[0];
+}
+
+bool status_is_note(const struct quoit_problem *p)
+{
+    const char *word = problem_word(p->kind);
+
+    return !strcmp(word, "expires") || !strcmp(word, "plain_text") || !strcmp(word, "user_expires");
+}
+
+static uint64_t scaled(uint64_t n, const struct quoit_status *s)
+{
+    return n / s->n_counted * s->n_partitions + n % s->n_counted * s->n_partitions / s->n_counted;
+}
+
+struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status)
+{
+    struct bucket_view v = {.bucket = *bucket};
+
+    for (size_t i = 0; status && status->n_counted > 0 && i < status->n_buckets; i++) {
+        if (status->buckets[i].bucket.id != bucket->id)
+            continue;
+        v.is_counted = true;
+        v.is_estimate = status->n_counted != status->n_partitions;
+        v.n_records = scaled(status->buckets[i].n_records, status);
+        v.n_bytes = scaled(status->buckets[i].n_bytes, status);
+    }
+    return v;
+}
+
+const char *bucket_view_kind(const struct bucket_view *v)
+{
+    uint32_t kind = v->bucket.kind;
+
+    return kind == QUOIT_BUCKET_LWW ? "lww" : kind == QUOIT_BUCKET_STRONG ? "strong" : "other";
+}
+
+/* ---- the tables of fields ---------------------------------------------------------------- */
+
+json_t *bucket_view_json(const struct bucket_view *v)
+{
+    return FIELDS({
+        field_text("bucket", v->bucket.name),
+        field_int("id", v->bucket.id),
+        field_text("kind", bucket_view_kind(v)),
+        field_known("ttl_ms", v->bucket.ttl_ms > 0, v->bucket.ttl_ms),
+        field_known("records", v->is_counted, v->n_records),
+        field_known("bytes", v->is_counted, v->n_bytes),
+        field_bool("estimated", v->is_estimate),
+    });
+}
+
+static json_t *strong_json(const struct quoit_strong_status *strong)
+{
+    static const char *const waits[] = {NULL, "leader", "term", "key", "replicas"};
+
+    return FIELDS({
+        field_int("leads", strong->n_led),
+        field_int("terms", strong->n_terms),
+        field_int("settled_reads", strong->n_settled),
+        field_int("conflicts", strong->n_conflicts),
+        field_int("waiting", strong->n_waiting),
+        field_int("longest_wait_ms", strong->longest_ms),
+        field_text("longest_wait_for", waits[strong->longest_for]),
+        field_text("longest_wait_node", strong->longest_on ? strong->longest_on->name : NULL),
+    });
+}
+
+static json_t *load_json(const struct quoit_status *s, const struct quoit_member *m)
+{
+    return FIELDS({
+        field_int("keys", m->n_keys),
+        field_int("bytes", m->n_bytes),
+        field_int("ops_per_s", m->ops_per_s),
+        field_int("p99_us", m->p99_us),
+        field_int("disk_percent", m->disk_percent),
+        field_bool("no_space", m->no_space),
+        field_bool("clock_off", m->clock_off),
+        field_bool("hangs", m->hangs),
+        field_bool("behind", m->behind),
+        field_json("strong", strong_json(status_strong_of(s, m))),
+    });
+}
+
+static json_t *member_json(const struct quoit_status *s, const struct quoit_member *m)
+{
+    return FIELDS({
+        field_text("node", m->name),
+        field_id("id", m->id),
+        field_text("state", status_state_word(m->state)),
+        field_int("state_ms", m->state_ms),
+        field_known("heard_ms", m->heard_ms >= 0, (uint64_t)m->heard_ms),
+        field_text("zone", m->zone),
+        field_int("weight", m->weight),
+        field_bool("voter", m->voter),
+        field_int("slots", m->n_slots),
+        field_int("slots_joining", m->n_joining),
+        field_int("boot", m->boot),
+        field_text("software", m->software),
+        field_text("clients", m->client),
+        field_text("peers", m->peer),
+        field_json("load", m->has_load ? load_json(s, m) : json_null()),
+    });
+}
+
+static json_t *problem_json(const struct quoit_problem *p)
+{
+    return FIELDS({
+        field_text("kind", problem_word(p->kind)),
+        field_text("node", p->member ? p->member->name : NULL),
+        field_text("text", p->text),
+        field_text("advice", p->advice),
+    });
+}
+
+static json_t *replica_json(const struct quoit_replica *r)
+{
+    char digest[17]; /* a string, because JSON integers end at 2^63 here */
+
+    snprintf(digest, sizeof(digest), "%016" PRIx64, r->digest);
+    return FIELDS({
+        field_int("slot", r->slot),
+        field_text("node", r->member->name),
+        field_int("incarnation", r->incarnation),
+        field_bool("joining", r->joining),
+        field_known("records", r->counted, r->n_records),
+        field_known("tombstones", r->counted, r->n_tombstones),
+        field_text("digest", r->counted ? digest : NULL),
+    });
+}
+
+static json_t *vnode_json(uint32_t number, const struct quoit_partition *p)
+{
+    return FIELDS({
+        field_int("partition", number),
+        field_int("fence", p->fence),
+        field_int("primary", p->primary),
+        field_int("live", p->n_live),
+        field_json("slots", FIELDS_LIST(p->replicas, p->n_replicas, replica_json)),
+    });
+}
+
+static json_t *vnodes_json(const struct quoit_status *s)
+{
+    json_t *list = json_array();
+
+    for (uint32_t p = 0; p < s->n_partitions; p++)
+        json_array_append_new(list, vnode_json(p, &s->partitions[p]));
+    return list;
+}
+
+static json_t *members_json(const struct quoit_status *s, const struct quoit_member *members,
+                            size_t n, const struct quoit_member *only)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        if (status_concerns(&members[i], only))
+            json_array_append_new(list, member_json(s, &members[i]));
+    return list;
+}
+
+json_t *status_json(const struct quoit_status *s, const struct quoit_member *only, bool with_vnodes)
+{
+    json_t *by_live = json_array(), *problems = json_array(), *buckets = json_array();
+
+    for (uint32_t i = 0; i <= s->n_replicas && i <= QUOIT_OWNERS_MAX; i++)
+        json_array_append_new(by_live, json_integer(s->n_by_live[i]));
+    for (size_t i = 0; i < s->n_problems; i++)
+        if (status_concerns(s->problems[i].member, only))
+            json_array_append_new(problems, problem_json(&s->problems[i]));
+    for (size_t i = 0; i < s->n_buckets; i++) {
+        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s);
+
+        json_array_append_new(buckets, bucket_view_json(&v));
+    }
+    return FIELDS({
+        field_text("verdict", status_verdict_word(s->verdict)),
+        field_text("text", s->text),
+        field_id("answered_by", s->node_id),
+        field_id("cluster", s->cluster_id),
+        field_int("epoch", s->epoch),
+        field_int("partitions", s->n_partitions),
+        field_int("replicas", s->n_replicas),
+        field_int("nodes_up", s->n_up),
+        field_json("partitions_by_live", by_live),
+        field_int("partitions_no_quorum", s->n_no_quorum),
+        field_int("partitions_no_write", s->n_no_write),
+        field_int("level", s->level),
+        field_int("level_possible", s->level_possible),
+        field_json("nodes", members_json(s, s->members, s->n_members, only)),
+        field_json("candidates", members_json(s, s->candidates, s->n_candidates, only)),
+        field_json("problems", problems),
+        field_json("buckets", buckets),
+        FIELD_IF(with_vnodes && s->partitions, field_json("vnodes", vnodes_json(s))),
+    });
+}

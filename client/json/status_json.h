@@ -1,0 +1,41 @@
+/* status_json: the status of a cluster as JSON, with the names of docs/command.md. Also the words
+ * and figures that the JSON and the screens share. Pure.
+ *
+ * The counts of a status cover only the answering node's replicas. Keys are spread evenly over the
+ * partitions, so a bucket's counts are scaled to the whole cluster.
+ */
+#ifndef QUOIT_CLIENT_STATUS_JSON_H
+#define QUOIT_CLIENT_STATUS_JSON_H
+
+#include "client/json/fields.h"
+#include "client/quoit.h"
+
+/* With `only`, the lists have just that member and its problems. with_vnodes has an effect only if
+ * the status has partitions. */
+json_t *status_json(const struct quoit_status *s, const struct quoit_member *only,
+                    bool with_vnodes);
+
+const char *status_verdict_word(enum quoit_verdict verdict);
+const char *status_state_word(enum quoit_state state);
+/* True if `m` is `only`, the member asked for, or if `only` is NULL. */
+bool status_concerns(const struct quoit_member *m, const struct quoit_member *only);
+/* True if the problem leaves the cluster, and its member, healthy. */
+bool status_is_note(const struct quoit_problem *p);
+
+/* The figures of a member's strong buckets; all zero for a candidate. */
+const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
+                                                   const struct quoit_member *m);
+
+struct bucket_view {
+    struct quoit_bucket bucket;
+    bool is_counted, is_estimate;
+    uint64_t n_records, n_bytes; /* in the whole cluster, each record once */
+};
+
+/* The bucket with its counts from `status`, which may be NULL or lack the bucket. */
+struct bucket_view bucket_view(const struct quoit_bucket *bucket,
+                               const struct quoit_status *status);
+const char *bucket_view_kind(const struct bucket_view *v); /* "lww", "strong" or "other" */
+json_t *bucket_view_json(const struct bucket_view *v);
+
+#endif

@@ -1,0 +1,81 @@
+/* Tables and wrapped sentences, to the blank. */
+#include "tests/unit/test.h"
+
+#include <stdlib.h>
+
+#include "client/command/screen.h"
+
+static void expect(struct table *t, const char *screen)
+{
+    FILE *out = stdout;
+    char *printed;
+    size_t len;
+
+    stdout = open_memstream(&printed, &len);
+    table_print(t);
+    fclose(stdout);
+    stdout = out;
+    assert_string_equal(printed, screen);
+    free(printed);
+}
+
+static void a_column_grows_or_its_cell_pushes_the_row(void **state)
+{
+    struct table t = {.columns = {{"A", COLUMN_GROWS},
+                                  {"B", COLUMN_LEFT, 3},
+                                  {"SIZE", COLUMN_RIGHT | COLUMN_CLOSE}}};
+
+    table_row(&t, "x\ty\t%d", 1);
+    table_row(&t, "longer\tpushes\t%d", 22);
+    expect(&t, "A       B   SIZE\n"
+               "x       y      1\n"
+               "longer  pushes   22\n");
+}
+
+static void no_line_ends_in_padding_and_the_last_column_takes_the_rest(void **state)
+{
+    struct table t = {.columns = {{"ROLE"}, {"RIGHTS", COLUMN_LEFT, 9}, {"KEYS", COLUMN_LEFT, 9}}};
+
+    table_row(&t, "a\t(none)");
+    table_row(&t, "b\t\tx\ty");
+    expect(&t, "ROLE  RIGHTS     KEYS\n"
+               "a     (none)\n"
+               "b                x\ty\n");
+    expect(&t, "ROLE  RIGHTS     KEYS\n");
+}
+
+static void a_long_cell_is_cut(void **state)
+{
+    struct table t = {.columns = {{"NODE", COLUMN_GROWS, .width_max = 7}, {"N"}}};
+
+    table_row(&t, "a-very-long-name\t1");
+    table_row(&t, "n2\t2");
+    expect(&t, "NODE     N\n"
+               "a-ve...  1\n"
+               "n2       2\n");
+}
+
+static void words_are_wrapped_behind_their_label(void **state)
+{
+    char *printed, want[200];
+    size_t len;
+    FILE *to = open_memstream(&printed, &len);
+
+    screen_words_to(to, "TO DO", SCREEN_COLUMNS - 9, "four five six");
+    fclose(to);
+    snprintf(want, sizeof(want), "%-71sfour five\n%71ssix\n", "TO DO", "");
+    assert_string_equal(printed, want);
+    free(printed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_column_grows_or_its_cell_pushes_the_row),
+        cmocka_unit_test(no_line_ends_in_padding_and_the_last_column_takes_the_rest),
+        cmocka_unit_test(a_long_cell_is_cut),
+        cmocka_unit_test(words_are_wrapped_behind_their_label),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
