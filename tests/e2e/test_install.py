@@ -122,9 +122,9 @@ def the_sample_is_taken_with_each_of_its_lines():
 
 
 def the_sample_names_every_key_with_its_default():
-    header = (SOURCE / "server/edge/process/config.h").read_text()
-    names = re.findall(r"KEY_(\w+)", header.split("enum config_key {")[1].split("KEY_FILE_END")[0])
-    equal(sorted(sample_keys()), sorted(n.lower().replace("_", "-") for n in names), "keys")
+    rows = (SOURCE / "server/edge/process/config_table.h").read_text().split('OPTION("')[1:]
+    names = [row.split('"')[0] for row in rows if "CONFIG_AS_FLAG" not in row]
+    equal(sorted(sample_keys()), sorted(names), "keys")
     told = output(QUOITD, "--help", env={**os.environ, "ARGP_HELP_FMT": "rmargin=1000"})
     defaults = dict(re.findall(r"--([a-z-]+)=\S+\s[^\[\n]*\[([^ <\]]+)\]$", told, re.M) +
                     re.findall(r"([a-z]+(?:-[a-z]+)+) \((\d+\w*)\)", told))
