@@ -208,6 +208,20 @@ struct store_purge {
     struct bucket_ids dropped; /* records of these buckets are removed; copied during the call */
 };
 
+/* A store's counters since its start: X(field, kind, name of the metric, its help). A new counter
+ * is its row, and the increment of `counts.field` in the engine. The two lists stand in different
+ * places of /metrics. */
+#define STORE_PURGE_FIGURES(X)                                                                     \
+    X(n_purged, counter, "quoit_store_purged_total",                                               \
+      "Records that were purged: deleted, expired, or of a dropped bucket.")
+#define STORE_WORK_FIGURES(X)                                                                      \
+    X(n_ops, counter, "quoit_store_operations_total", "Operations that the store was given.")      \
+    X(n_syncs, counter, "quoit_store_syncs_total", "Syncs of the log.")                            \
+    X(n_fetched, counter, "quoit_store_deferred_reads_total",                                      \
+      "Reads that waited for the disk elsewhere.")
+#define STORE_FIGURES(X) STORE_PURGE_FIGURES(X) STORE_WORK_FIGURES(X)
+#define STORE_STATS_FIELD(field, ...) uint64_t field;
+
 struct store_stats {
     uint64_t map_bytes, used_bytes; /* size of the map; its pages in use, without free ones */
     uint64_t free_bytes;            /* pages of the data file that are free for reuse */
@@ -223,9 +237,7 @@ struct store_stats {
     uint64_t n_in_memory;     /* of n_records: this queue's that are not in the data file yet */
     uint64_t in_memory_bytes; /* space that such records of all queues may take in the data file */
     uint64_t n_tombstones;    /* deleted and hollow records in the data file; of store_log only */
-    uint64_t n_syncs, n_ops;  /* since start */
-    uint64_t n_purged;        /* since start: records removed by purge */
-    uint64_t n_fetched;       /* since start: reads that were announced and deferred */
+    STORE_FIGURES(STORE_STATS_FIELD)
     uint64_t durable;
     bool space_low; /* puts are refused, or some were a moment ago */
     bool map_low;   /* the cause of space_low is the map, not a disk */

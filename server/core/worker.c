@@ -649,29 +649,15 @@ void worker_stats(const struct worker *w, struct worker_stats *ret)
     *ret = w->stats;
     ret->n_ops = w->ops_used;
     ret->inflight_bytes = w->inflight_bytes;
-}
-
-void worker_repair_stats(const struct worker *w, struct worker_repair_stats *ret)
-{
-    *ret = w->antientropy->stats;
-    ret->n_healed = w->heals->n_healed;
-    ret->n_heals_refused = w->heals->n_refused;
+    ret->n_pairs_differ = w->antientropy->n_pairs_differ;
+    ret->n_behind = antientropy_n_behind(w);
     ret->n_damaged = heal_n_damaged(w);
+    strong_measure(w, ret);
 }
 
-uint32_t worker_n_behind(const struct worker *w)
+const struct worker_stats *worker_counters(const struct worker *w)
 {
-    return antientropy_n_behind(w);
-}
-
-void worker_strong_stats(const struct worker *w, struct worker_strong_stats *ret)
-{
-    strong_stats(w, ret);
-}
-
-void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret)
-{
-    *ret = w->purge->stats;
+    return &w->stats;
 }
 
 void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,

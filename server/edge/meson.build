@@ -22,6 +22,7 @@ edge_lib = static_library('edge', [
   'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c', 'loop/loop_resolve.c', 'loop/mailbox.c',
   'loop/shaker.c', 'loop/turnstile.c',
   'monitor/guard.c', 'monitor/http.c', 'monitor/https.c', 'monitor/metrics.c', 'monitor/porch.c',
+  'monitor/prometheus.c',
   'process/access_shelf.c', 'process/anchor.c', 'process/certificate.c', 'process/cgroup.c',
   'process/config.c', 'process/config_check.c', 'process/config_file.c', 'process/config_option.c',
   'process/config_value.c',

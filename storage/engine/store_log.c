@@ -98,6 +98,8 @@ static uint64_t count_tombstones(const struct store_log *s)
     return n;
 }
 
+#define COPY(field, ...) stats.field = atomic_load_explicit(&s->counts.field, memory_order_relaxed);
+
 static int log_store_stats(struct store *store, uint32_t queue, struct store_stats *ret)
 {
     struct store_log *s = log_of(store);
@@ -108,14 +110,12 @@ static int log_store_stats(struct store *store, uint32_t queue, struct store_sta
                      records_in_tables(&s->parts[queue]),
         .n_in_memory = records_in_tables(&s->parts[queue]),
         .n_tombstones = count_tombstones(s),
-        .n_syncs = log_n_syncs(s->log),
-        .n_ops = atomic_load_explicit(&s->n_ops, memory_order_relaxed),
-        .n_purged = atomic_load_explicit(&s->n_purged, memory_order_relaxed),
-        .n_fetched = atomic_load_explicit(&s->n_fetched, memory_order_relaxed),
         .durable = log_durable(s->log),
     };
     int r = space_of_fs(&s->space, &stats.fs_bytes, &stats.fs_free_bytes);
 
+    STORE_FIGURES(COPY)
+    stats.n_syncs = log_n_syncs(s->log); /* the log counts them itself */
     store_log_space_stats(s, &stats);
     lmdb_file_stats(&s->env, &stats);
     if (r == 0)

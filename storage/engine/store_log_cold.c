@@ -115,7 +115,7 @@ enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t c
     if (!reader_pool_ask(&s->pool, queue, cookie, store_key))
         return STORE_FETCH_NOW;
     p->n_fetching++;
-    atomic_fetch_add_explicit(&s->n_fetched, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
     return STORE_FETCH_LATER;
 }
 

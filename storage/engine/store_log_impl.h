@@ -293,6 +293,11 @@ struct scrubber {
     struct zone told;
 };
 
+#define STORE_LOG_COUNTER(field, ...) _Atomic uint64_t field;
+struct store_log_counts {
+    STORE_FIGURES(STORE_LOG_COUNTER)
+};
+
 struct store_log {
     struct store store;
     struct store_config config;
@@ -328,7 +333,7 @@ struct store_log {
     atomic_bool failed;
     pthread_mutex_t mark_lock; /* guards env.dir_format and env.fact_format */
     _Atomic uint32_t format;   /* the lower of those two formats */
-    _Atomic uint64_t n_ops, n_fetched, n_purged;
+    struct store_log_counts counts;
     _Atomic uint64_t refused_ms; /* when a put was last refused for lack of space; 0: never */
 };
 

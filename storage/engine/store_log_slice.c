@@ -575,7 +575,7 @@ int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
     purge->at = at;
     if (run.n_changes)
         s->apply.pass.place = place;
-    atomic_fetch_add_explicit(&s->n_purged, run.n_purged, memory_order_relaxed);
+    atomic_fetch_add_explicit(&s->counts.n_purged, run.n_purged, memory_order_relaxed);
     return COMMIT_OK;
 }
 

@@ -447,7 +447,7 @@ static void submit_all(struct submit *m, const struct store_op *ops, size_t n, u
     if (table_is_empty(m->p->active))
         atomic_store(&m->p->active_first, LSN_NONE);
     publish_active_bytes(m->p);
-    atomic_fetch_add_explicit(&m->s->n_ops, n, memory_order_relaxed);
+    atomic_fetch_add_explicit(&m->s->counts.n_ops, n, memory_order_relaxed);
     *ret_lsn = lsn + n - 1;
 }
 

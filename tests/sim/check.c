@@ -587,7 +587,7 @@ void check_idle(struct world *w)
             worker_stats(w->nodes[i].workers[k], &stats);
             if (!worker_idle(w->nodes[i].workers[k]) || stats.n_ops || stats.inflight_bytes)
                 sim_fail(w, "n%u.%u is not idle at the end: %u operations, %zu bytes", i, k,
-                         stats.n_ops, stats.inflight_bytes);
+                         (unsigned)stats.n_ops, (size_t)stats.inflight_bytes);
         }
 }
 

@@ -186,8 +186,8 @@ static void answer(struct worker *w, struct pending *p, bool done, struct effect
     }
     if (done && !p->fills && lacks_something(w, job))
         antientropy_hint(w, p->replica.partition, job->slot, job->leaves, job->n_leaves);
-    w->antientropy->stats.n_told += job->n_records;
-    w->antientropy->stats.n_told_bytes += job->size;
+    w->stats.n_told += job->n_records;
+    w->stats.n_told_bytes += job->size;
     reply.u.pull_reply.n_records = job->n_records;
     reply.u.pull_reply.young = job->young;
     reply.u.pull_reply.damaged = job->damaged;

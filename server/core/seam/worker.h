@@ -5,6 +5,7 @@
 #define QUOIT_CORE_WORKER_H
 
 #include "server/core/seam/event.h"
+#include "server/core/seam/figures.h"
 
 struct worker;
 
@@ -55,22 +56,6 @@ struct worker_config {
     size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
 };
 
-/* Counters since start: comparisons of replicas, and the records that they fetched. */
-struct worker_repair_stats {
-    uint64_t n_compared, n_equal, n_failed; /* of pairs, by this worker; the rest differed */
-    uint64_t n_pulled, n_pulled_bytes;      /* records fetched and stored; their keys and values */
-    uint64_t n_told, n_told_bytes;          /* records sent to replicas that asked for them */
-    uint32_t n_pairs_differ;                /* pairs that differed when last compared */
-    uint64_t n_healed;                      /* damaged records that were replaced */
-    uint64_t n_heals_refused;               /* heals not begun: the table was full */
-    uint32_t n_damaged;                     /* damaged records that wait to be healed */
-};
-
-/* Purge rounds since start. */
-struct worker_purge_stats {
-    uint64_t n_closed, n_abandoned;
-};
-
 /* What a request to a strong bucket waits for. */
 enum strong_wait {
     STRONG_WAIT_LEADER,   /* the answer of the leader, to which it was handed */
@@ -80,15 +65,8 @@ enum strong_wait {
     STRONG_WAITS
 };
 
-/* Strong buckets. The counters are since start. */
-struct worker_strong_stats {
-    uint64_t n_terms;   /* terms taken */
-    uint64_t n_settled; /* reads that a leader answered, as the replicas differed or time was up */
-    uint64_t n_restamped; /* records that were written again to settle them */
-    uint64_t n_conflicts; /* conditions that failed */
-    uint64_t n_repeats;   /* writes that a client sent again after an unknown outcome */
-    uint64_t n_handed;    /* requests handed to another node */
-    uint32_t n_led;       /* partitions that this worker leads now */
+/* The requests to strong buckets that are under way. */
+struct strong_waits {
     uint32_t n_waiting[STRONG_WAITS];
     /* The request that has waited longest: its time so far (0: there is none), what it waits for,
      * and the handle of a node that has not answered it (UINT32_MAX: none). */
@@ -97,11 +75,10 @@ struct worker_strong_stats {
     uint32_t longest_node;
 };
 
+#define WORKER_STATS_FIELD(field, ...) uint64_t field;
 struct worker_stats {
-    uint64_t n_peer_in, n_restamped, n_read_repairs, n_hedges, n_clock_refused, n_corrupt;
-    uint64_t n_dropped; /* peers' requests dropped because their deadline had passed */
-    uint32_t n_ops;     /* in flight now */
-    size_t inflight_bytes;
+    WORKER_FIGURES(WORKER_STATS_FIELD)
+    struct strong_waits waits;
 };
 
 struct worker *worker_new(const struct worker_config *config); /* NULL: out of memory */
@@ -114,17 +91,13 @@ uint64_t worker_deadline_ms(struct worker *w);
 /* The ring that the worker uses, or NULL. Needed to read the facts for a newer ring
  * (floor_facts.h). */
 const struct ring *worker_ring(const struct worker *w);
+/* Counters and gauges. Walks over all partitions and requests. */
 void worker_stats(const struct worker *w, struct worker_stats *ret);
-/* Walks over all partitions and requests, if a strong bucket has been used. */
-void worker_strong_stats(const struct worker *w, struct worker_strong_stats *ret);
-void worker_purge_stats(const struct worker *w, struct worker_purge_stats *ret);
+/* The counters alone, at no cost. The gauges are 0 here. */
+const struct worker_stats *worker_counters(const struct worker *w);
 /* The purge floors of this node's slot of a partition; 0 where the worker has none. */
 void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,
                    struct purge_floor *ret_closed);
-void worker_repair_stats(const struct worker *w, struct worker_repair_stats *ret);
-/* Number of reachable remote slots that may hold writes which this worker's slots missed, for
- * instance while this node was unreachable. 0: it has caught up. Walks over all pairs. */
-uint32_t worker_n_behind(const struct worker *w);
 /* True if no version can be stamped until somebody sets the clock: clients get the error CLOCK. */
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
 /* Nothing is in flight (used to stop). */

@@ -78,7 +78,7 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
                  struct effects *out)
 {
     /* Counted by the leader, and not again for an attempt that only needs another mark. */
-    w->strong->stats.n_repeats +=
+    w->stats.n_repeats +=
         op->strong.key && op->strong.attempt.doubt_last && reply->error.code != ERR_TERM;
     strong_leave_key(w, op);
     if (op->strong.asker == ASKER_CLIENT) {

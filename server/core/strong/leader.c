@@ -81,7 +81,7 @@ void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
                                    .request_id = old->request_id};
     op->state.version = term_stamp(w, op->partition, old->version.actor);
     op->strong.restamps = true;
-    w->strong->stats.n_restamped++;
+    w->stats.n_rewritten++;
     write_state(w, op, copy, strong_majority(op), out);
 }
 
@@ -254,7 +254,6 @@ static bool has_expired(const struct worker *w, const struct op *op, const struc
 static void answer_unwritten(struct worker *w, struct op *op, int rc, struct ruling *ruling,
                              struct effects *out)
 {
-    struct worker_strong_stats *stats = &w->strong->stats;
     const struct state *chosen = copy_state(op->strong.key->known);
 
     if (rc < 0) {
@@ -263,9 +262,9 @@ static void answer_unwritten(struct worker *w, struct op *op, int rc, struct rul
     }
     if (chosen->deleted && !version_is_none(chosen->version))
         ruling->result.version = state_shown_version(chosen);
-    stats->n_settled += !strong_writes(op);
-    stats->n_conflicts += !ruling->result.done && op->strong.update.condition != IF_ANY &&
-                          op->strong.update.condition != IF_NOT_AFTER;
+    w->stats.n_settled += !strong_writes(op);
+    w->stats.n_conflicts += !ruling->result.done && op->strong.update.condition != IF_ANY &&
+                            op->strong.update.condition != IF_NOT_AFTER;
     answer_known(w, op, &ruling->result, out);
 }
 

@@ -79,7 +79,7 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
         leader_enqueue(w, op, out);
         return;
     }
-    w->strong->stats.n_handed += op->entry.slots[slot].node != w->node;
+    w->stats.n_handed += op->entry.slots[slot].node != w->node;
     op_move(op, STAGE_HANDED);
     op->round++;
     hand_on(w, op, op->holder, out);

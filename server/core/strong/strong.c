@@ -143,10 +143,9 @@ static uint32_t awaited_node(const struct worker *w, const struct op *op)
     return node;
 }
 
-void strong_stats(const struct worker *w, struct worker_strong_stats *ret)
+void strong_measure(const struct worker *w, struct worker_stats *ret)
 {
-    *ret = w->strong->stats;
-    ret->longest_node = UINT32_MAX;
+    ret->waits.longest_node = UINT32_MAX;
     if (!w->has_strong)
         return;
     for (uint32_t p = 0; w->strong->terms && p < ring_wire(w->ring)->n_partitions; p++) {
@@ -160,12 +159,12 @@ void strong_stats(const struct worker *w, struct worker_strong_stats *ret)
     for (const struct op *op = w->ops; op < w->ops + w->ops_high; op++) {
         if (!op->used || !op_is_led(op))
             continue;
-        ret->n_waiting[wait_of(op)]++;
-        if (w->now_ms - op->begun_ms <= ret->longest_ms)
+        ret->waits.n_waiting[wait_of(op)]++;
+        if (w->now_ms - op->begun_ms <= ret->waits.longest_ms)
             continue;
-        ret->longest_ms = w->now_ms - op->begun_ms;
-        ret->longest_for = wait_of(op);
-        ret->longest_node = awaited_node(w, op);
+        ret->waits.longest_ms = w->now_ms - op->begun_ms;
+        ret->waits.longest_for = wait_of(op);
+        ret->waits.longest_node = awaited_node(w, op);
     }
 }
 

@@ -25,6 +25,7 @@ void strong_review(struct worker *w, struct op *op, struct effects *out);
 
 /* One unit of work: for the first of worker.runnable or, if there is none, of worker.settles. */
 void strong_go_on(struct worker *w, struct effects *out);
-void strong_stats(const struct worker *w, struct worker_strong_stats *ret);
+/* Fills in n_led and waits, which are zero before. */
+void strong_measure(const struct worker *w, struct worker_stats *ret);
 
 #endif

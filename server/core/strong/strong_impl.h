@@ -30,7 +30,6 @@ struct strong {
     struct term *terms; /* [LIMIT_PARTITIONS_MAX], made at the first use */
     struct keys keys;
     uint64_t n_arrived; /* requests that were queued here */
-    struct worker_strong_stats stats;
 };
 
 static inline uint32_t strong_majority(const struct op *op)

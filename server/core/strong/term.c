@@ -188,7 +188,7 @@ static void win(struct worker *w, struct op *op, struct term *t, uint32_t own)
     t->incarnation = op->entry.slots[own].incarnation;
     t->n_silences = 0;
     t->is_stalled = false;
-    w->strong->stats.n_terms++;
+    w->stats.n_terms++;
     round_end(w, op);
     term_abandon(w, op);
 }

@@ -164,9 +164,9 @@ void comparison_end(struct worker *w, struct comparison *s, enum comparison_end 
 {
     struct antientropy *a = w->antientropy;
 
-    a->stats.n_compared++;
-    a->stats.n_equal += end == COMPARISON_EQUAL;
-    a->stats.n_failed += end == COMPARISON_FAILED;
+    w->stats.n_compared++;
+    w->stats.n_equal += end == COMPARISON_EQUAL;
+    w->stats.n_compare_failed += end == COMPARISON_FAILED;
     pair_ended(w, s, end);
     comparison_free(w, s);
     if (a->more_due && a->look_ms > w->now_ms)

@@ -276,8 +276,8 @@ struct antientropy {
     struct comparison comparisons[ANTIENTROPY_COMPARISONS];
     struct tree_views views;
     struct hint hints[ANTIENTROPY_HINTS];
-    uint32_t next_hint; /* is replaced next */
-    struct worker_repair_stats stats;
+    uint32_t next_hint;      /* is replaced next */
+    uint32_t n_pairs_differ; /* when they were last compared */
 };
 
 /* 0 or -ERR_NO_MEMORY. round_ms 0: begin no comparisons, only reply to those of others. */

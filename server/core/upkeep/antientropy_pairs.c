@@ -60,9 +60,9 @@ static void set_differs(struct antientropy *a, struct pair *p, bool differs)
         return;
     p->differs = differs;
     if (differs)
-        a->stats.n_pairs_differ++;
+        a->n_pairs_differ++;
     else
-        a->stats.n_pairs_differ--;
+        a->n_pairs_differ--;
 }
 
 static bool owned(const struct worker *w, uint32_t partition)
@@ -97,7 +97,7 @@ void antientropy_recv_ring(struct worker *w)
     a->n_slots = ring->n_slots;
     a->cursor = 0;
     a->look_ms = w->now_ms;
-    a->stats.n_pairs_differ = 0;
+    a->n_pairs_differ = 0;
     if (a->round_ms == 0)
         return;
     a->pairs = calloc(n_pairs(a), sizeof *a->pairs); /* NULL: retried with the next ring */

@@ -487,11 +487,9 @@ static void emit_load(struct worker *w, struct comparison *s, struct effects *ou
 static void count_stored(struct worker *w, struct comparison *s, const struct wire_record *records,
                          size_t n)
 {
-    struct worker_repair_stats *stats = &w->antientropy->stats;
-
     for (size_t i = 0; i < n; i++)
-        stats->n_pulled_bytes += record_bytes(&records[i]);
-    stats->n_pulled += n;
+        w->stats.n_pulled_bytes += record_bytes(&records[i]);
+    w->stats.n_pulled += n;
     s->n_pulled += n;
 }
 

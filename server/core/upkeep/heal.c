@@ -152,7 +152,7 @@ static struct heal *heal_new(struct worker *w, uint64_t token, struct slice stor
         all->n++;
         return h;
     }
-    all->n_refused++;
+    w->stats.n_heals_refused++;
     return NULL;
 }
 
@@ -507,7 +507,7 @@ void heal_recv_stored(struct worker *w, const struct event *in)
         return;
     }
     /* The scrub reports a record again while its healed copy is only in memory. */
-    w->heals->n_healed += !h->source && in->u.stored.outcome == OUTCOME_STORED;
+    w->stats.n_healed += !h->source && in->u.stored.outcome == OUTCOME_STORED;
     heal_end(w, h);
 }
 

@@ -49,7 +49,6 @@ struct heal {
 struct heals {
     uint32_t n;
     struct heal list[HEAL_MAX];
-    uint64_t n_healed, n_refused; /* refused: the table was full */
     uint64_t deadlines_ms[HEAL_DEADLINES];
     uint64_t unseen_until_ms; /* replies for any token may count until then */
 };

@@ -65,8 +65,8 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
     struct purge *pu = w->purge;
 
     forget_lists(w, r);
-    pu->stats.n_closed += closed;
-    pu->stats.n_abandoned += !closed && !r->opens_only;
+    w->stats.n_purge_rounds += closed;
+    w->stats.n_purges_abandoned += !closed && !r->opens_only;
     if (closed || r->opens_only)
         pu->turns[r->partition].n_passed = 0;
     purge_round_move(r, PURGE_IDLE);

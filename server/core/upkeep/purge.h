@@ -135,7 +135,6 @@ struct purge {
     bool *differs; /* of all rounds */
     uint32_t n_rounds;
     struct purge_round rounds[PURGE_ROUNDS];
-    struct worker_purge_stats stats;
 };
 
 int purge_init(struct worker *w, const struct worker_config *config); /* 0 or -ERR_NO_MEMORY */

@@ -28,6 +28,18 @@
  * a restart or a broken link, one or two attempts make new links (peers.h). */
 #define CONTROL_MISSED_MS 5000u
 
+/* What the control thread counts, in rows like those of core/seam/figures.h. A new counter is its
+ * row and `c->counts.field++`. */
+#define CONTROL_FIGURES(X)                                                                         \
+    X(n_rings, counter, "quoit_gossip_rings_total", "Rings received from other nodes.")            \
+    X(n_patches, counter, "quoit_gossip_ring_patches_total",                                       \
+      "Rings received as a patch against an earlier ring.")
+
+#define CONTROL_FIELD(field, ...) uint64_t field;
+struct control_counts {
+    CONTROL_FIGURES(CONTROL_FIELD)
+};
+
 struct control {
     struct loop loop; /* first */
     struct node *node;
@@ -47,6 +59,7 @@ struct control {
     struct tls_watch tls_watch;
     struct link_guard guard;
     struct load load;
+    struct control_counts counts;
     struct full_nodes full_nodes;
     struct list questions; /* letters from workers, oldest first */
     struct ring *ring;     /* the decided ring with our present addresses; NULL: there is none */

@@ -27,10 +27,9 @@ static void ask_workers(struct control *c)
 static void mark(const struct node *n, uint64_t now_ms, struct load_mark *ret)
 {
     *ret = (struct load_mark){.at_ms = now_ms};
-    for (uint32_t i = 0; i < n->n_workers; i++)
-        for (uint32_t verb = 0; verb < METER_VERBS; verb++)
-            for (uint32_t b = 0; op_touches_records((enum wire_op)verb) && b < METER_BUCKETS; b++)
-                ret->took[b] += meter_get(&n->workers[i]->meters.took[verb][b]);
+    for (uint32_t verb = 0; verb < METER_VERBS; verb++)
+        for (uint32_t b = 0; op_touches_records((enum wire_op)verb) && b < METER_BUCKETS; b++)
+            ret->took[b] += WORKERS_SUM(n, took[verb][b]);
 }
 
 /* Subtracts *from from *to. Returns the number of responses between the two marks. */
@@ -133,15 +132,6 @@ static void look_at_room(struct load *l)
         tell_room(l, before);
 }
 
-static uint64_t count_keys(const struct node *n, const struct store_stats *s)
-{
-    uint64_t n_keys = s->n_records;
-
-    for (uint32_t i = 0; i < n->n_workers; i++)
-        n_keys += meter_get(&n->workers[i]->meters.records_in_memory);
-    return n_keys;
-}
-
 bool load_is_nothing(const struct load *l)
 {
     const struct node *n = l->control->node;
@@ -151,7 +141,7 @@ bool load_is_nothing(const struct load *l)
         if (meter_get(&n->workers[i]->meters.looked_ms) == 0)
             return false; /* its records in memory are not counted yet */
     return n->store->ops->stats(n->store, l->control->loop.index, &s) == 0 &&
-           count_keys(n, &s) == 0;
+           s.n_records + WORKERS_SUM(n, records_in_memory) == 0;
 }
 
 static void look_at_store(struct load *l, struct node *n)
@@ -160,7 +150,7 @@ static void look_at_store(struct load *l, struct node *n)
 
     if (n->store->ops->stats(n->store, l->control->loop.index, s) < 0)
         return; /* keep the last measurement */
-    l->now.n_keys = count_keys(n, s);
+    l->now.n_keys = s->n_records + WORKERS_SUM(n, records_in_memory);
     l->now.n_bytes = s->used_bytes + s->in_memory_bytes;
     look_at_room(l);
 }
@@ -192,15 +182,12 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
     uint64_t ms = now_ms - l->from.at_ms, n_ops = since(&l->from, &now);
     l->now.ops_per_s = ms > 0 ? n_ops * 1000 / ms : 0;
     l->now.p99_us = meter_quantile_us(now.took, 0.99);
-    l->now.n_behind = 0;
+    l->now.n_behind = (uint32_t)WORKERS_SUM(n, n_behind);
+    l->now.flags |= l->now.n_behind ? LOAD_BEHIND : 0;
+    l->now.flags |= WORKERS_SUM(n, clock_off) ? LOAD_CLOCK : 0;
     for (uint32_t i = 0; i < n->n_workers; i++) {
         const struct meters *m = &n->workers[i]->meters;
 
-        l->now.n_behind += (uint32_t)meter_get(&m->behind);
-        if (meter_get(&m->clock_off))
-            l->now.flags |= LOAD_CLOCK;
-        if (meter_get(&m->behind))
-            l->now.flags |= LOAD_BEHIND;
         if (load_worker_hangs(m, now_ms) || load_disk_hangs(m, now_ms))
             l->now.flags |= LOAD_HANGS;
     }
@@ -223,16 +210,16 @@ static void look_at_strong(struct load *l, const struct node *n)
                                                        [STRONG_WAIT_TERM] = WAIT_TERM,
                                                        [STRONG_WAIT_KEY] = WAIT_KEY,
                                                        [STRONG_WAIT_REPLICAS] = WAIT_REPLICAS};
-    struct worker_strong_stats *s = &l->strong;
+    struct strong_waits *s = &l->waits;
 
-    *s = (struct worker_strong_stats){.longest_node = UINT32_MAX};
+    *s = (struct strong_waits){.longest_node = UINT32_MAX};
     for (uint32_t i = 0; i < n->n_workers; i++)
-        meter_sum_strong(&n->workers[i]->meters.strong, s);
+        meter_sum_waits(&n->workers[i]->meters, s);
     l->now.strong =
-        (struct wire_strong_load){.n_led = s->n_led,
-                                  .n_terms = s->n_terms,
-                                  .n_settled = s->n_settled,
-                                  .n_conflicts = s->n_conflicts,
+        (struct wire_strong_load){.n_led = (uint32_t)WORKERS_SUM(n, n_led),
+                                  .n_terms = WORKERS_SUM(n, n_terms),
+                                  .n_settled = WORKERS_SUM(n, n_settled),
+                                  .n_conflicts = WORKERS_SUM(n, n_conflicts),
                                   .longest_ms = (uint32_t)s->longest_ms,
                                   .longest_for = s->longest_ms ? waits[s->longest_for] : WAIT_NONE,
                                   .longest_node = half_id_of(l->control->ring, s->longest_node)};
@@ -346,9 +333,8 @@ static void look_at_tls(struct load *l, const struct node *n)
         l->now.certificate_left_s = seconds_until(state.self.expires_ms, wall_ms);
     }
     l->now.plain_left_s = seconds_until(n->config.plain_until_ms, wall_ms);
-    l->now.n_plain = l->now.plain_left_s ? loop_count_plain(loop) : 0;
-    for (uint32_t i = 0; l->now.plain_left_s && i < n->n_workers; i++)
-        l->now.n_plain += (uint32_t)meter_get(&n->workers[i]->meters.plain_conns);
+    l->now.n_plain =
+        l->now.plain_left_s ? loop_count_plain(loop) + (uint32_t)WORKERS_SUM(n, plain_conns) : 0;
 }
 
 void load_look(struct load *l)

@@ -31,8 +31,8 @@ struct load {
     struct store_stats store;    /* of the last measurement; all zero before the first */
     struct disk_watch disk;      /* how full the disk is */
     struct pauses pauses;
-    struct worker_strong_stats strong; /* of all workers together */
-    struct wire_load now;              /* gossiped to the other nodes */
+    struct strong_waits waits; /* of all workers together */
+    struct wire_load now;      /* gossiped to the other nodes */
     struct anchors anchors;
     bool uprooted; /* a data file is out of place (anchor.h); the workers know */
 };

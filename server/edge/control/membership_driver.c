@@ -238,7 +238,7 @@ void membership_driver_recv_ring(struct membership_driver *d, uint32_t node,
     if (ring)
         levels_check_ring(d->control, ring);
     d->patch_failed = false;
-    d->n_rings += ring != NULL;
+    d->control->counts.n_rings += ring != NULL;
     d->received = ring;
     feed(d, &event);
     d->received = NULL;
@@ -259,7 +259,7 @@ void membership_driver_recv_ring_patch(struct membership_driver *d, uint32_t nod
         r = wire_ring_unpack(buf_slice(&packed), &arena, &ring);
     if (r == -ERR_LEVEL)
         levels_die(d->control, 0);
-    d->n_patches += r == 0;
+    d->control->counts.n_patches += r == 0;
     if (r == 0)
         membership_driver_recv_ring(d, node, &ring);
     else if (r != -ERR_NOT_YET) /* NOT_YET: we lack the base ring, and ask on seeing the epoch */

@@ -29,9 +29,8 @@ struct membership_driver {
     const struct wire_ring *received; /* another node's ring */
     bool ring_lost;                   /* the store did not accept that ring */
 
-    bool patch_failed;           /* the last patch gave no ring: ask for a whole one */
-    uint64_t n_rings, n_patches; /* rings received; those of them that came as patches */
-    bool clock_off;              /* our wall clock differs from the others'; this has been logged */
+    bool patch_failed; /* the last patch gave no ring: ask for a whole one */
+    bool clock_off;    /* our wall clock differs from the others'; this has been logged */
     bool stopped;
 };
 

@@ -106,43 +106,33 @@ enum meter_outcome meter_outcome_of(int code)
     }
 }
 
-/* ---- strong buckets ------------------------------------------------------------------------ */
+/* ---- the core's figures -------------------------------------------------------------------- */
 
 /* The longest wait: milliseconds in the upper half, below them the reason and 1 + the node. */
 #define LONGEST_MS_SHIFT 32u
 #define LONGEST_FOR_SHIFT 16u
 _Static_assert(LIMIT_NODES_MAX < UINT16_MAX, "a node's handle fits its bits");
 
-void meter_set_strong(struct strong_meters *m, const struct worker_strong_stats *stats)
-{
-    uint64_t ms = stats->longest_ms < UINT32_MAX ? stats->longest_ms : UINT32_MAX;
-    uint64_t node = stats->longest_node < LIMIT_NODES_MAX ? stats->longest_node + 1 : 0;
+#define COPY(field, ...) meter_set(&m->field, stats->field);
 
-    meter_set(&m->terms, stats->n_terms);
-    meter_set(&m->settled, stats->n_settled);
-    meter_set(&m->restamped, stats->n_restamped);
-    meter_set(&m->conflicts, stats->n_conflicts);
-    meter_set(&m->repeats, stats->n_repeats);
-    meter_set(&m->handed, stats->n_handed);
-    meter_set(&m->led, stats->n_led);
+void meter_set_core(struct meters *m, const struct worker_stats *stats)
+{
+    const struct strong_waits *waits = &stats->waits;
+    uint64_t ms = waits->longest_ms < UINT32_MAX ? waits->longest_ms : UINT32_MAX;
+    uint64_t node = waits->longest_node < LIMIT_NODES_MAX ? waits->longest_node + 1 : 0;
+
+    WORKER_FIGURES(COPY)
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
-        meter_set(&m->waiting[i], stats->n_waiting[i]);
+        meter_set(&m->waiting[i], waits->n_waiting[i]);
     meter_set(&m->longest,
-              ms << LONGEST_MS_SHIFT | (uint64_t)stats->longest_for << LONGEST_FOR_SHIFT | node);
+              ms << LONGEST_MS_SHIFT | (uint64_t)waits->longest_for << LONGEST_FOR_SHIFT | node);
 }
 
-void meter_sum_strong(const struct strong_meters *m, struct worker_strong_stats *total)
+void meter_sum_waits(const struct meters *m, struct strong_waits *total)
 {
     uint64_t longest = meter_get(&m->longest);
     uint32_t node = (uint16_t)longest;
 
-    total->n_terms += meter_get(&m->terms);
-    total->n_settled += meter_get(&m->settled);
-    total->n_restamped += meter_get(&m->restamped);
-    total->n_conflicts += meter_get(&m->conflicts);
-    total->n_repeats += meter_get(&m->repeats);
-    total->n_handed += meter_get(&m->handed);
-    total->n_led += (uint32_t)meter_get(&m->led);
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
         total->n_waiting[i] += (uint32_t)meter_get(&m->waiting[i]);
     if (longest >> LONGEST_MS_SHIFT <= total->longest_ms)

@@ -41,39 +41,33 @@ enum meter_outcome {
 /* A counter or a gauge: written by the worker's thread alone, read by any. */
 typedef _Atomic uint64_t meter;
 
-/* Strong buckets: the figures of struct worker_strong_stats. */
-struct strong_meters {
-    meter terms, settled, restamped, conflicts, repeats, handed; /* counters */
-    meter led, waiting[STRONG_WAITS];
-    meter longest; /* time, reason and node in one number, so that they belong together */
-};
+/* What the worker's thread counts outside the core, in rows like those of figures.h. A new counter
+ * is its row and `meter_add(&wl->meters.field, 1)`. */
+#define METER_FIGURES(X)                                                                           \
+    X(conns_refused, counter, "quoit_client_connections_refused_total",                            \
+      "Connections beyond the limit.")                                                             \
+    X(conns, gauge, "quoit_connections",                                                           \
+      "Connections of the workers: of clients, and links to other nodes.")                         \
+    X(unsent_bytes, gauge, "quoit_unsent_bytes",                                                   \
+      "Bytes queued on the workers' connections that the kernel has not taken yet.")
 
+#define METER_FIELD(field, ...) meter field;
 struct meters {
     meter answers[METER_VERBS][METER_OUTCOMES];
     meter took[METER_VERBS][METER_BUCKETS]; /* latency histogram of the timed replies */
     meter took_us[METER_VERBS];
+    METER_FIGURES(METER_FIELD)
 
-    /* Copied when control asks (LETTER_LOOK). Counters since start: */
-    meter peer_requests, peer_dropped; /* from nodes and siblings; those past their deadline */
-    meter conns_refused;               /* clients refused at the limit; counted directly */
-    meter restamped, repairs, hedges, clock_refused, corrupt;
-    meter compared, compared_equal, compare_failed; /* pairs of replicas */
-    meter purge_rounds, purge_abandoned;            /* that this worker has driven */
-    meter pulled, pulled_bytes, told, told_bytes;   /* records that repair fetched, and sent */
-    meter healed, heals_refused;
-    /* Gauges: */
-    meter ops, ops_bytes;      /* in flight */
-    meter conns, unsent_bytes; /* of clients and links */
-    meter plain_conns;         /* those of them in plain text, until --plain-until */
-    meter store_waiting;       /* operations that the store had no room for */
-    meter records_in_memory;   /* of the store, on their way to the data file */
-    meter pairs_differ;        /* of replicas, as last compared */
-    meter behind;              /* replicas still to compare with after this node was away */
-    meter damaged;             /* records that wait to be healed */
-    meter clock_off;           /* 0 or 1 */
-    meter unsynced_ms;         /* start of the wait for the disk to confirm; 0: nothing waits */
-    struct strong_meters strong;
-    meter looked_ms; /* time of the last copy; 0: never */
+    /* Copied when control asks (LETTER_LOOK), as are the gauges of METER_FIGURES. */
+    WORKER_FIGURES(METER_FIELD)
+    meter waiting[STRONG_WAITS];
+    meter longest;     /* wait: time, reason and node in one number, so that they belong together */
+    meter plain_conns; /* connections in plain text, until --plain-until */
+    meter store_waiting;     /* operations that the store had no room for */
+    meter records_in_memory; /* of the store, on their way to the data file */
+    meter clock_off;         /* 0 or 1 */
+    meter unsynced_ms;       /* start of the wait for the disk to confirm; 0: nothing waits */
+    meter looked_ms;         /* time of the last copy; 0: never */
 
     /* Private to the worker's thread. */
     uint64_t began_us; /* of this wake-up; 0: no request yet */
@@ -108,12 +102,12 @@ void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome);
 void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome);
 /* Records the latencies of the wake-up. Call after its replies are written. */
 void meter_flush(struct meters *m);
-void meter_set_strong(struct strong_meters *m, const struct worker_strong_stats *stats);
+void meter_set_core(struct meters *m, const struct worker_stats *stats);
 
 /* ---- any thread ---------------------------------------------------------------------------- */
 
-/* Adds a worker's figures to *total, and keeps the longer of the two longest waits. */
-void meter_sum_strong(const struct strong_meters *m, struct worker_strong_stats *total);
+/* Adds a worker's waiting requests to *total, and keeps the longer of the two longest waits. */
+void meter_sum_waits(const struct meters *m, struct strong_waits *total);
 /* By the code of the answer: 0, or an err number of either sign. */
 enum meter_outcome meter_outcome_of(int code);
 uint32_t meter_bucket(uint64_t us);

@@ -75,39 +75,28 @@ void worker_loop_feed(struct worker_loop *wl, struct event *event)
     feed_dones(wl);
 }
 
-static void tell_healed(struct worker_loop *wl, uint64_t n_healed)
-{
-    log_info(&wl->node->log, "damaged records were healed from other replicas",
-             "worker=%u records=%" PRIu64 " records_since_start=%" PRIu64, wl->index,
-             n_healed - wl->heals_told, n_healed);
-    wl->heals_told = n_healed;
-}
-
-static void tell_pulled(struct worker_loop *wl, const struct worker_repair_stats *stats)
-{
-    log_info(&wl->node->log, "fetched from other replicas what was missing here",
-             "worker=%u records=%" PRIu64 " records_since_start=%" PRIu64
-             " replicas_that_differ=%u",
-             wl->index, stats->n_pulled - wl->repairs_told, stats->n_pulled, stats->n_pairs_differ);
-    wl->repairs_told = stats->n_pulled;
-}
-
 /* Logs records healed and fetched from other replicas, at most once per REPAIRS_TELL_MS. */
 static void tell_repairs(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
-    struct worker_repair_stats stats;
-    bool healed, pulled;
+    uint64_t n_healed = worker_counters(wl->core)->n_healed - wl->heals_told;
+    uint64_t n_pulled = worker_counters(wl->core)->n_pulled - wl->repairs_told;
+    struct worker_stats stats;
 
-    worker_repair_stats(wl->core, &stats);
-    healed = stats.n_healed != wl->heals_told;
-    pulled = stats.n_pulled != wl->repairs_told;
-    if ((!healed && !pulled) || now_ms - wl->repairs_told_ms < REPAIRS_TELL_MS)
+    if ((!n_healed && !n_pulled) || now_ms - wl->repairs_told_ms < REPAIRS_TELL_MS)
         return;
-    if (healed)
-        tell_healed(wl, stats.n_healed);
-    if (pulled)
-        tell_pulled(wl, &stats);
+    worker_stats(wl->core, &stats);
+    if (n_healed)
+        log_info(&wl->node->log, "damaged records were healed from other replicas",
+                 "worker=%u records=%" PRIu64 " records_since_start=%" PRIu64, wl->index, n_healed,
+                 stats.n_healed);
+    if (n_pulled)
+        log_info(&wl->node->log, "fetched from other replicas what was missing here",
+                 "worker=%u records=%" PRIu64 " records_since_start=%" PRIu64
+                 " replicas_that_differ=%" PRIu64,
+                 wl->index, n_pulled, stats.n_pulled, stats.n_pairs_differ);
+    wl->heals_told = stats.n_healed;
+    wl->repairs_told = stats.n_pulled;
     wl->repairs_told_ms = now_ms;
 }
 
@@ -237,50 +226,15 @@ static void take_close(struct worker_loop *wl)
     loop_close_all(&wl->loop);
 }
 
-static void look_at_core(const struct worker *core, struct meters *m)
-{
-    struct worker_stats stats;
-    struct worker_repair_stats repair;
-    struct worker_purge_stats purge;
-    struct worker_strong_stats strong;
-
-    worker_stats(core, &stats);
-    worker_purge_stats(core, &purge);
-    worker_repair_stats(core, &repair);
-    worker_strong_stats(core, &strong);
-    meter_set_strong(&m->strong, &strong);
-    meter_set(&m->peer_requests, stats.n_peer_in);
-    meter_set(&m->peer_dropped, stats.n_dropped);
-    meter_set(&m->restamped, stats.n_restamped);
-    meter_set(&m->repairs, stats.n_read_repairs);
-    meter_set(&m->hedges, stats.n_hedges);
-    meter_set(&m->clock_refused, stats.n_clock_refused);
-    meter_set(&m->corrupt, stats.n_corrupt);
-    meter_set(&m->ops, stats.n_ops);
-    meter_set(&m->ops_bytes, stats.inflight_bytes);
-    meter_set(&m->compared, repair.n_compared);
-    meter_set(&m->compared_equal, repair.n_equal);
-    meter_set(&m->compare_failed, repair.n_failed);
-    meter_set(&m->pulled, repair.n_pulled);
-    meter_set(&m->pulled_bytes, repair.n_pulled_bytes);
-    meter_set(&m->told, repair.n_told);
-    meter_set(&m->told_bytes, repair.n_told_bytes);
-    meter_set(&m->purge_rounds, purge.n_closed);
-    meter_set(&m->purge_abandoned, purge.n_abandoned);
-    meter_set(&m->pairs_differ, repair.n_pairs_differ);
-    meter_set(&m->healed, repair.n_healed);
-    meter_set(&m->heals_refused, repair.n_heals_refused);
-    meter_set(&m->damaged, repair.n_damaged);
-    meter_set(&m->behind, worker_n_behind(core));
-}
-
 /* Copies figures that only this thread may read into the meters, for control. */
 static void take_look(struct worker_loop *wl)
 {
     struct meters *m = &wl->meters;
+    struct worker_stats core;
     struct store_stats store;
 
-    look_at_core(wl->core, m);
+    worker_stats(wl->core, &core);
+    meter_set_core(m, &core);
     meter_set(&m->conns, wl->loop.n_conns);
     if (loop_wall_ms(&wl->loop) < wl->node->config.plain_until_ms)
         meter_set(&m->plain_conns, loop_count_plain(&wl->loop));

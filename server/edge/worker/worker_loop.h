@@ -101,6 +101,17 @@ void worker_loop_free(struct worker_loop *wl);
  * from inside a step. */
 void worker_loop_feed(struct worker_loop *wl, struct event *event);
 
+/* The sum of a meter over all workers, as in WORKERS_SUM(node, took[verb][0]). Any thread. */
+#define WORKERS_SUM(node, field) workers_sum(node, offsetof(struct meters, field))
+static inline uint64_t workers_sum(const struct node *node, size_t offset)
+{
+    uint64_t n = 0;
+
+    for (uint32_t i = 0; i < node->n_workers; i++)
+        n += meter_get((const meter *)((const char *)&node->workers[i]->meters + offset));
+    return n;
+}
+
 /* worker_effects.c */
 /* Carries out up to FETCHED_MAX operations whose data has come from disk; results of gets go to the
  * dones. Returns their number; after FETCHED_MAX, call again. */

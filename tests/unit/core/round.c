@@ -121,18 +121,18 @@ void round_assert_all(struct round *r, uint32_t number, enum held held)
 
 uint32_t round_n_closed(struct round *r)
 {
-    struct worker_purge_stats stats;
+    struct worker_stats stats;
 
-    worker_purge_stats(r->c->workers[0], &stats);
-    return (uint32_t)stats.n_closed;
+    worker_stats(r->c->workers[0], &stats);
+    return (uint32_t)stats.n_purge_rounds;
 }
 
 uint32_t round_n_abandoned(struct round *r)
 {
-    struct worker_purge_stats stats;
+    struct worker_stats stats;
 
-    worker_purge_stats(r->c->workers[0], &stats);
-    return (uint32_t)stats.n_abandoned;
+    worker_stats(r->c->workers[0], &stats);
+    return (uint32_t)stats.n_purges_abandoned;
 }
 
 uint64_t round_opened(struct round *r, uint32_t slot)
@@ -153,9 +153,9 @@ uint64_t round_closed(struct round *r, uint32_t slot)
 
 uint64_t round_pulled(struct round *r, uint32_t slot)
 {
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
-    worker_repair_stats(r->c->workers[round_node(r, slot)], &stats);
+    worker_stats(r->c->workers[round_node(r, slot)], &stats);
     return stats.n_pulled;
 }
 

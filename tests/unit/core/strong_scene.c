@@ -62,11 +62,11 @@ const char *strong_cost(const struct strong_scene *s)
     return text;
 }
 
-struct worker_strong_stats strong_stats_of(const struct strong_scene *s, uint32_t node)
+struct worker_stats strong_stats_of(const struct strong_scene *s, uint32_t node)
 {
-    struct worker_strong_stats stats;
+    struct worker_stats stats;
 
-    worker_strong_stats(s->c->workers[node], &stats);
+    worker_stats(s->c->workers[node], &stats);
     return stats;
 }
 

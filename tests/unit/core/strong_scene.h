@@ -48,7 +48,7 @@ void strong_mend(struct strong_scene *s);
 void strong_count(struct strong_scene *s);
 /* Requests since then, as "lead 1 promise 2 question 2 get 1 put 2", without those that are 0. */
 const char *strong_cost(const struct strong_scene *s);
-struct worker_strong_stats strong_stats_of(const struct strong_scene *s, uint32_t node);
+struct worker_stats strong_stats_of(const struct strong_scene *s, uint32_t node);
 
 /* ---- requests ---- */
 

@@ -42,18 +42,26 @@ void *__wrap_realloc(void *p, size_t n)
 
 static uint64_t pulled_by(struct cluster *c, uint32_t node)
 {
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
-    worker_repair_stats(c->workers[node], &stats);
+    worker_stats(c->workers[node], &stats);
     return stats.n_pulled;
+}
+
+static uint32_t n_behind(const struct worker *w)
+{
+    struct worker_stats stats;
+
+    worker_stats(w, &stats);
+    return (uint32_t)stats.n_behind;
 }
 
 static uint32_t pairs_that_differ(struct cluster *c, uint32_t node)
 {
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
-    worker_repair_stats(c->workers[node], &stats);
-    return stats.n_pairs_differ;
+    worker_stats(c->workers[node], &stats);
+    return (uint32_t)stats.n_pairs_differ;
 }
 
 /* ---- the tree ------------------------------------------------------------------------------ */
@@ -121,9 +129,9 @@ static void what_a_node_has_missed_is_there_soon_after_it_is_back(void **state)
     cluster_pass(c, 1000);
     cluster_tell_links(c, 2, true);
     cluster_settle(c);
-    assert_in_range(worker_n_behind(c->workers[2]), 64, 2 * 64);
+    assert_in_range(n_behind(c->workers[2]), 64, 2 * 64);
     cluster_pass(c, 2000);
-    assert_int_equal(worker_n_behind(c->workers[2]), 0);
+    assert_int_equal(n_behind(c->workers[2]), 0);
     assert_true(cluster_is_equal(c));
     assert_int_equal(pulled_by(c, 2), 3000); /* each once, not from both */
     assert_int_equal(pulled_by(c, 0) + pulled_by(c, 1), 0);
@@ -183,13 +191,13 @@ static void a_node_that_refused_puts_is_behind_until_it_has_them(void **state)
         cluster_await_answer(c);
         assert_int_equal(c->answer.error, 0);
     }
-    assert_in_range(worker_n_behind(c->workers[2]), 64, 2 * 64);
-    assert_int_equal(worker_n_behind(c->workers[0]), 0);
+    assert_in_range(n_behind(c->workers[2]), 64, 2 * 64);
+    assert_int_equal(n_behind(c->workers[0]), 0);
     cluster_pass(c, 2 * ROUND_MS);
-    assert_in_range(worker_n_behind(c->workers[2]), 64, 2 * 64);
+    assert_in_range(n_behind(c->workers[2]), 64, 2 * 64);
     store_mem_set_full(c->stores[2], false);
     cluster_pass(c, ANTIENTROPY_FULL_MAX_MS);
-    assert_int_equal(worker_n_behind(c->workers[2]), 0);
+    assert_int_equal(n_behind(c->workers[2]), 0);
     assert_true(cluster_is_equal(c));
     cluster_free(c);
 }
@@ -225,10 +233,10 @@ static void writes_that_never_cease_keep_no_node_behind(void **state)
     cluster_pass(c, 1000);
     cluster_tell_links(c, 2, true);
     cluster_settle(c);
-    assert_true(worker_n_behind(c->workers[2]) > 0);
+    assert_true(n_behind(c->workers[2]) > 0);
     cluster_pass(c, 30000);
     for (uint32_t i = 0; i < N_NODES; i++) {
-        assert_int_equal(worker_n_behind(c->workers[i]), 0);
+        assert_int_equal(n_behind(c->workers[i]), 0);
         assert_int_equal(pairs_that_differ(c, i), 2);
     }
     cluster_assert_holds(c, 2, cluster_key_in(c, BUSY, 0, text), "old");
@@ -255,7 +263,7 @@ static uint32_t n_behind_in_all(struct cluster *c)
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < N_NODES; i++)
-        n += worker_n_behind(c->workers[i]);
+        n += n_behind(c->workers[i]);
     return n;
 }
 
@@ -263,7 +271,7 @@ static void assert_catches_up(struct cluster *c, uint64_t within_ms)
 {
     uint64_t ms = 0;
 
-    assert_true(worker_n_behind(c->workers[2]) > 0);
+    assert_true(n_behind(c->workers[2]) > 0);
     for (; n_behind_in_all(c) > 0 && ms < 10ull * WORKER_COMPARE_MS; ms += 100)
         cluster_pass(c, 100);
     assert_in_range(ms, 0, within_ms);
@@ -359,7 +367,7 @@ static void a_false_rumour_does_not_keep_a_node_behind_for_long(void **state)
     cluster_pass(c, 2000);
     cluster_tell_seen(c, 2, 0, MEMBER_ALIVE);
     cluster_pass(c, 2000);
-    assert_int_equal(worker_n_behind(c->workers[2]), 0);
+    assert_int_equal(n_behind(c->workers[2]), 0);
     cluster_free(c);
 }
 
@@ -403,9 +411,9 @@ static void a_damaged_record_keeps_no_node_behind(void **state)
     cluster_tell_links(c, 2, false);
     cluster_tell_links(c, 2, true);
     cluster_settle(c);
-    assert_true(worker_n_behind(c->workers[2]) > 0);
+    assert_true(n_behind(c->workers[2]) > 0);
     cluster_pass(c, 4 * ROUND_MS);
-    assert_int_equal(worker_n_behind(c->workers[2]), 0);
+    assert_int_equal(n_behind(c->workers[2]), 0);
     cluster_free(c);
 }
 
@@ -811,7 +819,7 @@ static void questions_that_time_out_wait_for_room(void **state)
     assert_int_equal(w->antientropy->n_comparisons, n);
     w->graves_n = graves_n;
     assert_true(antientropy_drain(w, &out));
-    assert_int_equal(w->antientropy->stats.n_failed, n);
+    assert_int_equal(w->stats.n_compare_failed, n);
     cluster_free(c);
 }
 
@@ -917,10 +925,10 @@ static void tell_damaged(struct cluster *c, uint32_t number)
 
 static void assert_healed(struct cluster *c, bool healed)
 {
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
     char text[32];
 
-    worker_repair_stats(c->workers[DAMAGED_NODE], &stats);
+    worker_stats(c->workers[DAMAGED_NODE], &stats);
     assert_int_equal(stats.n_healed, healed);
     assert_int_equal(stats.n_damaged, !healed);
     if (healed)
@@ -1018,7 +1026,7 @@ static void a_damaged_key_is_not_healed(void **state)
     char text[32];
     struct key key = cluster_key(DAMAGED_KEY, text), other;
     uint64_t token = ring_token(c->ring, &key), n_asked;
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
     cluster_start(c);
     cluster_pass(c, 1000);
@@ -1026,7 +1034,7 @@ static void a_damaged_key_is_not_healed(void **state)
     tell_damaged_at(c, token ^ 1, &key);
     other = cluster_key(DAMAGED_KEY + 1, text);
     tell_damaged_at(c, token, &other);
-    worker_repair_stats(c->workers[DAMAGED_NODE], &stats);
+    worker_stats(c->workers[DAMAGED_NODE], &stats);
     assert_int_equal(stats.n_damaged + stats.n_healed, 0);
     assert_int_equal(c->n_sent[PEER_GET], n_asked);
     assert_true(cluster_is_equal(c));
@@ -1072,7 +1080,7 @@ static void nothing_is_healed_by_a_minority(void **state)
 static void few_records_are_healed_at_a_time(void **state)
 {
     struct cluster *c = cluster_new(NULL);
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
     for (uint32_t k = 0; k < HEAL_MAX + 4; k++)
         for (uint32_t i = 0; i < N_NODES; i++)
@@ -1083,13 +1091,13 @@ static void few_records_are_healed_at_a_time(void **state)
         damage(c, k);
         tell_damaged(c, k);
     }
-    worker_repair_stats(c->workers[DAMAGED_NODE], &stats);
+    worker_stats(c->workers[DAMAGED_NODE], &stats);
     assert_int_equal(stats.n_damaged, HEAL_MAX);
     assert_int_equal(stats.n_heals_refused, 4);
     assert_int_equal(stats.n_healed, 0);
     cluster_tell_links(c, 2, true);
     cluster_pass(c, HEAL_AGAIN_MAX_MS);
-    worker_repair_stats(c->workers[DAMAGED_NODE], &stats);
+    worker_stats(c->workers[DAMAGED_NODE], &stats);
     assert_int_equal(stats.n_damaged, 0);
     assert_int_equal(stats.n_healed, HEAL_MAX + 4);
     assert_true(cluster_is_equal(c));

@@ -129,16 +129,16 @@ static void a_target_that_is_killed_goes_on_where_it_was(void **state)
 {
     struct scene s = scene_new();
     struct cluster *c = s.c;
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
     begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);
     cluster_publish_all(c);
     await_phase(c, s.to, FILL_CAUGHT_UP);
-    worker_repair_stats(c->workers[s.to], &stats);
+    worker_stats(c->workers[s.to], &stats);
     assert_int_equal(stats.n_pulled, N_KEYS);
     cluster_restart(c, s.to);
     await_phase(c, s.to, FILL_CAUGHT_UP);
-    worker_repair_stats(c->workers[s.to], &stats);
+    worker_stats(c->workers[s.to], &stats);
     assert_int_equal(stats.n_pulled, 0);
     assert_int_equal(c->n_wipes[s.to], 1); /* when it began */
     cluster_free(c);
@@ -207,7 +207,7 @@ static void a_slot_that_has_just_moved_is_not_healed_at_once(void **state)
     struct cluster *c = s.c;
     uint8_t store_key[STORE_CURSOR_BYTES_MAX];
     struct event e = {.type = EVENT_DAMAGED};
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
     char text[32];
     struct key key = cluster_key_in(c, 0, 0, text);
 
@@ -223,10 +223,10 @@ static void a_slot_that_has_just_moved_is_not_healed_at_once(void **state)
         slice_of(store_key, store_cursor_encode(ring_token(c->ring, &key), &key, store_key));
     cluster_step(c, s.to, &e);
     cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS / 2);
-    worker_repair_stats(c->workers[s.to], &stats);
+    worker_stats(c->workers[s.to], &stats);
     assert_int_equal(stats.n_damaged, 1);
     cluster_pass(c, LIMIT_DEADLINE_DEFAULT_MS / 2 + CLUSTER_TICK_MS);
-    worker_repair_stats(c->workers[s.to], &stats);
+    worker_stats(c->workers[s.to], &stats);
     assert_int_equal(stats.n_damaged, 0);
     cluster_free(c);
 }

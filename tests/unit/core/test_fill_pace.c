@@ -40,7 +40,7 @@ static void set_limit(struct cluster *c, uint64_t bytes_per_s)
 
 static uint64_t taken_in(const struct cluster *c)
 {
-    return c->workers[2]->antientropy->stats.n_pulled_bytes;
+    return c->workers[2]->stats.n_pulled_bytes;
 }
 
 /* But for those that have been held: they come first. */

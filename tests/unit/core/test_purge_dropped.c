@@ -169,9 +169,9 @@ static void each_slot_removes_the_records_whoever_is_away(void **state)
     cluster_tell_links(c, 2, true); /* still with the old ring */
     cluster_pass(c, 2 * (uint64_t)CLUSTER_COMPARE_MS);
     for (uint32_t node = 0; node < 2; node++) {
-        struct worker_repair_stats stats;
+        struct worker_stats stats;
 
-        worker_repair_stats(c->workers[node], &stats);
+        worker_stats(c->workers[node], &stats);
         assert_int_equal(stats.n_pulled, 0);
     }
     cluster_assert_holds(c, 2, key_in(bucket), "a");
@@ -211,7 +211,7 @@ static void a_damaged_record_of_a_dropped_bucket_is_healed_without_asking(void *
     for (uint32_t replicas = 1; replicas <= 3; replicas += 2) {
         uint8_t bytes[STORE_CURSOR_BYTES_MAX];
         struct event e = {.type = EVENT_DAMAGED};
-        struct worker_repair_stats stats;
+        struct worker_stats stats;
         struct key key;
         uint64_t token;
 
@@ -228,7 +228,7 @@ static void a_damaged_record_of_a_dropped_bucket_is_healed_without_asking(void *
         e.u.damaged.store_key = slice_of(bytes, store_cursor_encode(token, &key, bytes));
         cluster_step(c, node_of(0), &e);
         cluster_pass(c, LIMIT_DEADLINE_MAX_MS + 2000);
-        worker_repair_stats(c->workers[node_of(0)], &stats);
+        worker_stats(c->workers[node_of(0)], &stats);
         assert_int_equal(stats.n_healed, 1);
         assert_true(cluster_state(c, node_of(0), key).deleted);
         assert_int_equal(c->n_sent[PEER_GET], 0);

@@ -497,7 +497,7 @@ static void a_damaged_record_that_the_floor_forgets_is_healed(void **state)
 {
     uint8_t bytes[STORE_CURSOR_BYTES_MAX];
     struct event e = {.type = EVENT_DAMAGED};
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
     struct round r;
     struct key key;
     uint64_t token;
@@ -512,7 +512,7 @@ static void a_damaged_record_that_the_floor_forgets_is_healed(void **state)
     cluster_step(r.c, round_node(&r, 1), &e);
     cluster_pass(r.c, LIMIT_DEADLINE_MAX_MS + 2000);
     assert_int_not_equal(round_held(&r, 2, 0), NOTHING);
-    worker_repair_stats(r.c->workers[round_node(&r, 1)], &stats);
+    worker_stats(r.c->workers[round_node(&r, 1)], &stats);
     assert_int_equal(stats.n_healed, 1);
     round_deinit(&r);
 }

@@ -268,7 +268,7 @@ static void a_record_that_is_written_anew_keeps_the_version_that_clients_see(voi
     assert_int_equal(version_compare(s->c->answer.version, version), 0);
     assert_string_equal(strong_held(s, 0), "one one one");
     assert_true(strong_record(s, s->z, 0).version.hlc > version.actor);
-    assert_int_equal(strong_stats_of(s, s->b).n_restamped, 1);
+    assert_int_equal(strong_stats_of(s, s->b).n_rewritten, 1);
     swap.u.update = (struct wire_update){.condition = IF_VERSION, .if_version = version};
     assert_true(strong_do(s, s->z, swap).applied);
 }

@@ -291,37 +291,37 @@ static void a_leader_that_knows_of_the_drop_refuses_the_bucket(void **state)
 static void an_idle_worker_says_that_nothing_waits(void **state)
 {
     struct strong_scene *s = *state;
-    struct worker_strong_stats stats;
+    struct worker_stats stats;
 
     strong_do(s, s->z, strong_add(s, 0, 1));
     cluster_pass(s->c, 100);
     stats = strong_stats_of(s, s->a);
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
-        assert_int_equal(stats.n_waiting[i], 0);
-    assert_true(stats.longest_ms == 0 && stats.longest_node == UINT32_MAX);
+        assert_int_equal(stats.waits.n_waiting[i], 0);
+    assert_true(stats.waits.longest_ms == 0 && stats.waits.longest_node == UINT32_MAX);
 }
 
 static void a_front_names_the_leader_for_which_it_waits(void **state)
 {
     struct strong_scene *s = *state;
-    struct worker_strong_stats stats;
+    struct worker_stats stats;
 
     strong_lose(s, PEER_PROMISE, ANY, ANY);
     strong_begin(s, s->z, strong_add(s, 0, 1));
     cluster_pass(s->c, 100);
     cluster_step(s->c, s->z, &(struct event){.type = EVENT_TICK});
     stats = strong_stats_of(s, s->z);
-    assert_int_equal(stats.n_waiting[STRONG_WAIT_LEADER], 1);
-    assert_int_equal(stats.longest_ms, 100);
-    assert_true(stats.longest_for == STRONG_WAIT_LEADER && stats.longest_node == s->a);
-    assert_int_equal(strong_stats_of(s, s->a).n_waiting[STRONG_WAIT_TERM], 1);
+    assert_int_equal(stats.waits.n_waiting[STRONG_WAIT_LEADER], 1);
+    assert_int_equal(stats.waits.longest_ms, 100);
+    assert_true(stats.waits.longest_for == STRONG_WAIT_LEADER && stats.waits.longest_node == s->a);
+    assert_int_equal(strong_stats_of(s, s->a).waits.n_waiting[STRONG_WAIT_TERM], 1);
 }
 
 static void a_leader_names_the_slot_that_holds_up_a_queue(void **state)
 {
     struct strong_scene *s = *state;
     struct wire_request add = strong_add(s, 0, 1);
-    struct worker_strong_stats stats;
+    struct worker_stats stats;
 
     strong_do(s, s->a, add);
     cluster_tell_links(s->c, s->b, false);
@@ -331,10 +331,11 @@ static void a_leader_names_the_slot_that_holds_up_a_queue(void **state)
         cluster_request_beside(s->c, s->a, i, &add);
     }
     stats = strong_stats_of(s, s->a);
-    assert_int_equal(stats.n_waiting[STRONG_WAIT_REPLICAS], 1);
-    assert_int_equal(stats.n_waiting[STRONG_WAIT_KEY], 2);
-    assert_int_equal(stats.longest_ms, 80);
-    assert_true(stats.longest_for == STRONG_WAIT_REPLICAS && stats.longest_node == s->z);
+    assert_int_equal(stats.waits.n_waiting[STRONG_WAIT_REPLICAS], 1);
+    assert_int_equal(stats.waits.n_waiting[STRONG_WAIT_KEY], 2);
+    assert_int_equal(stats.waits.longest_ms, 80);
+    assert_true(stats.waits.longest_for == STRONG_WAIT_REPLICAS &&
+                stats.waits.longest_node == s->z);
 }
 
 int main(void)

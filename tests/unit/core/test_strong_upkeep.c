@@ -8,11 +8,11 @@
 
 #define AGE_MS 10000u /* of purges */
 
-static struct worker_repair_stats repair_of(const struct strong_scene *s, uint32_t node)
+static struct worker_stats repair_of(const struct strong_scene *s, uint32_t node)
 {
-    struct worker_repair_stats stats;
+    struct worker_stats stats;
 
-    worker_repair_stats(s->c->workers[node], &stats);
+    worker_stats(s->c->workers[node], &stats);
     return stats;
 }
 
@@ -96,7 +96,7 @@ static void a_pulled_record_is_dropped_if_the_leader_chooses_another(void **stat
     strong_strand(s, s->a, strong_put(s, 0, "open"));
     strong_lose(s, PEER_PULL, s->b, ANY);
     strong_lose(s, PEER_PUT, ANY, s->z);
-    for (uint32_t i = 0; i < 3000 && !strong_stats_of(s, s->a).n_restamped; i++)
+    for (uint32_t i = 0; i < 3000 && !strong_stats_of(s, s->a).n_rewritten; i++)
         cluster_pass(s->c, CLUSTER_TICK_MS);
     assert_int_equal(strong_stats_of(s, s->z).n_handed, 1);
     assert_string_equal(strong_held(s, 0), "old old old");

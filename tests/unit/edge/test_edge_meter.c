@@ -1,5 +1,6 @@
 /* test_edge_meter: buckets and quantiles against the values themselves; what is counted when. */
-#include "server/edge/worker/meter.h"
+#include "server/edge/monitor/prometheus.h"
+#include "server/edge/worker/worker_loop.h"
 
 #include "proto/err.h"
 #include "server/edge/control/load.h"
@@ -124,25 +125,60 @@ static void every_error_has_an_outcome(void **state)
     assert_int_equal(meter_outcome_of(12345), METER_ERROR);
 }
 
-static void add_worker(struct worker_strong_stats *total, uint64_t longest_ms, enum strong_wait why,
+#define NUMBER(field, ...) stats.field = ++n;
+#define CHECK(field, ...) assert_int_equal(WORKERS_SUM(&node, field), 2 * ++n);
+
+static void each_figure_of_the_core_is_summed_over_the_workers(void **state)
+{
+    static struct worker_loop workers[2];
+    static struct node node = {.n_workers = 2, .workers = {&workers[0], &workers[1]}};
+    struct worker_stats stats = {0};
+    uint64_t n = 0;
+
+    WORKER_FIGURES(NUMBER)
+    meter_set_core(&workers[0].meters, &stats);
+    meter_set_core(&workers[1].meters, &stats);
+    n = 0;
+    WORKER_FIGURES(CHECK)
+}
+
+static void add_worker(struct strong_waits *total, uint64_t longest_ms, enum strong_wait why,
                        uint32_t node)
 {
-    struct worker_strong_stats stats = {1, 2, 3, 4, 5, 6, 7, {8, 9, 10, 11}, longest_ms, why, node};
-    struct strong_meters m;
+    struct worker_stats stats = {.waits = {{8, 9, 10, 11}, longest_ms, why, node}};
+    static struct meters m;
 
-    meter_set_strong(&m, &stats);
-    meter_sum_strong(&m, total);
+    meter_set_core(&m, &stats);
+    meter_sum_waits(&m, total);
+}
+
+static void metrics_are_written_as_prometheus_reads_them(void **state)
+{
+    struct buf out;
+    struct prometheus p = {.out = &out};
+
+    buf_init(&out);
+    prom_counter(&p, "a_total", "Help.", UINT64_MAX);
+    prom_real(&p, METRIC_GAUGE, "b", "More.", 0.25);
+    prom_labelled(&p, "user", "x\"\\", 7);
+    assert_int_equal(p.rc, 0);
+    assert_int_equal(buf_append(&out, "", 1), 0);
+    assert_string_equal(out.data,
+                        "# HELP a_total Help.\n# TYPE a_total counter\n"
+                        "a_total 18446744073709551615\n"
+                        "# HELP b More.\n# TYPE b gauge\nb 0.25\nb{user=\"x\\\"\\\\\"} 7\n");
+    prom_series(&p, "%600s", "too long");
+    assert_int_equal(p.rc, -ERR_NO_MEMORY);
+    buf_deinit(&out);
 }
 
 static void strong_figures_add_up_and_the_longest_wait_stays_whole(void **state)
 {
-    struct worker_strong_stats total = {.longest_node = UINT32_MAX};
+    struct strong_waits total = {.longest_node = UINT32_MAX};
 
     add_worker(&total, 2000, STRONG_WAIT_TERM, 0);
     add_worker(&total, 1999, STRONG_WAIT_REPLICAS, LIMIT_NODES_MAX - 1);
-    assert_true(total.n_terms == 2 && total.n_settled == 4 && total.n_restamped == 6);
-    assert_true(total.n_conflicts == 8 && total.n_repeats == 10 && total.n_handed == 12);
-    assert_true(total.n_led == 14 && total.n_waiting[0] == 16 && total.n_waiting[3] == 22);
+    assert_true(total.n_waiting[0] == 16 && total.n_waiting[3] == 22);
     assert_int_equal(total.longest_ms, 2000);
     assert_int_equal(total.longest_for, STRONG_WAIT_TERM);
     assert_int_equal(total.longest_node, 0);
@@ -176,6 +212,8 @@ int main(void)
         cmocka_unit_test(an_answer_counts_at_once_and_its_time_when_it_is_written),
         cmocka_unit_test(a_wake_up_with_many_answers_takes_their_times_earlier),
         cmocka_unit_test(every_error_has_an_outcome),
+        cmocka_unit_test(each_figure_of_the_core_is_summed_over_the_workers),
+        cmocka_unit_test(metrics_are_written_as_prometheus_reads_them),
         cmocka_unit_test(strong_figures_add_up_and_the_longest_wait_stays_whole),
         cmocka_unit_test(who_is_silent_for_long_hangs),
     };
