@@ -12,8 +12,6 @@
 #define REGISTER_REFUSED_BYTES 8u
 
 #define REGISTER_PROMISE_BYTES 33u
-/* Most bytes that precede the packed ring in REGISTER_FACT_ACCEPTED. */
-#define REGISTER_ACCEPTED_HEAD_MAX (REGISTER_PROMISE_BYTES + 1 + LIMIT_VOTERS_MAX * WIRE_ID_BYTES)
 
 struct register_accepted {
     struct wire_ballot ballot;

@@ -101,7 +101,7 @@ static void publish(struct control *c, struct ring *ring)
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
         struct letter *letter = letter_new(LETTER_RING, c->loop.index);
         if (!letter)
-            control_die(c, "out of memory while a ring was published.");
+            log_die("out of memory while a ring was published.");
         letter->u.ring.ring = ring_ref(ring);
         loop_post_one(&c->node->workers[i]->loop, letter);
     }
@@ -124,7 +124,7 @@ static void retire(struct control *c, const struct wire_ring *wire)
     char why[DISK_WHY_BYTES];
 
     if (disk_set_retired(&n->disk, why) < 0)
-        control_die(c, "%s.", why);
+        log_die("%s.", why);
     if (!c->ring)
         control_die_removed(c, wire);
     log_warn(&n->log, "removed from the cluster; this node can be switched off",
@@ -142,11 +142,11 @@ static void settle_cluster(struct control *c, const struct wire_ring *wire, bool
     char why[DISK_WHY_BYTES];
 
     if (!is_new && !wire_id_equal(&d->cluster_id, &wire->cluster_id))
-        control_die(c, "quoit.json in %s names cluster %s, and the ring in its store cluster %s.",
-                    d->dir, LOG_ID(&d->cluster_id), LOG_ID(&wire->cluster_id));
+        log_die("quoit.json in %s names cluster %s, and the ring in its store cluster %s.", d->dir,
+                LOG_ID(&d->cluster_id), LOG_ID(&wire->cluster_id));
     if ((is_new || (named && d->candidate)) &&
         disk_set_cluster(d, &wire->cluster_id, !named, why) < 0)
-        control_die(c, "%s.", why);
+        log_die("%s.", why);
 }
 
 /* Gives the new ring to the workers and to all drivers. */
@@ -158,15 +158,15 @@ static void spread(struct control *c)
     if (c->serving)
         publish(c, c->ring);
     if (membership_driver_set_ring(&c->membership, c) < 0)
-        control_die(c, "out of memory.");
+        log_die("out of memory.");
     lineage_driver_ask(c);
     cut_off_driver_look(&c->cut_off, c);
     rc = register_driver_set_ring(&c->ring_register, c);
     if (rc < 0)
-        control_die(c, "what %s holds of the register cannot be used: %s.", c->node->disk.dir,
-                    err_text(rc));
+        log_die("what %s holds of the register cannot be used: %s.", c->node->disk.dir,
+                err_text(rc));
     if (c->serving && rebalancer_driver_set_ring(&c->rebalancer, c) < 0)
-        control_die(c, "out of memory.");
+        log_die("out of memory.");
 }
 
 void control_set_ring(struct control *c, const struct wire_ring *wire)
@@ -177,7 +177,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     int rc = make_rings(c, wire, &decided, &ring);
 
     if (rc < 0)
-        control_die(c, "the ring in %s cannot be used: %s.", n->disk.dir, err_text(rc));
+        log_die("the ring in %s cannot be used: %s.", n->disk.dir, err_text(rc));
     named = ring_member_of(ring, &n->disk.node_id) >= 0;
     settle_cluster(c, wire, named);
     if (!named && !n->disk.candidate) {
@@ -190,7 +190,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     }
     rc = access_shelf_put(&n->access, wire->access); /* before any worker has the ring's epoch */
     if (rc < 0)
-        control_die(c, "the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
+        log_die("the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
     if (!n->tls && wire->access.len > 0 && !(c->decided && ring_wire(c->decided)->access.len > 0))
         log_warn(&n->log,
                  "the cluster has users, but this node has no TLS and asks nobody to log in",
@@ -220,7 +220,7 @@ static void tell_workers(struct control *c, enum letter_type type)
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
         struct letter *letter = letter_new(type, c->loop.index);
         if (!letter)
-            control_die(c, "out of memory while stopping.");
+            log_die("out of memory while stopping.");
         loop_post_one(&c->node->workers[i]->loop, letter);
     }
 }

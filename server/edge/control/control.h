@@ -120,9 +120,6 @@ bool control_reaches(const struct control *c, uint32_t node);
 
 /* ---- control_die.c --------------------------------------------------------------------------- */
 
-/* Writes the sentence to stderr, and ends the process with status 1. */
-__attribute__((noreturn, format(printf, 2, 3))) void control_die(struct control *c, const char *fmt,
-                                                                 ...);
 /* This node has had a later state. Marks the directory so that it cannot be started again, and
  * ends the process. */
 __attribute__((noreturn)) void control_die_outdated(struct control *c);

@@ -74,7 +74,7 @@ static void run_effect(struct form_driver *f, const struct form_effect *e)
         form_driver_stop(f); /* form_answer serves nodes that are late */
         break;
     case FORM_EFFECT_FAIL:
-        control_die(f->control, "%s.", e->why);
+        log_die("%s.", e->why);
     case FORM_EFFECT_JOIN:
         f->joining = true;
         break;
@@ -182,10 +182,9 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     }
     bool self = wire_id_equal(&hello->node_id, &f->control->node->disk.node_id);
     if (self)
-        control_die(f->control,
-                    "%s is this node itself, or a copy of its data directory: list every node "
-                    "once, and give each node its own directory.",
-                    p->text);
+        log_die("%s is this node itself, or a copy of its data directory: list every node "
+                "once, and give each node its own directory.",
+                p->text);
     if (f->joining) {
         join_recv_hello(f, p, msg);
         return;
@@ -298,10 +297,9 @@ static void check_reachable(const struct form_driver *f, const struct listed_pee
     if ((f->core || f->joining) && !k->peer_advertise.host[0] &&
         address_all_loopback(&k->peer_listen_at) &&
         !address_is_loopback((const struct sockaddr_storage *)to))
-        control_die(f->control,
-                    "%s is on another machine, and would be told to reach this node at %s. Give "
-                    "--listen and --peer-listen addresses of this machine that others can reach.",
-                    p->text, f->control->node->peer_text);
+        log_die("%s is on another machine, and would be told to reach this node at %s. Give "
+                "--listen and --peer-listen addresses of this machine that others can reach.",
+                p->text, f->control->node->peer_text);
 }
 
 static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struct sockaddr *to)
@@ -465,9 +463,8 @@ int form_driver_start(struct form_driver *f, struct control *c)
     if (rc < 0)
         return rc;
     if (f->self_index == f->n)
-        control_die(c,
-                    "--cluster must list this node's own peer address, %s, written the same way.",
-                    c->node->peer_text);
+        log_die("--cluster must list this node's own peer address, %s, written the same way.",
+                c->node->peer_text);
     for (size_t i = 0; i < f->n; i++)
         list[i] = f->peers[i].text;
     control_self(c, &fc.self);
@@ -483,10 +480,9 @@ int form_driver_start(struct form_driver *f, struct control *c)
     if (rc < 0)
         return rc;
     if (rc == 0 && c->node->tls && !wire_id_equal(&proposal.cluster_id, &fc.cluster_id))
-        control_die(c,
-                    "%s has begun to form another cluster than the one of its certificate: start "
-                    "all listed nodes on empty directories.",
-                    c->node->disk.dir);
+        log_die("%s has begun to form another cluster than the one of its certificate: start "
+                "all listed nodes on empty directories.",
+                c->node->disk.dir);
     fc.proposal = rc == 0 ? &proposal : NULL;
     f->core = form_new(&fc);
     if (!f->core)
@@ -505,12 +501,11 @@ int form_driver_join(struct form_driver *f, struct control *c)
     if (rc < 0)
         return rc;
     if (rc == 0)
-        control_die(c,
-                    "%s has begun to form a cluster, and others may count on it: start it with "
-                    "--cluster as before; or remove the directory, to join with an empty one.",
-                    c->node->disk.dir);
+        log_die("%s has begun to form a cluster, and others may count on it: start it with "
+                "--cluster as before; or remove the directory, to join with an empty one.",
+                c->node->disk.dir);
     if (f->n == 1 && f->self_index == 0)
-        control_die(c, "--join lists only this node: give the peer addresses of cluster members.");
+        log_die("--join lists only this node: give the peer addresses of cluster members.");
     f->joining = true;
     f->look_until_ms = UINT64_MAX;
     log_info(&c->node->log, "looking for a cluster to join", "peers=%zu", f->n);

@@ -41,16 +41,14 @@ static void check_clusters(struct form_driver *f, const struct listed_peer *p)
 {
     for (size_t i = 0; i < f->n; i++)
         if (belonging_is_other_cluster(&p->cluster_id, &f->peers[i].cluster_id))
-            control_die(f->control,
-                        "%s belongs to cluster %s, %s to cluster %s: --join and --cluster must "
-                        "list peers of one cluster.",
-                        f->peers[i].text, LOG_ID(&f->peers[i].cluster_id), p->text,
-                        LOG_ID(&p->cluster_id));
+            log_die("%s belongs to cluster %s, %s to cluster %s: --join and --cluster must "
+                    "list peers of one cluster.",
+                    f->peers[i].text, LOG_ID(&f->peers[i].cluster_id), p->text,
+                    LOG_ID(&p->cluster_id));
         else if (p->ring_seed && f->peers[i].ring_seed && p->ring_seed != f->peers[i].ring_seed)
-            control_die(f->control,
-                        "%s and %s belong to two clusters that were formed with the same "
-                        "certificates: --join and --cluster must list peers of one cluster.",
-                        f->peers[i].text, p->text);
+            log_die("%s and %s belong to two clusters that were formed with the same "
+                    "certificates: --join and --cluster must list peers of one cluster.",
+                    f->peers[i].text, p->text);
 }
 
 void join_ask_for_ring(struct form_driver *f)
@@ -99,10 +97,9 @@ void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct w
         return;
     error = belonging_check_join_ring(&self, &p->cluster_id, msg, &is_copy);
     if (is_copy)
-        control_die(c,
-                    "%s is a copy of a member's directory, made before that member joined this "
-                    "cluster. Remove the copy, and start this node with an empty directory.",
-                    c->node->disk.dir);
+        log_die("%s is a copy of a member's directory, made before that member joined this "
+                "cluster. Remove the copy, and start this node with an empty directory.",
+                c->node->disk.dir);
     if (!error)
         error = -ring_keeper_take(&c->keeper, c, wire);
     if (error) {

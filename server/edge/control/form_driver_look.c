@@ -64,16 +64,14 @@ void look_end_round(struct form_driver *f)
     size_t i = find_mismatch(f);
 
     if (i < f->n && wire_id_equal(&f->answers[i].other_cluster, ours))
-        control_die(f->control,
-                    "%s and this data belong to two clusters that were formed with the same "
-                    "certificates. They cannot be mixed. If this node was once started without "
-                    "--join, and nobody needs its data, remove %s.",
-                    f->peers[i].text, f->control->node->disk.dir);
+        log_die("%s and this data belong to two clusters that were formed with the same "
+                "certificates. They cannot be mixed. If this node was once started without "
+                "--join, and nobody needs its data, remove %s.",
+                f->peers[i].text, f->control->node->disk.dir);
     if (i < f->n)
-        control_die(f->control,
-                    "%s belongs to cluster %s, this data to %s. They cannot be mixed. Wrong "
-                    "--cluster or --join, or a used --data directory?",
-                    f->peers[i].text, LOG_ID(&f->answers[i].other_cluster), LOG_ID(ours));
+        log_die("%s belongs to cluster %s, this data to %s. They cannot be mixed. Wrong "
+                "--cluster or --join, or a used --data directory?",
+                f->peers[i].text, LOG_ID(&f->answers[i].other_cluster), LOG_ID(ours));
     if (!f->judged)
         log_info(&f->control->node->log, "the listed peers have been looked at", "confirmed=%s",
                  f->confirmed ? "yes" : "no");
@@ -142,11 +140,10 @@ void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
     if (loop_now_ms(&c->loop) >= f->alone_until_ms && !load_is_nothing(&c->load))
         return; /* records would be lost */
     (void)disk_set_stray(d, why);
-    control_die(f->control,
-                "%.*s of cluster %s expects a member at this address, but %s was empty and has "
-                "become a NEW cluster. Remove it, and start with --join and the peer address of a "
-                "member. If it is to be a cluster of its own, start it with --cluster %s.%s%s",
-                (int)hello->name.len, (const char *)hello->name.data, LOG_ID(&hello->cluster_id),
-                d->dir, f->control->node->peer_text,
-                why[0] ? " It could not be marked as such: " : "", why);
+    log_die("%.*s of cluster %s expects a member at this address, but %s was empty and has "
+            "become a NEW cluster. Remove it, and start with --join and the peer address of a "
+            "member. If it is to be a cluster of its own, start it with --cluster %s.%s%s",
+            (int)hello->name.len, (const char *)hello->name.data, LOG_ID(&hello->cluster_id),
+            d->dir, f->control->node->peer_text, why[0] ? " It could not be marked as such: " : "",
+            why);
 }

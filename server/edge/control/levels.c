@@ -28,10 +28,9 @@ void levels_die(struct control *c, uint32_t level)
 
     if (level)
         snprintf(found, sizeof(found), "level %u", level);
-    control_die(c,
-                "the cluster has %s, and this version (quoitd " QUOIT_VERSION
-                ") knows no level above %u. Start a newer quoitd on %s.",
-                found, level_max(), n->disk.dir);
+    log_die("the cluster has %s, and this version (quoitd " QUOIT_VERSION
+            ") knows no level above %u. Start a newer quoitd on %s.",
+            found, level_max(), n->disk.dir);
 }
 
 int levels_meet(struct control *c, uint32_t node, const struct wire_hello *hello)
@@ -86,5 +85,5 @@ void levels_mark(struct control *c, uint32_t level)
 
     /* For the first level every directory is marked at its start. */
     if (level > LEVEL_FIRST && s->ops->format(s) < format && s->ops->mark(s, format, why) < 0)
-        control_die(c, "%s.", why);
+        log_die("%s.", why);
 }

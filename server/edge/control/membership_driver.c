@@ -119,7 +119,7 @@ static void tell_clock(struct membership_driver *d, const struct membership_effe
                  loop_wall_ms(&c->loop));
     d->clock_off = off;
     if (!control_feed_all(c, &event)) /* the workers would wait for this event for ever */
-        control_die(c, "out of memory.");
+        log_die("out of memory.");
 }
 
 static void carry_out(struct membership_driver *d)

@@ -236,7 +236,7 @@ void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoc
     ring_shelf_put(&c->shelf, epoch, ring);
     drop(&k->next);
     if (buf_append_slice(&k->next.bytes, ring) < 0)
-        control_die(c, "out of memory while a ring was published.");
+        log_die("out of memory while a ring was published.");
     k->next.epoch = epoch;
     k->next.after = served_epoch(c);
     k->next.ours = true;
@@ -261,10 +261,9 @@ static void corrected(struct ring_keeper *k, struct control *c, int error)
 {
     k->corrects = false; /* after a failure the register reports it again */
     if (error == 0)
-        control_die(c,
-                    "the ring of epoch %" PRIu64 " was not complete on this node. The one that the "
-                    "voters have decided is on its disk now: start quoitd again.",
-                    ring_epoch(c->decided));
+        log_die("the ring of epoch %" PRIu64 " was not complete on this node. The one that the "
+                "voters have decided is on its disk now: start quoitd again.",
+                ring_epoch(c->decided));
 }
 
 /* ---- serving ------------------------------------------------------------------------------- */
@@ -278,7 +277,7 @@ static void serve(struct ring_keeper *k, struct control *c)
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     r = wire_ring_unpack(buf_slice(&k->now.bytes), &arena, &ring);
     if (r < 0)
-        control_die(c, "a newer ring cannot be used: %s.", err_text(r));
+        log_die("a newer ring cannot be used: %s.", err_text(r));
     k->hooks->on_durable(c, &ring, k->now.ours);
     arena_deinit(&arena);
 }
