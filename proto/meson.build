@@ -25,7 +25,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'chars.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
+   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
    'wire_access.c', 'wire_access_request.c',
    'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_register.c',
@@ -38,7 +38,7 @@ proto_dep = declare_dependency(link_with: [proto_lib, pb_lib],
 # TLS and secrets: the only part of proto that reads files and the clock.
 tls_lib = static_library('tls',
   ['tls/tls_check.c', 'tls/tls_files.c', 'tls/tls_session.c', 'tls/tls_set.c', 'tls/tls_why.c',
-   'tls/tls_x509.c',
+   'tls/tls_x509.c', 'tls/base64.c',
    'tls/join_token.c', 'tls/tls_call.c', 'tls/secret.c', 'tls/secret_file.c'],
   dependencies: [proto_dep, openssl_dep], pic: true, implicit_include_directories: false)
 tls_dep = declare_dependency(link_with: tls_lib, dependencies: [proto_dep, openssl_dep])

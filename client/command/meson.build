@@ -63,9 +63,10 @@ math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'admin/pace.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
     'condition.c', 'histogram.c', 'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
-    'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c', 'text/text.c'],
-  dependencies: [json_dep, math_dep], include_directories: root_inc)
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, math_dep],
+    'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
+    'text/text.c'],
+  dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)
 
 # What the verb import is made of, for its tests.

@@ -3,12 +3,11 @@
 
 #include "proto/bytes.h"
 #include "proto/err.h"
+#include "proto/tls/base64.h"
 
 #define HEAD_BYTES 11u
 #define SPAN_BYTES 8u /* without the bytes of its position */
 #define CHECKSUM_BYTES 4u
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 uint32_t page_token_hash(uint32_t hash, struct slice bytes)
 {
@@ -51,30 +50,16 @@ static int pack(const struct page_token *token, struct buf *b)
     return 0;
 }
 
-static int encode(struct slice bytes, struct buf *out)
-{
-    uint32_t bits = 0, n_bits = 0;
-
-    out->len = 0;
-    if (buf_reserve(out, bytes.len * 4 / 3 + 2) < 0)
-        return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < bytes.len; i++) {
-        bits = bits << 8 | bytes.data[i];
-        for (n_bits += 8; n_bits >= 6; n_bits -= 6)
-            out->data[out->len++] = (uint8_t)digits[bits >> (n_bits - 6) & 63];
-    }
-    if (n_bits > 0)
-        out->data[out->len++] = (uint8_t)digits[bits << (6 - n_bits) & 63];
-    out->data[out->len++] = '\0';
-    return 0;
-}
-
 int page_token_seal(struct buf *bytes, struct buf *out)
 {
     if (buf_reserve(bytes, CHECKSUM_BYTES) < 0)
         return -ERR_NO_MEMORY;
     put_number(bytes, page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(bytes)), CHECKSUM_BYTES);
-    return encode(buf_slice(bytes), out);
+    out->len = 0;
+    if (buf_reserve(out, BASE64_TEXT_BYTES(bytes->len)) < 0)
+        return -ERR_NO_MEMORY;
+    out->len = base64_write(buf_slice(bytes), BASE64_URL, (char *)out->data) + 1;
+    return 0;
 }
 
 int page_token_write(const struct page_token *token, struct buf *out)
@@ -93,26 +78,13 @@ int page_token_write(const struct page_token *token, struct buf *out)
 static int decode(const char *text, struct buf *out)
 {
     size_t len = strnlen(text, PAGE_TOKEN_TEXT_MAX + 1);
-    uint32_t bits = 0, n_bits = 0;
 
     if (len > PAGE_TOKEN_TEXT_MAX)
         return -ERR_BAD_REQUEST;
     if (buf_reserve(out, len) < 0)
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < len; i++) {
-        const char *digit = strchr(digits, text[i]);
-
-        if (!digit)
-            return -ERR_BAD_REQUEST;
-        bits = bits << 6 | (uint32_t)(digit - digits);
-        n_bits += 6;
-        if (n_bits >= 8) {
-            n_bits -= 8;
-            out->data[out->len++] = (uint8_t)(bits >> n_bits);
-        }
-    }
-    /* The checksum does not cover the bits behind the last byte. */
-    return n_bits == 6 || bits & ((1u << n_bits) - 1) ? -ERR_BAD_REQUEST : 0;
+    return base64_read(slice_of(text, len), BASE64_URL, out->data, &out->len) ? 0
+                                                                              : -ERR_BAD_REQUEST;
 }
 
 /* If too few bytes are left, returns UINT32_MAX, which no field of a span may have. */

@@ -20,6 +20,7 @@
 #include <stdio.h>
 
 #include "client/library/session_slot.h"
+#include "proto/number.h"
 
 static uint32_t target_of(const struct session *s, const struct session_slot *r)
 {
@@ -108,12 +109,9 @@ static uint64_t next_id(struct session *s)
 {
     uint64_t id;
 
-    do {
-        id = s->id_state += 0x9e3779b97f4a7c15ull;
-        id = (id ^ id >> 30) * 0xbf58476d1ce4e5b9ull;
-        id = (id ^ id >> 27) * 0x94d049bb133111ebull;
-        id ^= id >> 31;
-    } while (id == 0);
+    do
+        id = mix_u64(s->id_state += NUMBER_GOLDEN);
+    while (id == 0);
     return id;
 }
 

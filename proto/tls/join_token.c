@@ -3,6 +3,7 @@
 
 #include "proto/bytes.h"
 #include "proto/err.h"
+#include "proto/tls/base64.h"
 #include "proto/tls/secret.h"
 #include <assert.h>
 
@@ -10,8 +11,6 @@
 #define CHECK_BYTES 4u
 #define TOKEN_BYTES_MAX ((JOIN_TOKEN_TEXT_BYTES - sizeof(BEGINNING)) / 4 * 3)
 #define PARCEL_OVERHEAD (SECRET_NONCE_BYTES + SECRET_TAG_BYTES)
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /* ---- fields ------------------------------------------------------------------------------- */
 
@@ -135,20 +134,6 @@ static bool unpack(struct slice in, struct join_token *t)
     return ok && take_bytes(&in, sizeof(t->secret), t->secret) && in.len == 0;
 }
 
-static void encode(struct slice bytes, char *to)
-{
-    uint32_t bits = 0, n_bits = 0;
-
-    for (size_t i = 0; i < bytes.len; i++) {
-        bits = (bits & 0xff) << 8 | bytes.data[i];
-        for (n_bits += 8; n_bits >= 6; n_bits -= 6)
-            *to++ = digits[bits >> (n_bits - 6) & 63];
-    }
-    if (n_bits > 0)
-        *to++ = digits[bits << (6 - n_bits) & 63];
-    *to = '\0';
-}
-
 static bool is_blank(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
@@ -156,24 +141,16 @@ static bool is_blank(uint8_t c)
 
 static bool decode(struct slice text, uint8_t bytes[TOKEN_BYTES_MAX], size_t *ret_len)
 {
-    uint32_t bits = 0, n_bits = 0;
+    uint8_t digits[TOKEN_BYTES_MAX / 3 * 4 + 1];
+    size_t n = 0;
 
-    *ret_len = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        const char *digit = memchr(digits, text.data[i], sizeof(digits) - 1);
-
-        if (is_blank(text.data[i]))
-            continue;
-        if (!digit || *ret_len == TOKEN_BYTES_MAX)
-            return false;
-        bits = (bits & 0xff) << 6 | (uint32_t)(digit - digits);
-        n_bits += 6;
-        if (n_bits >= 8) {
-            n_bits -= 8;
-            bytes[(*ret_len)++] = (uint8_t)(bits >> n_bits);
-        }
+    for (size_t i = 0; i < text.len && n < sizeof(digits); i++) {
+        if (!is_blank(text.data[i]))
+            digits[n++] = text.data[i];
     }
-    return n_bits < 6 && (bits & ((1u << n_bits) - 1)) == 0;
+    bool ok = n < sizeof(digits) && base64_read(slice_of(digits, n), BASE64_URL, bytes, ret_len);
+    secret_wipe(digits, sizeof(digits));
+    return ok;
 }
 
 int join_token_write(const struct join_token *token, char ret[JOIN_TOKEN_TEXT_BYTES])
@@ -185,7 +162,7 @@ int join_token_write(const struct join_token *token, char ret[JOIN_TOKEN_TEXT_BY
     if (rc == 0) {
         memcpy(bytes + len, hash, CHECK_BYTES);
         memcpy(ret, BEGINNING, sizeof(BEGINNING));
-        encode(slice_of(bytes, len + CHECK_BYTES), ret + strlen(BEGINNING));
+        base64_write(slice_of(bytes, len + CHECK_BYTES), BASE64_URL, ret + strlen(BEGINNING));
     }
     secret_wipe(bytes, sizeof(bytes));
     return rc;

@@ -26,7 +26,7 @@ unit_tests = {
   'proto': {
     'address': proto_dep,
     'bucket': proto_dep,
-    'common': proto_dep,
+    'common': tls_dep,
     'descriptor': pb_dep,
     'err': proto_dep,
     'frame': proto_dep,

@@ -91,7 +91,7 @@ ROOMS = {
     "client/quoit_api": (),
     "client/library": ("client", "proto/tls"),
     "client/json": ("client",),
-    "client/command/text": ("client",),
+    "client/command/text": ("client", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
     "client/command/admin": COMMAND,

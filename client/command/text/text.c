@@ -4,70 +4,44 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/tls/base64.h"
+#include "proto/unit.h"
 
 #define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
 
 /* ---- numbers ----------------------------------------------------------------------------- */
 
-struct unit {
-    const char *name;
-    double factor;
-};
-
-/* Parses a number and its unit, which must make up the whole text. The result is well below
- * 2^63. */
-static int parse_unit(const char *text, const struct unit *units, size_t n_units, uint64_t *ret)
-{
-    char *end;
-    double value;
-    size_t i;
-
-    if ((*text < '0' || *text > '9') && *text != '.')
-        return -ERR_CONFIG; /* strtod takes more than people mean: nan, inf, 0x, blanks, signs */
-    if (text[0] == '0' && (text[1] == 'x' || text[1] == 'X'))
-        return -ERR_CONFIG;
-    value = strtod(text, &end);
-    if (end == text)
-        return -ERR_CONFIG;
-    for (i = 0; i < n_units; i++) {
-        if (strcmp(end, units[i].name) == 0)
-            break;
-    }
-    if (i == n_units || !(value * units[i].factor < 1e18))
-        return -ERR_CONFIG;
-    *ret = (uint64_t)(value * units[i].factor + 0.5);
-    return 0;
-}
-
 int text_duration_us(const char *text, uint64_t *ret)
 {
-    static const struct unit units[] = {{"us", 1},   {"ms", 1e3},   {"s", 1e6},   {"", 1e6},
-                                        {"m", 60e6}, {"min", 60e6}, {"h", 3600e6}};
+    static const struct unit units[] = {{"us", 1},         {"ms", 1000},    {"s", 1000000},
+                                        {"", 1000000},     {"m", 60000000}, {"min", 60000000},
+                                        {"h", 3600000000}, {NULL, 0}};
 
-    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+    return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
 }
 
 int text_duration_ms(const char *text, uint64_t *ret)
 {
-    static const struct unit units[] = {{"ms", 1},     {"s", 1e3},    {"m", 60e3},
-                                        {"min", 60e3}, {"h", 3600e3}, {"d", 86400e3}};
+    static const struct unit units[] = {{"ms", 1},      {"s", 1000},    {"m", 60000},
+                                        {"min", 60000}, {"h", 3600000}, {"d", 86400000},
+                                        {NULL, 0}};
 
-    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+    return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
 }
 
 int text_size(const char *text, uint64_t *ret)
 {
-    static const struct unit units[] = {
-        {"", 1},          {"k", 1e3},          {"K", 1e3},  {"M", 1e6},  {"G", 1e9},
-        {"kB", 1e3},      {"KB", 1e3},         {"MB", 1e6}, {"GB", 1e9}, {"KiB", 1024},
-        {"MiB", 1048576}, {"GiB", 1073741824}, {"B", 1}};
+    static const struct unit units[] = {{"", 1},        {"k", 1000},       {"K", 1000},
+                                        {"M", 1000000}, {"G", 1000000000}, {"kB", 1000},
+                                        {"KB", 1000},   {"MB", 1000000},   {"GB", 1000000000},
+                                        {"KiB", 1024},  {"MiB", 1048576},  {"GiB", 1073741824},
+                                        {"B", 1},       {NULL, 0}};
 
-    return parse_unit(text, units, sizeof(units) / sizeof(units[0]), ret);
+    return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
 }
 
 /* ---- hex --------------------------------------------------------------------------------- */
@@ -152,66 +126,25 @@ int text_unescape(struct slice text, struct buf *out)
 
 /* ---- base64 ------------------------------------------------------------------------------ */
 
-static const char base64_digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 int text_base64_encode(struct slice bytes, struct buf *out)
 {
-    int r = buf_reserve(out, (bytes.len + 2) / 3 * 4);
-    uint32_t three;
-    size_t i, n;
+    int r = buf_reserve(out, BASE64_TEXT_BYTES(bytes.len));
 
-    if (r < 0)
-        return r;
-    for (i = 0; i < bytes.len; i += 3) {
-        n = bytes.len - i < 3 ? bytes.len - i : 3;
-        three = (uint32_t)bytes.data[i] << 16;
-        three |= n > 1 ? (uint32_t)bytes.data[i + 1] << 8 : 0;
-        three |= n > 2 ? bytes.data[i + 2] : 0;
-        out->data[out->len++] = (uint8_t)base64_digits[three >> 18];
-        out->data[out->len++] = (uint8_t)base64_digits[three >> 12 & 63];
-        out->data[out->len++] = n > 1 ? (uint8_t)base64_digits[three >> 6 & 63] : '=';
-        out->data[out->len++] = n > 2 ? (uint8_t)base64_digits[three & 63] : '=';
-    }
-    return 0;
-}
-
-static int base64_value(uint8_t c)
-{
-    const char *at = c ? strchr(base64_digits, c) : NULL;
-
-    return at ? (int)(at - base64_digits) : -1;
+    if (r == 0)
+        out->len += base64_write(bytes, BASE64_PLAIN, (char *)out->data + out->len);
+    return r;
 }
 
 int text_base64_decode(struct slice text, struct buf *out)
 {
-    uint32_t bits = 0, n_bits = 0;
-    size_t i, start = out->len, len = text.len;
-    int r = buf_reserve(out, text.len), v;
+    size_t len;
 
-    if (r < 0)
-        return r;
-    while (len > 0 && text.len - len < 2 && text.data[len - 1] == '=')
-        len--;
-    if (len % 4 == 1 || (len != text.len && text.len % 4 != 0))
-        goto bad;
-    for (i = 0; i < len; i++) {
-        v = base64_value(text.data[i]);
-        if (v < 0)
-            goto bad;
-        bits = bits << 6 | (uint32_t)v;
-        n_bits += 6;
-        if (n_bits >= 8) {
-            n_bits -= 8;
-            out->data[out->len++] = (uint8_t)(bits >> n_bits);
-            bits &= (1u << n_bits) - 1;
-        }
-    }
-    if (bits == 0)
-        return 0;
-bad:
-    out->len = start;
-    return -ERR_BAD_REQUEST;
+    if (buf_reserve(out, text.len + 1) < 0)
+        return -ERR_NO_MEMORY;
+    if (!base64_read(text, BASE64_PLAIN, out->data + out->len, &len))
+        return -ERR_BAD_REQUEST;
+    out->len += len;
+    return 0;
 }
 
 /* ---- UTF-8 ------------------------------------------------------------------------------- */

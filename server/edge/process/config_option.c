@@ -2,6 +2,7 @@
  * config_table.h. Defaults, the file and the command line all go through it, so a text means the
  * same in each. A reader that refuses a text says what is needed, and leaves the field as it was.
  */
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
@@ -217,32 +218,6 @@ int config_set(struct config *c, const struct config_option *o, const char *text
     return o->read(o, text, (char *)c + o->field, why);
 }
 
-/* Levenshtein distance, for short names; anything long counts as far. */
-static unsigned edit_distance(const char *a, const char *b)
-{
-    unsigned row[65];
-    size_t la = strlen(a), lb = strlen(b);
-
-    if (la > 64 || lb > 64)
-        return 64;
-    for (unsigned j = 0; j <= lb; j++)
-        row[j] = j;
-    for (unsigned i = 1; i <= la; i++) {
-        unsigned diagonal = row[0];
-        row[0] = i;
-        for (unsigned j = 1; j <= lb; j++) {
-            unsigned best = diagonal + (a[i - 1] != b[j - 1]);
-            diagonal = row[j];
-            if (row[j] + 1 < best)
-                best = row[j] + 1;
-            if (row[j - 1] + 1 < best)
-                best = row[j - 1] + 1;
-            row[j] = best;
-        }
-    }
-    return row[lb];
-}
-
 const char *config_suggest(const char *name, bool in_file)
 {
     const char *best = NULL;
@@ -251,7 +226,7 @@ const char *config_suggest(const char *name, bool in_file)
     for (const struct config_option *o = config_options; o < config_options + CONFIG_ROWS; o++) {
         if (!o->name || o->only == (in_file ? CONFIG_AS_FLAG : CONFIG_IN_FILE))
             continue;
-        unsigned distance = edit_distance(name, o->name);
+        unsigned distance = (unsigned)chars_edits(name, o->name, false);
         if (distance < nearest) {
             nearest = distance;
             best = o->name;

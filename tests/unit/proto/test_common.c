@@ -1,8 +1,11 @@
-/* The small functions that all rooms share: chars, bytes, numbers, arrays, cursors into slices. */
+/* The small functions that all rooms share: chars, bytes, numbers, arrays, units, base64. */
 #include "proto/array.h"
 #include "proto/bytes.h"
 #include "proto/chars.h"
+#include "proto/err.h"
 #include "proto/number.h"
+#include "proto/tls/base64.h"
+#include "proto/unit.h"
 #include "tests/unit/test.h"
 
 static void text_is_cut_to_its_buffer(void **state)
@@ -95,6 +98,53 @@ static void an_array_doubles_and_keeps_its_items(void **state)
     free(array);
 }
 
+static void a_unit_is_read_by_the_flags(void **state)
+{
+    static const struct unit units[] = {{"k", 1000}, {NULL, 0}};
+    uint64_t n;
+
+    assert_true(unit_parse("12K", units, UNIT_ANY_CASE, 12000, &n) == 0 && n == 12000);
+    assert_true(unit_parse(".0015k", units, UNIT_FRACTIONS, 2, &n) == 0 && n == 2);
+    assert_int_equal(unit_parse("12K", units, 0, UINT64_MAX, &n), -ERR_CONFIG);
+    assert_int_equal(unit_parse("1.5k", units, 0, UINT64_MAX, &n), -ERR_CONFIG);
+    assert_int_equal(unit_parse("12", units, 0, UINT64_MAX, &n), -ERR_CONFIG);
+    assert_int_equal(unit_parse("12k", units, 0, 11999, &n), -ERR_CONFIG);
+    assert_int_equal(unit_parse("18446744073709552k", units, 0, UINT64_MAX, &n), -ERR_CONFIG);
+    assert_int_equal(unit_parse("0x1k", units, UNIT_FRACTIONS, UINT64_MAX, &n), -ERR_CONFIG);
+}
+
+static void base64_comes_back_at_every_length(void **state)
+{
+    uint8_t bytes[400], again[sizeof(bytes) + 2];
+    char text[BASE64_TEXT_BYTES(sizeof(bytes))];
+    size_t len;
+
+    for (size_t n = 0; n < sizeof(bytes); n++) {
+        enum base64_kind kind = n % 2 ? BASE64_URL : BASE64_PLAIN;
+
+        bytes[n] = (uint8_t)mix_u64(n);
+        len = base64_write(slice_of(bytes, n), kind, text);
+        assert_int_equal(len, strlen(text));
+        assert_null(strpbrk(text, kind == BASE64_URL ? "+/=" : "-_"));
+        assert_true(base64_read(slice_str(text), kind, again, &len));
+        assert_true(slice_equal(slice_of(again, len), slice_of(bytes, n)));
+    }
+}
+
+static void bytes_have_one_text_in_base64(void **state)
+{
+    static const char *const wrong[] = {"A", "AB", "AA=", "A===", "AA=A", " AAA", "AAA\n", "-_AA"};
+    uint8_t bytes[3];
+    size_t len;
+
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+        assert_false(base64_read(slice_str(wrong[i]), BASE64_PLAIN, bytes, &len));
+    assert_false(base64_read(slice_str("AA=="), BASE64_URL, bytes, &len));
+    assert_false(base64_read(slice_str("+/AA"), BASE64_URL, bytes, &len));
+    assert_true(base64_read(slice_str("/w"), BASE64_PLAIN, bytes, &len));
+    assert_true(len == 1 && bytes[0] == 0xff);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +155,9 @@ int main(void)
         cmocka_unit_test(big_endian_numbers_keep_their_low_bytes),
         cmocka_unit_test(the_mix_is_that_of_splitmix64),
         cmocka_unit_test(an_array_doubles_and_keeps_its_items),
+        cmocka_unit_test(a_unit_is_read_by_the_flags),
+        cmocka_unit_test(base64_comes_back_at_every_length),
+        cmocka_unit_test(bytes_have_one_text_in_base64),
     };
 
     return cmocka_run_group_tests_name("common", tests, NULL, NULL);

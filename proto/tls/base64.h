@@ -1,0 +1,21 @@
+/* base64: RFC 4648, by OpenSSL. Reading is stricter than there: bytes have one text only. */
+#ifndef QUOIT_PROTO_TLS_BASE64_H
+#define QUOIT_PROTO_TLS_BASE64_H
+
+#include "proto/slice.h"
+
+/* Room for the text of n bytes, with its NUL. */
+#define BASE64_TEXT_BYTES(n) (((n) + 2) / 3 * 4 + 1)
+
+enum base64_kind {
+    BASE64_PLAIN, /* with + and /; written with padding, and read with or without */
+    BASE64_URL    /* with - and _; never padded */
+};
+
+/* Writes the text and a NUL; bytes.len is below 1 GiB. Returns the length of the text. */
+size_t base64_write(struct slice bytes, enum base64_kind kind, char *ret);
+/* ret has room for text.len * 3 / 4 bytes. False: a character is no digit, the text is cut off, or
+ * a bit behind the last byte is set. */
+bool base64_read(struct slice text, enum base64_kind kind, uint8_t *ret, size_t *ret_len);
+
+#endif
