@@ -25,7 +25,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
+   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c', 'os/file.c', 'os/thread.c',
    'wire_access.c', 'wire_access_request.c',
    'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
    'wire_fill.c', 'wire_gossip.c', 'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_register.c',
@@ -35,7 +35,7 @@ proto_lib = static_library('proto',
 proto_dep = declare_dependency(link_with: [proto_lib, pb_lib],
   dependencies: [pbc_dep, murmur_dep, threads_dep], include_directories: root_inc)
 
-# TLS and secrets: the only part of proto that reads files and the clock.
+# TLS, secrets and base64: the part of proto that needs OpenSSL.
 tls_lib = static_library('tls',
   ['tls/tls_check.c', 'tls/tls_files.c', 'tls/tls_session.c', 'tls/tls_set.c', 'tls/tls_why.c',
    'tls/tls_x509.c', 'tls/base64.c',

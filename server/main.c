@@ -1,4 +1,5 @@
 /* quoitd: one node. Reads the configuration, sets up the process and calls node_run (start.c). */
+#include "proto/os/file.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
 #include "server/edge/process/owner.h"
@@ -29,19 +30,6 @@ static void set_up_heap(void)
     mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES);
 }
 
-/* Opens /dev/null on any closed standard descriptor. Otherwise the next file opened would get that
- * number, and the log could be written into it. */
-static void fill_standard_descriptors(void)
-{
-    int null;
-
-    do
-        null = open("/dev/null", O_RDWR);
-    while (null >= 0 && null <= STDERR_FILENO);
-    if (null >= 0)
-        close(null);
-}
-
 /* Turns SIGPIPE and SIGXFSZ into error codes, detaches stdin, and raises the descriptor limit,
  * because each connection needs a descriptor. */
 static void set_up_process(void)
@@ -67,7 +55,7 @@ int main(int argc, char **argv)
     static struct config config; /* 40 KiB: not for the stack */
     char why[CONFIG_WHY_BYTES];
 
-    fill_standard_descriptors();
+    file_fill_standard(O_RDWR);
     signals_block();
     if (argc > 1 && strcmp(argv[1], "recover") == 0)
         return recover_run(argc, argv);

@@ -6,7 +6,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "client/command/cli.h"
@@ -16,14 +15,6 @@
 #define PROGRESS_CELLS 20
 
 static atomic_bool got_signal, ends_at_once;
-
-uint64_t clock_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000ull + (uint64_t)t.tv_nsec;
-}
 
 void progress_init(struct progress *p, const struct cli *cli, const char *what)
 {

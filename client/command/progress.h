@@ -3,6 +3,8 @@
 #ifndef QUOIT_CLIENT_PROGRESS_H
 #define QUOIT_CLIENT_PROGRESS_H
 
+#include "proto/os/clocks.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,8 +23,6 @@ void progress_show(struct progress *p, double fraction, uint64_t count, double p
 /* Like progress_show, with the caller's text after the bar. No bar if fraction is negative. */
 void progress_text(struct progress *p, double fraction, const char *text);
 void progress_clear(struct progress *p);
-
-uint64_t clock_ns(void); /* monotonic */
 
 /* From now on the first SIGINT or SIGTERM only sets the flag; the second ends the process. */
 void interrupt_catch(void);

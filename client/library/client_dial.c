@@ -6,6 +6,7 @@
  * when the session gives up the connection, or when every address of a round has failed.
  */
 #include "client/library/client_link.h"
+#include "proto/os/file.h"
 
 #include <assert.h>
 #include <fcntl.h>
@@ -230,20 +231,6 @@ static int links_grow(struct client_uv *e, uint32_t conn)
     return 0;
 }
 
-/* Opens a placeholder on each of the descriptors 0 to 2 that the program has closed. Otherwise a
- * socket could get such a number: printed output would go into it, and libuv aborts when it closes
- * it. Reading or writing a placeholder fails. */
-void client_dial_fill_descriptors(void)
-{
-    int fd;
-
-    do
-        fd = open("/dev/null", O_PATH);
-    while (fd >= 0 && fd <= STDERR_FILENO);
-    if (fd >= 0)
-        close(fd);
-}
-
 void client_dial(struct client_uv *e, uint32_t conn, const char *address)
 {
     struct link *l = links_grow(e, conn) < 0 ? NULL : calloc(1, sizeof(*l));
@@ -254,7 +241,7 @@ void client_dial(struct client_uv *e, uint32_t conn, const char *address)
         return;
     }
     assert(!e->links[conn]);
-    client_dial_fill_descriptors();
+    file_fill_standard(O_PATH); /* which can be neither read nor written */
     l->edge = e;
     l->conn = conn;
     e->links[conn] = l;

@@ -106,8 +106,6 @@ void client_dial(struct client_uv *e, uint32_t conn, const char *address);
 void client_dial_leave_silent(struct client_uv *e);
 /* The callback of `names`. */
 void client_dial_on_names(uv_async_t *async);
-/* Call before a descriptor is made. */
-void client_dial_fill_descriptors(void);
 
 /* ---- client_tls.c ---- */
 

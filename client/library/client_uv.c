@@ -11,11 +11,13 @@
 #include "client/library/client_uv.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "client/library/client_link.h"
 #include "proto/frame.h"
+#include "proto/os/file.h"
 
 #define READ_BYTES_KEEP (256u << 10) /* a larger read buffer is freed when it is empty */
 #define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */
@@ -286,7 +288,7 @@ int client_uv_new(struct session *session, client_uv_done done, void *ctx, struc
     e->done = done;
     e->ctx = ctx;
     arena_init(&e->arena, WIRE_ARENA_BUDGET_RING);
-    client_dial_fill_descriptors();
+    file_fill_standard(O_PATH); /* which can be neither read nor written */
     if (uv_loop_init(&e->loop) < 0) {
         arena_deinit(&e->arena);
         free(e);
@@ -313,7 +315,7 @@ int client_uv_fork(struct client_uv *e)
         if (e->links[i])
             e->links[i]->lookup = NULL;
     }
-    client_dial_fill_descriptors();
+    file_fill_standard(O_PATH); /* which can be neither read nor written */
     return uv_loop_fork(&e->loop) < 0 ? -ERR_IO : 0;
 }
 

@@ -16,26 +16,11 @@ static int fail_with(int error)
     return -1;
 }
 
-static int join(const char *a, const char *between, const char *b, char ret[SECRET_PATH_BYTES])
+static int join(const char *a, const char *b, char ret[FILE_PATH_BYTES])
 {
-    int n = snprintf(ret, SECRET_PATH_BYTES, "%s%s%s", a, between, b);
+    int n = snprintf(ret, FILE_PATH_BYTES, "%s%s", a, b);
 
-    return n < 0 || (size_t)n >= SECRET_PATH_BYTES ? fail_with(ENAMETOOLONG) : 0;
-}
-
-int secret_file_path(const char *dir, const char *name, char ret[SECRET_PATH_BYTES])
-{
-    return join(dir, *dir && dir[strlen(dir) - 1] == '/' ? "" : "/", name, ret);
-}
-
-/* Closes fd and returns rc, with the errno that belongs to rc. */
-static int close_after(int fd, int rc)
-{
-    int error = errno;
-
-    close(fd);
-    errno = error;
-    return rc;
+    return n < 0 || (size_t)n >= FILE_PATH_BYTES ? fail_with(ENAMETOOLONG) : 0;
 }
 
 void secret_file_forget(struct buf *bytes)
@@ -70,46 +55,33 @@ int secret_file_read(const char *path, size_t bytes_max, struct buf *ret)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
 
-    return fd < 0 ? -1 : close_after(fd, secret_file_read_fd(fd, bytes_max, ret));
+    return fd < 0 ? -1 : file_close_after(fd, secret_file_read_fd(fd, bytes_max, ret));
 }
 
 int secret_file_sync_parent(const char *path)
 {
-    char copy[SECRET_PATH_BYTES];
-    int fd;
+    char copy[FILE_PATH_BYTES];
 
-    if (join(path, "", "", copy) < 0)
-        return -1;
-    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 ? -1 : close_after(fd, fsync(fd));
+    return join(path, "", copy) < 0 ? -1 : file_sync_dir(dirname(copy));
 }
 
 static int fill(int fd, struct slice bytes)
 {
-    if (fchmod(fd, 0600) < 0)
-        return -1;
-    for (size_t done = 0; done < bytes.len;) {
-        ssize_t n = write(fd, bytes.data + done, bytes.len - done);
-
-        if (n < 0 && errno != EINTR)
-            return -1;
-        done += n > 0 ? (size_t)n : 0;
-    }
-    return fsync(fd);
+    return fchmod(fd, 0600) < 0 || file_write_all(fd, bytes) < 0 ? -1 : fsync(fd);
 }
 
 int secret_file_write(const char *path, struct slice bytes)
 {
-    char fresh[SECRET_PATH_BYTES];
+    char fresh[FILE_PATH_BYTES];
     int fd, error;
 
-    if (join(path, "", ".quoit-new", fresh) < 0)
+    if (join(path, ".quoit-new", fresh) < 0)
         return -1;
     unlink(fresh); /* left by a crash; if it stays, open says why */
     fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return -1;
-    if (close_after(fd, fill(fd, bytes)) == 0 && rename(fresh, path) == 0)
+    if (file_close_after(fd, fill(fd, bytes)) == 0 && rename(fresh, path) == 0)
         return secret_file_sync_parent(path);
     error = errno;
     unlink(fresh);
@@ -129,9 +101,9 @@ static int make_one_folder(const char *path)
 
 int secret_file_make_folder(const char *path)
 {
-    char part[SECRET_PATH_BYTES];
+    char part[FILE_PATH_BYTES];
 
-    if (join(path, "", "", part) < 0)
+    if (join(path, "", part) < 0)
         return -1;
     for (char *slash = strchr(part + (*part == '/'), '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';

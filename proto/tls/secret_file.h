@@ -3,12 +3,7 @@
 #ifndef QUOIT_PROTO_TLS_SECRET_FILE_H
 #define QUOIT_PROTO_TLS_SECRET_FILE_H
 
-#include "proto/slice.h"
-
-#define SECRET_PATH_BYTES 4096u
-
-/* Writes "DIR/NAME". */
-int secret_file_path(const char *dir, const char *name, char ret[SECRET_PATH_BYTES]);
+#include "proto/os/file.h"
 
 /* Fills the empty *ret, in one allocation. EFBIG: there are more than bytes_max bytes. */
 int secret_file_read(const char *path, size_t bytes_max, struct buf *ret);

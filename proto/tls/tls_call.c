@@ -3,22 +3,14 @@
 
 #include "proto/err.h"
 #include "proto/frame.h"
+#include "proto/os/clocks.h"
 #include "proto/tls/secret.h"
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
-
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
 
 static int unreachable(struct tls_call *c, const char *why)
 {
@@ -39,7 +31,7 @@ static int wait_until(struct tls_call *c, short events, uint64_t deadline_ms)
 {
     struct pollfd p = {.fd = c->fd, .events = events};
 
-    for (uint64_t now = now_ms(); now < deadline_ms; now = now_ms()) {
+    for (uint64_t now = clock_ms(); now < deadline_ms; now = clock_ms()) {
         int n = poll(&p, 1, (int)(deadline_ms - now));
 
         if (n > 0)
@@ -53,7 +45,7 @@ static int wait_until(struct tls_call *c, short events, uint64_t deadline_ms)
 /* An address that is not the host's last gets half of the time that is left. */
 static int connect_to(struct tls_call *c, const struct addrinfo *at)
 {
-    uint64_t deadline_ms = at->ai_next ? (now_ms() + c->deadline_ms) / 2 : c->deadline_ms;
+    uint64_t deadline_ms = at->ai_next ? (clock_ms() + c->deadline_ms) / 2 : c->deadline_ms;
     socklen_t len = sizeof(int);
     int error = 0;
 
@@ -122,7 +114,7 @@ int tls_call_open(struct tls_call *c, struct tls_files *files, const struct addr
 {
     int rc;
 
-    *c = (struct tls_call){.fd = -1, .deadline_ms = now_ms() + timeout_ms};
+    *c = (struct tls_call){.fd = -1, .deadline_ms = clock_ms() + timeout_ms};
     if (connect_to_any(c, to) < 0)
         return -ERR_UNREACHABLE;
     rc = tls_session_dial(files, expect, &c->session);

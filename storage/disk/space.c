@@ -17,33 +17,18 @@
  */
 #include "storage/disk/space.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "proto/err.h"
+#include "proto/os/clocks.h"
+#include "proto/os/file.h"
 
 #define RESERVE_NAME "reserve"
-#define RESERVE_PATH_MAX 4096
-
-uint64_t space_now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-static bool reserve_path(const struct space *s, char path[RESERVE_PATH_MAX])
-{
-    return snprintf(path, RESERVE_PATH_MAX, "%s/" RESERVE_NAME, s->dir) < RESERVE_PATH_MAX;
-}
 
 static bool is_allocated(int fd, uint64_t bytes)
 {
@@ -56,11 +41,11 @@ static bool is_allocated(int fd, uint64_t bytes)
 /* A reserve left by an earlier process is taken over if its blocks are really there. */
 static bool reserve_make(const struct space *s, uint64_t bytes)
 {
-    char path[RESERVE_PATH_MAX];
+    char path[FILE_PATH_BYTES];
     int fd;
     bool ok;
 
-    if (!reserve_path(s, path))
+    if (file_path(s->dir, RESERVE_NAME, path) < 0)
         return false;
     fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
@@ -99,7 +84,7 @@ int space_of_fs(const struct space *s, uint64_t *ret_bytes, uint64_t *ret_free)
 /* Re-creates the reserve file if that is due and there is space. True: the reserve is held. */
 static bool reserve_refresh(struct space *s, uint64_t fs_bytes, uint64_t *fs_free)
 {
-    uint64_t bytes = room_reserve_bytes(fs_bytes), now = space_now_ms();
+    uint64_t bytes = room_reserve_bytes(fs_bytes), now = clock_ms();
     bool held;
 
     pthread_mutex_lock(&s->reserve_lock);
@@ -151,13 +136,13 @@ void space_ran_out(struct space *s)
 
 bool space_release_reserve(struct space *s)
 {
-    char path[RESERVE_PATH_MAX];
+    char path[FILE_PATH_BYTES];
     bool released;
 
     pthread_mutex_lock(&s->reserve_lock);
     s->reserve_held = false;
-    s->reserve_retry_ms = space_now_ms() + SPACE_RESERVE_RETRY_MS;
-    released = reserve_path(s, path) && unlink(path) == 0;
+    s->reserve_retry_ms = clock_ms() + SPACE_RESERVE_RETRY_MS;
+    released = file_path(s->dir, RESERVE_NAME, path) == 0 && unlink(path) == 0;
     pthread_mutex_unlock(&s->reserve_lock);
     return released;
 }

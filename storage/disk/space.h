@@ -27,9 +27,6 @@ struct space {
     _Atomic uint64_t missing;     /* any thread: as in room.h */
 };
 
-/* Monotonic time in milliseconds. Any thread. */
-uint64_t space_now_ms(void);
-
 /* 0, -ERR_NO_MEMORY. */
 int space_init(struct space *s, const char *dir, uint64_t map_bytes);
 void space_deinit(struct space *s);

@@ -31,6 +31,7 @@
 #include <unistd.h>
 
 #include "proto/err.h"
+#include "proto/os/file.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/store.h"
 
@@ -50,46 +51,16 @@ static int explain_errno(char why[STORE_DIR_WHY_BYTES], const char *what)
     return e == EMFILE || e == ENFILE || e == ENOMEM ? -ERR_NO_MEMORY : -ERR_IO;
 }
 
-/* Writes STORE.tmp, reusing its block if the file exists. False: see errno. */
-static bool write_next(int dir_fd, const char *text)
-{
-    int fd = openat(dir_fd, NEXT_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), error;
-    bool ok;
-
-    if (fd < 0)
-        return false;
-    errno = ENOSPC; /* a short write does not set errno */
-    ok = write(fd, text, strlen(text)) == (ssize_t)strlen(text) &&
-         ftruncate(fd, (off_t)strlen(text)) == 0 && fsync(fd) == 0;
-    error = errno;
-    close(fd);
-    errno = error;
-    return ok;
-}
-
 /* False: errno says why not. */
 static bool write_file(int dir_fd, const char *text)
 {
-    if (!write_next(dir_fd, text) || renameat(dir_fd, NEXT_NAME, dir_fd, STORE_DIR_NAME) != 0)
+    if (file_overwrite(dir_fd, NEXT_NAME, text) < 0 ||
+        renameat(dir_fd, NEXT_NAME, dir_fd, STORE_DIR_NAME) != 0)
         return false;
     if (fsync(dir_fd) == 0)
         return true;
     errno = EIO; /* whatever the error: old or new STORE may be on disk */
     return false;
-}
-
-/* Length of the text, 0 if there is no such file, -1. */
-static ssize_t read_file(int dir_fd, char text[TEXT_BYTES])
-{
-    int fd = openat(dir_fd, STORE_DIR_NAME, O_RDONLY | O_CLOEXEC);
-    ssize_t n;
-
-    if (fd < 0)
-        return errno == ENOENT ? 0 : -1;
-    n = read(fd, text, TEXT_BYTES - 1);
-    close(fd);
-    text[n > 0 ? n : 0] = 0;
-    return n;
 }
 
 static bool data_is_there(int dir_fd)
@@ -113,12 +84,12 @@ static int begin_new(int dir_fd, char why[STORE_DIR_WHY_BYTES])
 static int begin(int dir_fd, uint32_t *ret_format, char why[STORE_DIR_WHY_BYTES])
 {
     char text[TEXT_BYTES] = "";
-    ssize_t n = read_file(dir_fd, text);
+    ssize_t n = file_read_text(dir_fd, STORE_DIR_NAME, text, sizeof(text));
     unsigned long found;
 
-    if (n < 0)
+    if (n < 0 && errno != ENOENT)
         return explain_errno(why, "read " STORE_DIR_NAME);
-    if (n == 0)
+    if (n <= 0)
         return data_is_there(dir_fd) ? 1 : begin_new(dir_fd, why);
     if (strcmp(text, TEXT_CREATING) == 0)
         return begin_new(dir_fd, why);
@@ -165,19 +136,9 @@ int store_dir_mark(const char *dir, uint32_t format, char why[STORE_DIR_WHY_BYTE
         return explain_errno(why, "open the directory");
     snprintf(text, sizeof(text), TEXT_READY "%u\n", format);
     if (write_file(fd, text))
-        write_next(fd, text); /* reserves space for the next change; failure is harmless */
+        file_overwrite(fd, NEXT_NAME, text); /* space for the next change; may fail harmlessly */
     else
         r = explain_errno(why, "write " STORE_DIR_NAME);
     close(fd);
     return r;
-}
-
-bool store_dir_sync(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = fd >= 0 && fsync(fd) == 0;
-
-    if (fd >= 0)
-        close(fd);
-    return ok;
 }

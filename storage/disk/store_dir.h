@@ -26,7 +26,4 @@ int store_dir_begin(const char *dir, uint32_t *ret_format, char why[STORE_DIR_WH
  * -ERR_IO: a write or sync has failed. */
 int store_dir_mark(const char *dir, uint32_t format, char why[STORE_DIR_WHY_BYTES]);
 
-/* Syncs a directory, which makes its entries durable. False: see errno. */
-bool store_dir_sync(const char *dir);
-
 #endif

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/err.h"
-#include "storage/disk/thread.h"
+#include "proto/os/thread.h"
 
 struct reader_request {
     struct reader_request *next;

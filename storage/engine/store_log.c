@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/os/file.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/disk/store_dir.h"
 #include "storage/disk/suspect.h"
@@ -314,15 +315,6 @@ static uint64_t choose_sizes(struct store_log *s, const struct store_log_options
                : log_bytes_for(o->tables_bytes ? o->tables_bytes : tables_bytes_max(s));
 }
 
-/* Syncs the parent of dir: the directory's own entry must be as durable as its content. */
-static int sync_parent(const char *dir)
-{
-    char parent[4096 + sizeof("/..")];
-    int n = snprintf(parent, sizeof(parent), "%s/..", dir);
-
-    return n > 0 && (size_t)n < sizeof(parent) && store_dir_sync(parent) ? 0 : -ERR_IO;
-}
-
 static int choose_log_dir(const struct store_log_options *o, char *out, size_t size, char *why)
 {
     int n = o->log_dir ? snprintf(out, size, "%s", o->log_dir)
@@ -333,7 +325,7 @@ static int choose_log_dir(const struct store_log_options *o, char *out, size_t s
     if (mkdir(out, 0700) != 0 && errno != EEXIST)
         return explain(why, errno == ENOSPC ? -ERR_NO_SPACE : -ERR_IO, o->lmdb.dir,
                        "cannot make the directory of its log");
-    if (sync_parent(out) < 0)
+    if (file_sync_above(out) < 0)
         return explain(why, -ERR_IO, o->lmdb.dir, "cannot sync the directory of its log");
     return 0;
 }

@@ -24,14 +24,13 @@
  * restart would repeat wipes over records that came after them, and those records may exist on disk
  * only, once their owner has freed the memory.
  */
+#include "proto/os/clocks.h"
+#include "proto/os/thread.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
-
-#include "storage/disk/thread.h"
 
 #define APPLY_TICK_MS 1000u
 /* Ticks without a write after which a table goes to disk, so that reads need not search it. */
@@ -46,7 +45,6 @@
 int apply_init(struct store_log *s)
 {
     struct apply *a = &s->apply;
-    pthread_condattr_t attr;
 
     *a = (struct apply){.wait_lsn = LSN_NONE, .remake = ZONES, .stray_zone = ZONES};
     a->loads_tail = &a->loads;
@@ -57,10 +55,7 @@ int apply_init(struct store_log *s)
     a->ticks_unchanged = calloc(s->n_parts, sizeof(*a->ticks_unchanged));
     a->zone = calloc(1, sizeof(*a->zone));
     pthread_mutex_init(&a->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&a->more, &attr);
-    pthread_condattr_destroy(&attr);
+    thread_cond_init(&a->more);
     return a->frozen && a->taken && a->lsn_applied && a->lsn_seen && a->ticks_unchanged && a->zone
                ? 0
                : -ERR_NO_MEMORY;
@@ -139,11 +134,7 @@ void notify_held_up(struct store_log *s)
 /* Under the lock: waits until signalled, at most `ms`. */
 static void wait_ms(struct apply *a, uint64_t ms)
 {
-    uint64_t until_ms = space_now_ms() + ms;
-    struct timespec end = {.tv_sec = (time_t)(until_ms / 1000),
-                           .tv_nsec = (long)(until_ms % 1000) * 1000000};
-
-    pthread_cond_timedwait(&a->more, &a->lock, &end);
+    thread_cond_wait(&a->more, &a->lock, clock_ms() + ms);
 }
 
 static void wait_tick(struct apply *a)
@@ -498,7 +489,7 @@ static bool anybody_writes(struct store_log *s)
 static int pass_rest(struct store_log *s, uint64_t ms)
 {
     struct apply *a = &s->apply;
-    uint64_t now_ms = space_now_ms(), until_ms = now_ms + ms;
+    uint64_t now_ms = clock_ms(), until_ms = now_ms + ms;
     int r = loads_between(s);
 
     while (r == 0 && now_ms < until_ms && anybody_writes(s) && pass_ease(s) > 0) {
@@ -506,7 +497,7 @@ static int pass_rest(struct store_log *s, uint64_t ms)
         wait_ms(a, until_ms - now_ms < PASS_LOOK_MS ? until_ms - now_ms : PASS_LOOK_MS);
         pthread_mutex_unlock(&a->lock);
         r = loads_between(s);
-        now_ms = space_now_ms();
+        now_ms = clock_ms();
     }
     return r;
 }
@@ -546,13 +537,13 @@ static int pass_run(struct store_log *s)
 
     while (r == 0 && !pass->finished) {
         uint32_t ease = pass_ease(s);
-        uint64_t begin_ms = space_now_ms();
+        uint64_t begin_ms = clock_ms();
 
         pass->pages_max = pace_pages(ease);
         r = run_slice(s, pass_slice, pass);
         publish_progress(s, pass);
         if (r == 0 && !pass->finished)
-            r = pass_rest(s, pace_rest_ms(ease, space_now_ms() - begin_ms));
+            r = pass_rest(s, pace_rest_ms(ease, clock_ms() - begin_ms));
     }
     if (r == 0)
         pass_end(s, pass);
@@ -746,14 +737,14 @@ static void *apply_main(void *arg)
 {
     struct store_log *s = arg;
     struct apply *a = &s->apply;
-    uint64_t tick_ms = space_now_ms() + APPLY_TICK_MS;
+    uint64_t tick_ms = clock_ms() + APPLY_TICK_MS;
     int r = 0;
 
     /* Threads that answer clients or decide about rings must not be preempted for milliseconds. */
     thread_is_bulk();
     pthread_mutex_lock(&a->lock);
     while (r >= 0) {
-        bool tick = space_now_ms() >= tick_ms;
+        bool tick = clock_ms() >= tick_ms;
         uint64_t ms = APPLY_TICK_MS;
         bool purge = !a->stopping && purge_is_due(s, &ms);
         bool busy = has_tables(s) || has_load(s) || has_remake(a) || purge;
@@ -765,7 +756,7 @@ static void *apply_main(void *arg)
             continue;
         }
         if (tick)
-            tick_ms = space_now_ms() + APPLY_TICK_MS;
+            tick_ms = clock_ms() + APPLY_TICK_MS;
         a->kicked = false;
         r = work(s, tick, purge);
         if (r > 0)

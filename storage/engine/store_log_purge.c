@@ -40,6 +40,7 @@
  * of the time that the slice took. It does not pause while puts are refused for lack of space,
  * because they wait for the space that it frees.
  */
+#include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
@@ -248,7 +249,7 @@ bool purge_is_due(struct store_log *s, uint64_t *ret_wait_ms)
         a->purge_queue = 0;
         return false;
     }
-    now_ms = space_now_ms();
+    now_ms = clock_ms();
     if (now_ms >= a->purge_ms)
         return true;
     if (a->purge_ms - now_ms < *ret_wait_ms)
@@ -267,7 +268,7 @@ int purge_run(struct store_log *s)
     struct apply *a = &s->apply;
     uint32_t queue = a->purge_queue;
     struct purge *purge = &s->parts[queue].purge;
-    uint64_t begin_ms = space_now_ms(), end_ms, rest_ms;
+    uint64_t begin_ms = clock_ms(), end_ms, rest_ms;
     int r = apply_try_slice(s, run_slice, purge, s->slice_records);
 
     if (r == COMMIT_FULL && s->slice_records > PURGE_RECORDS_FEW)
@@ -275,7 +276,7 @@ int purge_run(struct store_log *s)
     if (r < 0)
         return r;
     apply_look_at_space(s);
-    end_ms = space_now_ms();
+    end_ms = clock_ms();
     rest_ms = atomic_load(&s->space.low) ? 0 : PURGE_REST_SLICES * (end_ms - begin_ms);
     a->purge_ms = end_ms + (rest_ms < PURGE_REST_MS_MAX ? rest_ms : PURGE_REST_MS_MAX);
     a->purge_queue = (queue + 1) % s->n_parts;

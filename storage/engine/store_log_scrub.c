@@ -16,12 +16,12 @@
  *
  * The thread begins with the first slice that is asked for, and sleeps between them.
  */
+#include "proto/os/thread.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
 
 #include "storage/disk/fault_guard.h"
-#include "storage/disk/thread.h"
 #include "storage/scrub_fold.h"
 
 void scrubber_init(struct store_log *s)

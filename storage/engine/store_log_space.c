@@ -9,6 +9,7 @@
  * The estimate assumes that each record in the tables takes new space, though some replace records
  * and many share a page. The true size shows only in the data file.
  */
+#include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
 /* Least size of a put that must itself fit into the room left. A smaller put only needs some room:
@@ -86,7 +87,7 @@ static bool refuses_puts(const struct store_log *s)
     uint64_t refused_ms = atomic_load_explicit(&s->refused_ms, memory_order_relaxed);
 
     return atomic_load_explicit(&s->space.low, memory_order_relaxed) ||
-           (refused_ms && space_now_ms() - refused_ms < REFUSED_TOLD_MS);
+           (refused_ms && clock_ms() - refused_ms < REFUSED_TOLD_MS);
 }
 
 /* True if the map is the cause. While the data file has room, a log without space is the cause. */
@@ -109,7 +110,7 @@ void store_log_space_stats(const struct store_log *s, struct store_stats *ret)
 
 static void look_at_others(struct store_log *s)
 {
-    uint64_t now_ms = space_now_ms();
+    uint64_t now_ms = clock_ms();
 
     if (now_ms < s->apply.others_ms)
         return;
@@ -133,7 +134,7 @@ static struct room refresh(struct store_log *s)
  * because scattered free pages are all searched for little gain. */
 static bool give_back(struct store_log *s, uint64_t bytes)
 {
-    uint64_t now_ms = space_now_ms(), given;
+    uint64_t now_ms = clock_ms(), given;
 
     if (bytes == 0 || now_ms < s->apply.give_ms)
         return false;

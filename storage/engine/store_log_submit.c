@@ -24,6 +24,7 @@
  * refused as FULL. So puts slow down to the pace of the disk instead of stopping when both tables
  * are full. They stop only if nearly all of a table lies in one range, until that range is on disk.
  */
+#include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
@@ -272,7 +273,7 @@ static int list_state(struct submit *m, struct slice store_key, const struct sto
 
 static int refuse(struct submit *m)
 {
-    atomic_store_explicit(&m->s->refused_ms, space_now_ms(), memory_order_relaxed);
+    atomic_store_explicit(&m->s->refused_ms, clock_ms(), memory_order_relaxed);
     return -ERR_NO_SPACE;
 }
 

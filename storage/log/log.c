@@ -21,6 +21,7 @@
  *
  * One lock for everything, held for moments. Callbacks are called without it.
  */
+#include "proto/os/thread.h"
 #include "storage/log/log_impl.h"
 
 #include <assert.h>
@@ -32,7 +33,6 @@
 #include <unistd.h>
 
 #include "proto/err.h"
-#include "storage/disk/thread.h"
 
 void log_publish_used(struct log *l)
 {
@@ -430,7 +430,6 @@ static int check_options(const struct log_options *o, char why[LOG_WHY_BYTES])
 static struct log *log_make(const struct log_options *options)
 {
     struct log *l = calloc(1, sizeof(*l));
-    pthread_condattr_t monotonic;
 
     if (!l)
         return NULL;
@@ -443,10 +442,7 @@ static struct log *log_make(const struct log_options *options)
     log_room_init(&l->room, options->segment_bytes);
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->more, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&l->work, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    thread_cond_init(&l->work);
     if (l->dir && log_direct_init(&l->direct) == 0)
         return l;
     log_free(l);

@@ -106,7 +106,7 @@ struct log {
     bool try_again;       /* log_release was called since that attempt */
     bool log_waits;       /* the log thread sleeps */
     bool keeper_waits;
-    time_t unshare_s; /* keeper only: monotonic time of the next fs_kind_unshare round */
+    uint64_t unshare_s; /* keeper only: monotonic time of the next fs_kind_unshare round */
     bool started;
 
     struct log_round round;

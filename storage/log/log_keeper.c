@@ -12,11 +12,11 @@
  * Only this thread makes and removes files, so no client waits for that. In the long run it is
  * idle: the log has grown to the size that it needs and reuses its segments.
  */
+#include "proto/os/clocks.h"
+#include "proto/os/thread.h"
 #include "storage/log/log_impl.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "proto/err.h"
 #include "storage/disk/fs_kind.h"
@@ -24,24 +24,15 @@
 #define RETRY_S 1
 #define UNSHARE_S 60
 
-static struct timespec monotonic(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now;
-}
-
 /* With the lock held. Waits until RETRY_S has passed, log_release was called, or the log stops. */
 static void wait_for_space(struct log *l)
 {
-    struct timespec until = monotonic();
-    int r = 0;
+    uint64_t until_ms = clock_ms() + RETRY_S * 1000ull;
+    bool is_early = true;
 
-    until.tv_sec += RETRY_S;
     l->keeper_waits = true;
-    while (r != ETIMEDOUT && !l->try_again && !atomic_load(&l->stopping))
-        r = pthread_cond_timedwait(&l->work, &l->lock, &until);
+    while (is_early && !l->try_again && !atomic_load(&l->stopping))
+        is_early = thread_cond_wait(&l->work, &l->lock, until_ms);
     l->keeper_waits = false;
 }
 
@@ -119,14 +110,12 @@ static void tell_short(struct log *l, const char *why)
 /* Sleeps until there is work. Called with the lock held; unlocks meanwhile. */
 static void rest(struct log *l)
 {
-    struct timespec until = {.tv_sec = l->unshare_s};
-
     l->no_space = false;
     tell(l);
     if (log_wants_segment(l) || log_drops_segment(l) || atomic_load(&l->stopping))
         return;
     l->keeper_waits = true;
-    pthread_cond_timedwait(&l->work, &l->lock, &until);
+    thread_cond_wait(&l->work, &l->lock, l->unshare_s * 1000);
     l->keeper_waits = false;
 }
 
@@ -137,7 +126,7 @@ static void unshare_segments(struct log *l)
     char why[LOG_WHY_BYTES], name[LOG_FILE_NAME_BYTES];
     size_t i = 0;
 
-    l->unshare_s = monotonic().tv_sec + UNSHARE_S;
+    l->unshare_s = clock_ms() / 1000 + UNSHARE_S;
     pthread_mutex_unlock(&l->lock);
     while (i < l->n_segments && fs_kind_unshare(l->segments[i]->fd))
         i++;
@@ -183,7 +172,7 @@ void *log_keeper_main(void *arg)
 
     pthread_mutex_lock(&l->lock);
     while (r >= 0 && !atomic_load(&l->stopping) && !atomic_load(&l->failed)) {
-        if (monotonic().tv_sec >= l->unshare_s)
+        if (clock_ms() / 1000 >= l->unshare_s)
             unshare_segments(l);
         else if (log_drops_segment(l))
             r = drop_segment(l, why);

@@ -13,6 +13,7 @@
  * Workers never sync by themselves. That would make a lone client a quarter faster, but the
  * worker's readers would wait for the disk. Waking this thread by a semaphore gains nothing.
  */
+#include "proto/os/clocks.h"
 #include "storage/log/log_impl.h"
 
 #include <assert.h>
@@ -182,14 +183,6 @@ static bool gather(struct log *l)
     return some;
 }
 
-static uint64_t monotonic_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
 /* True if lists came while the group was being synced: several writes are under way. */
 static bool is_crowded(struct log *l)
 {
@@ -215,7 +208,7 @@ void *log_writer_main(void *arg)
     char why[LOG_WHY_BYTES];
 
     while (gather(l)) {
-        uint64_t begun_ns = monotonic_ns();
+        uint64_t begun_ns = clock_ns();
         bool crowded;
 
         if (l->round.group.count && write_group(l, why) < 0) {
@@ -228,7 +221,7 @@ void *log_writer_main(void *arg)
         crowded = is_crowded(l); /* before the answers let the same writer come again */
         finish_group(l);
         if (crowded)
-            linger(l, monotonic_ns() - begun_ns);
+            linger(l, clock_ns() - begun_ns);
     }
     return NULL;
 }

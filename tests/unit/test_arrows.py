@@ -24,8 +24,10 @@ COMMAND = ("client", "client/json", "client/command", "client/command/text")
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
 # Every room may also include proto, and every room of the server may include server/base.
+# Every room but those of NO_OS may include proto/os.
 ROOMS = {
     "proto": (),
+    "proto/os": (),
     "proto/tls": (),
 
     "storage": (),
@@ -59,8 +61,7 @@ ROOMS = {
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
                             "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
                             "server/core/membership/lineage.h", "proto/tls"),
-    "server/edge/security": ("server/edge/process", "server/core/access", "storage/disk/thread.h",
-                             "proto/tls"),
+    "server/edge/security": ("server/edge/process", "server/core/access", "proto/tls"),
     "server/edge/loop": ("server/edge/security", "server/edge/process", "server/core/seam",
                          "server/core/value", "proto/tls"),
     "server/edge/front": ("server/edge/security", "server/edge/loop", "server/edge/process",
@@ -145,6 +146,8 @@ GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_(descrip
 
 # What a pure room must not even know.
 PURE = re.compile(r"proto|server/(base|core)(/.*)?")
+# The core calls into these two rooms of the store, and the simulator runs them.
+NO_OS = re.compile(PURE.pattern + r"|storage|storage/model")
 IMPURE = re.compile(
     r"(pthread|threads|time|sys/time|sys/socket|sys/stat|sys/mman|unistd|fcntl|poll|signal|syslog"
     r"|netinet/.*|arpa/.*|netdb|sys/random)\.h")
@@ -156,6 +159,8 @@ IMPURE_ALLOWED = re.compile(r"proto/(resolve\.[ch]|address\.c)")
 def allows(room, target):
     """Whether files of a room may include this file."""
     there = os.path.dirname(target)
+    if there == "proto/os":
+        return not NO_OS.fullmatch(room)
     if there in (room, "proto") or (there == "server/base" and room.startswith("server/")):
         return True
     return any(entry in (there, target) or (entry.endswith("/*") and
@@ -272,6 +277,10 @@ PLANTED_BAD = [
     ("server/core/request/x.c", '#include "server/core/replica/replica.h"'),
     ("server/core/upkeep/x.c", '#include "server/core/replica/replica.h"'),
     ("server/core/upkeep/x.c", "#include <time.h>"),
+    ("server/core/upkeep/x.c", '#include "proto/os/clocks.h"'),
+    ("server/base/x.c", '#include "proto/os/clocks.h"'),
+    ("proto/x.c", '#include "proto/os/file.h"'),
+    ("storage/x.c", '#include "proto/os/clocks.h"'),
     ("server/core/replica/x.c", '#include "server/core/request/op.h"'),
     ("server/core/placement/x.c", '#include "server/core/register/register.h"'),
     ("server/core/register/x.c", '#include "server/core/placement/plan.h"'),
@@ -309,7 +318,7 @@ PLANTED_BAD = [
 PLANTED_GOOD = [
     ("proto/wire_peer.c", '#include "peer.pb-c.h"'),
     ("proto/token.c", "#include <murmurhash.h>"),
-    ("storage/log/x.c", '#include "storage/disk/thread.h"'),
+    ("storage/log/x.c", '#include "proto/os/thread.h"'),
     ("storage/lmdb/store_lmdb_env.c", "#include <lmdb.h>"),
     ("storage/engine/x.c", '#include "storage/log/log.h"'),
     ("server/core/value/x.c", '#include "storage/store.h"'),

@@ -2,26 +2,18 @@
  * from that node. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
 #include "proto/address.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
 
 struct ping {
     struct quoit_result r;
     uint64_t us;
     char endpoint[LIMIT_ADDRESS_BYTES + 16];
 };
-
-static uint64_t clock_us(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
 
 static json_t *ping_json(const struct ping *p)
 {
@@ -67,9 +59,9 @@ static int ping_one(struct cli *cli, struct slice entry, json_t *list)
     if (code != CLI_OK)
         return code;
     if (quoit_ping(alone.q, &cli_at_once, &p.r) == 0) {
-        p.us = clock_us();
+        p.us = clock_ns() / 1000;
         quoit_ping(alone.q, &cli_at_once, &p.r);
-        p.us = clock_us() - p.us;
+        p.us = clock_ns() / 1000 - p.us;
     }
     code = exit_of_code(p.r.code);
     if (p.r.code < 0)

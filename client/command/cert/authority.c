@@ -18,14 +18,14 @@
 #define FILE_OLD_KEY "old.key"
 #define FILE_CLUSTER "cluster"
 /* Leaves room for the longest name below DIR, so that no later path can be too long. */
-#define DIR_BYTES_MAX (SECRET_PATH_BYTES - 512u)
+#define DIR_BYTES_MAX (FILE_PATH_BYTES - 512u)
 
 int authority_init(struct authority *a, const char *dir)
 {
     *a = (struct authority){.dir = dir ? dir : AUTHORITY_DIR_DEFAULT, .lock_fd = -1};
     if (!*a->dir || strlen(a->dir) > DIR_BYTES_MAX)
         return report_usage(NULL, "--dir needs the path of a folder");
-    secret_file_path(a->dir, "authority", a->folder);
+    file_path(a->dir, "authority", a->folder);
     return CLI_OK;
 }
 
@@ -48,13 +48,13 @@ enum authority_state authority_state(const struct authority *a)
 }
 
 void authority_folder_of(const struct authority *a, const struct identity *who,
-                         char ret[SECRET_PATH_BYTES])
+                         char ret[FILE_PATH_BYTES])
 {
     char name[NAME_ENCODED_BYTES], below[NAME_ENCODED_BYTES + 8];
 
     name_encode(who->name, name);
     snprintf(below, sizeof(below), "%s/%s", who->kind == IDENTITY_NODE ? "nodes" : "users", name);
-    secret_file_path(a->dir, below, ret);
+    file_path(a->dir, below, ret);
 }
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -72,12 +72,12 @@ bool cluster_id_parse(struct slice text, struct wire_id *ret)
 
 static int read_cluster(struct authority *a)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     CLEANUP(secret_file_forget) struct buf bytes = {0};
     struct slice text;
     int code;
 
-    secret_file_path(a->folder, FILE_CLUSTER, file);
+    file_path(a->folder, FILE_CLUSTER, file);
     code = folder_read(file, &bytes);
     text = buf_slice(&bytes);
     if (text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
@@ -95,19 +95,19 @@ static int read_cluster(struct authority *a)
 
 static int read_trusted(struct authority *a)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
     signer_close(&a->signer);
     certificates_deinit(&a->trusted);
-    secret_file_path(a->folder, TLS_FILE_AUTHORITY, file);
+    file_path(a->folder, TLS_FILE_AUTHORITY, file);
     return certificates_read(&a->trusted, file);
 }
 
 static int open_signer(struct authority *a)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
-    secret_file_path(a->folder, FILE_KEY, file);
+    file_path(a->folder, FILE_KEY, file);
     return signer_open(&a->signer, file, &a->trusted);
 }
 
@@ -230,18 +230,18 @@ static int put(const char *folder, struct folder_file file, int code)
 static int spread_below(const struct authority *a, const char *below, struct folder_file file,
                         int code)
 {
-    char parent[SECRET_PATH_BYTES], folder[SECRET_PATH_BYTES];
+    char parent[FILE_PATH_BYTES], folder[FILE_PATH_BYTES];
     struct dirent **entries = NULL;
     int n;
 
-    secret_file_path(a->dir, below, parent);
+    file_path(a->dir, below, parent);
     n = scandir(parent, &entries, is_visible, NULL);
     if (n < 0 && errno != ENOENT) {
         report("cannot read %s: %s", parent, strerror(errno));
         code = CLI_ERROR;
     }
     for (int i = 0; i < n; i++) {
-        secret_file_path(parent, entries[i]->d_name, folder);
+        file_path(parent, entries[i]->d_name, folder);
         if (goes_on(code) && folder_has(folder, TLS_FILE_AUTHORITY))
             code = put(folder, file, code);
         free(entries[i]);
@@ -259,13 +259,13 @@ static int spread(const struct authority *a, struct folder_file file)
 static int append_old_crl(const struct authority *a, const struct certificates *revoked,
                           struct buf *out)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     struct signer old;
     int code;
 
     if (!folder_has(a->folder, FILE_OLD_KEY))
         return CLI_OK;
-    secret_file_path(a->folder, FILE_OLD_KEY, file);
+    file_path(a->folder, FILE_OLD_KEY, file);
     code = signer_open(&old, file, &a->trusted);
     if (code == CLI_OK)
         code = crl_append(&old, revoked, out);
@@ -292,14 +292,14 @@ int authority_write_crl(const struct authority *a, const struct certificates *re
 
 int authority_copy_crl(const struct authority *a, const char *folder)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     CLEANUP(secret_file_forget) struct buf pem = {0};
     int code;
 
     if (!folder_has(a->folder, TLS_FILE_REVOKED) || crl_is_foreign(a->folder) ||
         crl_is_foreign(folder))
         return CLI_OK;
-    secret_file_path(a->folder, TLS_FILE_REVOKED, file);
+    file_path(a->folder, TLS_FILE_REVOKED, file);
     code = folder_read(file, &pem);
     return code == CLI_OK ? folder_put(folder, TLS_FILE_REVOKED, buf_slice(&pem)) : code;
 }
@@ -318,11 +318,11 @@ int authority_next(struct authority *a, uint64_t expires_ms)
 {
     CLEANUP(buf_deinit) struct buf pem = {0};
     CLEANUP(secret_file_forget) struct buf old_key = {0};
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     CLEANUP(pair_deinit) struct pair pair = {0};
     int code = signer_make_authority(expires_ms, &pair);
 
-    secret_file_path(a->folder, FILE_KEY, file);
+    file_path(a->folder, FILE_KEY, file);
     if (code == CLI_OK)
         code = folder_read(file, &old_key);
     if (code == CLI_OK)

@@ -22,8 +22,8 @@
 
 struct authority {
     const char *dir;
-    char folder[SECRET_PATH_BYTES]; /* DIR/authority */
-    int lock_fd;                    /* -1: not locked */
+    char folder[FILE_PATH_BYTES]; /* DIR/authority */
+    int lock_fd;                  /* -1: not locked */
     struct wire_id cluster;
     struct certificates trusted;
     struct signer signer;
@@ -67,7 +67,7 @@ int authority_copy_crl(const struct authority *a, const char *folder);
 int authority_pem(const struct authority *a, struct buf *out);
 /* DIR/nodes/NAME or DIR/users/NAME. */
 void authority_folder_of(const struct authority *a, const struct identity *who,
-                         char ret[SECRET_PATH_BYTES]);
+                         char ret[FILE_PATH_BYTES]);
 /* 32 hexadecimal digits, not all zero. */
 bool cluster_id_parse(struct slice text, struct wire_id *ret);
 

@@ -11,7 +11,7 @@ struct cluster {
     struct cli *cli;
     const struct quoit_status *status; /* until the next request */
     struct quoit_access access;        /* as the last QUOIT_ACCESS_LIST has told it */
-    char root[SECRET_PATH_BYTES];      /* stands in for --tls */
+    char root[FILE_PATH_BYTES];        /* stands in for --tls */
 };
 
 /* Connects, and lists. Without --tls and --user it logs in with root's folder in the authority's

@@ -44,7 +44,7 @@ static int add_revoked(struct task *t)
 
 static int tell(const struct task *t)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     struct table table = cert_view_table();
     json_t *list = json_array();
 
@@ -53,7 +53,7 @@ static int tell(const struct task *t)
     if (!cli_talks(t->cli))
         return cert_view_finish(t->cli, list);
     json_decref(list);
-    secret_file_path(t->a.folder, TLS_FILE_REVOKED, file);
+    file_path(t->a.folder, TLS_FILE_REVOKED, file);
     cert_view_say(stdout, "Wrote %s, which lists %zu certificate%s.", file, t->listed.n,
                   text_plural(t->listed.n));
     for (size_t i = 0; i < t->listed.n; i++)

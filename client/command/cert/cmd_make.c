@@ -209,7 +209,7 @@ static int cmd_cert_authority(struct cli *cli)
 
 static int make_holder(struct task *t, const struct wish *wish)
 {
-    char folder[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES];
     struct text what;
     bool renews = issue_newest(&t->a, &wish->who) != NULL;
     int code = issue_to_folder(t->cli, &t->a, wish);
@@ -226,7 +226,7 @@ static int make_holder(struct task *t, const struct wish *wish)
 
 static struct text folder_word(const struct task *t, const struct identity *who)
 {
-    char folder[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES];
 
     authority_folder_of(&t->a, who, folder);
     return cert_view_word(folder);
@@ -332,7 +332,7 @@ static int cmd_cert_user(struct cli *cli)
  * if root is on record and this node is not, the folder has only been moved. */
 static int init_authority(struct task *t, const struct identity *node, const struct identity *root)
 {
-    char folder[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES];
     int code = authority_lock(&t->a);
 
     if (code == CLI_OK)

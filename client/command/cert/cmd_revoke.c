@@ -52,15 +52,14 @@ static bool is_in_force(const struct task *t, const struct certificate *c)
 
 static int read_file(struct task *t, const char *path, struct certificates *ret)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     struct stat st;
     int code;
 
     if (stat(path, &st) < 0 && !strpbrk(path, "./"))
         return report_usage(t->cli,
                             "cert revoke needs user NAME, node NAME, or a FILE that exists");
-    if (folder_has(path, TLS_FILE_CERTIFICATE) &&
-        secret_file_path(path, TLS_FILE_CERTIFICATE, file) == 0)
+    if (folder_has(path, TLS_FILE_CERTIFICATE) && file_path(path, TLS_FILE_CERTIFICATE, file) == 0)
         path = file;
     code = certificates_read(ret, path);
     if (code != CLI_OK)
@@ -124,10 +123,10 @@ static void warn(struct task *t, const char *danger)
 static void check_own(struct task *t)
 {
     const char *tls = t->cli->opt.of[OPT_TLS];
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
     if (tls && folder_has(tls, TLS_FILE_CERTIFICATE) &&
-        secret_file_path(tls, TLS_FILE_CERTIFICATE, file) == 0 &&
+        file_path(tls, TLS_FILE_CERTIFICATE, file) == 0 &&
         certificates_read(&t->own, file) == CLI_OK && is_chosen(t, &t->own.list[0].who.key))
         warn(t, "this command is logged in with one of these keys, and would lock itself out.");
 }
@@ -211,9 +210,9 @@ static void check_authority_of_user(const struct task *t, const struct certifica
 {
     const char *tls = t->cli->opt.of[OPT_TLS];
     CLEANUP(certificates_deinit) struct certificates trusted = {0};
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
-    if (tls && secret_file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
+    if (tls && file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
         certificates_read(&trusted, file) == CLI_OK && !leads_to(chain, &trusted))
         report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
                "cluster. The key stays valid in every other one: check --tls and --endpoints.",

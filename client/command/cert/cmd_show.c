@@ -62,14 +62,14 @@ static int check_usable(const char *dir, enum identity_kind kind)
 static int show_holder(const struct cli *cli, const char *dir, json_t *list)
 {
     enum identity_kind kind = IDENTITY_NONE;
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     int code = CLI_OK;
 
     if (folder_has(dir, TLS_FILE_CERTIFICATE)) {
-        secret_file_path(dir, TLS_FILE_CERTIFICATE, file);
+        file_path(dir, TLS_FILE_CERTIFICATE, file);
         code = show_file(cli, file, list, &kind);
     }
-    secret_file_path(dir, TLS_FILE_AUTHORITY, file);
+    file_path(dir, TLS_FILE_AUTHORITY, file);
     if (code == CLI_OK)
         code = show_file(cli, file, list, NULL);
     fflush(stdout);
@@ -92,7 +92,7 @@ static const char *note_on(const struct authority *a, const struct certificate *
 static void list_one(const struct authority *a, const struct certificate *c, json_t *list,
                      struct table *t)
 {
-    char folder[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES];
     const char *path = a->folder;
 
     if (!c->is_authority) {

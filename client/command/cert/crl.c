@@ -14,11 +14,11 @@
 /* Leaves *ret empty if the folder has no list. */
 static int read_text(const char *folder, struct buf *ret)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
     if (!folder_has(folder, TLS_FILE_REVOKED))
         return CLI_OK;
-    secret_file_path(folder, TLS_FILE_REVOKED, file);
+    file_path(folder, TLS_FILE_REVOKED, file);
     return folder_read_pem(file, ret);
 }
 

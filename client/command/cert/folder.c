@@ -17,9 +17,9 @@
 
 bool folder_has(const char *path, const char *name)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
-    return secret_file_path(path, name, file) == 0 &&
+    return file_path(path, name, file) == 0 &&
            (access(file, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR));
 }
 
@@ -71,17 +71,14 @@ static int release_signals(const sigset_t *before, int rc, const char *path)
  * to another group. */
 static int set_rights(const char *path, uid_t owner, gid_t group, mode_t mode)
 {
-    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), rc, error;
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), rc;
 
     if (fd < 0)
         return -1;
     rc = fchown(fd, geteuid() == 0 ? owner : (uid_t)-1, group);
     if (rc == 0 || (geteuid() != 0 && !(mode & S_IRWXG)))
         rc = fchmod(fd, mode) < 0 ? -1 : fsync(fd);
-    error = errno;
-    close(fd);
-    errno = error;
-    return rc;
+    return file_close_after(fd, rc);
 }
 
 /* Gives `file` the rights of the file `name` in the folder `old`. Without such a file it belongs to
@@ -90,10 +87,10 @@ static int inherit_rights(const char *file, const char *old, const char *name)
 {
     const char *ending = strrchr(name, '.');
     mode_t allowed = ending && !strcmp(ending, ".key") ? 0770 : 0777;
-    char before[SECRET_PATH_BYTES];
+    char before[FILE_PATH_BYTES];
     struct stat st;
 
-    if (secret_file_path(old, name, before) < 0)
+    if (file_path(old, name, before) < 0)
         return -1;
     if (stat(before, &st) == 0)
         return set_rights(file, st.st_uid, st.st_gid, st.st_mode & allowed);
@@ -106,10 +103,10 @@ static int inherit_rights(const char *file, const char *old, const char *name)
  * name, because a node may read it at once. */
 static int put(const char *path, const char *old, const char *name, struct slice bytes)
 {
-    char file[SECRET_PATH_BYTES], fresh[SECRET_PATH_BYTES + 8];
+    char file[FILE_PATH_BYTES], fresh[FILE_PATH_BYTES + 8];
     int error;
 
-    if (secret_file_path(path, name, file) < 0)
+    if (file_path(path, name, file) < 0)
         return -1;
     snprintf(fresh, sizeof(fresh), "%s.staged", file);
     if (secret_file_write(fresh, bytes) == 0 && inherit_rights(fresh, old, name) == 0 &&
@@ -160,7 +157,7 @@ static bool is_named(const char *name, const struct folder_file *files, size_t n
 /* Gives the stage the other files of the old folder, if there is one. */
 static int inherit(const char *path, const char *stage, const struct folder_file *files, size_t n)
 {
-    char to[SECRET_PATH_BYTES];
+    char to[FILE_PATH_BYTES];
     DIR *dir = opendir(path);
     int rc = 0, error;
 
@@ -169,7 +166,7 @@ static int inherit(const char *path, const char *stage, const struct folder_file
     for (const struct dirent *e; rc == 0 && (e = readdir(dir));) {
         if (is_named(e->d_name, files, n))
             continue;
-        rc = secret_file_path(stage, e->d_name, to);
+        rc = file_path(stage, e->d_name, to);
         if (rc == 0)
             rc = linkat(dirfd(dir), e->d_name, AT_FDCWD, to, 0);
         if (rc < 0 && e->d_type == DT_DIR)
@@ -185,7 +182,7 @@ static int inherit(const char *path, const char *stage, const struct folder_file
  * two renames leaves the old folder under a name that ends in ".old". */
 static int swap(const char *stage, const char *path)
 {
-    char aside[SECRET_PATH_BYTES + 8];
+    char aside[FILE_PATH_BYTES + 8];
     int error;
 
     if (rename(stage, path) == 0)
@@ -208,23 +205,23 @@ static int swap(const char *stage, const char *path)
 }
 
 /* Finds the folder itself, since `path` may be a link to another disk, and names its stage. */
-static int locate(const char *path, char real[SECRET_PATH_BYTES], char stage[SECRET_PATH_BYTES])
+static int locate(const char *path, char real[FILE_PATH_BYTES], char stage[FILE_PATH_BYTES])
 {
     const char *name;
     int n;
 
     if (!realpath(path, real))
-        snprintf(real, SECRET_PATH_BYTES, "%s", path);
+        snprintf(real, FILE_PATH_BYTES, "%s", path);
     name = strrchr(real, '/');
     name = name ? name + 1 : real;
-    n = snprintf(stage, SECRET_PATH_BYTES, "%.*s.%s.new", (int)(name - real), real, name);
+    n = snprintf(stage, FILE_PATH_BYTES, "%.*s.%s.new", (int)(name - real), real, name);
     errno = ENAMETOOLONG;
-    return n < 0 || (size_t)n >= SECRET_PATH_BYTES ? -1 : 0;
+    return n < 0 || (size_t)n >= FILE_PATH_BYTES ? -1 : 0;
 }
 
 static int replace(const char *path, const struct folder_file *files, size_t n_files)
 {
-    char real[SECRET_PATH_BYTES], stage[SECRET_PATH_BYTES];
+    char real[FILE_PATH_BYTES], stage[FILE_PATH_BYTES];
     struct stat st;
     int rc;
 

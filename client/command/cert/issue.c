@@ -83,18 +83,18 @@ static int is_record(const struct dirent *e)
 
 int issue_read_record(struct authority *a)
 {
-    char folder[SECRET_PATH_BYTES], file[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES], file[FILE_PATH_BYTES];
     struct dirent **entries = NULL;
     int code = CLI_OK, n;
 
-    secret_file_path(a->dir, "issued", folder);
+    file_path(a->dir, "issued", folder);
     n = scandir(folder, &entries, is_record, alphasort);
     if (n < 0 && errno != ENOENT) {
         report("cannot read %s: %s", folder, strerror(errno));
         code = CLI_ERROR;
     }
     for (int i = 0; i < n; i++) {
-        secret_file_path(folder, entries[i]->d_name, file);
+        file_path(folder, entries[i]->d_name, file);
         if (code == CLI_OK)
             code = certificates_read(&a->issued, file);
         a->last_number = strtoul(entries[i]->d_name, NULL, 10);
@@ -125,24 +125,24 @@ static void name_record(const struct authority *a, const struct certificate *c,
 
 void issue_unrecord(const struct authority *a, const struct pair *pair)
 {
-    char folder[SECRET_PATH_BYTES], name[RECORD_NAME_BYTES], file[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES], name[RECORD_NAME_BYTES], file[FILE_PATH_BYTES];
 
     name_record(a, &pair->chain.list[0], name);
-    secret_file_path(a->dir, "issued", folder);
-    if (secret_file_path(folder, name, file) == 0)
+    file_path(a->dir, "issued", folder);
+    if (file_path(folder, name, file) == 0)
         unlink(file);
 }
 
 int issue_record(struct authority *a, const struct pair *pair)
 {
-    char folder[SECRET_PATH_BYTES], file[RECORD_NAME_BYTES];
+    char folder[FILE_PATH_BYTES], file[RECORD_NAME_BYTES];
     const struct certificate *c = &pair->chain.list[0];
     CLEANUP(buf_deinit) struct buf pem = {0};
     int code = CLI_ERROR;
 
     a->last_number++;
     name_record(a, c, file);
-    secret_file_path(a->dir, "issued", folder);
+    file_path(a->dir, "issued", folder);
     if (certificate_pem(c, &pem) && certificates_add(&a->issued, c->x509))
         code = folder_put(folder, file, buf_slice(&pem));
     else
@@ -207,7 +207,7 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
 
 int issue_to_folder(const struct cli *cli, struct authority *a, const struct wish *wish)
 {
-    char folder[SECRET_PATH_BYTES];
+    char folder[FILE_PATH_BYTES];
     CLEANUP(buf_deinit) struct buf authorities = {0};
     CLEANUP(pair_deinit) struct pair pair = {0};
     int code = issue_make(cli, a, wish, &pair);

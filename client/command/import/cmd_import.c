@@ -145,10 +145,7 @@ static int read_all(struct import *im)
 
 static bool has_expired(const struct line_record *r)
 {
-    struct timespec now;
-
-    return r->expires_ms && timespec_get(&now, TIME_UTC) &&
-           r->expires_ms <= (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return r->expires_ms && r->expires_ms <= clock_wall_ms();
 }
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/os/file.h"
 #include "proto/slice.h"
 
 #define GENERATIONS_MAX 1024
@@ -17,16 +18,9 @@ static pid_t parent_of(pid_t pid)
 {
     char path[32], text[256];
     const char *name_end;
-    ssize_t n;
-    int fd;
 
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return 0;
-    n = read(fd, text, sizeof(text) - 1);
-    close(fd);
-    text[n > 0 ? n : 0] = '\0';
+    file_read_text(AT_FDCWD, path, text, sizeof(text));
     name_end = strrchr(text, ')'); /* "12 (any name) S 11 ..." */
     return name_end && strlen(name_end) > 4 ? (pid_t)strtol(name_end + 4, NULL, 10) : 0;
 }

@@ -1,6 +1,8 @@
 /* lease: see lease.h. */
 #include "client/command/lock/lease.h"
 
+#include "proto/os/clocks.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <pwd.h>
@@ -16,10 +18,7 @@
 
 uint64_t lease_now_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_BOOTTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return clock_read_ms(CLOCK_BOOTTIME);
 }
 
 struct lease_moments lease_moments(uint64_t since_ms, uint64_t ttl_ms)

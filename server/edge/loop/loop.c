@@ -17,13 +17,12 @@
  */
 #include "server/edge/loop/loop.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
 #define ID_SLOT_BITS 24
@@ -34,9 +33,7 @@ uint64_t loop_wall_ms(struct loop *l)
 {
     uint64_t now_ms = loop_now_ms(l);
     if (l->wall_at_ms != now_ms) {
-        struct timespec ts;
-        clock_gettime(CLOCK_REALTIME, &ts);
-        l->wall_ms = (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
+        l->wall_ms = clock_wall_ms();
         l->wall_at_ms = now_ms;
     }
     return l->wall_ms;

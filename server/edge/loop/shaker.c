@@ -2,8 +2,8 @@
 #include "server/edge/loop/shaker.h"
 
 #include "proto/err.h"
+#include "proto/os/thread.h"
 #include <sched.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -25,7 +25,6 @@ static void step_back(void)
     struct sched_param param = {0};
     id_t self = (id_t)gettid();
 
-    (void)pthread_setname_np(pthread_self(), "quoit-shaker");
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &param);
     (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + SHAKER_NICE);
 }
@@ -59,22 +58,6 @@ static void *run(void *arg)
         s->on_done(s->ctx);
     }
     return NULL;
-}
-
-/* Signals are for the loops; faults must still be reported. */
-static bool start(struct shaker *s)
-{
-    sigset_t blocked, before;
-
-    sigfillset(&blocked);
-    sigdelset(&blocked, SIGSEGV);
-    sigdelset(&blocked, SIGBUS);
-    sigdelset(&blocked, SIGFPE);
-    sigdelset(&blocked, SIGABRT);
-    pthread_sigmask(SIG_SETMASK, &blocked, &before);
-    s->runs = pthread_create(&s->thread, NULL, run, s) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return s->runs;
 }
 
 void shaker_init(struct shaker *s, void (*on_done)(void *ctx), void *ctx)
@@ -113,7 +96,9 @@ void shaker_deinit(struct shaker *s)
 
 int shaker_give(struct shaker *s, struct shaker_job *job, bool is_urgent)
 {
-    if (!s->runs && !start(s))
+    if (!s->runs)
+        s->runs = thread_start(&s->thread, "quoit-shaker", run, s) == 0;
+    if (!s->runs)
         return -ERR_NO_MEMORY;
     s->n_jobs++;
     pthread_mutex_lock(&s->lock);

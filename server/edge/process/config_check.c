@@ -5,6 +5,7 @@
  * these may come up later than the node. Such a failure is -ERR_NOT_YET, so that the service
  * manager tries again. */
 #include "proto/err.h"
+#include "proto/os/file.h"
 #include "proto/tls/secret_file.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>
@@ -16,18 +17,11 @@ int config_exit_status(int error)
     return error == -ERR_NOT_YET || error == -ERR_NO_MEMORY ? 1 : 2;
 }
 
-static bool has_file(const char *dir, const char *name)
-{
-    char file[SECRET_PATH_BYTES];
-
-    return secret_file_path(dir, name, file) == 0 && access(file, F_OK) == 0;
-}
-
 /* The error for something that the configuration names and the machine lacks. At a first start that
  * is most likely a typing error; if the node has run before, the machine is not ready. */
 static int missing(const struct config *c)
 {
-    return !c->check_config && has_file(c->data, "quoit.json") ? -ERR_NOT_YET : -ERR_CONFIG;
+    return !c->check_config && file_exists(c->data, "quoit.json") ? -ERR_NOT_YET : -ERR_CONFIG;
 }
 
 /* Drops the non-loopback addresses of a name that has both kinds. */

@@ -24,6 +24,7 @@
 #include "server/edge/process/disk.h"
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/os/file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -67,23 +68,11 @@ int disk_id_parse(const char *text, struct wire_id *ret)
 
 /* ---- taking the directory ------------------------------------------------------------------ */
 
-static int sync_dir(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return -1;
-    int rc = fsync(fd);
-    close(fd);
-    return rc;
-}
-
 /* Makes one directory and syncs the one that names it. Existing is fine. */
 static int make_dir(const char *path, char why[DISK_WHY_BYTES])
 {
-    char parent[DISK_PATH_BYTES + 4];
     if (mkdir(path, 0700) == 0) {
-        snprintf(parent, sizeof(parent), "%s/..", path);
-        if (sync_dir(parent) == 0)
+        if (file_sync_above(path) == 0)
             return 0;
     } else if (errno == EEXIST) {
         return 0;
@@ -123,41 +112,15 @@ static int lock_dir(struct disk *d, char why[DISK_WHY_BYTES])
 
 /* ---- quoit.json ---------------------------------------------------------------------------- */
 
-static int write_all(int fd, const char *data, size_t len)
-{
-    while (len > 0) {
-        ssize_t n = write(fd, data, len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return -1;
-        data += n;
-        len -= (size_t)n;
-    }
-    return 0;
-}
-
-/* No O_TRUNC: reuses the file's space, if it has any. */
-static bool write_new(struct disk *d, const char *text)
-{
-    int fd = openat(d->dir_fd, DISK_FILE_NEW, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    bool ok = fd >= 0 && write_all(fd, text, strlen(text)) == 0 &&
-              ftruncate(fd, (off_t)strlen(text)) == 0 && fsync(fd) == 0;
-    int saved = errno;
-    if (fd >= 0)
-        close(fd);
-    errno = saved;
-    return ok;
-}
-
 /* Replaces quoit.json by text, atomically and durably. */
 static int replace_file(struct disk *d, const char *text, char why[DISK_WHY_BYTES])
 {
-    bool is_written = write_new(d, text);
+    bool is_written = file_overwrite(d->dir_fd, DISK_FILE_NEW, text) == 0;
 
     if (is_written && renameat(d->dir_fd, DISK_FILE_NEW, d->dir_fd, DISK_FILE) == 0 &&
         fsync(d->dir_fd) == 0) {
-        write_new(d, text); /* reserves space for the next write; may fail harmlessly */
+        /* Reserves space for the next write; may fail harmlessly. */
+        file_overwrite(d->dir_fd, DISK_FILE_NEW, text);
         return 0;
     }
     say(why, "cannot write %s/%s: %s", d->dir, is_written ? DISK_FILE : DISK_FILE_NEW,

@@ -131,7 +131,7 @@ static int take_defaults(struct config *c, const char *host, char why[CONFIG_WHY
     if (c->insecure)
         return config_refuse(
             why, "a node that joins with a token always uses TLS: leave --insecure out");
-    if (!c->tls[0] && secret_file_path(c->data, "tls", c->tls) < 0)
+    if (!c->tls[0] && file_path(c->data, "tls", c->tls) < 0)
         return config_refuse(why, "the path of the data directory is too long");
     if (!c->given.listen)
         snprintf(c->listen.host, sizeof(c->listen.host), "%s", host);
@@ -181,7 +181,7 @@ static bool is_used(const struct join_token *token, const struct note *note)
 static int plan_with_new_token(struct config *c, const struct note *note,
                                char why[CONFIG_WHY_BYTES])
 {
-    char cluster[2 * WIRE_ID_BYTES + 1], tls[SECRET_PATH_BYTES];
+    char cluster[2 * WIRE_ID_BYTES + 1], tls[FILE_PATH_BYTES];
 
     disk_id_text(&c->token.cluster, cluster);
     if (strcmp(c->token.name, note->name) != 0 || strcmp(cluster, note->cluster) != 0)
@@ -235,11 +235,11 @@ static int plan_later_start(struct config *c, const char *file, char why[CONFIG_
 
 int joining_plan(struct config *c, char why[CONFIG_WHY_BYTES])
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
     if (!c->data[0])
         return 0; /* config_check says so */
-    if (secret_file_path(c->data, JOINING_FILE_DONE, file) == 0 && access(file, F_OK) == 0)
+    if (file_path(c->data, JOINING_FILE_DONE, file) == 0 && access(file, F_OK) == 0)
         return plan_later_start(c, file, why);
     if (!c->join_token[0])
         return 0;

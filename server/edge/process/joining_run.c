@@ -4,6 +4,8 @@
  * runs yet, and SIGINT and SIGTERM end the process at any point: the next start goes on.
  */
 #include "proto/err.h"
+#include "proto/os/clocks.h"
+#include "proto/os/file.h"
 #include "proto/tls/secret.h"
 #include "proto/tls/secret_file.h"
 #include "proto/tls/tls_call.h"
@@ -43,26 +45,11 @@ struct joining {
     struct join_parcel parcel; /* points into `plain` */
 };
 
-static uint64_t clock_ms(clockid_t clock)
-{
-    struct timespec t;
-
-    clock_gettime(clock, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-static bool has_file(const char *dir, const char *name)
-{
-    char file[SECRET_PATH_BYTES];
-
-    return secret_file_path(dir, name, file) == 0 && access(file, F_OK) == 0;
-}
-
 static int write_file(const char *dir, const char *name, struct slice bytes)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
-    if (secret_file_make_folder(dir) == 0 && secret_file_path(dir, name, file) == 0 &&
+    if (secret_file_make_folder(dir) == 0 && file_path(dir, name, file) == 0 &&
         secret_file_write(file, bytes) == 0)
         return 0;
     return log_give_up(
@@ -72,9 +59,9 @@ static int write_file(const char *dir, const char *name, struct slice bytes)
 
 static void remove_file(const char *dir, const char *name)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
 
-    if (secret_file_path(dir, name, file) == 0)
+    if (file_path(dir, name, file) == 0)
         unlink(file);
 }
 
@@ -128,16 +115,16 @@ static int refuse_folder(const struct joining *j)
 static int settle_by(struct joining *j)
 {
     struct wire_id *by = &j->request.by;
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     struct buf bytes = {0};
 
-    if (secret_file_path(j->disk.dir, FILE_BY, file) == 0 &&
+    if (file_path(j->disk.dir, FILE_BY, file) == 0 &&
         secret_file_read(file, sizeof(*by), &bytes) == 0 && bytes.len == sizeof(*by))
         memcpy(by, bytes.data, sizeof(*by));
     secret_file_forget(&bytes);
     if (!wire_id_is_zero(by))
         return 0;
-    if (!j->config->may_replace_key && has_file(j->config->tls, TLS_FILE_KEY))
+    if (!j->config->may_replace_key && file_exists(j->config->tls, TLS_FILE_KEY))
         return refuse_folder(j);
     if (secret_random(by, sizeof(*by)) < 0)
         return log_give_up("OpenSSL gives no random numbers");
@@ -253,7 +240,7 @@ static int ask_members(struct joining *j)
 static bool is_worth_another_round(const struct joining *j)
 {
     if (j->code == -ERR_LOGIN)
-        return clock_ms(CLOCK_REALTIME) < j->token->made_ms + YOUNG_MS;
+        return clock_wall_ms() < j->token->made_ms + YOUNG_MS;
     return j->code != -ERR_TLS;
 }
 
@@ -273,7 +260,7 @@ static int tell_failure(const struct joining *j)
             j->why);
     if (j->code == -ERR_TLS)
         return log_give_up("the join token was not shown to %s.", j->why);
-    if (j->code == -ERR_LOGIN && clock_ms(CLOCK_REALTIME) > j->token->made_ms + ACCESS_TOKEN_MS)
+    if (j->code == -ERR_LOGIN && clock_wall_ms() > j->token->made_ms + ACCESS_TOKEN_MS)
         return log_give_up(
             "the join token has expired: it holds for an hour. Make a new one with `quoit "
             "cert token %s`.",
@@ -286,11 +273,11 @@ static int tell_failure(const struct joining *j)
 
 static int redeem(struct joining *j)
 {
-    uint64_t until_ms = clock_ms(CLOCK_MONOTONIC) + ROUNDS_MS;
+    uint64_t until_ms = clock_ms() + ROUNDS_MS;
 
     for (size_t round = 0; ask_members(j) < 0; round++) {
         if (round == sizeof(pauses_ms) / sizeof(pauses_ms[0]) || !is_worth_another_round(j) ||
-            clock_ms(CLOCK_MONOTONIC) > until_ms)
+            clock_ms() > until_ms)
             return tell_failure(j);
         nanosleep(&(struct timespec){pauses_ms[round] / 1000, pauses_ms[round] % 1000 * 1000000L},
                   NULL);
@@ -303,23 +290,23 @@ static int redeem(struct joining *j)
 /* True if the folder has a key that is not the parcel's, which an earlier attempt may have left. */
 static bool has_other_key(const struct joining *j)
 {
-    char file[SECRET_PATH_BYTES];
+    char file[FILE_PATH_BYTES];
     struct buf key = {0};
-    bool is_same = secret_file_path(j->config->tls, TLS_FILE_KEY, file) == 0 &&
+    bool is_same = file_path(j->config->tls, TLS_FILE_KEY, file) == 0 &&
                    secret_file_read(file, ACCESS_PARCEL_BYTES_MAX, &key) == 0 &&
                    slice_equal(buf_slice(&key), j->parcel.key);
 
     secret_file_forget(&key);
-    return !is_same && has_file(j->config->tls, TLS_FILE_KEY);
+    return !is_same && file_exists(j->config->tls, TLS_FILE_KEY);
 }
 
 /* The marks of the earlier tokens and of this one. NULL: out of memory. */
 static json_t *used_tokens(const struct joining *j)
 {
-    char file[SECRET_PATH_BYTES], mark[JOINING_MARK_BYTES];
+    char file[FILE_PATH_BYTES], mark[JOINING_MARK_BYTES];
     json_t *used = json_array(), *note = NULL;
 
-    if (secret_file_path(j->disk.dir, JOINING_FILE_DONE, file) == 0)
+    if (file_path(j->disk.dir, JOINING_FILE_DONE, file) == 0)
         note = json_load_file(file, 0, NULL);
     if (note)
         json_array_extend(used, json_object_get(note, "used"));
@@ -333,7 +320,7 @@ static json_t *used_tokens(const struct joining *j)
 static int write_note(const struct joining *j)
 {
     char peers[CONFIG_ADDRESSES_MAX * ADDRESS_TEXT_BYTES] = "", *text;
-    char cluster[2 * WIRE_ID_BYTES + 1], path[SECRET_PATH_BYTES];
+    char cluster[2 * WIRE_ID_BYTES + 1], path[FILE_PATH_BYTES];
     const struct config_addresses *join = &j->config->join;
     json_t *note, *tls = json_string(realpath(j->config->tls, path)); /* NULL unless it is UTF-8 */
     int rc;

@@ -17,6 +17,7 @@
 #include "server/edge/process/log.h"
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
 #include "server/edge/process/log_json.h"
 #include <limits.h>
 #include <poll.h>
@@ -63,18 +64,11 @@ int log_format_parse(const char *text, enum log_format *ret)
     return -ERR_CONFIG;
 }
 
-static uint64_t monotonic_ms(void)
-{
-    struct timespec ts;
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
-}
-
 /* Whether a line with this text may pass; *ret_held = lines held back before it. Texts beyond the
  * table always pass. Called with the lock held. */
 static bool log_admit(struct logger *log, const char *msg, uint32_t *ret_held)
 {
-    uint64_t now_ms = monotonic_ms();
+    uint64_t now_ms = clock_ms();
     struct log_repeat *r = NULL;
 
     *ret_held = 0;

@@ -14,10 +14,11 @@
  */
 #include "server/edge/security/audit.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
+#include "proto/os/thread.h"
 #include "server/base/list.h"
 #include "server/edge/security/audit_file.h"
 #include "server/edge/security/audit_quota.h"
-#include "storage/disk/thread.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -57,14 +58,6 @@ struct audit {
     struct audit_counts counts;
     struct audit_quota quota;
 };
-
-static uint64_t audit_now_ms(void)
-{
-    struct timespec ts;
-
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
-}
 
 /* ---- entries as fields --------------------------------------------------------------------- */
 
@@ -154,7 +147,7 @@ static void end_window(struct audit *a)
     audit_quota_reset(q);
     if (untold > 0) { /* the next window tells them */
         q->n_left_out = untold;
-        q->until_ms = audit_now_ms() + AUDIT_WINDOW_MS;
+        q->until_ms = clock_ms() + AUDIT_WINDOW_MS;
     }
 }
 
@@ -165,7 +158,7 @@ void audit_write(struct audit *a, const struct audit_entry *entry)
     bool is_change = entry->kind == AUDIT_CHANGE;
 
     pthread_mutex_lock(&a->lock);
-    bool is_taken = audit_quota_take(&a->quota, entry, audit_now_ms());
+    bool is_taken = audit_quota_take(&a->quota, entry, clock_ms());
     if (is_taken) {
         struct fields f = {0};
 
@@ -248,13 +241,10 @@ static void write_first(struct audit *a)
 /* Until an entry comes, or the window ends. */
 static void wait_for_work(struct audit *a)
 {
-    uint64_t ms = a->quota.until_ms;
-    struct timespec until = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
-
-    if (ms == 0)
+    if (a->quota.until_ms == 0)
         pthread_cond_wait(&a->wake, &a->lock);
     else
-        pthread_cond_timedwait(&a->wake, &a->lock, &until);
+        thread_cond_wait(&a->wake, &a->lock, a->quota.until_ms);
 }
 
 static void *audit_main(void *arg)
@@ -263,7 +253,7 @@ static void *audit_main(void *arg)
 
     pthread_mutex_lock(&a->lock);
     while (!a->is_stopping || a->n_notes > 0) {
-        if (a->quota.until_ms != 0 && audit_now_ms() >= a->quota.until_ms)
+        if (a->quota.until_ms != 0 && clock_ms() >= a->quota.until_ms)
             end_window(a);
         else if (a->n_notes > 0)
             write_first(a);
@@ -282,7 +272,6 @@ static void *audit_main(void *arg)
 static struct audit *audit_alloc(struct logger *log)
 {
     struct audit *a = calloc(1, sizeof(*a));
-    pthread_condattr_t monotonic;
 
     if (!a)
         return NULL;
@@ -291,10 +280,7 @@ static struct audit *audit_alloc(struct logger *log)
     a->last_wait_ms = LOG_LAST_WORDS_MS;
     list_init(&a->notes);
     pthread_mutex_init(&a->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&a->wake, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    thread_cond_init(&a->wake);
     return a;
 }
 

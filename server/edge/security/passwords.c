@@ -17,14 +17,14 @@
  */
 #include "server/edge/security/passwords.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
+#include "proto/os/thread.h"
 #include "proto/tls/secret.h"
 #include "server/base/list.h"
 #include "server/edge/security/guesses.h"
-#include "storage/disk/thread.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 /* Added to the thread's nice value: beside a busy worker it gets a quarter of a processor. */
@@ -69,14 +69,6 @@ struct passwords {
     struct kept kept[ACCESS_USERS_MAX];
     struct guesses guesses;
 };
-
-static uint64_t passwords_now_ms(void)
-{
-    struct timespec ts;
-
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
-}
 
 /* ---- jobs ---------------------------------------------------------------------------------- */
 
@@ -173,7 +165,7 @@ static struct kept *kept_find(struct passwords *p, uint64_t user)
 static enum password_verdict recall(struct passwords *p, const struct job *job)
 {
     struct kept *kept = kept_find(p, job->user);
-    uint64_t now_ms = passwords_now_ms();
+    uint64_t now_ms = clock_ms();
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
@@ -191,7 +183,7 @@ static void learn(struct passwords *p, const struct job *job, enum password_verd
 {
     p->counts.hashes++;
     if (verdict == PASSWORD_WRONG)
-        guesses_add(&p->guesses, job->from, mark_of(job->digest), passwords_now_ms());
+        guesses_add(&p->guesses, job->from, mark_of(job->digest), clock_ms());
     if (verdict == PASSWORD_RIGHT) {
         struct kept *kept = kept_find(p, job->user);
 
@@ -310,7 +302,7 @@ static enum password_verdict admit(struct passwords *p, struct guesser who, stru
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
-    if (guesses_are_used_up(&p->guesses, job->from, passwords_now_ms()))
+    if (guesses_are_used_up(&p->guesses, job->from, clock_ms()))
         return PASSWORD_BLOCKED;
     if (!line)
         verdict = admit_first(p, who, job, &line);
@@ -343,8 +335,7 @@ enum password_verdict passwords_check(struct passwords *p, const struct password
 bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    bool is_blocked =
-        guesses_are_used_up(&p->guesses, guesser_address_of(from), passwords_now_ms());
+    bool is_blocked = guesses_are_used_up(&p->guesses, guesser_address_of(from), clock_ms());
     pthread_mutex_unlock(&p->lock);
     return is_blocked;
 }
@@ -352,7 +343,7 @@ bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *fr
 void passwords_count_wrong(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    guesses_add(&p->guesses, guesser_address_of(from), 0, passwords_now_ms());
+    guesses_add(&p->guesses, guesser_address_of(from), 0, clock_ms());
     pthread_mutex_unlock(&p->lock);
 }
 

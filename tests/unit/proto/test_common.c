@@ -1,12 +1,19 @@
-/* The small functions that all rooms share: chars, bytes, numbers, arrays, units, base64. */
+/* The small functions that rooms share: text, bytes, numbers, arrays, files and waiting. */
 #include "proto/array.h"
 #include "proto/bytes.h"
 #include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/number.h"
+#include "proto/os/clocks.h"
+#include "proto/os/file.h"
+#include "proto/os/thread.h"
 #include "proto/tls/base64.h"
 #include "proto/unit.h"
 #include "tests/unit/test.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 static void text_is_cut_to_its_buffer(void **state)
 {
@@ -145,6 +152,49 @@ static void bytes_have_one_text_in_base64(void **state)
     assert_true(len == 1 && bytes[0] == 0xff);
 }
 
+static void an_overwritten_file_has_nothing_of_its_longer_text(void **state)
+{
+    char dir[] = "/tmp/quoit-file-XXXXXX", path[FILE_PATH_BYTES], text[8] = "old";
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(file_path(dir, "f", path), 0);
+    assert_true(file_read_text(AT_FDCWD, path, text, sizeof(text)) < 0 && errno == ENOENT);
+    assert_true(text[0] == '\0' && !file_exists(dir, "f"));
+    assert_int_equal(file_overwrite(AT_FDCWD, path, "0123456789"), 0);
+    assert_int_equal(file_read_text(AT_FDCWD, path, text, sizeof(text)), 7);
+    assert_int_equal(file_overwrite(AT_FDCWD, path, "ab"), 0);
+    assert_int_equal(file_read_text(AT_FDCWD, path, text, sizeof(text)), 2);
+    assert_string_equal(text, "ab");
+    assert_true(file_exists(dir, "f") && file_sync_dir(dir) == 0);
+    assert_true(file_sync_dir(path) < 0 && errno == ENOTDIR);
+    assert_true(unlink(path) == 0 && rmdir(dir) == 0);
+}
+
+static void a_path_has_one_slash_and_is_never_cut(void **state)
+{
+    char dir[FILE_PATH_BYTES - 1] = {0}, path[FILE_PATH_BYTES];
+
+    assert_int_equal(file_path("a/", "b", path), 0);
+    assert_string_equal(path, "a/b");
+    memset(dir, 'a', sizeof(dir) - 1);
+    assert_true(file_path(dir, "b", path) < 0 && errno == ENAMETOOLONG);
+}
+
+static void a_wait_ends_at_its_deadline_by_the_monotonic_clock(void **state)
+{
+    pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    pthread_cond_t cond;
+    uint64_t until_ms = clock_ms() + 3;
+
+    thread_cond_init(&cond);
+    pthread_mutex_lock(&lock);
+    while (thread_cond_wait(&cond, &lock, until_ms))
+        continue;
+    assert_true(clock_ns() / 1000000 >= until_ms);
+    pthread_mutex_unlock(&lock);
+    pthread_cond_destroy(&cond);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +208,9 @@ int main(void)
         cmocka_unit_test(a_unit_is_read_by_the_flags),
         cmocka_unit_test(base64_comes_back_at_every_length),
         cmocka_unit_test(bytes_have_one_text_in_base64),
+        cmocka_unit_test(an_overwritten_file_has_nothing_of_its_longer_text),
+        cmocka_unit_test(a_path_has_one_slash_and_is_never_cut),
+        cmocka_unit_test(a_wait_ends_at_its_deadline_by_the_monotonic_clock),
     };
 
     return cmocka_run_group_tests_name("common", tests, NULL, NULL);

@@ -1,0 +1,36 @@
+/* clocks: reads the clocks of the system. Any thread. */
+#ifndef QUOIT_PROTO_OS_CLOCKS_H
+#define QUOIT_PROTO_OS_CLOCKS_H
+
+#include <stdint.h>
+#include <time.h>
+
+static inline uint64_t clock_read_ms(clockid_t clock)
+{
+    struct timespec t;
+
+    clock_gettime(clock, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+/* The monotonic clock, for durations and deadlines. */
+static inline uint64_t clock_ns(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
+}
+
+static inline uint64_t clock_ms(void)
+{
+    return clock_read_ms(CLOCK_MONOTONIC);
+}
+
+/* Milliseconds since 1970. This clock can jump either way. */
+static inline uint64_t clock_wall_ms(void)
+{
+    return clock_read_ms(CLOCK_REALTIME);
+}
+
+#endif
