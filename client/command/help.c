@@ -47,19 +47,13 @@ static void print_option(enum opt_id id, const char *outputs)
 {
     const struct opt *o = opt_find(id);
     const char *arg = id == OPT_OUTPUT && outputs ? outputs : o->arg;
-    char left[80];
-    int n;
+    struct text left = o->letter ? text_format("  -%c,", o->letter) : text_format("     ");
 
-    if (o->letter)
-        n = snprintf(left, sizeof(left), "  -%c, --%s", o->letter, o->name);
+    text_append(&left, " --%s%s%s", o->name, arg ? " " : "", arg ? arg : "");
+    if (strlen(left.s) > 37)
+        printf("%s\n%37s %s\n", left.s, "", o->help);
     else
-        n = snprintf(left, sizeof(left), "      --%s", o->name);
-    if (arg)
-        snprintf(left + n, sizeof(left) - (size_t)n, " %s", arg);
-    if (strlen(left) > 37)
-        printf("%s\n%37s %s\n", left, "", o->help);
-    else
-        printf("%-37s %s\n", left, o->help);
+        printf("%-37s %s\n", left.s, o->help);
 }
 
 void verb_help(const struct verb *verb)

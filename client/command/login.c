@@ -12,13 +12,11 @@
 /* ---- options ------------------------------------------------------------------------------- */
 
 /* The option's name as the user has given it: "--user" or "QUOIT_USER". */
-static const char *given_as(const struct cli *cli, enum opt_id id, char ret[32])
+static struct text given_as(const struct cli *cli, enum opt_id id)
 {
     const struct opt *o = opt_find(id);
 
-    snprintf(ret, 32, "%s%s", cli->opt.from_env[id] ? "" : "--",
-             cli->opt.from_env[id] ? o->env : o->name);
-    return ret;
+    return cli->opt.from_env[id] ? text_format("%s", o->env) : text_format("--%s", o->name);
 }
 
 static bool is_flag(const struct cli *cli, enum opt_id id)
@@ -58,17 +56,16 @@ static int choose_source(struct cli *cli)
 static int claim_fd(struct cli *cli)
 {
     uint64_t fd = 0;
-    char name[32];
+    struct text name = given_as(cli, OPT_PASSWORD_FD);
 
-    given_as(cli, OPT_PASSWORD_FD, name);
     if (text_size(cli->opt.of[OPT_PASSWORD_FD], &fd) < 0 || fd > INT_MAX || fd == STDOUT_FILENO ||
         fd == STDERR_FILENO)
         return report_usage(cli, "%s takes the number of a descriptor to read from: 0, 3 or more",
-                            name);
+                            name.s);
     cli->password_fd = (int)fd;
     if (fcntl(cli->password_fd, F_SETFD, fd == STDIN_FILENO ? 0 : FD_CLOEXEC) < 0)
         return report_usage(cli, "%s: that descriptor is not open; a shell opens 3 with `3< FILE`",
-                            name);
+                            name.s);
     return CLI_OK;
 }
 
@@ -97,11 +94,8 @@ int login_setup(struct cli *cli)
 static int ask_password(struct cli *cli)
 {
     const char *user = cli->opt.of[OPT_USER];
-    char prompt[128];
-    int code;
+    int code = password_from_terminal(text_format("Password of %s: ", user).s, cli->password);
 
-    snprintf(prompt, sizeof(prompt), "Password of %s: ", user);
-    code = password_from_terminal(prompt, cli->password);
     if (code != PASSWORD_NO_TERMINAL)
         return code;
     return report_usage(NULL,
@@ -117,15 +111,14 @@ static int ask_password(struct cli *cli)
 static int read_password(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
-    char name[32];
     int code;
 
     if (of[OPT_PASSWORD_FILE])
-        return password_from_file(given_as(cli, OPT_PASSWORD_FILE, name), of[OPT_PASSWORD_FILE],
+        return password_from_file(given_as(cli, OPT_PASSWORD_FILE).s, of[OPT_PASSWORD_FILE],
                                   cli->password);
     if (!of[OPT_PASSWORD_FD])
         return ask_password(cli);
-    code = password_from_fd(given_as(cli, OPT_PASSWORD_FD, name), cli->password_fd, cli->password);
+    code = password_from_fd(given_as(cli, OPT_PASSWORD_FD).s, cli->password_fd, cli->password);
     if (cli->password_fd != STDIN_FILENO)
         close(cli->password_fd);
     return code;

@@ -14,16 +14,6 @@
 #define REPORT_BYTES_MAX 2048
 #define REPORT_INDENT 7 /* strlen("quoit: ") */
 
-/* Width of a word in columns, counted as code points, which is enough for messages. */
-static size_t columns(const char *word, size_t len)
-{
-    size_t i, n = 0;
-
-    for (i = 0; i < len; i++)
-        n += ((unsigned char)word[i] & 0xc0) != 0x80;
-    return n;
-}
-
 static void print_wrapped(const char *text)
 {
     char word[4 * REPORT_BYTES_MAX + 8]; /* every byte of it escaped */
@@ -41,7 +31,7 @@ static void print_wrapped(const char *text)
         }
         len = strcspn(text, " \n");
         text_show(slice_of(text, len), word, sizeof(word));
-        width = columns(word, strlen(word));
+        width = text_columns(word);
         if (!first && column + 1 + width > SCREEN_COLUMNS) {
             fprintf(stderr, "\n%*s", REPORT_INDENT, "");
             column = REPORT_INDENT;

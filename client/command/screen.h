@@ -6,7 +6,8 @@
  *     table_print(&t);
  *
  * Widths count bytes, and nothing is escaped here: what may hold other bytes than printable ASCII
- * goes through text_shown first. Records of the store, which have no end, are shown by range/rows.c.
+ * goes through text_shown first. A table keeps its rows until it is printed, so the records of a
+ * scan, which have no end, are shown by range/rows.c instead.
  */
 #ifndef QUOIT_CLIENT_SCREEN_H
 #define QUOIT_CLIENT_SCREEN_H
@@ -44,7 +45,7 @@ void table_row(struct table *t, const char *format, ...) __attribute__((format(p
 /* Prints the titles and the rows on stdout, and frees the rows. No line ends in padding. */
 void table_print(struct table *t);
 
-/* Prints the label, padded to `indent` columns, and behind it the text, wrapped with that indent. */
+/* Prints the label, padded to `indent` columns, and then the text, wrapped with that indent. */
 void screen_words(const char *label, int indent, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* The same for a text that is ready, on any stream. */

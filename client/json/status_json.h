@@ -1,4 +1,4 @@
-/* status_json: the status of a cluster as JSON, with the names of docs/command.md. Also the words
+/* status_json: the status of a cluster as JSON, with the names of docs/json.md. Also the words
  * and figures that the JSON and the screens share. Pure.
  *
  * The counts of a status cover only the answering node's replicas. Keys are spread evenly over the
@@ -14,6 +14,17 @@
  * the status has partitions. */
 json_t *status_json(const struct quoit_status *s, const struct quoit_member *only,
                     bool with_vnodes);
+
+/* The members, and behind them the candidates. */
+static inline const struct quoit_member *status_node(const struct quoit_status *s, size_t i)
+{
+    return i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+}
+
+static inline bool status_is_up(const struct quoit_member *m)
+{
+    return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
+}
 
 const char *status_verdict_word(enum quoit_verdict verdict);
 const char *status_state_word(enum quoit_state state);

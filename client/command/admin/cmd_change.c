@@ -21,6 +21,7 @@
 #include "client/command/ask.h"
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
+#include "proto/chars.h"
 
 #define CHANGES_MAX 259 /* also of arguments, since each has one; a plan names 256 nodes at most */
 #define WEIGHT_MAX 65535u /* as of --weight of quoitd */
@@ -113,21 +114,18 @@ static int read_sentence(struct change *c)
 /* Words the request as nodes word the resulting job: "add n4 n5, drain n1". */
 static void describe(struct change *c)
 {
-    size_t n = 0;
-
     if (c->n == 0)
         snprintf(c->asked, sizeof(c->asked), "balance");
-    for (size_t i = 0; i < c->n && n < sizeof(c->asked); i++) {
+    for (size_t i = 0; i < c->n; i++) {
         const struct quoit_change *change = &c->list[i];
-        bool same = i > 0 && c->list[i - 1].kind == change->kind;
-        char more[32] = "";
 
+        if (i == 0 || c->list[i - 1].kind != change->kind)
+            chars_append(c->asked, sizeof(c->asked), "%s%s", i ? ", " : "", word_of(change->kind));
+        chars_append(c->asked, sizeof(c->asked), " %s", change->node);
+        if (change->by)
+            chars_append(c->asked, sizeof(c->asked), " by %s", change->by);
         if (change->weight)
-            snprintf(more, sizeof(more), " to %u", change->weight);
-        n += (size_t)snprintf(c->asked + n, sizeof(c->asked) - n, "%s%s %s%s%s%s",
-                              i == 0 || same ? "" : ", ", same ? "" : word_of(change->kind),
-                              change->node, change->by ? " by " : "", change->by ? change->by : "",
-                              more);
+            chars_append(c->asked, sizeof(c->asked), " to %u", change->weight);
     }
 }
 

@@ -326,11 +326,9 @@ static int give_order(struct cli *cli, const struct asked *a)
 {
     struct quoit_result r;
     struct job_view v;
-    char what[64];
 
-    snprintf(what, sizeof(what), "admin job %s", a->order->word);
     if (quoit_job(cli->q, a->order->order, a->number, a->value, NULL, &r) < 0)
-        return report_change(cli, what, &r);
+        return report_change(cli, text_format("admin job %s", a->order->word).s, &r);
     if (!job_view(r.jobs, a->number, NULL, &v))
         return no_job(a);
     if (cli_is_json(cli))

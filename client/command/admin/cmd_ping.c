@@ -17,22 +17,21 @@ struct ping {
 
 static json_t *ping_json(const struct ping *p)
 {
-    json_t *object =
-        FIELDS({field_text("endpoint", p->endpoint), field_bool("ok", p->r.code == 0)});
-    json_t *more;
+    struct field endpoint = field_text("endpoint", p->endpoint);
 
     if (p->r.code < 0)
-        more = FIELDS({field_text("error", quoit_error_name(p->r.code)),
+        return FIELDS({endpoint, field_bool("ok", false),
+                       field_text("error", quoit_error_name(p->r.code)),
                        cli_field_bytes("text", slice_str(p->r.text))});
-    else
-        more = FIELDS({
-            field_id("id", p->r.node_id),
-            cli_field_bytes("node", slice_str(p->r.name)),
-            cli_field_bytes("software", slice_str(p->r.software)),
-            field_bool("serving", p->r.serving),
-            field_int("us", p->us),
-        });
-    return fields_add(object, field_json(NULL, more));
+    return FIELDS({
+        endpoint,
+        field_bool("ok", p->r.code == 0),
+        field_id("id", p->r.node_id),
+        cli_field_bytes("node", slice_str(p->r.name)),
+        cli_field_bytes("software", slice_str(p->r.software)),
+        field_bool("serving", p->r.serving),
+        field_int("us", p->us),
+    });
 }
 
 static void ping_print(const struct ping *p)

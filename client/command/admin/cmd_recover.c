@@ -8,22 +8,16 @@
 #include <string.h>
 
 #include "client/command/cli.h"
+#include "client/json/status_json.h"
 
 struct voters {
     size_t n, n_up, n_unheard;
-    char up[512], away[512]; /* names, a space before each */
-    const char *node;        /* a node that is up, preferably the answering one */
-    size_t n_older;          /* voters that seem down only because they run the first version */
-    char older[512];         /* their names */
-    bool answers_older;      /* the answering node runs the first version */
+    struct text up, away; /* names, a space before each */
+    const char *node;     /* a node that is up, preferably the answering one */
+    size_t n_older;       /* voters that seem down only because they run the first version */
+    struct text older;    /* their names */
+    bool answers_older;   /* the answering node runs the first version */
 };
-
-static void append(char *text, size_t size, const char *name)
-{
-    size_t n = strlen(text);
-
-    snprintf(text + n, size - n, " %s", name);
-}
 
 /* The first version of quoitd reports its software, but no levels. */
 static bool runs_first_version(const struct quoit_upgrade *u, const struct quoit_member *m)
@@ -39,7 +33,7 @@ static void count_voters(const struct quoit_status *s, const struct quoit_upgrad
 {
     for (size_t i = 0; i < s->n_members; i++) {
         const struct quoit_member *m = &s->members[i];
-        bool up = m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
+        bool up = status_is_up(m);
 
         if (up && (!v->node || !memcmp(m->id, s->node_id, sizeof(m->id))))
             v->node = m->name;
@@ -48,10 +42,10 @@ static void count_voters(const struct quoit_status *s, const struct quoit_upgrad
         v->n++;
         v->n_up += up;
         v->n_unheard += m->state == QUOIT_UNHEARD;
-        append(up ? v->up : v->away, up ? sizeof(v->up) : sizeof(v->away), m->name);
+        text_append(up ? &v->up : &v->away, " %s", m->name);
         if (!up && runs_first_version(u, m)) {
             v->n_older++;
-            append(v->older, sizeof(v->older), m->name);
+            text_append(&v->older, " %s", m->name);
         }
     }
 }
@@ -73,7 +67,7 @@ static void explain(const struct quoit_status *s, const struct voters *v)
 {
     printf("%zu of %zu voters %s not up:%s. Nothing about the cluster can be\n"
            "changed until %zu of them are.\n",
-           v->n - v->n_up, v->n, v->n - v->n_up == 1 ? "is" : "are", v->away, v->n / 2 + 1);
+           v->n - v->n_up, v->n, v->n - v->n_up == 1 ? "is" : "are", v->away.s, v->n / 2 + 1);
     explain_service(s);
     if (v->answers_older)
         printf("If the others run a newer version, this is an upgrade, and nothing is lost: start\n"
@@ -86,7 +80,7 @@ static void explain(const struct quoit_status *s, const struct voters *v)
            "Start that node, and remove the lost nodes:\n\n"
            "    quoit admin remove%s\n\n"
            "or put new ones in their place, with `quoit admin replace DEAD NEW`.\n",
-           v->node, v->node, v->away);
+           v->node, v->node, v->away.s);
 }
 
 /* During an upgrade, a recovery would split the cluster in two. */
@@ -95,7 +89,7 @@ static void explain_upgrade(const struct voters *v)
     printf("There is nothing to recover: the cluster is being upgraded. These nodes run an older\n"
            "version, which %s does not talk to:%s.\n"
            "Start the version of %s on them, one after the other.\n",
-           v->node, v->older, v->node);
+           v->node, v->older.s, v->node);
 }
 
 /* The answering node waits to be added, and has no data to recover from. */
@@ -105,7 +99,7 @@ static void explain_silence(const struct voters *v)
            "waits to be added and holds nothing. Start them again: that loses nothing.\n"
            "If some are gone for good, start one that is left and ask it:\n\n"
            "    quoit admin recover --endpoints ADDRESS\n",
-           v->away);
+           v->away.s);
 }
 
 static int cmd_admin_recover(struct cli *cli)
@@ -128,7 +122,7 @@ static int cmd_admin_recover(struct cli *cli)
         explain_silence(&v);
     else if (v.n_up > v.n / 2)
         printf("%zu of %zu voters are up and decide:%s. There is nothing to recover.\n", v.n_up,
-               v.n, v.up);
+               v.n, v.up.s);
     else if (v.n_up + v.n_older > v.n / 2)
         explain_upgrade(&v);
     else

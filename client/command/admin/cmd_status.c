@@ -21,21 +21,10 @@
 #define ID_DIGITS 6
 #define WAIT_SHOWN_MS 1000u /* shorter waits of requests are ordinary */
 
-static bool is_up(const struct quoit_member *m)
-{
-    return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
-}
-
 /* The last report of a member that is not up is too old to be shown. */
 static bool has_load(const struct quoit_member *m)
 {
-    return m->has_load && is_up(m);
-}
-
-/* The members, and behind them the candidates. */
-static const struct quoit_member *node_at(const struct quoit_status *s, size_t i)
-{
-    return i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+    return m->has_load && status_is_up(m);
 }
 
 /* ---- the screen -------------------------------------------------------------------------- */
@@ -103,7 +92,7 @@ static void print_cluster(const struct quoit_status *s)
     for (size_t i = 0; i < s->n_members; i++) {
         if (!s->members[i].voter)
             continue;
-        n_away += !is_up(&s->members[i]);
+        n_away += !status_is_up(&s->members[i]);
         text_append(&voters, "%s%s", *voters.s ? " " : "", s->members[i].name);
     }
     if (n_away > 0)
@@ -140,12 +129,12 @@ static struct text show_state(const struct quoit_member *m, const struct job_vie
 {
     if (m->state == QUOIT_DOWN)
         return text_format("DOWN %s", show_duration(m->state_ms).s);
-    return text_format("%s", m->candidate                     ? "candidate"
-                             : is_up(m) && m->weight == 0     ? "leaving"
-                             : has_load(m) && m->hangs        ? "hangs"
-                             : is_up(m) && is_filling(m, job) ? "filling"
-                             : has_load(m) && m->behind       ? "behind"
-                                                              : status_state_word(m->state));
+    return text_format("%s", m->candidate                            ? "candidate"
+                             : status_is_up(m) && m->weight == 0     ? "leaving"
+                             : has_load(m) && m->hangs               ? "hangs"
+                             : status_is_up(m) && is_filling(m, job) ? "filling"
+                             : has_load(m) && m->behind              ? "behind"
+                                                                     : status_state_word(m->state));
 }
 
 static struct text show_rate(uint64_t n)
@@ -169,8 +158,8 @@ static int compare_members(const void *a, const void *b)
 
     if (m->candidate != n->candidate)
         return m->candidate ? 1 : -1;
-    if (is_up(m) != is_up(n))
-        return is_up(m) ? 1 : -1;
+    if (status_is_up(m) != status_is_up(n))
+        return status_is_up(m) ? 1 : -1;
     return strverscmp(m->name, n->name);
 }
 
@@ -275,7 +264,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
         return CLI_ERROR;
     }
     for (size_t i = 0; i < n_all; i++)
-        sorted[i] = node_at(s, i);
+        sorted[i] = status_node(s, i);
     qsort(sorted, n_all, sizeof(*sorted), compare_members);
     for (size_t i = 0; i < n_all; i++)
         add_row(&t, sorted[i], job);
@@ -348,7 +337,7 @@ static void print_candidates(const struct quoit_status *s)
     struct text names = {""};
 
     for (size_t i = 0; i < s->n_candidates; i++)
-        if (is_up(&s->candidates[i]) && !has_name_of_member(s, &s->candidates[i]))
+        if (status_is_up(&s->candidates[i]) && !has_name_of_member(s, &s->candidates[i]))
             text_append(&names, " %s", s->candidates[i].name);
     if (*names.s)
         screen_words("NEW", LABEL_COLUMNS,
@@ -369,19 +358,17 @@ static void print_levels(const struct quoit_status *s)
 static void print_problems(const struct quoit_status *s, const struct quoit_member *only)
 {
     bool first = true, in_notes = false;
-    size_t n = 0;
+    size_t n_advised = 0;
 
     putchar('\n');
     for (size_t i = 0; i < s->n_problems; i++) {
         if (!status_concerns(s->problems[i].member, only))
             continue;
         bool begins_notes = !in_notes && status_is_note(&s->problems[i]);
+        const char *label = begins_notes ? "NOTE" : first ? "WRONG" : "";
 
         in_notes |= begins_notes;
-        screen_words(begins_notes ? "NOTE"
-                     : first      ? "WRONG"
-                                  : "",
-                     LABEL_COLUMNS, "%s", s->problems[i].text);
+        screen_words(label, LABEL_COLUMNS, "%s", s->problems[i].text);
         first = false;
     }
     for (size_t i = 0; i < s->n_problems; i++) {
@@ -389,9 +376,9 @@ static void print_problems(const struct quoit_status *s, const struct quoit_memb
 
         if (!status_concerns(s->problems[i].member, only) || !*advice || is_told(s, i, only))
             continue;
-        screen_words(n++ ? "" : "TO DO", LABEL_COLUMNS, "%s", advice);
+        screen_words(n_advised++ ? "" : "TO DO", LABEL_COLUMNS, "%s", advice);
     }
-    if (n == 0)
+    if (n_advised == 0)
         printf("TO DO   %s", first ? "nothing\n" : "");
 }
 
@@ -429,7 +416,7 @@ static int find_member(const struct quoit_status *s, const char *name,
     struct text names = {""};
 
     for (size_t i = 0; i < s->n_members + s->n_candidates; i++) {
-        const struct quoit_member *m = node_at(s, i);
+        const struct quoit_member *m = status_node(s, i);
 
         if (!strcmp(m->name, name) || (len >= 4 && !strncmp(text_id(m->id).s, name, len))) {
             *ret = m;
@@ -449,7 +436,7 @@ static bool is_healthy(const struct quoit_status *s, const struct quoit_member *
     for (size_t i = 0; i < s->n_problems; i++)
         if (s->problems[i].member == only && !status_is_note(&s->problems[i]))
             return false;
-    return is_up(only);
+    return status_is_up(only);
 }
 
 /* Fetches the running job. False if there is none, or the node is too old to know jobs. */
@@ -485,7 +472,8 @@ static int show(struct cli *cli, const struct quoit_status *s)
 /* Adds the one problem that no node can see: an endpoint of another cluster. */
 static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
 {
-    char endpoint[ADDRESS_TEXT_BYTES], text[ADDRESS_TEXT_BYTES + 128];
+    char endpoint[ADDRESS_TEXT_BYTES];
+    struct text text;
     struct quoit_status more = *s;
     struct quoit_problem *problems;
     int code;
@@ -495,12 +483,13 @@ static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
     problems = calloc(s->n_problems + 1, sizeof(*problems));
     if (!problems)
         return report_exit(CLI_ERROR, "out of memory");
-    snprintf(text, sizeof(text),
-             "the endpoint %s is no node of this cluster: a command may read and write there "
-             "instead",
-             endpoint);
+    text = text_format(
+        "the endpoint %s is no node of this cluster: a command may read and write there "
+        "instead",
+        endpoint);
     problems[0] = (struct quoit_problem){
-        .text = text, .advice = "give only nodes of one cluster in --endpoints or QUOIT_ENDPOINTS"};
+        .text = text.s,
+        .advice = "give only nodes of one cluster in --endpoints or QUOIT_ENDPOINTS"};
     for (size_t i = 0; i < s->n_problems; i++)
         problems[i + 1] = s->problems[i];
     more.problems = problems;

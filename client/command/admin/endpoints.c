@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "client/json/status_json.h"
 #include "client/quoit_access.h"
 
 /* Time for a handshake and a ping. A machine that is off delays the status by this much. */
@@ -12,8 +13,7 @@
 static bool is_known(const struct quoit_status *s, const uint8_t *id, const char *address)
 {
     for (size_t i = 0; i < s->n_members + s->n_candidates; i++) {
-        const struct quoit_member *m =
-            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+        const struct quoit_member *m = status_node(s, i);
 
         if (id ? !memcmp(m->id, id, sizeof(m->id)) : !strcmp(m->client, address))
             return true;

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "client/command/text/text.h"
+#include "proto/chars.h"
 
 #define DETAIL_INDENT 11
 #define KEY_DIGITS 16 /* of a fingerprint in a table: enough to tell keys apart */
@@ -79,9 +80,8 @@ struct text cert_view_address(const struct certificate *node, unsigned port)
 
 void cert_view_details(const struct certificate *c, const char *path, const struct wire_id *cluster)
 {
-    char text[HOSTS_MAX * HOST_BYTES];
+    char text[HOSTS_MAX * HOST_BYTES] = "";
     struct hosts hosts;
-    size_t len = 0;
 
     if (c->who.kind == IDENTITY_NODE)
         cluster = &c->who.cluster;
@@ -89,8 +89,7 @@ void cert_view_details(const struct certificate *c, const char *path, const stru
         screen_words("  in", DETAIL_INDENT, "%s", cert_view_word(path).s);
     certificate_hosts(c, &hosts);
     for (size_t i = 0; i < hosts.n; i++)
-        len +=
-            (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", i ? " " : "", hosts.list[i]);
+        chars_append(text, sizeof(text), "%s%s", i ? " " : "", hosts.list[i]);
     if (hosts.n > 0)
         screen_words_to(stdout, "  hosts", DETAIL_INDENT, text);
     if (cluster)

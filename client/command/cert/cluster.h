@@ -5,6 +5,7 @@
 
 #include "client/command/cert/authority.h"
 #include "client/command/cli.h"
+#include "client/json/status_json.h"
 #include "client/quoit_access.h"
 
 struct cluster {
@@ -22,11 +23,6 @@ void cluster_close(struct cluster *c);
 /* Ends c->status. */
 int cluster_order(struct cluster *c, enum quoit_access_order order,
                   const struct quoit_access_change *change);
-
-static inline bool cluster_member_is_up(const struct quoit_member *m)
-{
-    return m->state == QUOIT_UP || m->state == QUOIT_SUSPECT;
-}
 
 /* For the help of the verbs that ask the cluster. */
 #define CLUSTER_OPTIONS OPTIONS(OPT_TLS, OPT_ENDPOINTS, OPT_TIMEOUT, OPT_OUTPUT, OPT_QUIET)

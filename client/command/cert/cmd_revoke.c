@@ -174,10 +174,9 @@ static void check_node(struct task *t)
     struct fingerprint key;
 
     for (size_t i = 0; i < s->n_members + (spares ? s->n_candidates : 0); i++) {
-        const struct quoit_member *m =
-            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+        const struct quoit_member *m = status_node(s, i);
 
-        if (strcmp(m->name, t->holder.name) != 0 || (!spares && !cluster_member_is_up(m)))
+        if (strcmp(m->name, t->holder.name) != 0 || (!spares && !status_is_up(m)))
             continue;
         if (!look_at(t, m, &key))
             warn(t, "the node cannot be asked which key it has. If it is one of these, the node "

@@ -65,12 +65,11 @@ static int choose_members(struct task *t)
     const struct quoit_status *s = t->cluster.status;
 
     for (size_t i = 0; i < s->n_members + s->n_candidates; i++) {
-        const struct quoit_member *m =
-            i < s->n_members ? &s->members[i] : &s->candidates[i - s->n_members];
+        const struct quoit_member *m = status_node(s, i);
 
-        if (cluster_member_is_up(m) && !strcmp(m->name, t->token.name))
+        if (status_is_up(m) && !strcmp(m->name, t->token.name))
             return refuse_running(m);
-        if (cluster_member_is_up(m) && !m->candidate && t->token.n_members < JOIN_TOKEN_MEMBERS_MAX)
+        if (status_is_up(m) && !m->candidate && t->token.n_members < JOIN_TOKEN_MEMBERS_MAX)
             add_member(&t->token, m);
     }
     if (t->token.n_members > 0)

@@ -179,17 +179,19 @@ static int find_separator(struct columns *c, const struct columns_wish *wish, st
 
 /* ---- which column is what ------------------------------------------------------------------ */
 
-static void list_names(const struct csv *row, char *ret, size_t size)
+static struct text list_names(const struct csv *row)
 {
     struct buf names = {0};
+    struct text shown;
 
     for (size_t i = 0; i < csv_n_cells(row); i++) {
         if (i > 0)
             buf_append(&names, ", ", 2);
         buf_append_slice(&names, trimmed(csv_cell(row, i)));
     }
-    text_show(buf_slice(&names), ret, size);
+    shown = text_shown(buf_slice(&names), 200);
     buf_deinit(&names);
+    return shown;
 }
 
 static int take_names(struct columns *c, const struct csv *row)
@@ -212,14 +214,12 @@ static int take_names(struct columns *c, const struct csv *row)
 
 static int one_column(const struct csv *row, const char *name, size_t *ret, char *why, size_t size)
 {
-    char names[200];
     size_t n = find_cell(row, name, ret);
 
     if (n == 1)
         return 0;
-    list_names(row, names, sizeof(names));
     snprintf(why, size, "%s named %s. Its columns are %s",
-             n ? "several columns are" : "no column is", name, names);
+             n ? "several columns are" : "no column is", name, list_names(row).s);
     return -ERR_BAD_REQUEST;
 }
 
@@ -312,17 +312,15 @@ static bool must_be_data(const struct csv *row, bool is_only_row)
 static int ask_for_names(const struct csv *row, const struct columns_wish *wish, char *why,
                          size_t size)
 {
-    char names[200];
-
-    list_names(row, names, sizeof(names));
     if (wish->key)
-        snprintf(why, size, "no column is named %s. The first row is %s", wish->key, names);
+        snprintf(why, size, "no column is named %s. The first row is %s", wish->key,
+                 list_names(row).s);
     else
         snprintf(why, size,
                  "which column is the key? The first row is %s. If that is the header, name the "
                  "column with --key, and with --value the one to store; without --value the row is "
                  "stored as JSON. If it is a record, say --no-header",
-                 names);
+                 list_names(row).s);
     return -ERR_BAD_REQUEST;
 }
 

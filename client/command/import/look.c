@@ -358,25 +358,20 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
 {
     const struct columns *c = &l->format.columns;
     bool has_sort = c->sort != COLUMNS_NONE && c->n_columns > 0;
-    struct buf names = {0};
-    char shown[200];
+    struct text names = {""};
 
     for (size_t i = 0; c->value != COLUMNS_ROW && i < c->n_columns; i++) {
         if (i == c->key || i == c->sort || i == c->value || !*c->names[i])
             continue;
-        if (names.len > 0)
-            buf_append(&names, ", ", 2);
-        buf_append(&names, c->names[i], strlen(c->names[i]));
+        text_append(&names, "%s%s", *names.s ? ", " : "", c->names[i]);
     }
-    if (names.len > 0) {
-        text_show(buf_slice(&names), shown, sizeof(shown));
+    if (*names.s)
         note(l, "only the columns %s%s%s and %s are stored, and not %s%s", c->names[c->key],
-             has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value], shown,
+             has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value],
+             text_shown(slice_str(names.s), 200).s,
              sort_column(c) != COLUMNS_NONE
                  ? ". Give --sort sort_key to make that column the sort key"
                  : "");
-    }
-    buf_deinit(&names);
     if (l->format.sort_is_guessed)
         note(warning(l), "its keys repeat, so the column sort_key is taken as the sort key. Give "
                          "--sort sort_key to have that for every file, or --key key --value value "

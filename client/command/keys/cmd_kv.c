@@ -162,13 +162,9 @@ static int print_written(struct cli *cli, struct slice key, const struct quoit_r
     bool is_del = cli_is_verb(cli, "del");
     enum quoit_existed existed = is_del ? quoit_existed(cli->q) : QUOIT_EXISTED_NOT_KNOWN;
 
-    if (cli_is_json(cli)) {
-        json_t *object = kv_view_write_json(cli, key, r, &e);
-
-        if (existed != QUOIT_EXISTED_NOT_KNOWN)
-            json_object_set_new(object, "existed", json_boolean(existed == QUOIT_EXISTED_YES));
-        return cli_json_print(cli, object);
-    }
+    if (cli_is_json(cli))
+        return cli_json_print(
+            cli, fields_add(kv_view_write_json(cli, key, r, &e), kv_view_existed(existed)));
     kv_view_version_line(cli, is_del ? NULL : &r->version);
     kv_view_say_written(cli, cli->verb->name, key, r, &e, existed);
     return CLI_OK;

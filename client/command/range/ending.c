@@ -84,9 +84,8 @@ static bool is_first_of_its_reason(const struct quoit_progress *p, size_t at)
 /* Names the partitions of gap `first`, and those of later gaps with the same reason. */
 static void report_reason(const struct quoit_progress *p, size_t first)
 {
-    char list[ENDING_GAPS_MAX * 24 + 32] = "";
+    struct text list = {""};
     uint32_t n_gaps = 0, n_named = 0, n_more = 0;
-    int len = 0;
 
     for (const struct quoit_gap *g = &p->gaps[first]; g < p->gaps + p->n_gaps; g++) {
         if (strcmp(g->text, p->gaps[first].text) != 0)
@@ -96,13 +95,13 @@ static void report_reason(const struct quoit_progress *p, size_t first)
             continue;
         }
         n_named += g->last - g->first + 1;
-        len += snprintf(list + len, sizeof(list) - (size_t)len, "%s%u", len ? ", " : "", g->first);
+        text_append(&list, "%s%u", *list.s ? ", " : "", g->first);
         if (g->last > g->first)
-            len += snprintf(list + len, sizeof(list) - (size_t)len, "-%u", g->last);
+            text_append(&list, "-%u", g->last);
     }
     if (n_more > 0)
-        snprintf(list + len, sizeof(list) - (size_t)len, " and %u more", n_more);
-    report("partition%s %s: %s.", text_plural(n_named), list, p->gaps[first].text);
+        text_append(&list, " and %u more", n_more);
+    report("partition%s %s: %s.", text_plural(n_named), list.s, p->gaps[first].text);
 }
 
 static void report_gaps(const struct ending *e)

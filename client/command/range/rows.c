@@ -2,6 +2,7 @@
 #include "client/command/range/rows.h"
 
 #include "client/command/text/text.h"
+#include "proto/chars.h"
 
 #define ROWS_FLUSH_BYTES (64u << 10)
 #define ROWS_COLUMN_WIDTH 24u /* a longer key pushes the rest of its row aside */
@@ -38,16 +39,12 @@ static int add_raw(struct rows *rows, const struct line_record *record)
 static int add_cell(struct buf *out, struct slice bytes)
 {
     char shown[4 * QUOIT_KEY_BYTES_MAX + ROWS_COLUMN_WIDTH + 8];
-    size_t len = 0, width = 0;
+    int missing;
 
     text_show(bytes, shown, sizeof(shown) - ROWS_COLUMN_WIDTH);
-    for (; shown[len]; len++)
-        width += ((unsigned char)shown[len] & 0xc0) != 0x80;
-    for (; width < ROWS_COLUMN_WIDTH; width++)
-        shown[len++] = ' ';
-    shown[len++] = ' ';
-    shown[len++] = ' ';
-    return buf_append(out, shown, len);
+    missing = (int)ROWS_COLUMN_WIDTH - (int)text_columns(shown);
+    chars_append(shown, sizeof(shown), "%*s  ", missing > 0 ? missing : 0, "");
+    return buf_append_slice(out, slice_str(shown));
 }
 
 static int add_cells(struct rows *rows, const struct line_record *record, const char *expires)

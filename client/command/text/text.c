@@ -197,6 +197,15 @@ bool text_is_utf8(struct slice bytes)
 
 /* ---- for people -------------------------------------------------------------------------- */
 
+size_t text_columns(const char *text)
+{
+    size_t n = 0;
+
+    for (; *text; text++)
+        n += ((unsigned char)*text & 0xc0) != 0x80;
+    return n;
+}
+
 /* The code point of a well-formed sequence of n bytes. */
 static uint32_t code_point(const uint8_t *bytes, size_t n)
 {

@@ -31,6 +31,8 @@ int text_base64_decode(struct slice text, struct buf *out);
 /* Well-formed UTF-8 as JSON may carry it: no surrogates, nothing overlong, <= U+10FFFF. */
 bool text_is_utf8(struct slice bytes);
 
+/* The width of a text on a screen, counted as code points. */
+size_t text_columns(const char *text);
 /* True for a character that a terminal obeys, does not show, or lets reorder its neighbours. */
 bool text_is_unseen(uint32_t code);
 /* For messages and terminals: keeps printable UTF-8 and writes other bytes as \xHH. A longer result

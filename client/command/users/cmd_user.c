@@ -8,14 +8,12 @@
 #include "client/command/users/view.h"
 #include "proto/wire.h"
 
-#define ROLES_TEXT_BYTES (ACCESS_USER_ROLES_MAX * (LIMIT_NAME_BYTES + 2))
-
 /* ---- roles --------------------------------------------------------------------------------- */
 
 struct roles {
     char names[ACCESS_USER_ROLES_MAX][LIMIT_NAME_BYTES + 2]; /* a name that is cut stays too long */
     const char *list[ACCESS_USER_ROLES_MAX];
-    char text[ROLES_TEXT_BYTES]; /* "a, b" */
+    struct text text; /* "a, b" */
 };
 
 static bool has_name(const char *const *names, size_t n, const char *name)
@@ -25,15 +23,6 @@ static bool has_name(const char *const *names, size_t n, const char *name)
             return true;
     }
     return false;
-}
-
-static void join_names(const char *const *names, size_t n, char ret[ROLES_TEXT_BYTES])
-{
-    size_t len = 0;
-
-    ret[0] = '\0';
-    for (size_t i = 0; i < n && len < ROLES_TEXT_BYTES; i++)
-        len += (size_t)snprintf(ret + len, ROLES_TEXT_BYTES - len, "%s%s", i ? ", " : "", names[i]);
 }
 
 /* Puts the roles of some words, each "a" or "a,b", into the change. */
@@ -59,7 +48,9 @@ static int read_roles(struct order *o, const char *const *words, size_t n_words,
     }
     o->change.roles = r->list;
     o->change.n_roles = n;
-    join_names(r->list, n, r->text);
+    r->text = (struct text){""};
+    for (size_t i = 0; i < n; i++)
+        text_append(&r->text, "%s%s", i ? ", " : "", r->list[i]);
     return CLI_OK;
 }
 
@@ -73,7 +64,7 @@ static int grant_roles(struct order *o)
     if (code != CLI_OK)
         return code;
     order_say(o, "User %s has the role%s %s now.", o->change.name, text_plural(o->change.n_roles),
-              roles.text);
+              roles.text.s);
     return order_end(o, NULL);
 }
 
@@ -115,7 +106,7 @@ static int revoke_roles(struct order *o)
         return CLI_PARTIAL;
     }
     order_say(o, "User %s no longer has the role%s %s.", o->change.name,
-              text_plural(o->change.n_roles), roles.text);
+              text_plural(o->change.n_roles), roles.text.s);
     return order_end(o, NULL);
 }
 
@@ -133,11 +124,9 @@ static int check_new(const struct order *o, const struct password *p)
 static int ask_twice(const struct order *o, struct password *ret)
 {
     CLEANUP(password_wipe) struct password again = {0};
-    char prompt[128];
     int code;
 
-    snprintf(prompt, sizeof(prompt), "New password of %s: ", o->change.name);
-    code = password_from_terminal(prompt, ret);
+    code = password_from_terminal(text_format("New password of %s: ", o->change.name).s, ret);
     if (code == CLI_OK)
         code = check_new(o, ret);
     if (code == CLI_OK)
@@ -245,7 +234,7 @@ static int add(struct order *o)
         return code;
     if (*role)
         order_say(o, "User %s is ready, with the role%s %s.", name, text_plural(o->change.n_roles),
-                  roles.text);
+                  roles.text.s);
     else
         order_say(o,
                   "User %s is ready. It may do nothing until it has a role: `quoit admin user "

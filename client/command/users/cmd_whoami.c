@@ -29,10 +29,9 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
     }
     printf("You are %s, logged in by %s.\n", text_safe(who->user).s, by_word(who->by));
     if (who->n_roles == 0) {
-        screen_words(
-            "", 0,
-            "You have no role, and so no rights; an admin gives one with `quoit admin user "
-            "grant`.");
+        screen_words("", 0,
+                     "You have no role, and so no rights; an admin gives one with "
+                     "`quoit admin user grant`.");
         return CLI_OK;
     }
     putchar('\n');

@@ -170,17 +170,14 @@ int order_take(struct order *o, enum quoit_access_order order, const char *missi
 
 int order_drop(struct order *o, enum quoit_access_order order, const char *loss)
 {
-    char missing[32], question[128];
     int code;
 
-    snprintf(missing, sizeof(missing), "there is no such %s", o->kind);
     if (!loss)
-        return report_missing(o, missing, name_meant(o));
+        return report_missing(o, text_format("there is no such %s", o->kind).s, name_meant(o));
     order_say(o, "%s", loss);
     if (o->cli->opt.of[OPT_DRY_RUN])
         return order_end(o, NULL);
-    snprintf(question, sizeof(question), "Drop %s %s?", o->kind, o->change.name);
-    code = ask(o->cli, question);
+    code = ask(o->cli, text_format("Drop %s %s?", o->kind, o->change.name).s);
     if (code == CLI_OK)
         code = order_give(o, order);
     if (code != CLI_OK)
