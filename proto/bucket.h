@@ -6,14 +6,10 @@
 #ifndef QUOIT_PROTO_BUCKET_H
 #define QUOIT_PROTO_BUCKET_H
 
+#include "proto/enums.wire.h"
 #include "proto/state.h"
 
 #define BUCKET_DEFAULT_NAME "default"
-
-enum bucket_kind {
-    BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
-    BUCKET_STRONG = 1 /* each key is linearizable: one leader orders its writes */
-};
 
 struct bucket {
     uint32_t id;

@@ -23,16 +23,27 @@ endforeach
 pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies: pbc_dep,
   compile_args: ['-isystem', meson.current_build_dir()])
 
+# The plain structs, their conversions and their copies: gen/README.md.
+python = find_program('/usr/bin/python3', 'python3')
+wire_generated = custom_target('wire',
+  input: ['ring.proto', 'quoit.proto', 'peer.proto'],
+  output: ['enums.wire.h', 'ring.wire.h', 'quoit.wire.h', 'peer.wire.h', 'convert.wire.h',
+    'convert.wire.c', 'copy.wire.c'],
+  depend_files: ['gen/schema.py', 'gen/names.py', 'gen/emit_structs.py', 'gen/emit_convert.py',
+    'gen/emit_copy.py'],
+  command: [python, '-B', files('gen/gen_wire.py'), '@OUTDIR@', '@INPUT@'])
+wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_generated[3]]
+
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c', 'os/file.c', 'os/thread.c',
-   'wire_access.c', 'wire_access_request.c',
-   'wire.c', 'wire_admin.c', 'wire_bucket.c', 'wire_compare.c', 'wire_data.c',
-   'wire_fill.c', 'wire_gossip.c', 'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_register.c',
-   'wire_request.c', 'wire_response.c', 'wire_ring.c', 'wire_status.c', 'wire_update.c'],
+   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'range.c', 'resolve.c',
+   'os/file.c', 'os/thread.c',
+   'wire.c', 'wire_access.c', 'wire_access_request.c', 'wire_copy.c', 'wire_data.c', 'wire_lead.c',
+   'wire_page.c', 'wire_peer.c', 'wire_request.c', 'wire_response.c', 'wire_ring.c',
+   'wire_status.c', 'wire_update.c', wire_generated],
   dependencies: [pb_dep, murmur_dep, threads_dep], include_directories: root_inc, pic: true,
   implicit_include_directories: false)
-proto_dep = declare_dependency(link_with: [proto_lib, pb_lib],
+proto_dep = declare_dependency(link_with: [proto_lib, pb_lib], sources: wire_headers,
   dependencies: [pbc_dep, murmur_dep, threads_dep], include_directories: root_inc)
 
 # TLS, secrets and base64: the part of proto that needs OpenSSL.

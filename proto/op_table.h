@@ -2,34 +2,16 @@
  *
  * Metrics, the door, the audit log and the library's session all follow from an operation's row. A
  * new operation needs its message (quoit.proto), its row here, its handler, its right (rights.c)
- * and its public call. A new kind of result gets its name in enum wire_result too. The numbers
- * of the enums are not sent: the schema has its own. There a put with a time, a delete with a
- * stamp, and a scan of a range or of another bucket than the default are operations of their own,
- * so that an older node refuses them.
+ * and its public call. The numbers of the enums are not sent: the schema has its own. There a put
+ * with a time, a delete with a stamp, and a scan of a range or of another bucket than the default
+ * are operations of their own, so that an older node refuses them.
  */
 #ifndef QUOIT_PROTO_OP_TABLE_H
 #define QUOIT_PROTO_OP_TABLE_H
 
-#include <stdbool.h>
+#include "proto/enums.wire.h"
 
-enum wire_result {
-    RESULT_NONE,
-    RESULT_HELLO,
-    RESULT_PING,
-    RESULT_GET,
-    RESULT_WRITE,
-    RESULT_SCAN,
-    RESULT_RING,
-    RESULT_STATUS,
-    RESULT_PLAN,
-    RESULT_JOB,
-    RESULT_UPGRADE,
-    RESULT_BUCKET,
-    RESULT_UPDATE,
-    RESULT_LOGIN,
-    RESULT_ACCESS,
-    RESULT_JOIN
-};
+#include <stdbool.h>
 
 enum op_handler {
     OP_BY_WORKER,  /* server/core/request/coordinator.c */

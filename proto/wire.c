@@ -1,5 +1,4 @@
-/* wire: frames <-> plain structs. This file holds what all messages share; the messages themselves
- * are in wire_peer.c, wire_request.c, wire_response.c and wire_ring.c.
+/* wire: what the conversions of all messages share; wire_pb.h says how they work.
  *
  * Packing is one pass: the size is asked for first, the room is made, and protobuf-c writes
  * straight into the buf behind the four bytes of the frame header. Its pack does not look at the
@@ -17,14 +16,41 @@
 
 #include <assert.h>
 
-static int pb_pack(const ProtobufCMessage *msg, struct buf *out, size_t n_header)
+/* ---- packing ------------------------------------------------------------------------------- */
+
+/* A writer takes at least this much from its arena at a time: the structs of some fifty records. */
+#define WRITER_STEP_BYTES (16u << 10)
+
+static bool writer_has_grown(const struct pb_writer *w)
+{
+    return w->end != w->first + PB_WRITER_BYTES;
+}
+
+bool pb_writer_grow(struct pb_writer *w, size_t len)
+{
+    size_t bytes = len > WRITER_STEP_BYTES ? len : WRITER_STEP_BYTES;
+    uint8_t *room;
+
+    if (!writer_has_grown(w))
+        arena_init(&w->arena, SIZE_MAX / 2); /* no budget: the message is our own */
+    room = arena_alloc(&w->arena, bytes);
+    if (!room) {
+        w->error = -ERR_NO_MEMORY;
+        return false;
+    }
+    w->at = room;
+    w->end = room + bytes;
+    return true;
+}
+
+static inline int pack(const ProtobufCMessage *msg, struct buf *out, size_t n_header)
 {
     size_t len = protobuf_c_message_get_packed_size(msg);
 
     if (len > LIMIT_FRAME_BYTES)
         return -ERR_FRAME_TOO_LARGE;
     if (len == 0)
-        return -ERR_BAD_REQUEST;
+        return n_header ? -ERR_BAD_REQUEST : 0;
     int r = buf_reserve(out, n_header + len);
     if (r < 0)
         return r;
@@ -38,49 +64,95 @@ static int pb_pack(const ProtobufCMessage *msg, struct buf *out, size_t n_header
     return 0;
 }
 
-int pb_pack_frame(const ProtobufCMessage *msg, struct buf *out)
+static int pack_and_free(const ProtobufCMessage *msg, struct pb_writer *w, struct buf *out,
+                         size_t n_header)
 {
-    return pb_pack(msg, out, LIMIT_FRAME_HEADER_BYTES);
+    int r = w->error ? w->error : pack(msg, out, n_header);
+
+    if (writer_has_grown(w))
+        arena_deinit(&w->arena);
+    return r;
 }
 
-int pb_pack_bare(const ProtobufCMessage *msg, struct buf *out)
+int pb_pack_frame(const ProtobufCMessage *msg, struct pb_writer *w, struct buf *out)
 {
-    return pb_pack(msg, out, 0);
+    return pack_and_free(msg, w, out, LIMIT_FRAME_HEADER_BYTES);
 }
 
-struct pb_arena {
-    struct arena *arena;
-    bool exhausted;
-};
-
-static void *pb_arena_alloc(void *data, size_t len)
+int pb_pack_bare(const ProtobufCMessage *msg, struct pb_writer *w, struct buf *out)
 {
-    struct pb_arena *a = data;
-    void *p = arena_alloc(a->arena, len);
+    return pack_and_free(msg, w, out, 0);
+}
+
+ProtobufCBinaryData pb_array_or_none(const void *data, size_t len)
+{
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < len; i++)
+        bits |= ((const uint8_t *)data)[i];
+    return pb_array(data, bits ? len : 0);
+}
+
+/* ---- unpacking ----------------------------------------------------------------------------- */
+
+static void *reader_alloc(void *data, size_t len)
+{
+    struct pb_reader *r = data;
+    void *p = arena_alloc(r->arena, len);
 
     if (!p)
-        a->exhausted = true;
+        pb_fail(r, -ERR_NO_MEMORY);
     return p;
 }
 
-static void pb_arena_free(void *data, void *p)
+static void reader_free(void *data, void *p)
 {
 }
 
-int pb_unpack(const ProtobufCMessageDescriptor *type, struct slice body, struct arena *arena,
-              ProtobufCMessage **ret)
+const void *pb_unpack(const ProtobufCMessageDescriptor *type, struct slice body,
+                      struct pb_reader *r)
 {
-    struct pb_arena a = {.arena = arena};
     ProtobufCAllocator allocator = {
-        .alloc = pb_arena_alloc, .free = pb_arena_free, .allocator_data = &a};
+        .alloc = reader_alloc, .free = reader_free, .allocator_data = r};
+    ProtobufCMessage *msg = NULL;
+
     /* No message of ours is empty, and protobuf-c wants a pointer even for no bytes. */
-    if (body.len == 0 || body.len > LIMIT_FRAME_BYTES)
-        return -ERR_BAD_REQUEST;
-    ProtobufCMessage *msg = protobuf_c_message_unpack(type, &allocator, body.len, body.data);
-    if (!msg)
-        return a.exhausted ? -ERR_NO_MEMORY : -ERR_BAD_REQUEST;
-    *ret = msg;
-    return 0;
+    if (body.len > 0 && body.len <= LIMIT_FRAME_BYTES)
+        msg = protobuf_c_message_unpack(type, &allocator, body.len, body.data);
+    pb_need(r, msg != NULL, WIRE_MALFORMED "the frame holds no protobuf message Request");
+    return msg;
+}
+
+void *pb_room(struct pb_reader *r, size_t n, size_t size)
+{
+    void *p = r->error ? NULL : reader_alloc(r, n ? n * size : 1);
+
+    return p ? memset(p, 0, n * size) : NULL;
+}
+
+bool pb_take_array(ProtobufCBinaryData b, void *ret, size_t len)
+{
+    if (b.len == len)
+        memcpy(ret, b.data, len);
+    return b.len == len;
+}
+
+bool pb_is_text(ProtobufCBinaryData b, size_t bytes_max)
+{
+    if (b.len > bytes_max)
+        return false;
+    for (size_t i = 0; i < b.len; i++)
+        if (b.data[i] < 0x20 || b.data[i] > 0x7e)
+            return false;
+    return true;
+}
+
+bool pb_ascends(const uint32_t *numbers, size_t n)
+{
+    for (size_t i = 1; i < n; i++)
+        if (numbers[i] <= numbers[i - 1])
+            return false;
+    return true;
 }
 
 /* ---- what a later version has added -------------------------------------------------------- */
@@ -100,23 +172,19 @@ static size_t write_tag(uint32_t number, uint32_t type, uint8_t out[TAG_BYTES_MA
     return n;
 }
 
-int pb_read_extra(const ProtobufCMessage *msg, size_t bytes_max, struct arena *arena,
-                  struct slice *ret)
+struct slice pb_read_extra(const ProtobufCMessage *msg, struct pb_reader *r, size_t bytes_max)
 {
     size_t len = 0;
     uint8_t *bytes;
 
-    *ret = (struct slice){0};
     for (unsigned i = 0; i < msg->n_unknown_fields; i++) {
-        if (msg->unknown_fields[i].tag == 0) /* no field has this number, and none is read again */
-            return -ERR_BAD_REQUEST;
+        /* No field has the number 0, and one with it could not be read again. */
+        pb_check(r, msg->unknown_fields[i].tag != 0);
         len += TAG_BYTES_MAX + msg->unknown_fields[i].len;
     }
-    if (len == 0)
-        return 0;
-    bytes = arena_alloc(arena, len);
+    bytes = len ? pb_room(r, len, 1) : NULL;
     if (!bytes)
-        return -ERR_NO_MEMORY;
+        return (struct slice){0};
     len = 0;
     for (unsigned i = 0; i < msg->n_unknown_fields; i++) {
         const ProtobufCMessageUnknownField *f = &msg->unknown_fields[i];
@@ -125,16 +193,18 @@ int pb_read_extra(const ProtobufCMessage *msg, size_t bytes_max, struct arena *a
         memcpy(bytes + len, f->data, f->len);
         len += f->len;
     }
-    *ret = slice_of(bytes, len);
-    return len > bytes_max ? -ERR_BAD_REQUEST : 0;
+    pb_check(r, len <= bytes_max);
+    return slice_of(bytes, len);
 }
 
-void pb_write_extra(struct slice extra, ProtobufCMessageUnknownField *field, ProtobufCMessage *msg)
+/* All of them go into one unknown field, under the number of the first. */
+void pb_write_extra(struct slice extra, struct pb_writer *w, ProtobufCMessage *msg)
 {
+    ProtobufCMessageUnknownField *field = extra.len ? pb_new(w, sizeof(*field)) : NULL;
     uint64_t tag = 0;
     size_t n = 0;
 
-    if (extra.len == 0)
+    if (!field)
         return;
     do
         tag |= (uint64_t)(extra.data[n] & 0x7f) << (7 * n);
@@ -146,64 +216,4 @@ void pb_write_extra(struct slice extra, ProtobufCMessageUnknownField *field, Pro
         .data = (uint8_t *)extra.data + n};
     msg->n_unknown_fields = 1;
     msg->unknown_fields = field;
-}
-
-/* ---- ids, texts, keys ---------------------------------------------------------------------- */
-
-int pb_read_id(ProtobufCBinaryData b, struct wire_id *ret)
-{
-    if (b.len != WIRE_ID_BYTES)
-        return -ERR_BAD_REQUEST;
-    memcpy(ret->b, b.data, WIRE_ID_BYTES);
-    return 0;
-}
-
-int pb_read_id_or_none(ProtobufCBinaryData b, struct wire_id *ret)
-{
-    if (b.len != 0)
-        return pb_read_id(b, ret);
-    *ret = (struct wire_id){0};
-    return 0;
-}
-
-int pb_read_text(ProtobufCBinaryData b, size_t bytes_max, struct slice *ret)
-{
-    if (b.len > bytes_max)
-        return -ERR_BAD_REQUEST;
-    for (size_t i = 0; i < b.len; i++) {
-        if (b.data[i] < 0x20 || b.data[i] > 0x7e)
-            return -ERR_BAD_REQUEST;
-    }
-    *ret = pb_slice(b);
-    return 0;
-}
-
-int pb_read_cursor(ProtobufCBinaryData b, struct slice *ret)
-{
-    if (b.len > LIMIT_CURSOR_BYTES)
-        return -ERR_BAD_REQUEST;
-    *ret = pb_slice(b);
-    return 0;
-}
-
-int pb_read_store_key(ProtobufCBinaryData b, struct slice *ret)
-{
-    return b.len > LIMIT_STORE_KEY_BYTES ? -ERR_BAD_REQUEST : pb_read_cursor(b, ret);
-}
-
-struct key pb_read_key(const Quoit__Key *pb)
-{
-    if (!pb)
-        return (struct key){.bucket = BUCKET_DEFAULT};
-    return (struct key){.bucket = pb->bucket ? pb->bucket : BUCKET_DEFAULT,
-                        .partition = pb_slice(pb->partition_key),
-                        .sort = pb_slice(pb->sort_key)};
-}
-
-void pb_write_key(const struct key *key, Quoit__Key *ret)
-{
-    quoit__key__init(ret);
-    ret->bucket = key->bucket;
-    ret->partition_key = pb_bytes(key->partition);
-    ret->sort_key = pb_bytes(key->sort);
 }

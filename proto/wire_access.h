@@ -1,5 +1,5 @@
-/* wire_access: users, roles and their messages as plain structs. wire.h includes it, and packs
- * them. quoit.proto says what each field means. */
+/* wire_access: limits of users and roles, and the access value alone. quoit.proto has their
+ * messages. */
 #ifndef QUOIT_PROTO_WIRE_ACCESS_H
 #define QUOIT_PROTO_WIRE_ACCESS_H
 
@@ -29,120 +29,7 @@
 /* The user that every cluster has: it has all rights, and logs in by certificate only. */
 #define ACCESS_ROOT "root"
 
-enum access_right {
-    RIGHT_READ = 1,
-    RIGHT_WRITE = 2,
-    RIGHT_ADMIN = 4,
-    RIGHT_MONITOR = 8,
-    RIGHTS_ALL = 15
-};
-
-struct wire_grant {
-    uint32_t rights;     /* enum access_right; not 0 */
-    uint32_t bucket;     /* 0: every bucket, and the cluster itself */
-    struct slice prefix; /* of partition keys; empty: all. Only with read and write */
-};
-
-struct wire_role {
-    struct slice name;
-    const struct wire_grant *grants;
-    size_t n_grants;
-};
-
-struct wire_password {
-    uint32_t cost;                                              /* 0: there is no password */
-    uint8_t salt[ACCESS_SALT_BYTES], hash[ACCESS_SECRET_BYTES]; /* zero in a list for a client */
-};
-
-struct wire_user {
-    struct slice name;
-    const struct slice *roles; /* names */
-    size_t n_roles;
-    struct wire_password password;
-    uint32_t connections; /* most connections to one node; 0: the node's default */
-};
-
-struct wire_revoked {
-    struct fingerprint key;
-    struct slice name; /* for people: "user ann", "node n2" */
-    uint64_t expires_ms;
-};
-
-struct wire_join_token {
-    uint8_t lock[ACCESS_SECRET_BYTES]; /* SHA-256 of the proof; zero in a list for a client */
-    struct slice name;                 /* of the node that it is for */
-    uint64_t expires_ms;
-    struct slice parcel;    /* empty in a list for a client */
-    struct wire_id used_by; /* zero: not used yet */
-};
-
-/* The access value of a cluster. Users and roles ascend by name, revoked keys by their bytes. */
-struct wire_access {
-    uint8_t cursor_key[ACCESS_SECRET_BYTES]; /* zero in a list for a client */
-    const struct wire_user *users;
-    const struct wire_role *roles; /* the built-in ones are in a list for a client only */
-    const struct wire_revoked *revoked;
-    const struct wire_join_token *tokens;
-    size_t n_users, n_roles, n_revoked, n_tokens;
-    /* Not in a list for a client; server/core/access/access_change.h says what they are for. */
-    uint64_t n_changes;         /* since the cluster was formed */
-    const uint64_t *change_ids; /* of the last changes, oldest first */
-    size_t n_change_ids;
-    bool is_excerpt; /* see server/core/access/excerpt.h */
-};
-
-enum wire_access_order {
-    ACCESS_LIST = 0,
-    ACCESS_USER_ADD = 1,
-    ACCESS_USER_DROP = 2,
-    ACCESS_USER_PASSWORD = 3,
-    ACCESS_USER_GRANT = 4,
-    ACCESS_USER_REVOKE = 5,
-    ACCESS_USER_LIMIT = 6,
-    ACCESS_ROLE_ADD = 7,
-    ACCESS_ROLE_DROP = 8,
-    ACCESS_ROLE_GRANT = 9,
-    ACCESS_ROLE_REVOKE = 10,
-    ACCESS_KEY_REVOKE = 11,
-    ACCESS_TOKEN_ADD = 12,
-    ACCESS_TOKEN_DROP = 13,
-    ACCESS_ORDER_LAST = ACCESS_TOKEN_DROP
-};
-
-struct wire_access_request {
-    enum wire_access_order order;
-    struct wire_user user;        /* USER_x */
-    struct wire_role role;        /* ROLE_x */
-    struct wire_revoked revoked;  /* KEY_REVOKE */
-    struct wire_join_token token; /* TOKEN_x */
-};
-
-struct wire_access_result {
-    uint64_t epoch;
-    const struct wire_access *list; /* LIST; otherwise NULL */
-};
-
-struct wire_login_request {
-    struct slice user, password; /* both empty: only tell who is logged in */
-};
-
-enum wire_login_by {
-    LOGIN_BY_NOTHING = 0, /* nobody is logged in, and this connection may do everything */
-    LOGIN_BY_CERTIFICATE = 1,
-    LOGIN_BY_PASSWORD = 2
-};
-
-struct wire_login_result {
-    enum wire_login_by by;
-    struct slice user;
-    const struct wire_role *roles; /* with their grants */
-    size_t n_roles;
-};
-
-struct wire_join_request {
-    uint8_t proof[ACCESS_SECRET_BYTES];
-    struct wire_id by; /* random, not zero: the same in all attempts of one machine */
-};
+#define RIGHTS_ALL (RIGHT_READ | RIGHT_WRITE | RIGHT_ADMIN | RIGHT_MONITOR)
 
 /* Of users and roles: 1 to LIMIT_NAME_BYTES letters, digits, '-', '_', '.' and '@', beginning with
  * a letter or digit. */
@@ -159,6 +46,8 @@ static inline bool access_secret_is_zero(const uint8_t secret[ACCESS_SECRET_BYTE
         bits |= secret[i];
     return bits == 0;
 }
+
+struct wire_access;
 
 /* The access value alone, as a ring holds it. Empty bytes are the value without entries. Unpacking
  * checks the limits above, names and order: 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */

@@ -4,7 +4,7 @@
  * take is a BAD_REQUEST, and an unknown order or field, which a newer client may send to narrow a
  * grant, is UNSUPPORTED. No text of an error repeats anything of the request.
  */
-#include "proto/wire_access_pb.h"
+#include "proto/wire_pb.h"
 
 enum field {
     HAS_USER = 1,
@@ -37,79 +37,37 @@ static const struct {
     [ACCESS_TOKEN_DROP] = {HAS_TOKEN, 0},
 };
 
-/* ---- packing ------------------------------------------------------------------------------- */
+void pb_read_login_request(const Quoit__LoginRequest *pb, struct pb_reader *r,
+                           struct wire_login_request *ret)
+{
+    pb_need(r, pb->password.len <= ACCESS_PASSWORD_BYTES_MAX,
+            WIRE_MALFORMED "a password has 1024 bytes at most");
+    pb_need(r, (!pb->user.len && !pb->password.len) || access_name_is_valid(pb_slice(pb->user)),
+            WIRE_MALFORMED "a user's name " ACCESS_NAME_RULE);
+    if (!r->error) /* a name that is not valid may be a password, and must reach no log */
+        pb_read_login_request_fields(pb, r, ret);
+}
 
-/* Writes the one part of the request that its order takes. */
-static int write_order(const struct wire_access_request *from, struct arena *arena,
-                       Quoit__AccessRequest *ret)
+void pb_read_join_request(const Quoit__JoinRequest *pb, struct pb_reader *r,
+                          struct wire_join_request *ret)
+{
+    pb_need(r, pb->proof.len == ACCESS_SECRET_BYTES, WIRE_MALFORMED "proof is not 32 bytes");
+    pb_need(r, pb_take_array(pb->by, &ret->by, WIRE_ID_BYTES) && !wire_id_is_zero(&ret->by),
+            WIRE_MALFORMED "by is not 16 bytes, or is zero");
+    pb_read_join_request_fields(pb, r, ret);
+}
+
+/* Sends only the part that the order takes. */
+void pb_write_access_request(const struct wire_access_request *from, struct pb_writer *w,
+                             Quoit__AccessRequest *ret)
 {
     unsigned needs = from->order <= ACCESS_ORDER_LAST ? fields_of[from->order].needs : 0;
 
-    ret->order = (Quoit__AccessOrder)from->order;
-    ret->user = needs & HAS_USER ? pb_write_user(&from->user, arena) : NULL;
-    ret->role = needs & HAS_ROLE ? pb_write_role(&from->role, arena) : NULL;
-    ret->revoked = needs & HAS_REVOKED ? pb_write_revoked(&from->revoked, arena) : NULL;
-    ret->token = needs & HAS_TOKEN ? pb_write_token(&from->token, arena) : NULL;
-    if (ret->user)
-        pb_add_user_secrets(&from->user, ret->user);
-    if (ret->token)
-        pb_add_token_secrets(&from->token, ret->token);
-    return !needs || ret->user || ret->role || ret->revoked || ret->token ? 0 : -ERR_NO_MEMORY;
-}
-
-int pb_pack_access_request(const struct wire_request *req, Quoit__Request envelope, struct buf *out)
-{
-    Quoit__LoginRequest login = QUOIT__LOGIN_REQUEST__INIT;
-    Quoit__AccessRequest access = QUOIT__ACCESS_REQUEST__INIT;
-    Quoit__JoinRequest join = QUOIT__JOIN_REQUEST__INIT;
-    struct arena arena;
-    int r = 0;
-
-    arena_init(&arena, PB_ACCESS_BUDGET);
-    if (req->op == OP_LOGIN) {
-        login.user = pb_bytes(req->u.login.user);
-        login.password = pb_bytes(req->u.login.password);
-        envelope.op_case = QUOIT__REQUEST__OP_LOGIN;
-        envelope.login = &login;
-    } else if (req->op == OP_JOIN) {
-        join.proof = pb_bytes(slice_of(req->u.join.proof, ACCESS_SECRET_BYTES));
-        join.by = pb_id(&req->u.join.by);
-        envelope.op_case = QUOIT__REQUEST__OP_JOIN;
-        envelope.join = &join;
-    } else {
-        r = req->u.access ? write_order(req->u.access, &arena, &access) : -ERR_BAD_REQUEST;
-        envelope.op_case = QUOIT__REQUEST__OP_ACCESS;
-        envelope.access = &access;
-    }
-    if (r == 0)
-        r = pb_pack_frame(&envelope.base, out);
-    arena_deinit(&arena);
-    return r;
-}
-
-/* ---- unpacking ----------------------------------------------------------------------------- */
-
-int pb_read_login_request(const Quoit__LoginRequest *pb, struct wire_request *ret)
-{
-    ret->op = OP_LOGIN;
-    if (pb->password.len > ACCESS_PASSWORD_BYTES_MAX)
-        ret->wrong = WIRE_MALFORMED "a password has 1024 bytes at most";
-    else if ((pb->user.len > 0 || pb->password.len > 0) &&
-             !access_name_is_valid(pb_slice(pb->user)))
-        ret->wrong = WIRE_MALFORMED "a user's name " ACCESS_NAME_RULE;
-    else
-        ret->u.login = (struct wire_login_request){pb_slice(pb->user), pb_slice(pb->password)};
-    return pb_access_code(ret->wrong);
-}
-
-int pb_read_join_request(const Quoit__JoinRequest *pb, struct wire_request *ret)
-{
-    ret->op = OP_JOIN;
-    if (!pb_read_exactly(pb->proof, ACCESS_SECRET_BYTES, ret->u.join.proof))
-        ret->wrong = WIRE_MALFORMED "proof is not 32 bytes";
-    else if (pb_read_id(pb->by, &ret->u.join.by) < 0 || wire_id_is_zero(&ret->u.join.by))
-        ret->wrong = WIRE_MALFORMED "by is not 16 bytes, or is zero";
-    return pb_access_code(ret->wrong);
+    pb_write_access_request_fields(from, w, ret);
+    ret->user = needs & HAS_USER ? ret->user : NULL;
+    ret->role = needs & HAS_ROLE ? ret->role : NULL;
+    ret->revoked = needs & HAS_REVOKED ? ret->revoked : NULL;
+    ret->token = needs & HAS_TOKEN ? ret->token : NULL;
 }
 
 static bool has_unknown_field(const Quoit__AccessRequest *pb)
@@ -143,45 +101,29 @@ static unsigned fields_in(const Quoit__AccessRequest *pb)
     return has;
 }
 
-static const char *read_order(const Quoit__AccessRequest *pb, struct arena *arena,
-                              struct wire_access_request *ret)
+/* A part that is missing reads as an empty one, which is refused for its name or key. */
+void pb_read_access_request(const Quoit__AccessRequest *pb, struct pb_reader *r,
+                            struct wire_access_request *ret)
 {
-    unsigned needs = fields_of[ret->order].needs, has = fields_in(pb);
-    const char *wrong = NULL;
+    unsigned needs, has = fields_in(pb);
 
-    if (has & ~(needs | fields_of[ret->order].allows))
-        return WIRE_MALFORMED "it has a field that its order does not take";
+    pb_fail(r, has_unknown_field(pb) ? -ERR_UNSUPPORTED : 0);
+    pb_read_access_request_fields(pb, r, ret);
+    needs = fields_of[ret->order].needs;
+    pb_need(r, !(has & ~(needs | fields_of[ret->order].allows)),
+            WIRE_MALFORMED "it has a field that its order does not take");
     if (needs & HAS_USER)
-        wrong = pb_read_user(pb->user, PB_BY_NODE, arena, &ret->user);
-    else if (needs & HAS_ROLE)
-        wrong = pb_read_role(pb->role, PB_BY_NODE, arena, &ret->role);
-    else if (needs & HAS_REVOKED)
-        wrong = pb_read_revoked(pb->revoked, &ret->revoked);
-    else if (needs & HAS_TOKEN)
-        wrong = pb_read_token(pb->token, &ret->token);
-    if (!wrong && needs & HAS_TOKEN_SECRETS)
-        wrong = pb_read_token_secrets(pb->token, &ret->token);
-    if (!wrong && needs & ~has)
-        wrong = WIRE_MALFORMED "it names nothing to grant or to revoke";
-    return wrong;
-}
-
-int pb_read_access_request(const Quoit__AccessRequest *pb, struct arena *arena,
-                           struct wire_request *ret)
-{
-    struct wire_access_request *order = arena_alloc(arena, sizeof(*order));
-    const char *wrong;
-
-    ret->op = OP_ACCESS;
-    if (!order)
-        return -ERR_NO_MEMORY;
-    memset(order, 0, sizeof(*order));
-    ret->u.access = order;
-    if ((unsigned int)pb->order > ACCESS_ORDER_LAST || has_unknown_field(pb))
-        return -ERR_UNSUPPORTED;
-    order->order = (enum wire_access_order)pb->order;
-    wrong = read_order(pb, arena, order);
-    if (wrong != pb_access_no_memory)
-        ret->wrong = wrong;
-    return pb_access_code(wrong);
+        pb_read_user(pb->user ? pb->user : &(Quoit__User)QUOIT__USER__INIT, r, &ret->user);
+    if (needs & HAS_ROLE)
+        pb_read_role(pb->role ? pb->role : &(Quoit__Role)QUOIT__ROLE__INIT, r, &ret->role);
+    if (needs & HAS_REVOKED)
+        pb_read_revoked_key(pb->revoked ? pb->revoked
+                                        : &(Quoit__RevokedKey)QUOIT__REVOKED_KEY__INIT,
+                            r, &ret->revoked);
+    if (needs & HAS_TOKEN) {
+        r->secrets = needs & HAS_TOKEN_SECRETS;
+        pb_read_join_token(pb->token ? pb->token : &(Quoit__JoinToken)QUOIT__JOIN_TOKEN__INIT, r,
+                           &ret->token);
+    }
+    pb_need(r, !(needs & ~has), WIRE_MALFORMED "it names nothing to grant or to revoke");
 }

@@ -16,7 +16,6 @@
 #include "proto/wire_pb.h"
 
 #include <endian.h>
-#include <stdlib.h>
 
 /* Most bytes that either form needs for a record besides its keys and value. */
 #define RECORD_MORE_BYTES 64u
@@ -28,14 +27,14 @@
 #define FLAG_MOMENT 4u
 #define KIND_BITS 4u
 
-static uint8_t *room_for(const struct wire_record *records, size_t n)
+static uint8_t *room_for(const struct wire_record *records, size_t n, struct pb_writer *w)
 {
     size_t bytes = 1 + n * RECORD_MORE_BYTES;
 
     for (size_t i = 0; i < n; i++)
         bytes +=
             records[i].key.partition.len + records[i].key.sort.len + records[i].state.value.len;
-    return malloc(bytes);
+    return pb_new(w, bytes);
 }
 
 static inline uint8_t *put_number(uint8_t *to, uint64_t v, size_t len)
@@ -124,18 +123,15 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     return put_varint_field(to, TAG_VARINT(4), state->expires_ms);
 }
 
-int pb_write_client_page(const struct wire_record *records, size_t n, struct slice *ret,
-                         void **ret_block)
+struct slice pb_write_client_page(const struct wire_record *records, size_t n, struct pb_writer *w)
 {
-    uint8_t *bytes = room_for(records, n), *to = bytes;
+    uint8_t *bytes = room_for(records, n, w), *to = bytes;
 
     if (!bytes)
-        return -ERR_NO_MEMORY;
+        return (struct slice){0};
     for (size_t i = 0; i < n; i++)
         to = put_client_record(to, &records[i].key, &records[i].state);
-    *ret = slice_of(bytes, (size_t)(to - bytes));
-    *ret_block = bytes;
-    return 0;
+    return slice_of(bytes, (size_t)(to - bytes));
 }
 
 /* ---- between nodes ------------------------------------------------------------------------- */
@@ -164,18 +160,15 @@ static uint8_t *put_peer_record(uint8_t *to, const struct wire_record *r, const 
     return put_bytes(put_bytes(to, r->key.sort), state->value);
 }
 
-int pb_write_peer_page(const struct wire_record *records, size_t n, struct slice *ret,
-                       void **ret_block)
+struct slice pb_write_peer_page(const struct wire_record *records, size_t n, struct pb_writer *w)
 {
-    uint8_t *bytes = room_for(records, n), *to = bytes;
+    uint8_t *bytes = room_for(records, n, w), *to = bytes;
 
     if (!bytes)
-        return -ERR_NO_MEMORY;
+        return (struct slice){0};
     for (size_t i = 0; i < n; i++)
         to = put_peer_record(to, &records[i], i ? &records[i - 1].key : NULL);
-    *ret = slice_of(bytes, (size_t)(to - bytes));
-    *ret_block = bytes;
-    return 0;
+    return slice_of(bytes, (size_t)(to - bytes));
 }
 
 static inline uint64_t take_number(const uint8_t **from, size_t len)
@@ -234,25 +227,22 @@ static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wi
            state_is_sound(&r->state);
 }
 
-int pb_read_peer_page(struct slice bytes, size_t n, struct arena *arena,
-                      const struct wire_record **ret)
+const struct wire_record *pb_read_peer_page(struct slice bytes, size_t n, struct pb_reader *r)
 {
     const uint8_t *from = bytes.data, *end;
     struct wire_record *records, record = {0};
 
-    if (n == 0 || n > LIMIT_SCAN_PAGE_RECORDS || n > bytes.len / HEAD_BYTES)
-        return -ERR_BAD_REQUEST;
-    records = arena_alloc(arena, n * sizeof(*records));
-    if (!records)
-        return -ERR_NO_MEMORY;
+    pb_check(r, n > 0 && n <= LIMIT_SCAN_PAGE_RECORDS && n <= bytes.len / HEAD_BYTES);
+    records = r->error ? NULL : arena_alloc(r->arena, n * sizeof(*records));
+    if (!records) {
+        pb_fail(r, -ERR_NO_MEMORY);
+        return NULL;
+    }
     end = from + bytes.len;
-    for (size_t i = 0; i < n; i++) {
-        if (!take_peer_record(&from, end, &record))
-            return -ERR_BAD_REQUEST;
+    for (size_t i = 0; !r->error && i < n; i++) {
+        pb_check(r, take_peer_record(&from, end, &record));
         records[i] = record;
     }
-    if (from != end)
-        return -ERR_BAD_REQUEST;
-    *ret = records;
-    return 0;
+    pb_check(r, from == end);
+    return records;
 }

@@ -2,7 +2,7 @@
 #ifndef QUOIT_PROTO_TLS_SECRET_H
 #define QUOIT_PROTO_TLS_SECRET_H
 
-#include "proto/wire_access.h"
+#include "proto/quoit.wire.h"
 
 #define SECRET_NONCE_BYTES 12u
 #define SECRET_TAG_BYTES 16u

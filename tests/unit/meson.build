@@ -219,6 +219,9 @@ test('arrows', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
 # The schemas serve other languages.
 test('schemas', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('proto/test_schemas.py'), meson.project_source_root()])
+# The generator of plain structs and their conversions.
+test('gen', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap', timeout: 120,
+  args: ['-B', files('proto/test_gen.py'), meson.project_source_root()])
 # Links in the documentation resolve.
 test('pages', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('test_pages.py'), meson.project_source_root()])

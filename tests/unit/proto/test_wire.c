@@ -1195,12 +1195,13 @@ static void readme_example_is_what_we_send(void **state)
                                .op = OP_PUT,
                                .key = {1, slice_str("greeting"), {0}},
                                .value = slice_str("hello")};
-    struct wire_response res = {.id = 1,
-                                .ring_epoch = 1,
-                                .hlc = hlc,
-                                .now = hlc + 1,
-                                .type = RESULT_WRITE,
-                                .u.write = {{hlc, 0x0102030405060000u}, 1, 0}};
+    struct wire_response res = {
+        .id = 1,
+        .ring_epoch = 1,
+        .hlc = hlc,
+        .now = hlc + 1,
+        .type = RESULT_WRITE,
+        .u.write = {.version = {hlc, 0x0102030405060000u}, .replicas = 1, .existed = 0}};
     struct buf b = {0};
 
     assert_int_equal(wire_request_pack(&req, &b), 0);

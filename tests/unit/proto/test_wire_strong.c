@@ -381,8 +381,14 @@ static size_t send_load(struct wire_strong_load strong)
 
 static void the_strong_part_of_a_load_is_small_enough_for_older_nodes(void **state)
 {
-    const struct wire_strong_load most = {UINT64_MAX, UINT64_MAX, UINT64_MAX,    UINT32_MAX,
-                                          UINT32_MAX, UINT32_MAX, WAIT_REPLICAS, UINT64_MAX};
+    const struct wire_strong_load most = {.n_terms = UINT64_MAX,
+                                          .n_settled = UINT64_MAX,
+                                          .n_conflicts = UINT64_MAX,
+                                          .n_led = UINT32_MAX,
+                                          .n_waiting = UINT32_MAX,
+                                          .longest_ms = UINT32_MAX,
+                                          .longest_for = WAIT_REPLICAS,
+                                          .longest_node = UINT64_MAX};
     size_t without = send_load((struct wire_strong_load){0});
 
     assert_int_equal(bytes()[without - 2], 1 << 3); /* the load ends with its field 1 */

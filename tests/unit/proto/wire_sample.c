@@ -213,7 +213,13 @@ static const struct wire_status_result *sample_status(bool with_ring)
                                                  .n_joining = (uint32_t)i,
                                                  .boot = 3,
                                                  .software = SLICE("quoitd 0.1.0")};
-    members[1].load = (struct wire_load){9, 1u << 20, UINT64_MAX, 13600, 20, 2000, LOAD_CLOCK};
+    members[1].load = (struct wire_load){.number = 9,
+                                         .n_keys = 1u << 20,
+                                         .n_bytes = UINT64_MAX,
+                                         .ops_per_s = 13600,
+                                         .disk_percent = 20,
+                                         .p99_us = 2000,
+                                         .flags = LOAD_CLOCK};
     members[1].load.disk_missing_bytes = 6ull << 40;
     members[1].load.disk_left_ms = 60000;
     members[1].load.n_behind = 7;
@@ -222,8 +228,15 @@ static const struct wire_status_result *sample_status(bool with_ring)
     members[1].load.n_plain = 12;
     members[1].load.user_left_s = 7200;
     wire_load_set_user(&members[1].load, slice_str("a-name-that-is-longer-than-a-load-takes"));
-    members[1].load.strong = (struct wire_strong_load){
-        1ull << 40, 2, 3, 4, 5, 2500, WAIT_TERM, wire_id_half(&ring->members[3].id)};
+    members[1].load.strong =
+        (struct wire_strong_load){.n_terms = 1ull << 40,
+                                  .n_settled = 2,
+                                  .n_conflicts = 3,
+                                  .n_led = 4,
+                                  .n_waiting = 5,
+                                  .longest_ms = 2500,
+                                  .longest_for = WAIT_TERM,
+                                  .longest_node = wire_id_half(&ring->members[3].id)};
     members[1].load.n_damaged = 2;
     members[1].load.damaged[1] = 1ull << 40;
     for (uint64_t i = 0; i < 64; i++) {
@@ -262,30 +275,30 @@ static const struct wire_status_result *sample_status(bool with_ring)
 
 static const struct wire_job *sample_jobs(void)
 {
-    static const struct wire_job jobs[] = {{1,
-                                            JOB_CANCELLED,
-                                            SLICE("drain n3"),
-                                            1700000000000u,
-                                            1700000001000u,
-                                            7,
-                                            1u << 30,
-                                            {50, 5, 4},
-                                            40,
-                                            2,
-                                            SLICE("ann@desk"),
-                                            SLICE("")},
-                                           {2,
-                                            JOB_PAUSED,
-                                            SLICE("add n4 n5"),
-                                            1700000002000u,
-                                            0,
-                                            1023,
-                                            UINT64_MAX,
-                                            {0},
-                                            1ull << 40,
-                                            0,
-                                            {0},
-                                            SLICE("id, and a weight 0\0\0\1")}};
+    static const struct wire_job jobs[] = {{.number = 1,
+                                            .state = JOB_CANCELLED,
+                                            .text = SLICE("drain n3"),
+                                            .begun_ms = 1700000000000u,
+                                            .ended_ms = 1700000001000u,
+                                            .n_steps = 7,
+                                            .n_bytes = 1u << 30,
+                                            .bounds = {50, 5, 4},
+                                            .epoch = 40,
+                                            .replaced_by = 2,
+                                            .by = SLICE("ann@desk"),
+                                            .weights = SLICE("")},
+                                           {.number = 2,
+                                            .state = JOB_PAUSED,
+                                            .text = SLICE("add n4 n5"),
+                                            .begun_ms = 1700000002000u,
+                                            .ended_ms = 0,
+                                            .n_steps = 1023,
+                                            .n_bytes = UINT64_MAX,
+                                            .bounds = {0},
+                                            .epoch = 1ull << 40,
+                                            .replaced_by = 0,
+                                            .by = {0},
+                                            .weights = SLICE("id, and a weight 0\0\0\1")}};
 
     return jobs;
 }
@@ -358,7 +371,8 @@ static const struct wire_upgrade_result *sample_upgrade(void)
     static struct wire_node_levels nodes[2];
     static const struct wire_upgrade_result result = {5, 6, nodes, 2};
 
-    nodes[0] = (struct wire_node_levels){id_a, SLICE("n1"), SLICE("quoitd 0.2.0"), 5, 8};
+    nodes[0] = (struct wire_node_levels){
+        .id = id_a, .name = SLICE("n1"), .software = SLICE("quoitd 0.2.0"), .least = 5, .most = 8};
     nodes[1] = (struct wire_node_levels){.id = id_b, .name = SLICE("n2")};
     return &result;
 }
@@ -405,7 +419,8 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[6].type = RESULT_GET; /* not found, and nothing known of it */
     out[6].u.get = (struct wire_get_result){.replicas = 3};
     out[7].type = RESULT_WRITE;
-    out[7].u.write = (struct wire_write_result){{UINT64_MAX, 1}, 3, 0};
+    out[7].u.write =
+        (struct wire_write_result){.version = {UINT64_MAX, 1}, .replicas = 3, .existed = 0};
     out[8].type = RESULT_SCAN;
     out[8].u.scan = (struct wire_scan_result){sample_records(), 3, SLICE("next")};
     out[9].type = RESULT_RING;
@@ -478,12 +493,26 @@ static void sample_gossips(struct wire_peer *out)
                                       .refutation = 2,
                                       .state = MEMBER_ALIVE,
                                       .profile = &profile,
-                                      .load = {4, 1u << 30, UINT64_MAX, 77, 85, 1u << 31, 3}};
+                                      .load = {.number = 4,
+                                               .n_keys = 1u << 30,
+                                               .n_bytes = UINT64_MAX,
+                                               .ops_per_s = 77,
+                                               .disk_percent = 85,
+                                               .p99_us = 1u << 31,
+                                               .flags = 3}};
     rumours[0].load.strong = (struct wire_strong_load){.n_led = 341};
     rumours[1] = (struct wire_rumour){.id = id_b, .boot = 1, .state = MEMBER_SUSPECT, .by = id_a};
     rumours[2] = (struct wire_rumour){.id = id_b, .state = MEMBER_STOPPED};
-    gossips[0] = (struct wire_gossip){
-        .kind = GOSSIP_ACK, .number = 17, .wall_ms = 1700000000000u, .load = {1, 2, 3, 4, 5, 6, 7}};
+    gossips[0] = (struct wire_gossip){.kind = GOSSIP_ACK,
+                                      .number = 17,
+                                      .wall_ms = 1700000000000u,
+                                      .load = {.number = 1,
+                                               .n_keys = 2,
+                                               .n_bytes = 3,
+                                               .ops_per_s = 4,
+                                               .disk_percent = 5,
+                                               .p99_us = 6,
+                                               .flags = 7}};
     gossips[1] = (struct wire_gossip){.kind = GOSSIP_PING_REQUEST, .number = 18, .target = id_b};
     gossips[2] = (struct wire_gossip){.kind = GOSSIP_SYNC_REPLY,
                                       .digest = 0x1122334455667788u,

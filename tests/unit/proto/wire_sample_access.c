@@ -21,8 +21,18 @@ static const struct wire_join_token tokens[] = {
 const struct wire_access *sample_access(void)
 {
     static const uint64_t ids[] = {UINT64_MAX, 5};
-    static const struct wire_access access = {
-        "SECRET cursor key", users, roles, revoked, tokens, 2, 2, 2, 1, 900, ids, 2};
+    static const struct wire_access access = {.cursor_key = "SECRET cursor key",
+                                              .users = users,
+                                              .roles = roles,
+                                              .revoked = revoked,
+                                              .tokens = tokens,
+                                              .n_users = 2,
+                                              .n_roles = 2,
+                                              .n_revoked = 2,
+                                              .n_tokens = 1,
+                                              .n_changes = 900,
+                                              .change_ids = ids,
+                                              .n_change_ids = 2};
 
     return &access;
 }

@@ -1,0 +1,19 @@
+/* wire_copy: deep copies of requests and of messages between nodes. */
+#ifndef QUOIT_PROTO_WIRE_COPY_H
+#define QUOIT_PROTO_WIRE_COPY_H
+
+#include "proto/copier.h"
+#include "proto/wire.h"
+
+/* One of the two walks of copier.h. */
+void wire_request_copy(struct copier *c, struct wire_request *req);
+void wire_peer_copy(struct copier *c, struct wire_peer *msg);
+
+/* Both walks, into an arena. 0, or -ERR_NO_MEMORY and *req is unchanged. */
+int wire_request_keep(struct wire_request *req, struct arena *arena);
+
+/* Generated: the walks over all that is a field of a schema. */
+void wire_request_copy_fields(struct copier *c, struct wire_request *v);
+void wire_peer_copy_fields(struct copier *c, struct wire_peer *v);
+
+#endif

@@ -1,0 +1,158 @@
+"""The generator of proto/gen: test_gen.py SOURCE_ROOT. Prints TAP.
+
+That the project's own messages convert rightly is the matter of test_wire.c and its neighbours.
+"""
+import os
+import shlex
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(sys.argv[1])
+sys.path += [str(ROOT / "proto/gen"), str(ROOT / "tests/e2e")]
+import gen_wire  # noqa: E402
+import schema  # noqa: E402
+from harness import check, equal, main  # noqa: E402
+
+
+def read(text):
+    return schema.read({"t": "package t;\n" + text})
+
+
+def refusal(text):
+    try:
+        gen_wire.files(read(text))
+    except schema.SchemaError as error:
+        return str(error)
+    return "accepted"
+
+
+def declarations(text):
+    """The lines of the structs, without comments."""
+    lines = [line.strip() for line in gen_wire.files(read(text))["t.wire.h"].splitlines()]
+    return " ".join(line for line in lines if line and line[0] not in "#/")
+
+
+def marks_are_taken_from_a_comment_and_from_its_next_lines():
+    first, second = read("""message A {
+  bytes a = 1;  // by "ann@desk" @text(N) or '@'
+                // @when(f(.a) && (.b)) more
+  // above
+  uint32 b = 2;
+}""")[0].messages[0].fields
+    equal(first.marks, {"text": "N", "when": "f(.a) && (.b)"})
+    equal(first.comment, "by \"ann@desk\" or '@' more")
+    equal((second.marks, second.comment, second.place), ({}, "above", "t.proto:6"))
+
+
+def a_mistake_is_refused_with_its_line():
+    for line, why in [
+            ("repeated uint32 a = 1;", "a: a list needs @max or @len"),
+            ("repeated uint32 a = 1; // @as(rows[].a)", "a: a list needs @max or @len"),
+            ("uint32 a = 1; // @maximum(3)", "a: @maximum is no mark"),
+            ("uint32 a = 1; // @struct(b)", "a: @struct is no mark"),
+            ("uint32 a = 1; // @max(3", "a: @max lacks its closing parenthesis"),
+            ("uint32 a = 1; // @max", "a: @max needs an argument"),
+            ("uint32 a = 1; // @text(3)", "a: @text does not go with this type"),
+            ("uint32 a = 1; // @hand(both)", "a: @hand does not take 'both'"),
+            ("string a = 1;", "a: the type string is not known"),
+            ("A a = 1;", "a: the type A is not known"),
+            ("map<uint32, bytes> a = 1;", "the generator does not understand")]:
+        told = refusal("message A {\n  " + line + "\n}")
+        check(told.startswith("t.proto:3: " + why), f"{line}: {told}")
+
+
+def a_oneof_must_say_which_field_is_sent():
+    text = "message E {}\nmessage A {\n  oneof o { // %s\n E a = 1;\n E b = 2; // %s\n }\n}"
+    by = "@by(enum k k, K_)"
+    check("a oneof needs @by" in refusal(text % ("", "")), "without @by")
+    check("all but one need @when" in refusal(text % (by, "@is(K_A)")), "two for one value")
+    equal(refusal(text % (by, "@is(K_A) @when(.k)")), "accepted")
+
+
+def messages_of_one_name_share_their_members():
+    text = """message A { // @struct(wire_s)
+  uint32 x = 1;
+  bytes y = 2; // @as(u.y)
+}
+message B { // @struct(wire_s)
+  %s x = 1;
+  repeated fixed64 z = 2; // @max(3)
+  uint32 w = 3; // @as(own.w)
+  // @local(struct own own)
+}"""
+    equal(declarations(text % "uint32"),
+          "struct wire_s { uint32_t x; const uint64_t *z; size_t n_z; struct own own; "
+          "union { struct slice y; } u; };")
+    equal(refusal(text % "uint64"), "t.proto:7: x: x is declared otherwise at t.proto:3")
+
+
+PROGRAM = r"""
+#include "proto/wire_copy.h"
+#include <stdio.h>
+
+static void through_the_wire(const char *note, size_t n_tags)
+{
+    struct slice tags[] = {slice_str("a"), slice_str("b"), slice_str("c")};
+    struct wire_request req = {.id = 1, .op = OP_JOB}, back;
+    struct buf out = {0};
+    struct arena arena, kept;
+
+    req.u.job = (struct wire_job_request){.note = slice_str(note), .tags = tags, .n_tags = n_tags};
+    arena_init(&arena, 1 << 20);
+    arena_init(&kept, 1 << 20);
+    if (wire_request_pack(&req, &out) < 0)
+        return;
+    if (wire_request_unpack(slice_of(out.data + 4, out.len - 4), &arena, &back) < 0) {
+        puts(back.wrong);
+        return;
+    }
+    struct slice unpacked = back.u.job.tags[1];
+    wire_request_keep(&back, &kept);
+    memset((void *)unpacked.data, 'X', unpacked.len);
+    printf("%.*s %zu %c\n", (int)back.u.job.note.len, back.u.job.note.data, back.u.job.n_tags,
+           back.u.job.tags[1].data[0]);
+}
+
+int main(void)
+{
+    through_the_wire("four", 2);
+    through_the_wire("longer", 2);
+    through_the_wire("four", 3);
+    return 0;
+}
+"""
+
+
+def a_new_field_is_one_line_of_the_schema():
+    """It is packed, checked, unpacked and copied."""
+    with tempfile.TemporaryDirectory() as folder:
+        out = Path(folder, "proto")
+        out.mkdir()
+        schemas = [out / f"{name}.proto" for name in ("ring", "quoit", "peer")]
+        for path in schemas:
+            path.write_text((ROOT / "proto" / path.name).read_text().replace(
+                "message JobRequest {\n", "message JobRequest {\n  bytes note = 98; // @text(4)\n"
+                "  repeated bytes tags = 99; // @max(2)\n"))
+        (out / "main.c").write_text(PROGRAM)
+        subprocess.run([sys.executable, "-B", gen_wire.__file__, out, *schemas], check=True)
+        subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
+        sources = [*out.glob("*.c"), *ROOT.glob("proto/wire*.c"),
+                   *(ROOT / f"proto/{name}.c" for name in
+                     ("bucket", "err", "frame", "level", "range", "slice", "state", "tables"))]
+        subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-I", folder,
+                        "-I", ROOT, "-isystem", out, *sources, "-lprotobuf-c", "-o", out / "main"],
+                       check=True)
+        told = subprocess.run([out / "main"], capture_output=True, text=True, check=True).stdout
+    equal(told.splitlines(),
+          ["four 2 b", "the request is malformed: note is too long, or is not printable ASCII",
+           "the request is malformed: tags has too many entries"])
+
+
+if __name__ == "__main__":
+    main([marks_are_taken_from_a_comment_and_from_its_next_lines,
+          a_mistake_is_refused_with_its_line,
+          a_oneof_must_say_which_field_is_sent,
+          messages_of_one_name_share_their_members,
+          a_new_field_is_one_line_of_the_schema], [])
