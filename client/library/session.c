@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
-#include "proto/copier.h"
 #include "proto/tls/secret.h"
+#include "proto/wire_copy.h"
 
 /* ---- lists of slots ---------------------------------------------------------------------- */
 
@@ -356,71 +356,16 @@ static int request_check(const struct wire_request *req)
     return r;
 }
 
-static void copy_order(struct wire_access_request *order, struct copier *c)
-{
-    struct slice *roles = copier_array(c, &order->user.roles, order->user.n_roles * sizeof(*roles));
-    struct wire_grant *grants =
-        copier_array(c, &order->role.grants, order->role.n_grants * sizeof(*grants));
-
-    for (size_t i = 0; i < order->user.n_roles; i++)
-        copier_slice(c, &roles[i]);
-    for (size_t i = 0; i < order->role.n_grants; i++)
-        copier_slice(c, &grants[i].prefix);
-    copier_slice(c, &order->user.name);
-    copier_slice(c, &order->role.name);
-    copier_slice(c, &order->revoked.name);
-    copier_slice(c, &order->token.name);
-    copier_slice(c, &order->token.parcel);
-}
-
-static void copy_plan(struct wire_plan_request *plan, struct copier *c)
-{
-    struct wire_change *list = copier_array(c, &plan->changes, plan->n_changes * sizeof(*list));
-
-    for (size_t i = 0; i < plan->n_changes; i++) {
-        copier_slice(c, &list[i].node);
-        copier_slice(c, &list[i].by);
-    }
-    copier_slice(c, &plan->by);
-}
-
-static void copy_scan(struct wire_scan_request *scan, struct copier *c)
-{
-    struct range *range = &scan->range;
-    struct slice *parts[] = {&range->key,   &range->prefix,   &range->from,     &range->to,
-                             &scan->cursor, &scan->after_key, &scan->after_sort};
-
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        copier_slice(c, parts[i]);
-}
-
-static void copy_request(struct wire_request *req, struct copier *c)
-{
-    copier_slice(c, &req->key.partition);
-    copier_slice(c, &req->key.sort);
-    copier_slice(c, &req->value);
-    if (req->op == OP_SCAN)
-        copy_scan(&req->u.scan, c);
-    else if (req->op == OP_UPDATE)
-        copier_slice(c, &req->u.update.if_value);
-    else if (req->op == OP_PLAN)
-        copy_plan(&req->u.plan, c);
-    else if (req->op == OP_BUCKET)
-        copier_slice(c, &req->u.bucket.bucket.name);
-    else if (req->op == OP_ACCESS)
-        copy_order(copier_array(c, &req->u.access, sizeof(*req->u.access)), c);
-}
-
 static int slot_fill(struct session_slot *r, const struct session_request *req)
 {
     struct copier c = {0};
 
     r->wire = req->wire;
-    copy_request(&r->wire, &c);
+    wire_request_copy(&c, &r->wire);
     if (buf_reserve(&r->bytes, c.len) < 0)
         return -ERR_NO_MEMORY;
     c = (struct copier){.at = r->bytes.data};
-    copy_request(&r->wire, &c);
+    wire_request_copy(&c, &r->wire);
     r->bytes.len = c.len;
     r->change = op_changes_cluster(&r->wire);
     r->flags = req->flags;

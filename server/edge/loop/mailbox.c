@@ -13,7 +13,7 @@
  * (MAILBOX_PAYLOAD_MAX), unless the reply tells what became of a write.
  */
 #include "server/edge/loop/mailbox.h"
-#include "proto/copier.h"
+#include "proto/wire_copy.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>
@@ -117,97 +117,11 @@ void letter_free(struct letter *l)
     free(l);
 }
 
-/* ---- deep copy of a peer message ----------------------------------------------------------- */
-
-static void copy_key(struct copier *c, struct key *key)
-{
-    copier_slice(c, &key->partition);
-    copier_slice(c, &key->sort);
-}
-
-static void copy_records(struct copier *c, const struct wire_record **records, size_t n)
-{
-    struct wire_record *copy = copier_array(c, records, n * sizeof(*copy));
-
-    for (size_t i = 0; i < n; i++) {
-        copy_key(c, &copy[i].key);
-        copier_slice(c, &copy[i].state.value);
-    }
-}
-
-static void copy_pull(struct copier *c, struct wire_peer *msg)
-{
-    copier_array(c, &msg->u.pull.leaves, msg->u.pull.n_leaves * sizeof(*msg->u.pull.leaves));
-    copier_array(c, &msg->u.pull.known, msg->u.pull.n_known * sizeof(*msg->u.pull.known));
-    copier_slice(c, &msg->u.pull.after);
-    copier_slice(c, &msg->u.pull.until);
-}
-
-static void copy_peer(struct copier *c, struct wire_peer *msg)
-{
-    switch (msg->type) {
-    case PEER_GET:
-        copy_key(c, &msg->u.get.key);
-        break;
-    case PEER_GET_REPLY:
-        copier_slice(c, &msg->u.get_reply.state.value);
-        break;
-    case PEER_PUT:
-        copy_key(c, &msg->u.put.key);
-        copier_slice(c, &msg->u.put.state.value);
-        break;
-    case PEER_SCAN:
-        copier_slice(c, &msg->u.scan.cursor);
-        copier_slice(c, &msg->u.scan.range.key);
-        copier_slice(c, &msg->u.scan.range.prefix);
-        copier_slice(c, &msg->u.scan.range.from);
-        copier_slice(c, &msg->u.scan.range.to);
-        break;
-    case PEER_SCAN_REPLY:
-        copy_records(c, &msg->u.scan_reply.records, msg->u.scan_reply.n_records);
-        copier_slice(c, &msg->u.scan_reply.cursor);
-        break;
-    case PEER_COMPARE:
-        copier_array(c, &msg->u.compare.arcs, msg->u.compare.n_arcs * sizeof(uint32_t));
-        break;
-    case PEER_COMPARE_REPLY:
-        copier_array(c, &msg->u.compare_reply.parts,
-                     msg->u.compare_reply.n_parts * sizeof(uint32_t));
-        break;
-    case PEER_PULL:
-        copy_pull(c, msg);
-        break;
-    case PEER_PULL_REPLY:
-        copy_records(c, &msg->u.pull_reply.records, msg->u.pull_reply.n_records);
-        copier_slice(c, &msg->u.pull_reply.cursor);
-        break;
-    case PEER_PURGE:
-        copier_array(c, &msg->u.purge.leaves, msg->u.purge.n_leaves * sizeof(uint32_t));
-        break;
-    case PEER_PURGE_REPLY:
-        copier_array(c, &msg->u.purge_reply.digests,
-                     msg->u.purge_reply.n_digests * sizeof(uint64_t));
-        break;
-    case PEER_LEAD:
-        copy_key(c, &msg->u.lead.key);
-        copier_slice(c, &msg->u.lead.value);
-        copier_slice(c, &msg->u.lead.update.if_value);
-        break;
-    case PEER_LEAD_REPLY:
-        copier_slice(c, &msg->u.lead_reply.error.text);
-        copier_slice(c, &msg->u.lead_reply.result.value);
-        break;
-    default: /* no bytes outside the struct, or never sent between workers */
-        break;
-    }
-}
-
 struct letter *letter_peer(uint32_t from, const struct wire_peer *msg, struct blob *owner)
 {
     struct copier c = {.owner = owner};
-    struct wire_peer measured = *msg;
 
-    copy_peer(&c, &measured);
+    wire_peer_copy(&c, (struct wire_peer *)(uintptr_t)msg); /* measuring writes nothing */
     size_t head = (sizeof(struct letter) + 15) & ~(size_t)15;
     struct letter *l = malloc(head + c.len);
     if (!l)
@@ -221,6 +135,6 @@ struct letter *letter_peer(uint32_t from, const struct wire_peer *msg, struct bl
     l->u.peer.payload = 0;
     c.at = (uint8_t *)l + head;
     c.len = 0;
-    copy_peer(&c, &l->u.peer.msg);
+    wire_peer_copy(&c, &l->u.peer.msg);
     return l;
 }
