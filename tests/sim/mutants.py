@@ -438,7 +438,8 @@ JOB_MUTANTS = [
      "        to[i].extra = copy_text(m->extra, text);\n",
      "        to[i].extra = (struct slice){0};\n"),
     ("fields of a ring that are not known are dropped", "proto",
-     "    pb_write_extra(ring->extra, &ret->extra, &ret->ring.base);\n", ""),
+     "pb_write_ring_fields(from, w, ret);",
+     "pb_write_ring_fields(from, w, ret), pb_drop_extra(ret);"),
 ]
 
 

@@ -13,7 +13,8 @@ EXPIRY_MUTANTS = [
     ("a put loses its moment on the way to a slot", "proto",
      "return msg->u.put.state.expires_ms;", "return 0;"),
     ("repair loses the moment", "proto",
-     "    ret->expires_ms = state->expires_ms;\n    ret->hollow = state->hollow;\n", ""),
+     "pb_read_state_fields(pb, r, ret);",
+     "pb_read_state_fields(pb, r, ret), ret->expires_ms = 0, ret->hollow = false;"),
     ("a put without a time keeps that of an earlier one", "server/core",
      "    op->ttl_ms = 0;\n" + BEFORE_LIFE + "    else if (req->op == OP_PUT)\n",
      "    op->ttl_ms *= req->op == OP_PUT;\n" + BEFORE_LIFE +
