@@ -1,6 +1,7 @@
 /* screen: see screen.h. */
 #include "client/command/screen.h"
 
+#include <assert.h>
 #include <stdarg.h>
 
 #include "client/command/text/text.h"
@@ -22,8 +23,10 @@ static int cell_bytes(const struct table *t, size_t i, const char *cell)
 static void print_cell(const struct table *t, size_t i, const char *cell, int n, bool ends_line)
 {
     const struct column *c = &t->columns[i];
-    int width = c->width > (int)strlen(c->title) ? c->width : (int)strlen(c->title);
+    int width;
 
+    assert(c->title); /* a table has at least one column */
+    width = c->width > (int)strlen(c->title) ? c->width : (int)strlen(c->title);
     if (i > 0)
         fputs(c->flags & COLUMN_CLOSE ? " " : "  ", stdout);
     if (!(c->flags & COLUMN_RIGHT))

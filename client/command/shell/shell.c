@@ -149,9 +149,11 @@ static void show_prompt(const struct shell *s, char *ret, size_t size)
 {
     const char *endpoints = s->start->config.endpoints, *bucket = s->start->opt.of[OPT_BUCKET];
     size_t len = strcspn(endpoints, ",");
+    char first[64];
 
-    snprintf(ret, size, "%s%s/%s> ", text_shown(slice_of(endpoints, len), 64).s,
-             endpoints[len] ? ",..." : "", bucket ? bucket : "default");
+    text_show(slice_of(endpoints, len), first, sizeof(first));
+    snprintf(ret, size, "%s%s/%s> ", first, endpoints[len] ? ",..." : "",
+             bucket ? bucket : "default");
 }
 
 /* Reads lines until no quote or JSON is open. `w` has their words if the outcome is EDITOR_LINE. */
