@@ -3,7 +3,7 @@
  *     json_t *object = FIELDS({
  *         field_text("node", m->name),
  *         field_known("bytes", m->has_load, m->n_bytes),
- *         FIELD_IF(is_verbose, field_json("steps", FIELDS_LIST(steps, n_steps, step_json))),
+ *         FIELD_IF(is_verbose, field_json("steps", steps_json(job))),
  *     });
  *
  * The members keep the order of the rows. A row owns its value and hands it to the object. A row
@@ -40,13 +40,5 @@ json_t *fields_object(const struct field *rows, size_t n);
 #define FIELDS(...)                                                                                \
     fields_object((struct field[])__VA_ARGS__,                                                     \
                   sizeof((struct field[])__VA_ARGS__) / sizeof(struct field))
-/* The array of item_json(&items[i]) for each i below n. */
-#define FIELDS_LIST(items, n, item_json)                                                           \
-    ({                                                                                             \
-        json_t *list_ = json_array();                                                              \
-        for (size_t i_ = 0; i_ < (n); i_++)                                                        \
-            json_array_append_new(list_, item_json(&(items)[i_]));                                 \
-        list_;                                                                                     \
-    })
 
 #endif

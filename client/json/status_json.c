@@ -173,12 +173,16 @@ static json_t *replica_json(const struct quoit_replica *r)
 
 static json_t *vnode_json(uint32_t number, const struct quoit_partition *p)
 {
+    json_t *slots = json_array();
+
+    for (size_t i = 0; i < p->n_replicas; i++)
+        json_array_append_new(slots, replica_json(&p->replicas[i]));
     return FIELDS({
         field_int("partition", number),
         field_int("fence", p->fence),
         field_int("primary", p->primary),
         field_int("live", p->n_live),
-        field_json("slots", FIELDS_LIST(p->replicas, p->n_replicas, replica_json)),
+        field_json("slots", slots),
     });
 }
 

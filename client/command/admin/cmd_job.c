@@ -46,8 +46,10 @@ static json_t *job_json(const struct quoit_job *job)
 
 static json_t *jobs_json(const struct quoit_jobs *all)
 {
-    json_t *list = FIELDS_LIST(all->jobs, all->n_jobs, job_json);
+    json_t *list = json_array();
 
+    for (size_t i = 0; i < all->n_jobs; i++)
+        json_array_append_new(list, job_json(&all->jobs[i]));
     return FIELDS({field_int("epoch", all->epoch), field_json("jobs", list)});
 }
 
@@ -67,8 +69,11 @@ static json_t *step_json(const struct quoit_job_step *step)
 /* The job's JSON, plus the fields that are known only while it is under way. */
 static json_t *view_json(const struct job_view *v)
 {
+    json_t *steps = json_array();
     bool ended = job_has_ended(v->job);
 
+    for (size_t i = 0; !ended && i < v->all->n_steps; i++)
+        json_array_append_new(steps, step_json(&v->all->steps[i]));
     return FIELDS({
         field_json(NULL, job_json(v->job)),
         field_int("slots_left", ended ? 0 : v->all->n_left),
@@ -76,7 +81,7 @@ static json_t *view_json(const struct job_view *v)
         field_known("seconds_left", v->seconds_left > 0, v->seconds_left),
         field_int("pause_us", v->all->pause_us),
         field_said("why", ended || v->all->n_steps > 0 ? "" : v->all->why),
-        field_json("steps", FIELDS_LIST(v->all->steps, ended ? 0 : v->all->n_steps, step_json)),
+        field_json("steps", steps),
     });
 }
 

@@ -177,14 +177,17 @@ static json_t *node_json(const struct quoit_node_levels *n)
 
 static int print_json(const struct upgrade *u, bool raised)
 {
-    json_t *object = FIELDS({
+    json_t *nodes = json_array(), *object;
+
+    for (size_t i = 0; i < u->told.n_nodes; i++)
+        json_array_append_new(nodes, node_json(&u->told.nodes[i]));
+    object = FIELDS({
         field_int("level", u->told.level),
         field_int("possible", u->told.possible),
         field_bool("raised", raised),
         field_text("advice", advise(&u->told).s),
-        field_json("nodes", FIELDS_LIST(u->told.nodes, u->told.n_nodes, node_json)),
+        field_json("nodes", nodes),
     });
-
     return cli_json_print(u->cli, object);
 }
 

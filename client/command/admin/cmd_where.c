@@ -19,12 +19,16 @@ static json_t *owner_json(const struct quoit_owner *o)
 
 static json_t *where_json(struct slice key, const struct quoit_place *place)
 {
+    json_t *owners = json_array();
+
+    for (size_t i = 0; i < place->n_owners; i++)
+        json_array_append_new(owners, owner_json(&place->owners[i]));
     return FIELDS({
         cli_field_bytes("key", key),
         field_text("token", text_format("%016" PRIx64, place->token).s),
         field_int("partition", place->partition),
         field_int("epoch", place->epoch),
-        field_json("owners", FIELDS_LIST(place->owners, place->n_owners, owner_json)),
+        field_json("owners", owners),
     });
 }
 

@@ -319,6 +319,12 @@ static json_t *replaced_json(const struct quoit_plan *p)
 
 json_t *plan_json(const struct quoit_plan *p, const char *asked)
 {
+    json_t *nodes = json_array(), *steps = json_array();
+
+    for (size_t i = 0; i < p->n_shares; i++)
+        json_array_append_new(nodes, share_json(&p->shares[i]));
+    for (size_t i = 0; i < p->n_steps; i++)
+        json_array_append_new(steps, step_json(&p->steps[i]));
     return FIELDS({
         field_text("asked", asked),
         field_int("epoch", p->epoch),
@@ -334,7 +340,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked)
         field_int("zone_permille", p->zone_permille),
         field_int("bytes_per_s", p->bytes_per_s),
         field_int("seconds", plan_seconds(p)),
-        field_json("nodes", FIELDS_LIST(p->shares, p->n_shares, share_json)),
-        field_json("steps", FIELDS_LIST(p->steps, p->n_steps, step_json)),
+        field_json("nodes", nodes),
+        field_json("steps", steps),
     });
 }

@@ -106,17 +106,21 @@ static json_t *token_json(const struct quoit_join_token *t)
 
 json_t *view_users_json(const struct quoit_access *access)
 {
-    json_t *users = json_array();
+    json_t *users = json_array(), *revoked = json_array(), *tokens = json_array();
 
     for (size_t i = 0; i <= access->n_users; i++) {
         if (user_at(access, i))
             json_array_append_new(users, user_json(user_at(access, i)));
     }
+    for (size_t i = 0; i < access->n_revoked; i++)
+        json_array_append_new(revoked, revoked_json(&access->revoked[i]));
+    for (size_t i = 0; i < access->n_tokens; i++)
+        json_array_append_new(tokens, token_json(&access->tokens[i]));
     return FIELDS({
         field_int("epoch", access->epoch),
         field_json("users", users),
-        field_json("revoked", FIELDS_LIST(access->revoked, access->n_revoked, revoked_json)),
-        field_json("tokens", FIELDS_LIST(access->tokens, access->n_tokens, token_json)),
+        field_json("revoked", revoked),
+        field_json("tokens", tokens),
     });
 }
 
