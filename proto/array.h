@@ -1,4 +1,4 @@
-/* array: arrays that grow, and searches in short lists of numbers. */
+/* array: arrays that grow, and searches in arrays of numbers. */
 #ifndef QUOIT_PROTO_ARRAY_H
 #define QUOIT_PROTO_ARRAY_H
 
@@ -30,6 +30,24 @@ static inline bool array_has_u32(const uint32_t *array, size_t n, uint32_t numbe
         if (array[i] == number)
             return true;
     return false;
+}
+
+/* The index of the number in an ascending array, or -1. */
+static inline int array_search_u32(const uint32_t *array, size_t n, uint32_t number)
+{
+    size_t low = 0, high = n;
+
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+
+        if (array[mid] == number)
+            return (int)mid;
+        if (array[mid] < number)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return -1;
 }
 
 static inline bool array_has_u64(const uint64_t *array, size_t n, uint64_t number)

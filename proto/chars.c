@@ -23,6 +23,21 @@ void chars_append(char *text, size_t size, const char *format, ...)
     va_end(args);
 }
 
+const char *chars_keep(struct arena *arena, struct slice from)
+{
+    char *text = arena_alloc(arena, from.len + 1);
+
+    return text ? chars_copy(text, from.len + 1, from) : NULL;
+}
+
+int chars_find(const char *const *names, size_t n, const char *word)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(names[i], word) == 0)
+            return (int)i;
+    return -1;
+}
+
 void chars_hex(const uint8_t *bytes, size_t n, char *ret)
 {
     static const char digits[] = "0123456789abcdef";

@@ -12,6 +12,12 @@ const char *chars_copy(char *to, size_t size, struct slice from);
 __attribute__((format(printf, 3, 4))) void chars_append(char *text, size_t size, const char *format,
                                                         ...);
 
+/* A copy in the arena, or NULL. */
+const char *chars_keep(struct arena *arena, struct slice from);
+
+/* The index of the word among n names, or -1. */
+int chars_find(const char *const *names, size_t n, const char *word);
+
 /* Writes two lower-case hexadecimal digits for each of n bytes, and a NUL. */
 void chars_hex(const uint8_t *bytes, size_t n, char *ret);
 /* Takes n bytes from the front of *text, two hexadecimal digits of either case for each. False:

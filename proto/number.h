@@ -37,4 +37,21 @@ static inline uint64_t mix_u64(uint64_t z)
     return z ^ (z >> 31);
 }
 
+/* The buckets of a histogram. Values below 2^bits have one each. Above, each power of two has
+ * 2^bits of them: a value keeps its top bits + 1 bits, of which the first is always set. */
+static inline uint32_t scale_bucket(uint64_t value, unsigned bits)
+{
+    uint32_t shift = value >> bits ? 63 - (uint32_t)__builtin_clzll(value) - bits : 0;
+
+    return (shift << bits) + (uint32_t)(value >> shift);
+}
+
+/* The highest value that falls into the bucket. */
+static inline uint64_t scale_highest(uint32_t bucket, unsigned bits)
+{
+    uint32_t shift = bucket >> bits ? (bucket >> bits) - 1 : 0;
+
+    return ((uint64_t)(bucket - (shift << bits) + 1) << shift) - 1;
+}
+
 #endif

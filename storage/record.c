@@ -29,7 +29,7 @@
 #define CRC_END 8u
 
 /* Lengths are bounded by the callers far below INT_MAX; the library does not write to its input. */
-static uint32_t crc_more(uint32_t crc, const uint8_t *data, size_t len)
+uint32_t record_crc(uint32_t crc, const uint8_t *data, size_t len)
 {
     return len ? crc32_iscsi((unsigned char *)(uintptr_t)data, (int)len, crc) : crc;
 }
@@ -42,10 +42,10 @@ static uint32_t checksum(struct slice name, const uint8_t *header, size_t header
     uint32_t crc = ~0u;
 
     memcpy(head, header, CRC_OFFSET);
-    crc = crc_more(crc, name.data, name.len);
-    crc = crc_more(crc, head, sizeof(head));
-    crc = crc_more(crc, header + CRC_END, header_len - CRC_END);
-    crc = crc_more(crc, value.data, value.len);
+    crc = record_crc(crc, name.data, name.len);
+    crc = record_crc(crc, head, sizeof(head));
+    crc = record_crc(crc, header + CRC_END, header_len - CRC_END);
+    crc = record_crc(crc, value.data, value.len);
     return ~crc;
 }
 
@@ -57,11 +57,9 @@ size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out)
     bytes_put_be(out, token, 8);
     bytes_put_be(out + 8, key->bucket, 4);
     bytes_put_be(out + 12, key->partition.len, 2);
-    if (key->partition.len)
-        memcpy(out + len, key->partition.data, key->partition.len);
+    slice_put(out + len, key->partition);
     len += key->partition.len;
-    if (key->sort.len)
-        memcpy(out + len, key->sort.data, key->sort.len);
+    slice_put(out + len, key->sort);
     return len + key->sort.len;
 }
 

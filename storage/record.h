@@ -86,4 +86,7 @@ bool record_peek(struct slice record, struct state *ret);
 void fact_header_encode(struct slice name, struct slice value, uint8_t out[FACT_HEADER_BYTES]);
 int fact_decode(struct slice name, struct slice fact, struct slice *ret_value);
 
+/* Continues a CRC-32C over fewer than INT_MAX bytes. */
+uint32_t record_crc(uint32_t crc, const uint8_t *data, size_t len);
+
 #endif

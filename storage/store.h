@@ -436,4 +436,14 @@ struct store {
     const struct store_ops *ops;
 };
 
+/* meta_get for a caller that reads nothing else. It ends the read, which would pin a snapshot. */
+static inline int store_read_fact(struct store *s, uint32_t queue, const char *name,
+                                  struct buf *ret)
+{
+    int rc = s->ops->meta_get(s, queue, slice_str(name), ret);
+
+    s->ops->read_end(s, queue);
+    return rc;
+}
+
 #endif

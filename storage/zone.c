@@ -25,12 +25,12 @@
 #include "storage/zone.h"
 
 #include <assert.h>
-#include <isa-l/crc.h>
 #include <stddef.h>
 
 #include "proto/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
+#include "storage/record.h"
 #include "storage/tally.h"
 
 #define ZONE_FORMAT_PLAIN 1u
@@ -92,12 +92,6 @@ void zone_change(struct zone *z, uint64_t token, const struct key *key, const st
 
 /* ---- bytes --------------------------------------------------------------------------------- */
 
-/* The library does not write to its input. */
-static uint32_t crc_more(uint32_t crc, const uint8_t *data, size_t len)
-{
-    return len ? crc32_iscsi((unsigned char *)(uintptr_t)data, (int)len, crc) : crc;
-}
-
 static uint32_t checksum(uint32_t number, struct slice bytes)
 {
     static const uint8_t zero[4];
@@ -105,10 +99,10 @@ static uint32_t checksum(uint32_t number, struct slice bytes)
     uint32_t crc;
 
     bytes_put_le(n, number, 4);
-    crc = crc_more(~0u, n, sizeof(n));
-    crc = crc_more(crc, bytes.data, CRC_OFFSET);
-    crc = crc_more(crc, zero, sizeof(zero));
-    return ~crc_more(crc, bytes.data + COMMON_BYTES, bytes.len - COMMON_BYTES);
+    crc = record_crc(~0u, n, sizeof(n));
+    crc = record_crc(crc, bytes.data, CRC_OFFSET);
+    crc = record_crc(crc, zero, sizeof(zero));
+    return ~record_crc(crc, bytes.data + COMMON_BYTES, bytes.len - COMMON_BYTES);
 }
 
 /* Returns its length. */

@@ -1,35 +1,14 @@
 /* histogram: see histogram.h. */
 #include "client/command/histogram.h"
 
-/* Values of [2^(B+e), 2^(B+e+1)) keep their top B+1 bits, of which the first is always set. */
-static uint32_t bucket_of(uint64_t value)
-{
-    uint32_t e;
-
-    if (value < HISTOGRAM_LINEAR)
-        return (uint32_t)value;
-    e = 63 - (uint32_t)__builtin_clzll(value) - HISTOGRAM_BITS;
-    return (e + 1) * HISTOGRAM_LINEAR + (uint32_t)(value >> e) - HISTOGRAM_LINEAR;
-}
-
-static uint64_t bucket_highest(uint32_t bucket)
-{
-    uint32_t e;
-    uint64_t first;
-
-    if (bucket < HISTOGRAM_LINEAR)
-        return bucket;
-    e = bucket / HISTOGRAM_LINEAR - 1;
-    first = (uint64_t)(bucket % HISTOGRAM_LINEAR + HISTOGRAM_LINEAR) << e;
-    return first + ((1ull << e) - 1);
-}
+#include "proto/number.h"
 
 void histogram_add(struct histogram *h, uint64_t value)
 {
     h->count++;
     if (value > h->max)
         h->max = value;
-    h->buckets[bucket_of(value)]++;
+    h->buckets[scale_bucket(value, HISTOGRAM_BITS)]++;
 }
 
 void histogram_merge(struct histogram *to, const struct histogram *from)
@@ -60,6 +39,6 @@ uint64_t histogram_quantile(const struct histogram *h, double q)
         if (seen >= rank)
             break;
     }
-    value = i < HISTOGRAM_BUCKETS ? bucket_highest(i) : h->max;
+    value = i < HISTOGRAM_BUCKETS ? scale_highest(i, HISTOGRAM_BITS) : h->max;
     return value < h->max ? value : h->max;
 }

@@ -54,11 +54,7 @@ static bool is_password_option(const char *word)
 {
     static const char *const names[] = {"password", "new-password", "passwd", "pass"};
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (!strcmp(word, names[i]))
-            return true;
-    }
-    return false;
+    return chars_find(names, sizeof(names) / sizeof(names[0]), word) >= 0;
 }
 
 static int unknown_option(const char *text, size_t len, char *message, size_t size)

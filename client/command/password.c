@@ -69,22 +69,17 @@ static bool next_unit(struct units *u, uint32_t *ret)
 }
 
 /* Writes the UTF-8 of the character that begins with `unit`. Returns its length; 0: malformed. */
-static size_t to_utf8(struct units *u, uint32_t unit, char *to)
+static size_t to_utf8(struct units *u, uint32_t unit, uint8_t to[4])
 {
-    static const uint8_t lead[] = {0, 0, 0xc0, 0xe0, 0xf0};
     uint32_t low = 0;
-    size_t len;
 
     if (unit >= 0xd800 && unit <= 0xdfff) {
         if (unit > 0xdbff || !next_unit(u, &low) || low < 0xdc00 || low > 0xdfff)
             return 0;
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
     }
-    len = u->width == 1 || unit < 0x80 ? 1 : unit < 0x800 ? 2 : unit < 0x10000 ? 3 : 4;
-    for (size_t i = len - 1; i > 0; i--, unit >>= 6)
-        to[i] = (char)(0x80 | (unit & 0x3f));
-    to[0] = (char)(lead[len] | unit);
-    return len;
+    to[0] = (uint8_t)unit;
+    return u->width == 1 ? 1 : text_utf8_write(unit, to);
 }
 
 static bool is_line_end(uint32_t unit)
@@ -98,7 +93,7 @@ static const char *take_line(struct units *u, struct password *ret)
     size_t len = 0;
 
     while (next_unit(u, &unit) && !is_line_end(unit)) {
-        char character[4];
+        uint8_t character[4];
         size_t n = unit ? to_utf8(u, unit, character) : 0;
 
         if (n == 0)

@@ -6,6 +6,7 @@
  */
 #include "client/library/handle.h"
 #include "client/library/update.h"
+#include "proto/chars.h"
 
 /* A larger buffer of a blocking result is not reused. */
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
@@ -82,11 +83,10 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
         if (r->code == 0 && q->op == OP_UPDATE)
             lose_value(out);
     }
-    out->text = handle_copy_text(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
-    out->node = handle_copy_text(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
-    out->name = handle_copy_text(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
-    out->software =
-        handle_copy_text(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
+    out->text = chars_copy(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
+    out->node = chars_copy(q->kept_node, sizeof(q->kept_node), slice_str(r->node));
+    out->name = chars_copy(q->kept_name, sizeof(q->kept_name), slice_str(r->name));
+    out->software = chars_copy(q->kept_software, sizeof(q->kept_software), slice_str(r->software));
     q->is_waiting = false;
 }
 

@@ -13,6 +13,7 @@
 #include "client/library/status.h"
 #include "client/library/update.h"
 #include "client/library/users.h"
+#include "proto/chars.h"
 #include "proto/tls/secret.h"
 
 #define CHECK_CODE(name, number, retry, text)                                                      \
@@ -40,16 +41,6 @@ const char *quoit_version_string(void)
 }
 
 /* ---- results ----------------------------------------------------------------------------- */
-
-const char *handle_copy_text(char *to, size_t size, struct slice from)
-{
-    size_t n = from.len < size - 1 ? from.len : size - 1;
-
-    if (n > 0)
-        memcpy(to, from.data, n);
-    to[n] = '\0';
-    return to;
-}
 
 static struct quoit_version version_out(struct version v)
 {
@@ -138,8 +129,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return update_outcome(done);
     case RESULT_PING:
         memcpy(out->node_id, res->u.ping.node_id.b, WIRE_ID_BYTES);
-        out->name = handle_copy_text(q->name, sizeof(q->name), res->u.ping.name);
-        out->software = handle_copy_text(q->software, sizeof(q->software), res->u.ping.software);
+        out->name = chars_copy(q->name, sizeof(q->name), res->u.ping.name);
+        out->software = chars_copy(q->software, sizeof(q->software), res->u.ping.software);
         out->serving = res->u.ping.serving;
         return 0;
     case RESULT_SCAN:
@@ -194,8 +185,8 @@ void handle_on_done(void *ctx, const struct session_done *done)
     if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
         out.code = -ERR_UNKNOWN_OUTCOME;
     if (out.code < 0)
-        out.text = done->text.len ? handle_copy_text(q->text, sizeof(q->text), done->text)
-                                  : err_text(out.code);
+        out.text =
+            done->text.len ? chars_copy(q->text, sizeof(q->text), done->text) : err_text(out.code);
     done->callback(q, &out, done->ctx);
 }
 

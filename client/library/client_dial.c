@@ -12,7 +12,6 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define ADDRESS_MS 250u /* wait for the first byte from one of several addresses */
 #define IDLE_S 15       /* idle time before the first TCP keep-alive probe */

@@ -11,6 +11,7 @@
 #include "client/library/reader.h"
 #include "client/library/sized.h"
 #include "client/library/sweep.h"
+#include "proto/chars.h"
 
 #define DEL_RANGE_WINDOW 256u
 /* Time that deletes in flight get after the deadline, or after the program has stopped the call. */
@@ -37,7 +38,7 @@ static void end(struct deletion *d, int code, struct slice text)
     if (d->end_code)
         return;
     d->end_code = code;
-    handle_copy_text(d->end_text, sizeof(d->end_text), text.len ? text : slice_str(err_text(code)));
+    chars_copy(d->end_text, sizeof(d->end_text), text.len ? text : slice_str(err_text(code)));
     walk_stop(&d->reader->walk, code, text);
 }
 

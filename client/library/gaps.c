@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/array.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 
 void gaps_deinit(struct gaps *g)
@@ -65,7 +66,6 @@ void gaps_describe(const struct gaps *g, uint32_t n_partitions, char *out, size_
 {
     char names[GAPS_NAMED_MAX * sizeof(", 4294967295-4294967295")] = "";
     uint32_t n_missing = spans_n_partitions(&g->spans);
-    size_t len = 0;
 
     if (n_partitions == 1) {
         snprintf(out, size, "%s", g->list[0].text);
@@ -74,10 +74,9 @@ void gaps_describe(const struct gaps *g, uint32_t n_partitions, char *out, size_
     for (size_t i = 0; i < g->n && i < GAPS_NAMED_MAX; i++) {
         const struct quoit_gap *gap = &g->list[i];
 
-        len +=
-            (size_t)snprintf(names + len, sizeof(names) - len, "%s%u", i ? ", " : "", gap->first);
+        chars_append(names, sizeof(names), "%s%u", i ? ", " : "", gap->first);
         if (gap->last > gap->first)
-            len += (size_t)snprintf(names + len, sizeof(names) - len, "-%u", gap->last);
+            chars_append(names, sizeof(names), "-%u", gap->last);
     }
     snprintf(out, size, "%u of %u partitions %s not read completely (%s%s): %s", n_missing,
              n_partitions, n_missing == 1 ? "was" : "were", names,

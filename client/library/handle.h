@@ -69,7 +69,5 @@ const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *
 /* Grows a list of records and the list of their moments to at least n. 0 or -ERR_NO_MEMORY. */
 int handle_reserve_records(struct quoit_record **records, uint64_t **moments, size_t *cap,
                            size_t n);
-/* Copies the bytes as a C string, cut to size - 1. Returns `to`. */
-const char *handle_copy_text(char *to, size_t size, struct slice from);
 
 #endif

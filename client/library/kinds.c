@@ -1,6 +1,8 @@
 /* kinds: see kinds.h. */
 #include "client/library/kinds.h"
 
+#include "proto/array.h"
+
 /* Empties the list for one of this epoch. False: ours is newer. */
 static bool begin(struct kinds *k, uint64_t epoch)
 {
@@ -37,19 +39,9 @@ void kinds_note_list(struct kinds *k, const struct wire_bucket_result *list)
 
 enum kinds_answer kinds_find(const struct kinds *k, uint32_t bucket)
 {
-    uint32_t low = 0, high = k->n;
-
     if (bucket <= BUCKET_DEFAULT)
         return KINDS_OTHER;
-    while (low < high) {
-        uint32_t at = low + (high - low) / 2;
+    int at = array_search_u32(k->ids, k->n, bucket);
 
-        if (k->ids[at] == bucket)
-            return k->is_strong[at] ? KINDS_STRONG : KINDS_OTHER;
-        if (k->ids[at] < bucket)
-            low = at + 1;
-        else
-            high = at;
-    }
-    return KINDS_NOT_KNOWN;
+    return at < 0 ? KINDS_NOT_KNOWN : k->is_strong[at] ? KINDS_STRONG : KINDS_OTHER;
 }

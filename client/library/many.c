@@ -15,6 +15,7 @@
 
 #include "client/library/handle.h"
 #include "client/library/sized.h"
+#include "proto/chars.h"
 
 #define MANY_WINDOW 256u      /* requests; a larger window gains no rate */
 #define MANY_WINDOW_FIRST 32u /* gets, until a value has come */
@@ -102,10 +103,9 @@ static int keep_last_of_each_key(struct call *c)
 /* Returns a copy, or `instead` if memory lacks: a write that was stored must not fail here. */
 static const char *keep_text(struct call *c, const char *text, const char *instead)
 {
-    size_t size = strlen(text) + 1;
-    char *copy = size > 1 ? arena_alloc(&c->arena, size) : NULL;
+    const char *copy = *text ? chars_keep(&c->arena, slice_str(text)) : NULL;
 
-    return copy ? memcpy(copy, text, size) : instead;
+    return copy ? copy : instead;
 }
 
 static void stop(struct call *c, int code, const char *text)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
+#include "proto/chars.h"
 #include "proto/level.h"
 
 /* ---- connections ------------------------------------------------------------------------- */
@@ -256,13 +257,10 @@ static const char *why_unsupported(const struct session_slot *r)
 
 void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
 {
-    size_t n = e->text.len < sizeof(r->text) - 1 ? e->text.len : sizeof(r->text) - 1;
-
     r->code = e->code;
     r->limit = e->limit;
     r->actual = e->actual;
-    memcpy(r->text, e->text.data ? e->text.data : (const uint8_t *)"", n);
-    r->text[n] = '\0';
+    chars_copy(r->text, sizeof(r->text), e->text);
 }
 
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,

@@ -12,8 +12,7 @@ void position_at_cursor(struct position *p, struct slice cursor)
     assert(cursor.len <= sizeof(p->bytes));
     p->len = (uint16_t)cursor.len;
     p->key_len = 0;
-    if (cursor.len > 0)
-        memcpy(p->bytes, cursor.data, cursor.len);
+    slice_put(p->bytes, cursor);
 }
 
 void position_after(struct position *p, struct slice key, struct slice sort)
@@ -22,8 +21,7 @@ void position_after(struct position *p, struct slice key, struct slice sort)
     p->len = (uint16_t)(key.len + sort.len);
     p->key_len = (uint16_t)key.len;
     memcpy(p->bytes, key.data, key.len);
-    if (sort.len > 0)
-        memcpy(p->bytes + key.len, sort.data, sort.len);
+    slice_put(p->bytes + key.len, sort);
 }
 
 void spans_deinit(struct spans *s)

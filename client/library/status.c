@@ -1,17 +1,14 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "client/library/status.h"
 
+#include "proto/chars.h"
+
 const char *status_text(struct arena *arena, struct slice from, bool *ok)
 {
-    char *text = arena_alloc(arena, from.len + 1);
+    const char *text = chars_keep(arena, from);
 
     *ok &= text != NULL;
-    if (!text)
-        return "";
-    if (from.len)
-        memcpy(text, from.data, from.len);
-    text[from.len] = '\0';
-    return text;
+    return text ? text : "";
 }
 
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok)

@@ -7,6 +7,7 @@
 
 #include "client/library/handle.h"
 #include "client/library/sized.h"
+#include "proto/chars.h"
 
 static_assert((int)QUOIT_UPDATE_DEL == UPDATE_DELETE && (int)QUOIT_UPDATE_ADD == UPDATE_ADD &&
                   (int)QUOIT_UPDATE_EXPIRE == UPDATE_EXPIRE && (int)QUOIT_IF_ABSENT == IF_ABSENT &&
@@ -124,7 +125,7 @@ bool update_read_sum(struct slice text, int64_t *ret)
     if (text.len == 0 || text.len > UPDATE_NUMBER_BYTES)
         return false;
     errno = 0;
-    sum = strtoll(handle_copy_text(digits, sizeof(digits), text), &end, 10);
+    sum = strtoll(chars_copy(digits, sizeof(digits), text), &end, 10);
     if (errno || end != digits + text.len)
         return false;
     *ret = sum;

@@ -1,9 +1,12 @@
-/* clocks: reads the clocks of the system. Any thread. */
+/* clocks: reads the clocks of the system, and writes dates. Any thread. */
 #ifndef QUOIT_PROTO_OS_CLOCKS_H
 #define QUOIT_PROTO_OS_CLOCKS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
+
+#define CLOCK_TEXT_BYTES 32u /* any uint64_t of milliseconds fits */
 
 static inline uint64_t clock_read_ms(clockid_t clock)
 {
@@ -32,5 +35,11 @@ static inline uint64_t clock_wall_ms(void)
 {
     return clock_read_ms(CLOCK_REALTIME);
 }
+
+/* User and system time of this process. */
+double clock_cpu_seconds(void);
+/* Milliseconds since 1970 as 2031-05-01T12:00:00Z or, with_ms, as 2031-05-01T12:00:00.250Z.
+ * Returns ret. */
+const char *clock_text(uint64_t ms, bool with_ms, char ret[CLOCK_TEXT_BYTES]);
 
 #endif

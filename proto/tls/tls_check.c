@@ -93,7 +93,7 @@ static enum tls_fault say_wrong_time(struct check *k, X509_STORE_CTX *ctx)
 {
     const X509 *cert = X509_STORE_CTX_get_current_cert(ctx);
     const char *blamed = blame(k, cert, X509_STORE_CTX_get_error_depth(ctx));
-    char when[TLS_TIME_TEXT_BYTES];
+    char when[CLOCK_TEXT_BYTES];
 
     if (X509_STORE_CTX_get_error(ctx) == X509_V_ERR_CERT_HAS_EXPIRED)
         tls_say(k->why,

@@ -9,6 +9,7 @@
 
 #include "proto/err.h"
 #include "proto/tls/secret.h"
+#include "proto/tls/tls_x509.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -329,21 +330,15 @@ bool tls_files_names_host(struct tls_files *f, const char *host)
     return names;
 }
 
-/* Appends the certificates, or the key. Leaves room for a closing NUL, so that a caller who adds
- * one moves no key. */
+/* Appends the certificates, or the key. */
 static int append_pem(STACK_OF(X509) * certs, const EVP_PKEY *key, struct buf *to)
 {
     BIO *text = BIO_new(BIO_s_secmem()); /* wiped when freed */
     bool ok = text && (!key || PEM_write_bio_PrivateKey(text, key, NULL, NULL, 0, NULL, NULL));
-    char *data = NULL;
-    size_t len;
 
     for (int i = 0; ok && i < sk_X509_num(certs); i++)
         ok = PEM_write_bio_X509(text, sk_X509_value(certs, i));
-    len = ok ? (size_t)BIO_get_mem_data(text, &data) : 0;
-    ok = ok && buf_reserve(to, len + 1) == 0 && buf_append(to, data, len) == 0;
-    BIO_free(text);
-    return ok ? 0 : -ERR_NO_MEMORY;
+    return tls_x509_take_pem(text, ok, to) ? 0 : -ERR_NO_MEMORY;
 }
 
 int tls_files_pem(struct tls_files *f, struct buf *ret_chain, struct buf *ret_key,

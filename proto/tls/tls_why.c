@@ -54,7 +54,7 @@ static void say_wrong_time(struct tls_session *s, const X509 *own)
 {
     uint64_t now_ms = (uint64_t)time(NULL) * 1000, ends_ms = s->set->state.self.expires_ms;
     uint64_t begins_ms = tls_x509_time_ms(X509_get0_notBefore(own));
-    char begins[TLS_TIME_TEXT_BYTES], ends[TLS_TIME_TEXT_BYTES];
+    char begins[CLOCK_TEXT_BYTES], ends[CLOCK_TEXT_BYTES];
 
     tls_x509_time_text(X509_get0_notBefore(own), begins);
     tls_x509_time_text(X509_get0_notAfter(own), ends);

@@ -58,14 +58,9 @@ uint64_t tls_x509_time_ms(const ASN1_TIME *when)
     return s > 0 ? (uint64_t)s * 1000 : 0;
 }
 
-const char *tls_x509_time_text(const ASN1_TIME *when, char ret[TLS_TIME_TEXT_BYTES])
+const char *tls_x509_time_text(const ASN1_TIME *when, char ret[CLOCK_TEXT_BYTES])
 {
-    time_t s = (time_t)(tls_x509_time_ms(when) / 1000);
-    struct tm tm;
-
-    if (!gmtime_r(&s, &tm) || !strftime(ret, TLS_TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm))
-        ret[0] = '\0';
-    return ret;
+    return clock_text(tls_x509_time_ms(when), false, ret);
 }
 
 static bool has_at(struct slice text, size_t at, const char *what)
@@ -90,4 +85,14 @@ int tls_x509_tidy_pem(struct slice text, struct buf *to)
     }
     to->data[to->len++] = '\n';
     return 0;
+}
+
+bool tls_x509_take_pem(BIO *bio, bool is_written, struct buf *to)
+{
+    char *text = NULL;
+    size_t len = is_written ? (size_t)BIO_get_mem_data(bio, &text) : 0;
+    bool ok = is_written && buf_reserve(to, len + 1) == 0 && buf_append(to, text, len) == 0;
+
+    BIO_free(bio);
+    return ok;
 }

@@ -86,14 +86,6 @@ static int write_both(struct store *s, struct waiter *w, const struct register_r
     return rc;
 }
 
-static int read_fact(struct store *s, const char *name, struct buf *ret)
-{
-    int rc = s->ops->meta_get(s, QUEUE, slice_str(name), ret);
-
-    s->ops->read_end(s, QUEUE);
-    return rc;
-}
-
 /* ---- telling ------------------------------------------------------------------------------- */
 
 static void print_names(const struct wire_ring *ring)
@@ -163,11 +155,11 @@ static int recover(struct store *s, struct waiter *w, const struct disk *d, bool
     buf_init(&accepted);
     buf_init(&refused);
     arena_init(&arena, 2 * WIRE_ARENA_BUDGET_RING);
-    rc = read_fact(s, FORM_META_RING, &ring);
+    rc = store_read_fact(s, QUEUE, FORM_META_RING, &ring);
     if (rc == 0)
-        rc = read_fact(s, REGISTER_FACT_ACCEPTED, &accepted);
+        rc = store_read_fact(s, QUEUE, REGISTER_FACT_ACCEPTED, &accepted);
     if (rc >= 0)
-        rc = read_fact(s, REGISTER_FACT_REFUSED, &refused);
+        rc = store_read_fact(s, QUEUE, REGISTER_FACT_REFUSED, &refused);
     if (ring.len == 0)
         status = fail("this node belongs to no cluster yet", NULL);
     else if (rc < 0 || (rc = register_recover(&d->node_id, d->boot, (uint64_t)time(NULL) * 1000,

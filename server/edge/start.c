@@ -196,10 +196,8 @@ static int open_store(struct node *n)
 static int read_ring(struct control *c, struct buf *bytes, struct arena *arena,
                      struct wire_ring *ret)
 {
-    struct store *s = c->node->store;
-    int rc = s->ops->meta_get(s, c->loop.index, slice_str(FORM_META_RING), bytes);
+    int rc = store_read_fact(c->node->store, c->loop.index, FORM_META_RING, bytes);
 
-    s->ops->read_end(s, c->loop.index); /* or control would pin this snapshot */
     return rc == 0 ? wire_ring_unpack(buf_slice(bytes), arena, ret) : rc;
 }
 

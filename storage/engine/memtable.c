@@ -483,8 +483,7 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
         e->value = take_reference(m, owner, state->value);
     } else {
         e->value = e->key + value_at;
-        if (state->value.len)
-            memcpy(e->key + value_at, state->value.data, state->value.len);
+        slice_put(e->key + value_at, state->value);
     }
     return e;
 }

@@ -24,7 +24,6 @@
 
 #include "proto/os/file.h"
 #include "storage/disk/fault_guard.h"
-#include "storage/disk/store_dir.h"
 #include "storage/disk/suspect.h"
 #include "storage/engine/store_log_impl.h"
 #include "storage/log/clean_mark.h"

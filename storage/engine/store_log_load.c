@@ -10,8 +10,7 @@ static uint8_t *item_fill(struct load_item *to, uint8_t *at, const struct store_
     at += to->key.len;
     to->state = from->state;
     to->state.value.data = at;
-    if (from->state.value.len)
-        memcpy(at, from->state.value.data, from->state.value.len);
+    slice_put(at, from->state.value);
     return at + from->state.value.len;
 }
 

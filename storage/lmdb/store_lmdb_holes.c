@@ -9,7 +9,6 @@
  * value. LMDB would overwrite these pages, so no reader and no crash recovery needs them. The pages
  * are punched out, and the transaction is aborted.
  */
-#include "proto/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include <fcntl.h>

@@ -144,8 +144,7 @@ static int put_record(struct lmdb_txn *t, struct slice store_key, const struct s
         t->n_pages += 1 + state->value.len / PAGE_BYTES;
     t->where = out;
     record_header_encode(store_key, state, out);
-    if (state->value.len)
-        memcpy(out + record_header_bytes(state), state->value.data, state->value.len);
+    slice_put(out + record_header_bytes(state), state->value);
     return 0;
 }
 
@@ -182,8 +181,7 @@ int lmdb_txn_fact_put(struct lmdb_txn *t, struct slice name, struct slice value)
     if (rc != 0)
         return rc;
     fact_header_encode(name, value, v.mv_data);
-    if (value.len)
-        memcpy((uint8_t *)v.mv_data + FACT_HEADER_BYTES, value.data, value.len);
+    slice_put((uint8_t *)v.mv_data + FACT_HEADER_BYTES, value);
     return 0;
 }
 

@@ -110,8 +110,7 @@ static struct entry *entry_new(uint64_t token, const struct key *key, const stru
         return NULL;
     *e = (struct entry){.token = token, .lsn = lsn, .state = *state};
     memcpy(e->bytes, store_key, len);
-    if (state->value.len)
-        memcpy(e->bytes + len, state->value.data, state->value.len);
+    slice_put(e->bytes + len, state->value);
     e->store_key = slice_of(e->bytes, len);
     e->state.value = slice_of(e->bytes + len, state->value.len);
     store_key_decode(e->store_key, &same, &e->key);

@@ -435,7 +435,7 @@ JOB_MUTANTS = [
     ("a ring is gone by whose level is not known", "server/core",
      "    if (wire->level > level_max())\n        return -ERR_LEVEL;\n", ""),
     ("fields of a member that are not known are dropped", "server/core",
-     "        to[i].extra = copy_text(m->extra, text);\n",
+     "        to[i].extra = slice_keep(text, m->extra);\n",
      "        to[i].extra = (struct slice){0};\n"),
     ("fields of a ring that are not known are dropped", "proto",
      "pb_write_ring_fields(from, w, ret);",

@@ -1,6 +1,5 @@
 /* cmd_ping: `quoit ping` asks each endpoint through a handle of its own, so that the reply comes
  * from that node. */
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "client/command/cli.h"

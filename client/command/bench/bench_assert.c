@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/chars.h"
 #include "proto/err.h"
 
 #define NAME_MAX_BYTES 64
@@ -53,17 +54,6 @@ static bool parse(const char **cursor, struct assertion *ret)
 
 /* ---- names ------------------------------------------------------------------------------- */
 
-static bool one_of(const char *name, const char *const *names, size_t n)
-{
-    size_t i;
-
-    for (i = 0; i < n; i++) {
-        if (!strcmp(name, names[i]))
-            return true;
-    }
-    return false;
-}
-
 /* The names in a result (cmd_bench.c), listed here so that a wrong name fails before the run. */
 static bool name_known(const char *name)
 {
@@ -75,7 +65,7 @@ static bool name_known(const char *name)
                                         "p99_us", "p999_us",   "max_us"};
     int code;
 
-    if (one_of(name, plain, sizeof(plain) / sizeof(plain[0])))
+    if (chars_find(plain, sizeof(plain) / sizeof(plain[0]), name) >= 0)
         return true;
     if (!strncmp(name, "error_codes.", 12)) {
         for (code = 1; code < ERR_CODES_MAX; code++) {
@@ -85,7 +75,7 @@ static bool name_known(const char *name)
         return false;
     }
     name += !strncmp(name, "reads.", 6) ? 6 : !strncmp(name, "writes.", 7) ? 7 : 0;
-    return one_of(name, sides, sizeof(sides) / sizeof(sides[0]));
+    return chars_find(sides, sizeof(sides) / sizeof(sides[0]), name) >= 0;
 }
 
 static const json_t *find(const json_t *object, const char *name)

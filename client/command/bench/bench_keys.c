@@ -15,7 +15,6 @@ void bench_zipf_init(struct bench_zipf *z, uint64_t n)
     for (i = 1; i <= n; i++)
         zeta_n += pow(1.0 / (double)i, ZIPF_THETA);
     *z = (struct bench_zipf){.n = n,
-                             .theta = ZIPF_THETA,
                              .alpha = 1 / (1 - ZIPF_THETA),
                              .zeta_n = zeta_n,
                              .half_power = pow(0.5, ZIPF_THETA)};

@@ -29,7 +29,7 @@ enum bench_distribution {
 
 struct bench_zipf {
     uint64_t n;
-    double theta, alpha, zeta_n, eta, half_power;
+    double alpha, zeta_n, eta, half_power;
 };
 
 /* Takes time proportional to n: call it once and share the result between threads. */

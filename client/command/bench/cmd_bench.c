@@ -3,13 +3,13 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "client/command/bench/bench.h"
 #include "client/command/bench/bench_assert.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
+#include "proto/os/clocks.h"
 
 #define BENCH_CLIENTS_MAX 4096u
 #define BENCH_DEPTH_MAX 1024u
@@ -385,15 +385,6 @@ static int print_result(struct team *team)
 
 /* ---- the whole --------------------------------------------------------------------------- */
 
-static double cpu_seconds(void)
-{
-    struct rusage u;
-
-    getrusage(RUSAGE_SELF, &u);
-    return (double)u.ru_utime.tv_sec + (double)u.ru_stime.tv_sec +
-           (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
-}
-
 static int prepare(struct team *team)
 {
     const struct bench_config *c = team->config;
@@ -425,12 +416,12 @@ static int measure(struct team *team)
 {
     const struct bench_config *c = team->config;
     uint64_t now = clock_ns();
-    double cpu = cpu_seconds();
+    double cpu = clock_cpu_seconds();
 
     team->bench.start_ns = now + c->warmup_us * 1000;
     team->bench.stop_ns = team->bench.start_ns + c->duration_us * 1000;
     run_phase(team, PHASE_RUN);
-    team->client_cpu = cpu_seconds() - cpu;
+    team->client_cpu = clock_cpu_seconds() - cpu;
     merge(team);
     now = clock_ns();
     if (interrupted() && now < team->bench.stop_ns)

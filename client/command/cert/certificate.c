@@ -129,12 +129,8 @@ bool certificate_same_holder(const struct identity *a, const struct identity *b)
 bool certificate_pem(const struct certificate *c, struct buf *out)
 {
     BIO *bio = BIO_new(BIO_s_mem());
-    char *text = NULL;
-    long len = bio && PEM_write_bio_X509(bio, c->x509) ? BIO_get_mem_data(bio, &text) : 0;
-    bool ok = len > 0 && buf_append(out, text, (size_t)len) == 0;
 
-    BIO_free(bio);
-    return ok;
+    return tls_x509_take_pem(bio, bio && PEM_write_bio_X509(bio, c->x509), out);
 }
 
 /* False if one of them is damaged. */

@@ -8,6 +8,7 @@
 #include "client/command/cert/folder.h"
 #include "client/command/cli.h"
 #include "proto/tls/tls_files.h"
+#include "proto/tls/tls_x509.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
@@ -92,12 +93,8 @@ static bool add_extensions(X509_CRL *crl, X509 *issuer)
 static bool append_pem(X509_CRL *crl, struct buf *out)
 {
     BIO *bio = BIO_new(BIO_s_mem());
-    char *text = NULL;
-    long len = bio && PEM_write_bio_X509_CRL(bio, crl) ? BIO_get_mem_data(bio, &text) : 0;
-    bool ok = len > 0 && buf_append(out, text, (size_t)len) == 0;
 
-    BIO_free(bio);
-    return ok;
+    return tls_x509_take_pem(bio, bio && PEM_write_bio_X509_CRL(bio, crl), out);
 }
 
 int crl_append(const struct signer *s, const struct certificates *revoked, struct buf *out)

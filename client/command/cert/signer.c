@@ -8,6 +8,7 @@
 
 #include "client/command/cert/folder.h"
 #include "client/command/cli.h"
+#include "proto/tls/tls_x509.h"
 
 #define SERIAL_BITS 127 /* random; positive in 16 bytes */
 #define CHAIN_MAX 8u    /* authorities above a holder; also ends a circle of cross-signatures */
@@ -176,13 +177,9 @@ static bool pair_add(struct pair *p, X509 *x)
 static bool pair_set_key(struct pair *p, EVP_PKEY *key)
 {
     BIO *bio = BIO_new(BIO_s_secmem());
-    char *text = NULL;
     bool ok = bio && PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL);
-    long len = ok ? BIO_get_mem_data(bio, &text) : 0;
 
-    ok = len > 0 && buf_append(&p->key_pem, text, (size_t)len) == 0;
-    BIO_free(bio);
-    return ok;
+    return tls_x509_take_pem(bio, ok, &p->key_pem);
 }
 
 /* Frees x and key. */

@@ -24,19 +24,13 @@ bool wide_is_partial(struct slice bytes)
 
 size_t wide_decode(struct slice bytes, wchar_t *ret)
 {
-    size_t n = announced(bytes.data[0]);
-    wchar_t c = bytes.data[0];
+    uint32_t code;
+    size_t n = text_utf8_read(bytes, &code);
 
-    *ret = WIDE_BYTE + c;
-    if (c == 0 || n > bytes.len || !text_is_utf8(slice_of(bytes.data, n)))
+    *ret = WIDE_BYTE + bytes.data[0];
+    if (n == 0 || code == 0 || (code >= 0x80 && text_is_unseen(code)))
         return 1;
-    if (n > 1)
-        c &= 0x7f >> n;
-    for (size_t i = 1; i < n; i++)
-        c = c << 6 | (bytes.data[i] & 0x3f);
-    if (c >= 0x80 && text_is_unseen((uint32_t)c))
-        return 1;
-    *ret = c;
+    *ret = (wchar_t)code;
     return n;
 }
 
@@ -51,16 +45,8 @@ wchar_t *wide_from_bytes(struct slice bytes)
 
 static size_t encode(wchar_t c, uint8_t ret[4])
 {
-    size_t n = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-
-    if (c < 0x80 || (c & ~0xff) == WIDE_BYTE) {
-        ret[0] = (uint8_t)c;
-        return 1;
-    }
-    for (size_t i = n - 1; i > 0; i--, c >>= 6)
-        ret[i] = (uint8_t)(0x80 | (c & 0x3f));
-    ret[0] = (uint8_t)(0xff00 >> n | c);
-    return n;
+    ret[0] = (uint8_t)c;
+    return c < 0x80 || (c & ~0xff) == WIDE_BYTE ? 1 : text_utf8_write((uint32_t)c, ret);
 }
 
 int wide_to_bytes(const wchar_t *text, size_t n, struct buf *out)

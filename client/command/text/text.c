@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/os/clocks.h"
 #include "proto/tls/base64.h"
 #include "proto/unit.h"
 
@@ -149,13 +149,14 @@ int text_base64_decode(struct slice text, struct buf *out)
 
 /* ---- UTF-8 ------------------------------------------------------------------------------- */
 
-/* Length of the well-formed sequence at the front, or 0 (Unicode 15, table 3-7). */
-static size_t utf8_length(struct slice s)
+/* Unicode 15, table 3-7. */
+size_t text_utf8_read(struct slice s, uint32_t *ret_code)
 {
     const uint8_t *b = s.data;
     uint8_t low = 0x80, high = 0xbf;
     size_t n, i;
 
+    *ret_code = b[0];
     if (b[0] < 0x80)
         return 1;
     n = b[0] >= 0xc2 && b[0] <= 0xdf   ? 2
@@ -178,15 +179,29 @@ static size_t utf8_length(struct slice s)
         if ((b[i] & 0xc0) != 0x80)
             return 0;
     }
+    *ret_code &= 0x7fu >> n;
+    for (i = 1; i < n; i++)
+        *ret_code = *ret_code << 6 | (b[i] & 0x3fu);
+    return n;
+}
+
+size_t text_utf8_write(uint32_t code, uint8_t ret[4])
+{
+    size_t n = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+
+    for (size_t i = n - 1; i > 0; i--, code >>= 6)
+        ret[i] = (uint8_t)(0x80 | (code & 0x3f));
+    ret[0] = (uint8_t)(n > 1 ? 0xff00 >> n | code : code);
     return n;
 }
 
 bool text_is_utf8(struct slice bytes)
 {
+    uint32_t code;
     size_t n;
 
     while (bytes.len > 0) {
-        n = utf8_length(bytes);
+        n = text_utf8_read(bytes, &code);
         if (n == 0)
             return false;
         bytes.data += n;
@@ -204,16 +219,6 @@ size_t text_columns(const char *text)
     for (; *text; text++)
         n += ((unsigned char)*text & 0xc0) != 0x80;
     return n;
-}
-
-/* The code point of a well-formed sequence of n bytes. */
-static uint32_t code_point(const uint8_t *bytes, size_t n)
-{
-    uint32_t code = n > 1 ? bytes[0] & (0x7fu >> n) : bytes[0];
-
-    for (size_t i = 1; i < n; i++)
-        code = code << 6 | (bytes[i] & 0x3fu);
-    return code;
 }
 
 /* Controls, separators of lines, and Unicode 15's Default_Ignorable_Code_Point, without the
@@ -245,15 +250,15 @@ static bool is_joiner(uint32_t code)
  * ASCII includes the joiners behind it. */
 static size_t plain_length(struct slice s)
 {
-    size_t n = utf8_length(s);
+    uint32_t code;
+    size_t n = text_utf8_read(s, &code);
 
-    if (n == 0 || text_is_unseen(code_point(s.data, n)) ||
-        (n > 1 && is_joiner(code_point(s.data, n))))
+    if (n == 0 || text_is_unseen(code) || is_joiner(code))
         return 0;
     for (int i = 0; i < JOINERS_MAX && n > 1 && n < s.len; i++) {
-        size_t next = utf8_length(slice_of(s.data + n, s.len - n));
+        size_t next = text_utf8_read(slice_from(s, n), &code);
 
-        if (next == 0 || !is_joiner(code_point(s.data + n, next)))
+        if (next == 0 || !is_joiner(code))
             break;
         n += next;
     }
@@ -281,8 +286,8 @@ static size_t plain_lines(struct slice s)
 /* Writes the escape of the first byte or, in JSON, character. Returns the number of its bytes. */
 static size_t show_escape(struct slice s, bool is_json, char ret[16])
 {
-    size_t n = is_json ? utf8_length(s) : 0;
-    uint32_t code = n > 0 ? code_point(s.data, n) : s.data[0];
+    uint32_t code = s.data[0];
+    size_t n = is_json ? text_utf8_read(s, &code) : 0;
 
     if (!is_json)
         snprintf(ret, 16, "\\x%02x", code);
@@ -485,10 +490,8 @@ struct text text_seconds(uint64_t seconds)
 
 struct text text_moment(uint64_t ms)
 {
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm = {0};
+    struct text t;
 
-    gmtime_r(&seconds, &tm);
-    return text_format("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", tm.tm_year + 1900, tm.tm_mon + 1,
-                       tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(ms % 1000));
+    clock_text(ms, true, t.s);
+    return t;
 }

@@ -6,6 +6,7 @@
 #include "client/command/text/text.h"
 #include "client/command/users/order.h"
 #include "client/command/users/view.h"
+#include "proto/chars.h"
 #include "proto/wire.h"
 
 /* ---- roles --------------------------------------------------------------------------------- */
@@ -15,15 +16,6 @@ struct roles {
     const char *list[ACCESS_USER_ROLES_MAX];
     struct text text; /* "a, b" */
 };
-
-static bool has_name(const char *const *names, size_t n, const char *name)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (!strcmp(names[i], name))
-            return true;
-    }
-    return false;
-}
 
 /* Puts the roles of some words, each "a" or "a,b", into the change. */
 static int read_roles(struct order *o, const char *const *words, size_t n_words, struct roles *r)
@@ -42,7 +34,7 @@ static int read_roles(struct order *o, const char *const *words, size_t n_words,
             if (login_check_name(o->cli, "role", r->names[n]) != CLI_OK)
                 return CLI_USAGE;
             r->list[n] = r->names[n];
-            n += !has_name(r->list, n, r->names[n]);
+            n += chars_find(r->list, n, r->names[n]) < 0;
             at += len;
         } while (*at++ == ',');
     }
@@ -76,7 +68,7 @@ static const char *lacking_role(const struct order *o, size_t *ret_n)
 
     *ret_n = 0;
     for (size_t i = 0; i < o->change.n_roles; i++) {
-        if (user && has_name(user->roles, user->n_roles, o->change.roles[i]))
+        if (user && chars_find(user->roles, user->n_roles, o->change.roles[i]) >= 0)
             ++*ret_n;
         else if (!lacking)
             lacking = o->change.roles[i];

@@ -75,8 +75,7 @@ static int fill(struct access *a, struct slice packed)
 
     if (!bytes)
         return -ERR_NO_MEMORY;
-    if (packed.len > 0)
-        memcpy(bytes, packed.data, packed.len);
+    slice_put(bytes, packed);
     a->bytes = slice_of(bytes, packed.len);
     rc = wire_access_unpack(a->bytes, &a->arena, &a->wire);
     if (rc < 0)

@@ -6,6 +6,7 @@
  */
 #include "server/core/membership/form_peers.h"
 
+#include "proto/chars.h"
 #include "proto/level.h"
 
 #include <stdarg.h>
@@ -182,23 +183,20 @@ bool form_propose(struct form *f)
 
 bool form_explain_wait(struct form *f)
 {
-    size_t at = 0, n_missing = 0;
+    size_t n_missing = 0;
 
     for (size_t i = 0; i < f->n; i++) {
         const struct form_peer *p = &f->peers[i];
         bool missing = f->state == FORM_STATE_GATHER ? !p->heard
                        : form_is_leader(f)           ? !p->synced
                                                      : i == 0;
-        int n;
 
         if (i == f->self_index || !missing)
             continue;
-        n = snprintf(f->why + at, sizeof(f->why) - at, "%s%.*s%s",
-                     n_missing++ ? ", " : "waiting to form a cluster with ", TEXT(f->list[i]),
-                     p->up ? "" : " (not reachable)");
-        at += n > 0 ? (size_t)n : 0;
-        if (at >= sizeof(f->why))
-            break;
+        if (n_missing++ == 0)
+            form_explain(f, "waiting to form a cluster with ");
+        chars_append(f->why, sizeof(f->why), "%s%.*s%s", n_missing > 1 ? ", " : "",
+                     TEXT(f->list[i]), p->up ? "" : " (not reachable)");
     }
     return n_missing > 0;
 }

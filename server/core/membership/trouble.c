@@ -3,6 +3,7 @@
  * what might have caused it. */
 #include "server/core/membership/trouble.h"
 
+#include "proto/chars.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/amount.h"
 #include "server/core/value/voters.h"
@@ -55,12 +56,10 @@ static bool is_down(const struct wire_member_status *m)
  * new address, but cannot if they have moved too. */
 static void tell_moved(const struct subject *s, char *advice)
 {
-    size_t len = strlen(advice);
-
     if (!s->m->heard_ms && s->here_peer.len)
-        snprintf(advice + len, TROUBLE_TEXT_BYTES - len,
-                 ". If quoitd runs there, at a new address: start it again with --join %.*s",
-                 (int)s->here_peer.len, (const char *)s->here_peer.data);
+        chars_append(advice, TROUBLE_TEXT_BYTES,
+                     ". If quoitd runs there, at a new address: start it again with --join %.*s",
+                     (int)s->here_peer.len, (const char *)s->here_peer.data);
 }
 
 static void tell_down(const struct subject *s, char *text, char *advice)
@@ -246,13 +245,11 @@ static bool is_behind(const struct wire_member_status *m)
 
 static void tell_behind(const struct subject *s, char *text, char *advice)
 {
-    int n =
-        snprintf(text, TROUBLE_TEXT_BYTES, "%.*s fetches what it has missed", s->name_len, s->name);
-
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s fetches what it has missed", s->name_len, s->name);
     if (s->m->load.n_behind > 0) /* versions before this do not say */
-        snprintf(text + n, TROUBLE_TEXT_BYTES - (size_t)n,
-                 ": it still has to compare its data with %u %s of other nodes",
-                 s->m->load.n_behind, s->m->load.n_behind == 1 ? "replica" : "replicas");
+        chars_append(text, TROUBLE_TEXT_BYTES,
+                     ": it still has to compare its data with %u %s of other nodes",
+                     s->m->load.n_behind, s->m->load.n_behind == 1 ? "replica" : "replicas");
     snprintf(advice, TROUBLE_TEXT_BYTES, "nothing, but wait for %.*s before you stop another node",
              s->name_len, s->name);
 }
@@ -443,11 +440,6 @@ static void tell_foreign(const struct subject *s, char *text, char *advice)
 
 /* ---- who decides --------------------------------------------------------------------------- */
 
-static bool is_there(const struct wire_member_status *m)
-{
-    return m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT;
-}
-
 /* True if no majority of the voters is up. Clients notice nothing of that, so it is easily
  * overlooked. */
 static bool lacks_voters(const struct wire_status_result *status, uint32_t *ret_n, uint32_t *ret_up)
@@ -455,7 +447,7 @@ static bool lacks_voters(const struct wire_status_result *status, uint32_t *ret_
     *ret_n = *ret_up = 0;
     for (size_t i = 0; i < status->n_members; i++) {
         *ret_n += status->members[i].voter;
-        *ret_up += status->members[i].voter && is_there(&status->members[i]);
+        *ret_up += status->members[i].voter && verdict_is_up(status->members[i].state);
     }
     return *ret_n > 0 && *ret_up <= *ret_n / 2;
 }
@@ -488,7 +480,7 @@ static bool lacks_replicas(const struct wire_status_result *status, uint64_t *re
 
     *ret_n = 0;
     for (size_t i = 0; i < status->n_members; i++) {
-        if (!is_there(&status->members[i]))
+        if (!verdict_is_up(status->members[i].state))
             return false;
         *ret_n += status->members[i].n_slots;
     }
@@ -501,13 +493,11 @@ static bool lacks_replicas(const struct wire_status_result *status, uint64_t *re
 
 static int keep(struct arena *arena, const char *text, struct slice *ret)
 {
-    size_t len = strlen(text);
-    uint8_t *copy = arena_alloc(arena, len + 1);
+    const char *copy = chars_keep(arena, slice_str(text));
 
     if (!copy)
         return -ERR_NO_MEMORY;
-    memcpy(copy, text, len + 1);
-    *ret = slice_of(copy, len);
+    *ret = slice_str(copy);
     return 0;
 }
 

@@ -26,13 +26,6 @@ uint32_t plan_member_of(const struct plan_work *w, const struct wire_id *id)
 
 /* ---- members ----------------------------------------------------------------------------- */
 
-static int compare_members(const void *a, const void *b)
-{
-    const struct wire_member *x = a, *y = b;
-
-    return memcmp(x->id.b, y->id.b, WIRE_ID_BYTES);
-}
-
 static bool brings_member(const struct plan_change *change)
 {
     return change->kind == PLAN_CHANGE_ADD || change->kind == PLAN_CHANGE_REPLACE;
@@ -55,7 +48,7 @@ static int list_members(struct plan_work *w)
     for (size_t i = 0; i < in->n_changes; i++)
         if (brings_member(&in->changes[i]))
             plan->members[plan->n_members++] = *in->changes[i].member;
-    qsort(plan->members, n, sizeof(*plan->members), compare_members);
+    qsort(plan->members, n, sizeof(*plan->members), ring_compare_members);
     plan->shares = arena_alloc(w->arena, n * sizeof(*plan->shares));
     w->dead = arena_alloc(&w->scratch, n);
     if (!plan->shares || !w->dead)

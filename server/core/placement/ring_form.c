@@ -19,7 +19,7 @@ struct build {
     struct arena *out;
 };
 
-static int compare_members(const void *a, const void *b)
+int ring_compare_members(const void *a, const void *b)
 {
     const struct wire_member *x = a, *y = b;
 
@@ -42,9 +42,9 @@ static int sort_members(struct build *b, const struct ring_form_input *in)
     if (!b->members)
         return -ERR_NO_MEMORY;
     memcpy(b->members, in->members, in->n_members * sizeof(*b->members));
-    qsort(b->members, in->n_members, sizeof(*b->members), compare_members);
+    qsort(b->members, in->n_members, sizeof(*b->members), ring_compare_members);
     for (size_t i = 1; i < in->n_members; i++)
-        if (compare_members(&b->members[i - 1], &b->members[i]) == 0)
+        if (ring_compare_members(&b->members[i - 1], &b->members[i]) == 0)
             return -ERR_CONFIG;
     return 0;
 }

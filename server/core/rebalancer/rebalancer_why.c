@@ -6,6 +6,7 @@
  * voters come to no decision.
  */
 #include "proto/array.h"
+#include "proto/chars.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <stdio.h>
@@ -137,25 +138,23 @@ static const char *why_damaged(const struct rebalancer *r, const struct wire_ste
                                struct answer a)
 {
     const struct wire_ring *w = ring_wire(r->ring);
-    size_t len = (size_t)snprintf(a.text, a.bytes, "a record is damaged on");
     bool is_first = true;
 
+    snprintf(a.text, a.bytes, "a record is damaged on");
     for (uint32_t s = 0; s < w->n_slots; s++) {
         uint32_t holder = w->slot_member[(size_t)step->partition * w->n_slots + s];
 
-        if (!is_source(w, step, s) || len >= a.bytes)
+        if (!is_source(w, step, s))
             continue;
-        len += (size_t)snprintf(a.text + len, a.bytes - len, "%s %.*s", is_first ? "" : " or",
-                                NAME(r, holder));
+        chars_append(a.text, a.bytes, "%s %.*s", is_first ? "" : " or", NAME(r, holder));
         is_first = false;
     }
-    if (len < a.bytes)
-        snprintf(
-            a.text + len, a.bytes - len, "%s",
-            can_be_healed(w, step->partition)
-                ? ", and must first be repaired from the other replicas, which all have to be up"
-                : ", and no other replica can repair it: put or delete the key that the log of "
-                  "that node names");
+    chars_append(
+        a.text, a.bytes, "%s",
+        can_be_healed(w, step->partition)
+            ? ", and must first be repaired from the other replicas, which all have to be up"
+            : ", and no other replica can repair it: put or delete the key that the log of "
+              "that node names");
     return a.text;
 }
 

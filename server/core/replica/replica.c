@@ -166,18 +166,24 @@ static void drop(struct worker *w, struct addr from, const struct wire_peer *msg
         replica_refuse(w, from, msg, ERR_DEADLINE, out);
 }
 
-bool pending_is_late(const struct worker *w, const struct pending *p)
-{
-    return p->until_ms && p->until_ms <= w->now_ms;
-}
-
-void pending_drop(struct worker *w, struct pending *p, struct effects *out)
+static void pending_drop(struct worker *w, struct pending *p, struct effects *out)
 {
     w->stats.n_dropped++;
     if (is_relayed(p->from, p->id))
         pending_refuse(w, p, ERR_DEADLINE, out);
     else
         pending_free(w, p);
+}
+
+bool pending_gives_up(struct worker *w, struct pending *p, int err, struct effects *out)
+{
+    if (p->until_ms && p->until_ms <= w->now_ms)
+        pending_drop(w, p, out);
+    else if (err)
+        pending_refuse(w, p, err, out);
+    else
+        return false;
+    return true;
 }
 
 /* ---- may we answer? ------------------------------------------------------------------------ */
@@ -548,14 +554,8 @@ void replica_release(struct worker *w, struct pending *p, struct effects *out)
 {
     int err = replica_check(w, &p->replica, p->fills ? USE_FILL : USE_READ);
 
-    if (pending_is_late(w, p)) {
-        pending_drop(w, p, out);
+    if (pending_gives_up(w, p, err, out))
         return;
-    }
-    if (err) {
-        pending_refuse(w, p, err, out);
-        return;
-    }
     worker_send(w, p->from, &p->reply, p->bytes, out);
     pending_free(w, p);
 }
@@ -598,14 +598,8 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
         heal_token(w, p->token);
         pending_tell_damaged(w, p, out);
     }
-    if (pending_is_late(w, p)) {
-        pending_drop(w, p, out);
+    if (pending_gives_up(w, p, err, out))
         return;
-    }
-    if (err) {
-        pending_refuse(w, p, err, out);
-        return;
-    }
     if (p->promise.term && !pending_keeps_term(w, p, out))
         return;
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);

@@ -79,10 +79,9 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
 void pending_free(struct worker *w, struct pending *p);
 uint64_t pending_cookie(const struct worker *w, const struct pending *p);
 struct pending *pending_of(struct worker *w, uint64_t cookie);
-/* pending_is_late: true after the request's deadline. pending_drop then frees it without a
- * reply. */
-bool pending_is_late(const struct worker *w, const struct pending *p);
-void pending_drop(struct worker *w, struct pending *p, struct effects *out);
+/* After the request's deadline: frees it without a reply. Else, if err is not 0: as pending_refuse.
+ * False: neither, and the request goes on. */
+bool pending_gives_up(struct worker *w, struct pending *p, int err, struct effects *out);
 /* Answers with an error, and frees. */
 void pending_refuse(struct worker *w, struct pending *p, int err, struct effects *out);
 /* Sends the reply, or gates it until lsn is durable. Its bytes must lie in p->bytes. */

@@ -140,9 +140,7 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
 void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out)
 {
     list_remove(&p->gated);
-    if (pending_is_late(w, p))
-        pending_drop(w, p, out);
-    else
+    if (!pending_gives_up(w, p, 0, out))
         read_leaf(w, p, out);
 }
 

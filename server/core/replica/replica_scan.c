@@ -136,14 +136,8 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
         heal_record(w, slice_of(page->cursor, page->cursor_len));
     if (err == ERR_CORRUPT)
         pending_tell_damaged(w, p, out);
-    if (pending_is_late(w, p)) {
-        pending_drop(w, p, out);
+    if (pending_gives_up(w, p, err, out))
         return;
-    }
-    if (err) {
-        pending_refuse(w, p, err, out);
-        return;
-    }
     if (w->has_strong && ring_bucket_is_strong(w->ring, p->bucket))
         heal_note_page(w, p->until_ms);
     replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);

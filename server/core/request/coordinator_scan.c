@@ -73,8 +73,7 @@ static struct slice keep_cursor(const struct worker *w, const struct wire_reques
 
     if (after.partition.len > 0)
         return slice_of(to, store_cursor_encode(ring_token(w->ring, &after), &after, to));
-    if (req->u.scan.cursor.len > 0)
-        memcpy(to, req->u.scan.cursor.data, req->u.scan.cursor.len);
+    slice_put(to, req->u.scan.cursor);
     return slice_of(to, req->u.scan.cursor.len);
 }
 
@@ -86,8 +85,7 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
     op->bytes = blob_new(only_at + scan->only.len);
     if (!op->bytes)
         return -ERR_NO_MEMORY;
-    if (scan->only.len > 0)
-        memcpy(op->bytes->data + only_at, scan->only.data, scan->only.len);
+    slice_put(op->bytes->data + only_at, scan->only);
     op->charged = op->bytes->len + sizeof *op / 4;
     w->inflight_bytes += op->charged;
     op->scan = (struct op_scan){

@@ -5,6 +5,7 @@
  * worker's wheel, armed for its next retry or its deadline, whichever comes first.
  */
 #include "server/core/request/op.h"
+#include "proto/chars.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/scan_patch.h"
 #include <assert.h>
@@ -424,17 +425,16 @@ static bool is_awaited(const struct worker *w, const struct ring_slot *slot)
 void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
-    size_t len = 0, size = OP_NAMES_BYTES;
 
     text[0] = '\0';
-    for (uint32_t s = 0; s < op->entry.n_slots && len < size; s++) {
+    for (uint32_t s = 0; s < op->entry.n_slots; s++) {
         const struct slice *name;
 
         if (!(slots >> s & 1) || op->entry.slots[s].member >= ring->n_members) /* an older ring */
             continue;
         name = &ring->members[op->entry.slots[s].member].name;
-        len += (size_t)snprintf(text + len, size - len, "%s%.*s", len ? ", " : "", (int)name->len,
-                                (const char *)name->data);
+        chars_append(text, OP_NAMES_BYTES, "%s%.*s", *text ? ", " : "", (int)name->len,
+                     (const char *)name->data);
     }
 }
 

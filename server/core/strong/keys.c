@@ -22,8 +22,7 @@ struct blob *copy_new(const struct state *state)
     to = (struct state *)(void *)copy->data;
     *to = *state;
     to->value.data = copy->data + sizeof *state;
-    if (state->value.len)
-        memcpy(copy->data + sizeof *state, state->value.data, state->value.len);
+    slice_put(copy->data + sizeof *state, state->value);
     return copy;
 }
 
@@ -81,8 +80,7 @@ static struct strong_key *add(struct keys *keys, uint64_t hash, const struct key
     list_init(&k->queue);
     list_init(&k->resting);
     memcpy(k->bytes, key->partition.data, key->partition.len);
-    if (key->sort.len)
-        memcpy(k->bytes + key->partition.len, key->sort.data, key->sort.len);
+    slice_put(k->bytes + key->partition.len, key->sort);
     *chain_of(keys, hash) = k;
     keys->n++;
     return k;

@@ -198,8 +198,7 @@ static inline void place_set(struct place *p, struct slice key)
 {
     assert(key.len <= sizeof(p->key));
     p->len = key.len;
-    if (key.len)
-        memcpy(p->key, key.data, key.len);
+    slice_put(p->key, key);
 }
 
 /* A comparison's position among the leaves that differ (indexes into comparison.arcs). One request

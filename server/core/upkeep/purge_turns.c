@@ -9,7 +9,6 @@
  * When a node is full, all its partitions have their turn at once, and again every few seconds,
  * until none has tombstones or expired records that are worth a round.
  */
-#include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
 #include <stdlib.h>

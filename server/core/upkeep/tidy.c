@@ -1,7 +1,6 @@
 /* tidy: removes the records of slots that have left this node. See tidy.h. */
 #include "server/core/upkeep/tidy.h"
 
-#include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 
 #include <assert.h>

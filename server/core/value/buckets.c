@@ -9,25 +9,14 @@
  */
 #include "server/core/value/buckets.h"
 
+#include "proto/array.h"
 #include "proto/level.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
 int buckets_find(const struct wire_ring *ring, uint32_t id)
 {
-    size_t low = 0, high = ring->n_buckets;
-
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (ring->buckets[mid] == id)
-            return (int)mid;
-        if (ring->buckets[mid] < id)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return -1;
+    return array_search_u32(ring->buckets, ring->n_buckets, id);
 }
 
 uint32_t buckets_next_id(const struct wire_ring *ring)

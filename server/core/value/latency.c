@@ -1,28 +1,9 @@
 /* latency: see latency.h. */
 #include "server/core/value/latency.h"
 
-/* Values of [2^e, 2^(e+1)), e >= 2, keep their top three bits. */
-static uint32_t bucket_of(uint64_t ms)
-{
-    uint32_t e;
+#include "proto/number.h"
 
-    if (ms > LATENCY_MS_MAX)
-        ms = LATENCY_MS_MAX;
-    if (ms < 4)
-        return (uint32_t)ms;
-    e = 63 - (uint32_t)__builtin_clzll(ms);
-    return 4 * (e - 2) + (uint32_t)(ms >> (e - 2));
-}
-
-static uint32_t bucket_highest(uint32_t bucket)
-{
-    uint32_t e;
-
-    if (bucket < 4)
-        return bucket;
-    e = bucket / 4 + 1;
-    return ((bucket % 4 + 5) << (e - 2)) - 1;
-}
+#define SCALE_BITS 2u /* four buckets for each power of two */
 
 static void halve(struct latency *l)
 {
@@ -50,7 +31,7 @@ static uint32_t find_p95(const struct latency *l)
 
     for (uint32_t seen = l->counts[i]; i > 0 && seen <= above; seen += l->counts[i])
         i--;
-    return bucket_highest(i);
+    return (uint32_t)scale_highest(i, SCALE_BITS);
 }
 
 void latency_add(struct latency *l, uint64_t now_ms, uint64_t took_ms)
@@ -58,7 +39,7 @@ void latency_add(struct latency *l, uint64_t now_ms, uint64_t took_ms)
     forget(l, now_ms);
     if (l->n == 0)
         l->halved_ms = now_ms;
-    l->counts[bucket_of(took_ms)]++;
+    l->counts[scale_bucket(min_u64(took_ms, LATENCY_MS_MAX), SCALE_BITS)]++;
     l->n++;
     l->added_ms = now_ms;
     if (++l->fresh < LATENCY_FRESH_MAX && l->n != LATENCY_COUNT_MIN)

@@ -235,16 +235,6 @@ static size_t strings_bytes(const struct wire_ring *w)
     return n + w->access.len + w->extra.len;
 }
 
-static struct slice copy_text(struct slice s, uint8_t **at)
-{
-    struct slice copy = {.data = *at, .len = s.len};
-
-    if (s.len > 0)
-        memcpy(*at, s.data, s.len);
-    *at += s.len;
-    return copy;
-}
-
 static size_t count_moves(const struct wire_ring *w)
 {
     size_t n = 0;
@@ -258,10 +248,10 @@ static void copy_jobs(struct wire_job *to, const struct wire_ring *w, uint8_t **
 {
     for (size_t i = 0; i < w->n_jobs; i++) {
         to[i] = w->jobs[i];
-        to[i].text = copy_text(w->jobs[i].text, text);
-        to[i].by = copy_text(w->jobs[i].by, text);
-        to[i].weights = copy_text(w->jobs[i].weights, text);
-        to[i].extra = copy_text(w->jobs[i].extra, text);
+        to[i].text = slice_keep(text, w->jobs[i].text);
+        to[i].by = slice_keep(text, w->jobs[i].by);
+        to[i].weights = slice_keep(text, w->jobs[i].weights);
+        to[i].extra = slice_keep(text, w->jobs[i].extra);
     }
 }
 
@@ -271,11 +261,11 @@ static void copy_members(struct wire_member *to, const struct wire_ring *w, uint
         const struct wire_member *m = &w->members[i];
 
         to[i] = *m;
-        to[i].name = copy_text(m->name, text);
-        to[i].client_address = copy_text(m->client_address, text);
-        to[i].peer_address = copy_text(m->peer_address, text);
-        to[i].zone = copy_text(m->zone, text);
-        to[i].extra = copy_text(m->extra, text);
+        to[i].name = slice_keep(text, m->name);
+        to[i].client_address = slice_keep(text, m->client_address);
+        to[i].peer_address = slice_keep(text, m->peer_address);
+        to[i].zone = slice_keep(text, m->zone);
+        to[i].extra = slice_keep(text, m->extra);
     }
 }
 
@@ -289,8 +279,8 @@ static void copy_buckets(struct wire_ring *to, struct bucket *definitions, uint3
         return;
     for (size_t i = 0; i < to->n_buckets; i++) {
         definitions[i] = to->definitions[i];
-        definitions[i].name = copy_text(definitions[i].name, text);
-        definitions[i].extra = copy_text(definitions[i].extra, text);
+        definitions[i].name = slice_keep(text, definitions[i].name);
+        definitions[i].extra = slice_keep(text, definitions[i].extra);
     }
     to->definitions = definitions;
 }
@@ -345,8 +335,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);
     ring->wire.jobs = (const struct wire_job *)(base + jobs);
-    ring->wire.access = copy_text(w->access, &strings);
-    ring->wire.extra = copy_text(w->extra, &strings);
+    ring->wire.access = slice_keep(&strings, w->access);
+    ring->wire.extra = slice_keep(&strings, w->extra);
     ring->wire.level = w->level ? w->level : LEVEL_FIRST;
     if (w->n_steps > 0)
         memcpy(base + steps, w->steps, w->n_steps * sizeof(struct wire_step));

@@ -138,5 +138,7 @@ struct ring_form_input {
     uint32_t level; /* 0: LEVEL_FIRST */
 };
 int ring_form(const struct ring_form_input *in, struct arena *arena, struct wire_ring *ret);
+/* The order of a ring's members, for qsort. */
+int ring_compare_members(const void *a, const void *b);
 
 #endif

@@ -444,8 +444,7 @@ static int load_proposal(struct form_driver *f, struct wire_ring *ret)
     struct buf bytes;
 
     buf_init(&bytes);
-    int rc = s->ops->meta_get(s, f->control->loop.index, slice_str(FORM_META_PROPOSAL), &bytes);
-    s->ops->read_end(s, f->control->loop.index); /* nothing else ends this read transaction */
+    int rc = store_read_fact(s, f->control->loop.index, FORM_META_PROPOSAL, &bytes);
     if (rc == 0)
         rc = wire_ring_unpack(buf_slice(&bytes), &f->arena, ret);
     buf_deinit(&bytes);

@@ -1,4 +1,5 @@
 /* levels_survey: which levels the members support, for status and upgrades. See levels.h. */
+#include "proto/chars.h"
 #include "server/edge/control/levels.h"
 
 #include "proto/err.h"
@@ -91,29 +92,29 @@ static size_t name_those(struct control *c, uint32_t level,
                          char text[LIMIT_ERROR_TEXT_BYTES])
 {
     const struct wire_ring *ring = ring_wire(c->decided);
-    size_t n = 0, len = 0;
+    size_t n = 0;
 
     text[0] = 0;
     for (uint32_t i = 0; i < ring->n_members; i++) {
         struct slice name = ring->members[i].name;
 
         if (is_so(c, i, level) && n++ < NAMED_MAX)
-            len += (size_t)snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len, "%s%.*s",
-                                    len ? ", " : "", (int)name.len, (const char *)name.data);
+            chars_append(text, LIMIT_ERROR_TEXT_BYTES, "%s%.*s", *text ? ", " : "", (int)name.len,
+                         (const char *)name.data);
     }
     if (n > NAMED_MAX)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len, " and %zu more", n - NAMED_MAX);
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES, " and %zu more", n - NAMED_MAX);
     return n;
 }
 
 bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES])
 {
-    size_t n = name_those(c, level, is_too_old, text), len = strlen(text);
+    size_t n = name_those(c, level, is_too_old, text);
 
     if (n > 0)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len,
-                 " %s too old for level %u: start a newer quoitd there first",
-                 n == 1 ? "is" : "are", level);
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     " %s too old for level %u: start a newer quoitd there first",
+                     n == 1 ? "is" : "are", level);
     return n == 0;
 }
 
@@ -136,12 +137,12 @@ void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
 
 bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES])
 {
-    size_t n = name_those(c, 0, is_away, text), len = strlen(text);
+    size_t n = name_those(c, 0, is_away, text);
 
     if (n > 0)
-        snprintf(text + len, LIMIT_ERROR_TEXT_BYTES - len,
-                 " %s not up, and every node has to mark its directory: start quoitd there, or "
-                 "remove the node first",
-                 n == 1 ? "is" : "are");
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     " %s not up, and every node has to mark its directory: start quoitd there, or "
+                     "remove the node first",
+                     n == 1 ? "is" : "are");
     return n == 0;
 }

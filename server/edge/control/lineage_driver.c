@@ -156,9 +156,8 @@ int lineage_driver_load(struct control *c)
     struct buf fact;
 
     buf_init(&fact);
-    int rc = n->store->ops->meta_get(n->store, c->loop.index, slice_str(LINEAGE_FACT), &fact);
+    int rc = store_read_fact(n->store, c->loop.index, LINEAGE_FACT, &fact);
 
-    n->store->ops->read_end(n->store, c->loop.index);
     /* A damaged fact is no old copy: all earlier starts are then beyond comparison. */
     lineage_init(&n->directory->lineage, buf_slice(&fact), n->disk.boot, n->start,
                  rc < 0 ? n->disk.boot : n->disk.accepted_boot);

@@ -14,6 +14,7 @@
  */
 #include "server/edge/control/planner.h"
 
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/refusal.h"
@@ -105,14 +106,8 @@ static uint32_t find_candidates(const struct work *w, struct slice text,
 
 static bool keep(struct arena *arena, struct slice *s)
 {
-    void *copy = arena_alloc(arena, s->len + 1);
-
-    if (!copy)
-        return false;
-    if (s->len)
-        memcpy(copy, s->data, s->len);
-    *s = slice_of(copy, s->len);
-    return true;
+    s->data = (const uint8_t *)chars_keep(arena, *s);
+    return s->data != NULL;
 }
 
 /* Copies a candidate's description into the plan's arena. weight 0: the candidate's own weight. */

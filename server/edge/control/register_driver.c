@@ -185,10 +185,8 @@ struct register_stats register_driver_stats(const struct register_driver *r)
 /* Empty: it was never written. 0 or negative. */
 static int read_fact(struct control *c, const char *name, struct buf *ret)
 {
-    struct store *s = c->node->store;
-    int rc = s->ops->meta_get(s, c->loop.index, slice_str(name), ret);
+    int rc = store_read_fact(c->node->store, c->loop.index, name, ret);
 
-    s->ops->read_end(s, c->loop.index);
     return rc < 0 ? rc : 0;
 }
 

@@ -11,6 +11,7 @@
  * second old. Counts and times of responses are up to date.
  */
 #include "server/edge/monitor/metrics.h"
+#include "proto/os/clocks.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
@@ -22,7 +23,6 @@
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/resource.h>
 
 /* Bounds of the histogram's buckets: powers of two of a microsecond, from 64 us to 67 s. */
 #define TIME_FIRST 6u
@@ -35,23 +35,13 @@
 
 /* ---- the node and its requests ------------------------------------------------------------- */
 
-static double cpu_seconds(void)
-{
-    struct rusage u;
-
-    if (getrusage(RUSAGE_SELF, &u) < 0)
-        return 0;
-    return (double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) +
-           (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
-}
-
 static void write_node(struct prometheus *p, const struct control *c)
 {
     const struct node *n = c->node;
     char cluster[2 * WIRE_ID_BYTES + 1] = "";
 
-    for (size_t i = 0; i < WIRE_ID_BYTES && !wire_id_is_zero(&n->disk.cluster_id); i++)
-        snprintf(cluster + 2 * i, 3, "%02x", n->disk.cluster_id.b[i]);
+    if (!wire_id_is_zero(&n->disk.cluster_id))
+        disk_id_text(&n->disk.cluster_id, cluster);
     prom_head(p, METRIC_GAUGE, "quoit_info", "Always 1; the labels tell what runs here.");
     prom_series(p, "{version=\"%s\",node=\"%s\",cluster=\"%s\"} 1", QUOIT_VERSION,
                 prom_escape(slice_str(n->disk.name)).s, cluster);
@@ -59,7 +49,7 @@ static void write_node(struct prometheus *p, const struct control *c)
     prom_gauge(p, "quoit_boot", "Starts of this data directory.", n->disk.boot);
     prom_gauge(p, "quoit_workers", "Threads that serve requests.", n->n_workers);
     prom_real(p, METRIC_COUNTER, "process_cpu_seconds_total",
-              "User and system time of the process.", cpu_seconds());
+              "User and system time of the process.", clock_cpu_seconds());
 }
 
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",

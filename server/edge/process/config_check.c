@@ -6,11 +6,9 @@
  * manager tries again. */
 #include "proto/err.h"
 #include "proto/os/file.h"
-#include "proto/tls/secret_file.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>
 #include <time.h>
-#include <unistd.h>
 
 int config_exit_status(int error)
 {

@@ -13,6 +13,7 @@
  * An unquoted null, ~ or empty value leaves the option at its default. Errors are reported with
  * line and column. A second document is an error, because it would be ignored.
  */
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/slice.h"
 #include "server/edge/process/config.h"
@@ -65,10 +66,7 @@ static bool is_null(const struct reader *r)
 
     if (!text || !r->event.data.scalar.plain_implicit) /* quoted, or with a type of its own */
         return false;
-    for (size_t i = 0; i < sizeof(nulls) / sizeof(nulls[0]); i++)
-        if (strcmp(text, nulls[i]) == 0)
-            return true;
-    return false;
+    return chars_find(nulls, sizeof(nulls) / sizeof(nulls[0]), text) >= 0;
 }
 
 /* Appends the scalars, separated by commas. Stops at the first event that is not a scalar. */

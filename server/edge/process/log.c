@@ -23,7 +23,6 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 /* A writable pipe takes PIPE_BUF bytes without blocking. */
@@ -44,24 +43,23 @@ void log_deinit(struct logger *log)
 
 int log_level_parse(const char *text, enum log_level *ret)
 {
-    for (unsigned i = 0; i < sizeof(level_names) / sizeof(level_names[0]); i++)
-        if (strcmp(text, level_names[i]) == 0) {
-            *ret = (enum log_level)i;
-            return 0;
-        }
-    return -ERR_CONFIG;
+    int at = chars_find(level_names, sizeof(level_names) / sizeof(level_names[0]), text);
+
+    if (at < 0)
+        return -ERR_CONFIG;
+    *ret = (enum log_level)at;
+    return 0;
 }
 
 int log_format_parse(const char *text, enum log_format *ret)
 {
     static const char *const names[] = {"logfmt", "json"};
+    int at = chars_find(names, sizeof(names) / sizeof(names[0]), text);
 
-    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (strcmp(text, names[i]) == 0) {
-            *ret = (enum log_format)i;
-            return 0;
-        }
-    return -ERR_CONFIG;
+    if (at < 0)
+        return -ERR_CONFIG;
+    *ret = (enum log_format)at;
+    return 0;
 }
 
 /* Whether a line with this text may pass; *ret_held = lines held back before it. Texts beyond the
@@ -85,18 +83,6 @@ static bool log_admit(struct logger *log, const char *msg, uint32_t *ret_held)
     return ++r->n <= LOG_REPEATS_MAX;
 }
 
-#define STAMP_BYTES 32
-
-static void log_stamp(const struct timespec *ts, char ret[STAMP_BYTES])
-{
-    struct tm tm;
-    size_t n;
-
-    gmtime_r(&ts->tv_sec, &tm);
-    n = strftime(ret, STAMP_BYTES, "%Y-%m-%dT%H:%M:%S", &tm);
-    snprintf(ret + n, STAMP_BYTES - n, ".%03ldZ", ts->tv_nsec / 1000000);
-}
-
 /* Bytes actually stored by an snprintf that returned n, into a buffer of cap bytes. */
 static size_t printed(int n, size_t cap)
 {
@@ -105,10 +91,10 @@ static size_t printed(int n, size_t cap)
 
 static size_t make_logfmt(char *out, size_t cap, const struct log_line *l)
 {
-    char stamp[STAMP_BYTES];
+    char stamp[CLOCK_TEXT_BYTES];
     size_t n;
 
-    log_stamp(&l->time, stamp);
+    clock_text(l->time_ms, true, stamp);
     n = printed(snprintf(out, cap, "time=%s level=%s msg=\"quoitd: %s\"%s%s", stamp,
                          level_names[l->level], l->msg, l->fields[0] ? " " : "", l->fields),
                 cap);
@@ -122,10 +108,10 @@ static size_t make_logfmt(char *out, size_t cap, const struct log_line *l)
 static size_t make_json(char *out, size_t cap, const struct log_line *l)
 {
     size_t end = cap - 64; /* kept for the last members and the brace */
-    char stamp[STAMP_BYTES];
+    char stamp[CLOCK_TEXT_BYTES];
     size_t n;
 
-    log_stamp(&l->time, stamp);
+    clock_text(l->time_ms, true, stamp);
     n = printed(snprintf(out, end, "{\"time\":\"%s\",\"level\":\"%s\",\"msg\":\"quoitd: %s\"",
                          stamp, level_names[l->level], l->msg),
                 end);
@@ -184,7 +170,7 @@ void log_write(struct logger *log, enum log_level level, const char *msg, const 
     va_end(args);
     pthread_mutex_lock(&log->lock);
     if (log_admit(log, msg, &line.held)) {
-        clock_gettime(CLOCK_REALTIME, &line.time);
+        line.time_ms = clock_wall_ms();
         line.lost = log->n_lost;
         log->n_lost = write_line(log, &line) ? 0 : log->n_lost + 1;
     }
@@ -264,12 +250,9 @@ struct log_sentence log_sentence(const char *text)
 
 struct log_text log_date(uint64_t ms)
 {
-    struct log_text t = {"unknown"};
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
+    struct log_text t;
 
-    if (gmtime_r(&seconds, &tm))
-        strftime(t.s, sizeof(t.s), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    clock_text(ms, false, t.s);
     return t;
 }
 

@@ -5,7 +5,6 @@
 #include "proto/slice.h"
 #include "proto/wire.h"
 #include <pthread.h>
-#include <time.h>
 
 enum log_level {
     LOG_ERROR = 0,
@@ -61,7 +60,7 @@ void log_write(struct logger *log, enum log_level level, const char *msg, const 
 
 /* The parts of a line, before formatting. */
 struct log_line {
-    struct timespec time;
+    uint64_t time_ms; /* since 1970 */
     enum log_level level;
     const char *msg;
     const char *fmt, *fields; /* the printed fields, and the format that tells their types */

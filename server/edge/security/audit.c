@@ -13,6 +13,7 @@
  * lost only if nothing at all can be written until that room is full or the node stops.
  */
 #include "server/edge/security/audit.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
@@ -39,7 +40,7 @@ static const char *const kind_names[] = {
 
 struct note {
     struct list link;
-    struct timespec time;
+    uint64_t time_ms;
     bool is_change;
     char fields[];
 };
@@ -68,10 +69,9 @@ struct fields {
 static void put_field(struct fields *f, const char *name, struct slice value, size_t bytes_max)
 {
     char safe[AUDIT_SENTENCE_BYTES];
-    size_t len = strlen(f->text);
 
     log_text_into(value, safe, bytes_max);
-    snprintf(f->text + len, sizeof(f->text) - len, "%s%s=%s", len ? " " : "", name, safe);
+    chars_append(f->text, sizeof(f->text), "%s%s=%s", *f->text ? " " : "", name, safe);
 }
 
 static void put_word(struct fields *f, const char *name, const char *word)
@@ -112,7 +112,7 @@ static bool queue_fields(struct audit *a, const struct fields *f, bool is_change
 
     if (!note)
         return false;
-    clock_gettime(CLOCK_REALTIME, &note->time);
+    note->time_ms = clock_wall_ms();
     note->is_change = is_change;
     memcpy(note->fields, f->text, bytes);
     list_append(&a->notes, &note->link);
@@ -221,7 +221,7 @@ static bool write_to_log(struct audit *a, const struct log_line *line)
 static void write_first(struct audit *a)
 {
     struct note *note = list_entry(a->notes.next, struct note, link);
-    struct log_line line = {.time = note->time,
+    struct log_line line = {.time_ms = note->time_ms,
                             .level = LOG_INFO,
                             .msg = "audit",
                             .fmt = number_fields,

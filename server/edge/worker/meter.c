@@ -12,7 +12,10 @@
  */
 #include "server/edge/worker/meter.h"
 #include "proto/err.h"
+#include "proto/number.h"
 #include <uv.h>
+
+#define SCALE_BITS 2u
 
 /* A tag: microseconds since some start, and the verb in the lowest bits. */
 #define TAG_VERB_BITS 5u
@@ -146,22 +149,12 @@ void meter_sum_waits(const struct meters *m, struct strong_waits *total)
 
 uint32_t meter_bucket(uint64_t us)
 {
-    uint32_t e, bucket;
-
-    if (us < 4)
-        return (uint32_t)us;
-    e = 63u - (uint32_t)__builtin_clzll(us);
-    bucket = 4 * (e - 1) + (uint32_t)(us >> (e - 2) & 3);
-    return bucket < METER_BUCKETS ? bucket : METER_BUCKETS - 1;
+    return min_u32(scale_bucket(us, SCALE_BITS), METER_BUCKETS - 1);
 }
 
 uint64_t meter_bucket_us(uint32_t bucket)
 {
-    uint32_t e = bucket / 4 + 1;
-
-    if (bucket < 4)
-        return bucket;
-    return ((uint64_t)(bucket % 4 + 5) << (e - 2)) - 1;
+    return scale_highest(bucket, SCALE_BITS);
 }
 
 uint64_t meter_quantile_us(const uint64_t buckets[METER_BUCKETS], double q)

@@ -195,6 +195,39 @@ static void a_wait_ends_at_its_deadline_by_the_monotonic_clock(void **state)
     pthread_cond_destroy(&cond);
 }
 
+static void the_buckets_of_a_scale_follow_each_other(void **state)
+{
+    for (unsigned bits = 2; bits <= 7; bits += 5) {
+        uint32_t last = scale_bucket(UINT64_MAX, bits);
+
+        assert_int_equal(last, ((65 - bits) << bits) - 1);
+        assert_true(scale_highest(0, bits) == 0 && scale_highest(last, bits) == UINT64_MAX);
+        for (uint32_t b = 0; b < last; b++) {
+            assert_int_equal(scale_bucket(scale_highest(b, bits), bits), b);
+            assert_int_equal(scale_bucket(scale_highest(b, bits) + 1, bits), b + 1);
+        }
+    }
+}
+
+static void a_search_gives_the_index_or_none(void **state)
+{
+    static const char *const names[] = {"logfmt", "json"};
+    static const uint32_t odd[] = {1, 3, 5, 7, 9};
+
+    assert_true(chars_find(names, 2, "json") == 1 && chars_find(names, 2, "log") == -1);
+    for (int n = 0; n <= 10; n++)
+        assert_int_equal(array_search_u32(odd, 5, (uint32_t)n), n % 2 ? n / 2 : -1);
+}
+
+static void a_date_is_written_in_utc(void **state)
+{
+    char text[CLOCK_TEXT_BYTES];
+
+    assert_string_equal(clock_text(951782400007, true, text), "2000-02-29T00:00:00.007Z");
+    assert_string_equal(clock_text(999, false, text), "1970-01-01T00:00:00Z");
+    assert_non_null(strstr(clock_text(UINT64_MAX, true, text), ".615Z"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +238,9 @@ int main(void)
         cmocka_unit_test(big_endian_numbers_keep_their_low_bytes),
         cmocka_unit_test(the_mix_is_that_of_splitmix64),
         cmocka_unit_test(an_array_doubles_and_keeps_its_items),
+        cmocka_unit_test(a_date_is_written_in_utc),
+        cmocka_unit_test(the_buckets_of_a_scale_follow_each_other),
+        cmocka_unit_test(a_search_gives_the_index_or_none),
         cmocka_unit_test(a_unit_is_read_by_the_flags),
         cmocka_unit_test(base64_comes_back_at_every_length),
         cmocka_unit_test(bytes_have_one_text_in_base64),

@@ -1,0 +1,25 @@
+/* clocks: see clocks.h. */
+#include "proto/os/clocks.h"
+
+#include <stdio.h>
+#include <sys/resource.h>
+
+double clock_cpu_seconds(void)
+{
+    struct rusage u = {0};
+
+    getrusage(RUSAGE_SELF, &u);
+    return (double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) +
+           (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
+}
+
+const char *clock_text(uint64_t ms, bool with_ms, char ret[CLOCK_TEXT_BYTES])
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+
+    gmtime_r(&seconds, &tm);
+    size_t len = strftime(ret, CLOCK_TEXT_BYTES, "%Y-%m-%dT%H:%M:%S", &tm);
+    snprintf(ret + len, CLOCK_TEXT_BYTES - len, with_ms ? ".%03uZ" : "Z", (unsigned)(ms % 1000));
+    return ret;
+}
