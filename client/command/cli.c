@@ -189,9 +189,11 @@ int cli_greet(const struct cli *cli)
 {
     struct quoit_result r;
 
-    if ((cli->config.direct ? quoit_ping : quoit_ring)(cli->q, &cli_at_once, &r) < 0)
-        return report_request(cli, cli->verb->name, &r);
-    return CLI_OK;
+    if (cli->config.direct)
+        quoit_ping(cli->q, &cli_at_once, &r);
+    else
+        quoit_ring(cli->q, &cli_at_once, &r);
+    return r.code < 0 ? report_request(cli, cli->verb->name, &r) : CLI_OK;
 }
 
 int cli_bucket_name(const struct cli *cli, const char *name)

@@ -19,11 +19,6 @@ static struct text given_as(const struct cli *cli, enum opt_id id)
     return cli->opt.from_env[id] ? text_format("%s", o->env) : text_format("--%s", o->name);
 }
 
-static bool is_flag(const struct cli *cli, enum opt_id id)
-{
-    return cli->opt.of[id] && !cli->opt.from_env[id];
-}
-
 int login_check_name(const struct cli *cli, const char *kind, const char *name)
 {
     if (access_name_is_valid(slice_str(name)))
@@ -43,12 +38,12 @@ static int choose_source(struct cli *cli)
 
     if (!of[OPT_PASSWORD_FILE] || !of[OPT_PASSWORD_FD])
         return CLI_OK;
-    if (is_flag(cli, OPT_PASSWORD_FILE) == is_flag(cli, OPT_PASSWORD_FD))
+    if (opt_is_typed(&cli->opt, OPT_PASSWORD_FILE) == opt_is_typed(&cli->opt, OPT_PASSWORD_FD))
         return report_usage(cli, "a password has one source: give %s, not both",
-                            is_flag(cli, OPT_PASSWORD_FD)
+                            opt_is_typed(&cli->opt, OPT_PASSWORD_FD)
                                 ? "--password-file or --password-fd"
                                 : "QUOIT_PASSWORD_FILE or QUOIT_PASSWORD_FD");
-    of[is_flag(cli, OPT_PASSWORD_FD) ? OPT_PASSWORD_FILE : OPT_PASSWORD_FD] = NULL;
+    of[opt_is_typed(&cli->opt, OPT_PASSWORD_FD) ? OPT_PASSWORD_FILE : OPT_PASSWORD_FD] = NULL;
     return CLI_OK;
 }
 
@@ -76,7 +71,8 @@ int login_setup(struct cli *cli)
 
     if (of[OPT_TLS] && !*of[OPT_TLS])
         return report_usage(cli, "--tls is empty; it takes a folder with ca.crt");
-    if (!of[OPT_USER] && (is_flag(cli, OPT_PASSWORD_FILE) || is_flag(cli, OPT_PASSWORD_FD)))
+    if (!of[OPT_USER] &&
+        (opt_is_typed(&cli->opt, OPT_PASSWORD_FILE) || opt_is_typed(&cli->opt, OPT_PASSWORD_FD)))
         return report_usage(cli, "a password needs its user: --user NAME");
     if (!of[OPT_USER] || *cli->password->text)
         return CLI_OK;

@@ -20,6 +20,15 @@ const struct opt *opt_find(enum opt_id id)
     return id > OPT_END && id < OPT_COUNT ? &options[id - 1] : NULL;
 }
 
+const struct opt *opt_named(struct slice name, char letter)
+{
+    for (const struct opt *o = options; o < options + N_OPTIONS; o++) {
+        if (name.len > 0 ? slice_equal(slice_str(o->name), name) : letter && o->letter == letter)
+            return o;
+    }
+    return NULL;
+}
+
 bool opt_is_listed(const enum opt_id *ids, enum opt_id id)
 {
     for (; ids && *ids != OPT_END; ids++) {
@@ -113,25 +122,22 @@ static int parse_long(struct cursor *c, const char *text, struct opt_values *ret
                       size_t size)
 {
     const char *equals = strchrnul(text, '=');
-    size_t i, len = (size_t)(equals - text);
+    size_t len = (size_t)(equals - text);
+    const struct opt *o = opt_named(slice_of(text, len), 0);
 
-    for (i = 0; i < N_OPTIONS; i++) {
-        if (strlen(options[i].name) == len && memcmp(options[i].name, text, len) == 0)
-            return take_value(c, &options[i], *equals ? equals + 1 : NULL, ret, message, size);
-    }
-    return unknown_option(text, len, message, size);
+    if (!o)
+        return unknown_option(text, len, message, size);
+    return take_value(c, o, *equals ? equals + 1 : NULL, ret, message, size);
 }
 
 /* -v, -qv, -ojson, -o json */
 static int parse_short(struct cursor *c, const char *text, struct opt_values *ret, char *message,
                        size_t size)
 {
-    size_t i;
-
     for (; *text; text++) {
-        for (i = 0; i < N_OPTIONS && options[i].letter != *text; i++)
-            ;
-        if (i == N_OPTIONS) {
+        const struct opt *o = opt_named(slice_str(""), *text);
+
+        if (!o) {
             bool is_lock = ret->n_args && !strcmp(ret->args[0], "lock");
 
             snprintf(message, size, "unknown option -%c; %s behind `--`", *text,
@@ -139,9 +145,9 @@ static int parse_short(struct cursor *c, const char *text, struct opt_values *re
                              : "a key that starts with a dash goes");
             return -1;
         }
-        if (options[i].arg)
-            return take_value(c, &options[i], text[1] ? text + 1 : NULL, ret, message, size);
-        ret->of[options[i].id] = "1";
+        if (o->arg)
+            return take_value(c, o, text[1] ? text + 1 : NULL, ret, message, size);
+        ret->of[o->id] = "1";
     }
     return 0;
 }

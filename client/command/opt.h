@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "client/command/opt_table.h"
+#include "proto/slice.h"
 
 #define OPT_ID_OF(id, ...) id,
 
@@ -42,6 +43,14 @@ struct opt_values {
     int n_args, n_plain;         /* all of them; those before `--` */
 };
 
+/* True if the option stands on the command line, and not only in the environment. */
+static inline bool opt_is_typed(const struct opt_values *v, enum opt_id id)
+{
+    return v->of[id] && !v->from_env[id];
+}
+
+/* The option of this name, or with the name "" that of this letter; or NULL. */
+const struct opt *opt_named(struct slice name, char letter);
 const struct opt *opt_find(enum opt_id id);                 /* NULL if out of range */
 bool opt_is_listed(const enum opt_id *ids, enum opt_id id); /* `ids` may be NULL: none */
 

@@ -150,6 +150,7 @@ unit_tests = {
     'client_bench': cli_dep,
     'client_codes': client_dep,
     'client_finish': [cli_dep, client_dep],
+    'client_frame': [cli_dep, client_dep],
     'client_job': cli_dep,
     'client_json': [json_dep, rigs['wire_sample']],
     'client_login': client_dep,

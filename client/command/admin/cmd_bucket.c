@@ -269,7 +269,7 @@ static int check_line(const struct task *t, const struct action *action)
     snprintf(verb, sizeof(verb), "admin bucket %s", action->word);
     if (cli_check_options(cli, verb, action->options) != CLI_OK)
         return CLI_USAGE;
-    if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET])
+    if (opt_is_typed(&cli->opt, OPT_BUCKET))
         return report_usage(cli, "%s does not take --bucket; a bucket's NAME is an argument", verb);
     if (action->run == list)
         return t->name ? report_usage(cli, "%s takes no NAME; `show NAME` does", verb) : CLI_OK;

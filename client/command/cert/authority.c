@@ -163,9 +163,7 @@ int authority_open(struct authority *a)
 
 static int append_pem(const struct certificate *c, struct buf *out)
 {
-    if (certificate_pem(c, out))
-        return CLI_OK;
-    return report_exit(CLI_ERROR, "out of memory");
+    return certificate_pem(c, out) ? CLI_OK : report_exit(CLI_ERROR, "out of memory");
 }
 
 int authority_pem(const struct authority *a, struct buf *out)
@@ -276,12 +274,11 @@ static int append_old_crl(const struct authority *a, const struct certificates *
 int authority_write_crl(const struct authority *a, const struct certificates *revoked)
 {
     CLEANUP(buf_deinit) struct buf pem = {0};
-    int code = CLI_ERROR;
+    int code;
 
     if (buf_append_slice(&pem, slice_str(CRL_HEADING)) < 0)
-        report("out of memory");
-    else
-        code = crl_append(&a->signer, revoked, &pem);
+        return report_exit(CLI_ERROR, "out of memory");
+    code = crl_append(&a->signer, revoked, &pem);
     if (code == CLI_OK)
         code = append_old_crl(a, revoked, &pem);
     if (code == CLI_OK)

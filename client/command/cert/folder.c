@@ -37,10 +37,8 @@ int folder_read_pem(const char *file, struct buf *ret)
     CLEANUP(secret_file_forget) struct buf text = {0};
     int code = folder_read(file, &text);
 
-    if (code == CLI_OK && tls_x509_tidy_pem(buf_slice(&text), ret) < 0) {
-        report("out of memory");
-        code = CLI_ERROR;
-    }
+    if (code == CLI_OK && tls_x509_tidy_pem(buf_slice(&text), ret) < 0)
+        return report_exit(CLI_ERROR, "out of memory");
     return code;
 }
 

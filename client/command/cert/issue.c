@@ -138,16 +138,13 @@ int issue_record(struct authority *a, const struct pair *pair)
     char folder[FILE_PATH_BYTES], file[RECORD_NAME_BYTES];
     const struct certificate *c = &pair->chain.list[0];
     CLEANUP(buf_deinit) struct buf pem = {0};
-    int code = CLI_ERROR;
 
     a->last_number++;
     name_record(a, c, file);
     file_path(a->dir, "issued", folder);
-    if (certificate_pem(c, &pem) && certificates_add(&a->issued, c->x509))
-        code = folder_put(folder, file, buf_slice(&pem));
-    else
-        report("out of memory");
-    return code;
+    if (!certificate_pem(c, &pem) || !certificates_add(&a->issued, c->x509))
+        return report_exit(CLI_ERROR, "out of memory");
+    return folder_put(folder, file, buf_slice(&pem));
 }
 
 /* ---- making ------------------------------------------------------------------------------- */

@@ -138,28 +138,16 @@ static void offer_arguments(struct offers *o, const struct context *c)
     }
 }
 
-/* The option of this name, or with an empty name that of this letter; or NULL. */
-static const struct opt *find_option(struct slice name, char letter)
-{
-    for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
-        const struct opt *o = opt_find(id);
-
-        if (name.len > 0 ? slice_equal(slice_str(o->name), name) : letter && o->letter == letter)
-            return o;
-    }
-    return NULL;
-}
-
 /* The option that takes the word behind this one as its value, or NULL. */
 static const struct opt *waiting_option(const char *word)
 {
     const struct opt *o = NULL;
 
     if (word[1] == '-') {
-        o = find_option(slice_str(word + 2), 0);
+        o = opt_named(slice_str(word + 2), 0);
         return o && o->arg ? o : NULL;
     }
-    while (*++word && (o = find_option(slice_of(NULL, 0), *word))) {
+    while (*++word && (o = opt_named(slice_of(NULL, 0), *word))) {
         if (o->arg)
             return word[1] ? NULL : o;
     }
@@ -191,7 +179,7 @@ static void offer_all(struct offers *o, const struct context *c)
     } else if (typed[1] != '-' || !equals) {
         offer_options(o, verb);
     } else {
-        const struct opt *option = find_option(slice_of(typed + 2, equals - typed - 2), 0);
+        const struct opt *option = opt_named(slice_of(typed + 2, equals - typed - 2), 0);
 
         o->typed = slice_str(equals + 1);
         if (option)

@@ -53,22 +53,17 @@ void line_lower_verb(struct words *words)
         lower(words, at + 1);
 }
 
-static bool is_typed(const struct line *l, enum opt_id id)
-{
-    return l->opt.of[id] && !l->opt.from_env[id];
-}
-
 /* The shell's password belongs to the shell's user, wherever it came from. */
 static void choose_login(struct line *l, const struct opt_values *start)
 {
     static const enum opt_id sources[] = {OPT_PASSWORD_FILE, OPT_PASSWORD_FD};
 
     l->has_own_login =
-        is_typed(l, OPT_USER) &&
+        opt_is_typed(&l->opt, OPT_USER) &&
         (!start->of[OPT_USER] || strcmp(l->opt.of[OPT_USER], start->of[OPT_USER]) != 0);
     for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++) {
-        l->has_own_login |= is_typed(l, sources[i]);
-        if (start->of[OPT_USER] && !is_typed(l, sources[i]))
+        l->has_own_login |= opt_is_typed(&l->opt, sources[i]);
+        if (start->of[OPT_USER] && !opt_is_typed(&l->opt, sources[i]))
             l->opt.of[sources[i]] = NULL;
     }
 }
@@ -77,7 +72,7 @@ static void inherit(struct line *l, const struct opt_values *start)
 {
     choose_login(l, start);
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
-        if (!start->of[id] || start->from_env[id] || is_typed(l, id))
+        if (!start->of[id] || start->from_env[id] || opt_is_typed(&l->opt, id))
             continue;
         if (id == OPT_PASSWORD_FILE || id == OPT_PASSWORD_FD)
             continue;

@@ -18,8 +18,7 @@ static bool has_secret_option(const struct line *l)
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
         const struct opt *o = opt_find(id);
 
-        if (l->opt.of[id] && !l->opt.from_env[id] && o->arg &&
-            (names_secret(o->name) || names_secret(o->arg)))
+        if (opt_is_typed(&l->opt, id) && o->arg && (names_secret(o->name) || names_secret(o->arg)))
             return true;
     }
     return false;

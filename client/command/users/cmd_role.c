@@ -149,8 +149,7 @@ static int add(struct order *o)
 
     if (o->n_more > 0)
         return give_grant(o, QUOIT_ACCESS_ROLE_ADD);
-    if (v->of[OPT_PREFIX] || v->of[OPT_ALL_BUCKETS] ||
-        (v->of[OPT_BUCKET] && !v->from_env[OPT_BUCKET]))
+    if (v->of[OPT_PREFIX] || v->of[OPT_ALL_BUCKETS] || opt_is_typed(v, OPT_BUCKET))
         return report_usage(o->cli, "%s: a bucket or prefix needs RIGHTS, such as read,write",
                             o->what);
     code = order_give(o, QUOIT_ACCESS_ROLE_ADD);

@@ -21,8 +21,7 @@ static int check_options(const struct order *o)
 
     if (cli_check_options(cli, o->what, o->action->options) != CLI_OK)
         return CLI_USAGE;
-    if (cli->opt.of[OPT_BUCKET] && !cli->opt.from_env[OPT_BUCKET] &&
-        !takes(o->action, OPT_ALL_BUCKETS))
+    if (opt_is_typed(&cli->opt, OPT_BUCKET) && !takes(o->action, OPT_ALL_BUCKETS))
         return report_usage(cli,
                             "%s does not take --bucket; `quoit admin role grant` gives rights for "
                             "one bucket",
