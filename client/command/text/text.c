@@ -377,7 +377,7 @@ void text_append(struct text *t, const char *format, ...)
 
 struct text text_shown(struct slice bytes, size_t size)
 {
-    struct text t;
+    struct text t = {""};
 
     text_show(bytes, t.s, size < sizeof(t.s) ? size : sizeof(t.s));
     return t;
@@ -390,7 +390,7 @@ struct text text_safe(const char *string)
 
 struct text text_hex(const uint8_t *bytes, size_t n)
 {
-    struct text t;
+    struct text t = {""};
 
     chars_hex(bytes, n < TEXT_BYTES / 2 ? n : TEXT_BYTES / 2 - 1, t.s);
     return t;
