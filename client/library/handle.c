@@ -191,7 +191,7 @@ void quoit_free(struct quoit *q)
     buf_deinit(&q->kept);
     arena_deinit(&q->place);
     arena_deinit(&q->kept_many);
-    for (size_t i = 0; i < OP_TABLE_LINES; i++) {
+    for (size_t i = 0; i <= RESULT_LAST; i++) {
         arena_deinit(&q->results[i]);
         arena_deinit(&q->kept_results[i]);
     }

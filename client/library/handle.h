@@ -42,9 +42,8 @@ struct quoit {
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
-    /* Indexed by enum wire_result, which is shorter than the table of operations: the lists of the
-     * last result of each kind, and of the last blocking one. */
-    struct arena results[OP_TABLE_LINES], kept_results[OP_TABLE_LINES];
+    /* The lists of the last result of each kind, and of the last blocking one. */
+    struct arena results[RESULT_LAST + 1], kept_results[RESULT_LAST + 1];
     enum wire_op op;            /* of the result handed to a callback */
     enum wire_result filled;    /* the arena that this result uses, or RESULT_NONE */
     struct arena kept_many;     /* results of the last call with many keys */
