@@ -64,10 +64,18 @@ void pb_write_access_request(const struct wire_access_request *from, struct pb_w
     unsigned needs = from->order <= ACCESS_ORDER_LAST ? fields_of[from->order].needs : 0;
 
     pb_write_access_request_fields(from, w, ret);
-    ret->user = needs & HAS_USER ? ret->user : NULL;
-    ret->role = needs & HAS_ROLE ? ret->role : NULL;
-    ret->revoked = needs & HAS_REVOKED ? ret->revoked : NULL;
-    ret->token = needs & HAS_TOKEN ? ret->token : NULL;
+    ret->user = needs & HAS_USER ? pb_new(w, sizeof(*ret->user)) : NULL;
+    if (ret->user)
+        pb_write_user(&from->user, w, ret->user);
+    ret->role = needs & HAS_ROLE ? pb_new(w, sizeof(*ret->role)) : NULL;
+    if (ret->role)
+        pb_write_role(&from->role, w, ret->role);
+    ret->revoked = needs & HAS_REVOKED ? pb_new(w, sizeof(*ret->revoked)) : NULL;
+    if (ret->revoked)
+        pb_write_revoked_key(&from->revoked, w, ret->revoked);
+    ret->token = needs & HAS_TOKEN ? pb_new(w, sizeof(*ret->token)) : NULL;
+    if (ret->token)
+        pb_write_join_token(&from->token, w, ret->token);
 }
 
 static bool has_unknown_field(const Quoit__AccessRequest *pb)

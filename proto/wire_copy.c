@@ -11,20 +11,6 @@ void wire_request_copy(struct copier *c, struct wire_request *req)
     copier_slice(c, &req->u.scan.only);
 }
 
-int wire_request_keep(struct wire_request *req, struct arena *arena)
-{
-    struct copier c = {0};
-
-    wire_request_copy(&c, req);
-    if (c.len == 0)
-        return 0;
-    c = (struct copier){.at = arena_alloc(arena, c.len)};
-    if (!c.at)
-        return -ERR_NO_MEMORY;
-    wire_request_copy(&c, req);
-    return 0;
-}
-
 static inline void copy_key(struct copier *c, struct key *key)
 {
     copier_slice(c, &key->partition);

@@ -9,9 +9,6 @@
 void wire_request_copy(struct copier *c, struct wire_request *req);
 void wire_peer_copy(struct copier *c, struct wire_peer *msg);
 
-/* Both walks, into an arena. 0, or -ERR_NO_MEMORY and *req is unchanged. */
-int wire_request_keep(struct wire_request *req, struct arena *arena);
-
 /* Generated: the walks over all that is a field of a schema. */
 void wire_request_copy_fields(struct copier *c, struct wire_request *v);
 void wire_peer_copy_fields(struct copier *c, struct wire_peer *v);

@@ -15,9 +15,6 @@
 
 /* ---- records ------------------------------------------------------------------------------- */
 
-/* A known record is three numbers in a row, in memory as in the message. */
-_Static_assert(sizeof(struct wire_known) == 3 * sizeof(uint64_t), "no padding");
-
 void pb_read_state(const Quoit__Peer__State *pb, struct pb_reader *r, struct state *ret)
 {
     pb_read_state_fields(pb, r, ret);
@@ -163,7 +160,6 @@ static int pack_message(const struct wire_peer *msg, struct buf *out)
     struct pb_writer w;
 
     pb_writer_init(&w, true);
-    pb_has(&w, msg->type != PEER_NONE);
     pb_write_message(msg, &w, &pb);
     return pb_pack_frame(&pb.base, &w, out);
 }

@@ -24,7 +24,6 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
     struct pb_writer w;
 
     pb_writer_init(&w, true);
-    pb_has(&w, req->op != OP_NONE);
     pb_write_request(req, &w, &pb);
     return pb_pack_frame(&pb.base, &w, out);
 }

@@ -9,7 +9,7 @@ from __future__ import annotations
 from names import (block, case_of, column, count, expression, function, indented, is_array,
                    is_empty, is_flat, leads_column, length, path, pb_macro, pb_type, per, selector,
                    snake, switch, tag)
-from schema import Field, Item, Message, Schema
+from schema import NUMBERS, Field, Item, Message, Schema
 
 
 def head(m: Message, direction: str, suffix: str = "") -> str:
@@ -35,7 +35,8 @@ def condition(f: Field) -> str:
 
 def is_lent(f: Field) -> bool:
     """Whether both lists have the same layout, so that one can point at the other."""
-    return not f.message and f.type_name != "bytes" and not column(f)
+    is_whole = "per" in f.marks or not ("type" in f.marks or column(f))
+    return f.type_name in NUMBERS - {"bool"} and is_whole
 
 
 # ---- reading ------------------------------------------------------------------------------------
@@ -115,6 +116,9 @@ def read_list(m: Message, f: Field) -> list[str]:
         lines.append(need(f, f"{n} >= {f.marks['min']}", "has too few entries"))
     if "per" in f.marks:
         lines.append(need(f, f"{n}{per(f, '%')} == 0", "ends within an entry"))
+    if "per" in f.marks and "type" in f.marks:
+        lines.append(f"_Static_assert(sizeof(*{target}) == sizeof(*pb->{f.name}){per(f, '*')}, "
+                     '"an entry is so many numbers in a row");')
     if "ascending" in f.marks:
         lines.append(need(f, f"pb_ascends(pb->{f.name}, {n})", "does not ascend"))
     if is_lent(f) and "inline" not in f.marks:
@@ -220,10 +224,12 @@ def write_body(m: Message) -> list[str]:
         return lines
     if "unless" in m.oneof.marks:
         lines += block(f"if ({expression(m.oneof.marks['unless'], 'from->')})", ["return;"])
-    return lines + switch(m, "from->", {
-        f.name: [f"ret->{m.oneof.name}_case = {pb_macro(m, f'{m.oneof.name}_{f.name}')};",
-                 *write_value(m, f, "from->" + path(f), "ret->" + f.name)]
-        for f in m.fields if f.oneof})
+    bodies = {f.name: [f"ret->{m.oneof.name}_case = {pb_macro(m, f'{m.oneof.name}_{f.name}')};",
+                       *write_value(m, f, "from->" + path(f), "ret->" + f.name)]
+              for f in m.fields if f.oneof}
+    # An enum that is written by hand may have values without a field, which cannot be sent.
+    otherwise = [] if "last" in m.oneof.marks else ["pb_has(w, false);"]
+    return lines + switch(m, "from->", bodies, otherwise)
 
 
 # ---- the files ----------------------------------------------------------------------------------

@@ -38,7 +38,7 @@ def body(m: Message) -> list[str]:
     if "extra" in m.marks:
         lines.append("copier_slice(c, &v->extra);")
     if m.oneof:
-        lines += switch(m, "v->", {f.name: copy_field(m, f) for f in m.fields if f.oneof})
+        lines += switch(m, "v->", {f.name: copy_field(m, f) for f in m.fields if f.oneof}, [])
     return lines
 
 

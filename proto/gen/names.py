@@ -136,7 +136,8 @@ def cases(message: Message) -> dict[str, list[Field]]:
     return found
 
 
-def switch(message: Message, struct: str, bodies: dict[str, list[str]]) -> list[str]:
+def switch(message: Message, struct: str, bodies: dict[str, list[str]],
+           otherwise: list[str]) -> list[str]:
     """A switch over the plain selector. bodies: what to do for each field, by its name."""
     assert message.oneof
     lines = [f"switch ({struct}{selector(message.oneof)[1]}) {{"]
@@ -147,4 +148,4 @@ def switch(message: Message, struct: str, bodies: dict[str, list[str]]) -> list[
             if "when" in f.marks:
                 body = block(f"if ({expression(f.marks['when'], struct)})", body)
             lines += indented(body)
-    return [*lines, "default:", "    break;", "}"]
+    return [*lines, "default:", *indented([*otherwise, "break;"]), "}"]

@@ -117,6 +117,8 @@ def take_comment(item: Item, text: str) -> None:
             raise item.wrong(f"@{name} does not take '{argument}'")
         item.marks[name] = argument
         text = text[:found.start()] + text[end:]
+    if found := re.search(r"[^\w\s]@(\w+)", text):
+        raise item.wrong(f"@{found[1]} needs a blank before it")
     item.comment = " ".join((item.comment + " " + text).split())
 
 
@@ -137,6 +139,9 @@ class Reader:
         if not code and self.last and comment and indent > self.indent + 2:
             take_comment(self.last, comment)
         elif not code and not comment.startswith("@local("):
+            if re.search(r"(^|\W)@\w", comment):
+                raise SchemaError(f"{place}: a mark must stand behind its declaration, or below "
+                                  "that in the column of comments")
             self.above = self.above + [comment] if line.strip() else []
         else:
             self.last = self.declaration(place, code) if code else self.local(place)
@@ -207,17 +212,36 @@ def check_field(message: Message, f: Field) -> None:
         raise f.wrong(f"the type {f.type_name} is not known, or is defined further down")
     if f.repeated and not is_bounded(message, f):
         raise f.wrong("a list needs @max or @len, so that nobody can send one without end")
-    for mark, fits in (("text", f.type_name == "bytes"), ("id", f.type_name == "bytes"),
-                       ("size", f.type_name == "bytes"), ("unknown", f.enum),
-                       ("pointer", f.message), ("no_extra", f.message), ("always", f.message),
-                       ("len", f.repeated), ("inline", f.repeated), ("per", f.repeated),
-                       ("count", f.repeated), ("ascending", f.repeated), ("is", f.oneof)):
-        if mark in f.marks and not fits:
+    is_bytes, is_number = f.type_name == "bytes", f.type_name in NUMBERS
+    is_array = "id" in f.marks or "size" in f.marks
+    fits = {
+        "text": is_bytes, "id": is_bytes, "optional": is_array,
+        "size": is_bytes and (not f.repeated or "type" in f.marks),
+        "min": f.repeated or not (is_bytes or f.message), "max": f.repeated or not f.message,
+        "or": not (is_bytes or f.message), "unknown": f.enum,
+        "pointer": f.message and not f.repeated, "no_extra": f.message and not f.repeated,
+        "always": f.message and not f.repeated, "is": f.oneof,
+        "len": f.repeated, "count": f.repeated, "per": f.repeated and is_number,
+        "ascending": f.repeated and f.type_name in ("uint32", "fixed32"),
+        "inline": f.repeated and (is_number or is_array),  # its entries point to nothing
+    }
+    for mark in f.marks:
+        if not fits.get(mark, True):
             raise f.wrong(f"@{mark} does not go with this type")
+        if f.oneof and mark not in ("as", "is", "when", "pointer"):
+            raise f.wrong(f"@{mark} does not go with a member of a oneof")
+    if "type" in f.marks and is_number and not f.repeated and "max" not in f.marks:
+        raise f.wrong("@type needs @max, so that the number fits")
     if f.oneof and not f.message:
         raise f.wrong("a member of a oneof must be a message")
     if f.oneof and "by" not in f.oneof.marks:
         raise f.oneof.wrong("a oneof needs @by")
+
+
+def check_enum(enum: Enum) -> None:
+    for local in enum.locals:
+        if any(local.name.endswith(f"= {value.number}") for value in enum.values):
+            raise local.wrong("a value that is sent has this number too")
 
 
 def read(texts: dict[str, str]) -> list[Schema]:
@@ -231,7 +255,9 @@ def read(texts: dict[str, str]) -> list[Schema]:
         for number, line in enumerate(text.splitlines(), 1):
             reader.line(f"{name}.proto:{number}", line)
         schemas.append(reader.schema)
-        enums.update((e.name, e) for e in reader.schema.enums)
+        for enum in reader.schema.enums:
+            check_enum(enum)
+            enums[enum.name] = enum
         for message in reader.schema.messages:
             for f in message.fields:
                 f.message, f.enum = messages.get(f.type_name), enums.get(f.type_name)

@@ -56,6 +56,11 @@ def a_mistake_is_refused_with_its_line():
             ("uint32 a = 1; // @max", "a: @max needs an argument"),
             ("uint32 a = 1; // @text(3)", "a: @text does not go with this type"),
             ("uint32 a = 1; // @hand(both)", "a: @hand does not take 'both'"),
+            ("bytes a = 1; // @min(1)", "a: @min does not go with this type"),
+            ("repeated bytes a = 1; // @max(2) @inline", "a: @inline does not go with this type"),
+            ("uint32 a = 1; // @type(uint8_t)", "a: @type needs @max"),
+            ("bytes a = 1; // a key,@secret", "a: @secret needs a blank before it"),
+            ("// @secret", "a mark must stand behind its declaration"),
             ("string a = 1;", "a: the type string is not known"),
             ("A a = 1;", "a: the type A is not known"),
             ("map<uint32, bytes> a = 1;", "the generator does not understand")]:
@@ -68,7 +73,14 @@ def a_oneof_must_say_which_field_is_sent():
     by = "@by(enum k k, K_)"
     check("a oneof needs @by" in refusal(text % ("", "")), "without @by")
     check("all but one need @when" in refusal(text % (by, "@is(K_A)")), "two for one value")
+    check("a member of a oneof" in refusal(text % (by, "@secret")), "a mark that would be lost")
     equal(refusal(text % (by, "@is(K_A) @when(.k)")), "accepted")
+
+
+def a_local_value_shares_no_number_with_one_that_is_sent():
+    text = "enum E {\n  A = 0;\n  B = 1;\n  // @local(C = %d)\n}"
+    equal(refusal(text % 1), "t.proto:5: C = 1: a value that is sent has this number too")
+    equal(refusal(text % 11), "accepted")
 
 
 def messages_of_one_name_share_their_members():
@@ -97,11 +109,13 @@ static void through_the_wire(const char *note, size_t n_tags)
     struct slice tags[] = {slice_str("a"), slice_str("b"), slice_str("c")};
     struct wire_request req = {.id = 1, .op = OP_JOB}, back;
     struct buf out = {0};
-    struct arena arena, kept;
+    struct arena arena;
+    uint64_t kept[16];
 
     req.u.job = (struct wire_job_request){.note = slice_str(note), .tags = tags, .n_tags = n_tags};
+    req.u.job.bits = (const bool[]){false, true};
+    req.u.job.n_bits = 2;
     arena_init(&arena, 1 << 20);
-    arena_init(&kept, 1 << 20);
     if (wire_request_pack(&req, &out) < 0)
         return;
     if (wire_request_unpack(slice_of(out.data + 4, out.len - 4), &arena, &back) < 0) {
@@ -109,10 +123,10 @@ static void through_the_wire(const char *note, size_t n_tags)
         return;
     }
     struct slice unpacked = back.u.job.tags[1];
-    wire_request_keep(&back, &kept);
+    wire_request_copy(&(struct copier){.at = (uint8_t *)kept}, &back);
     memset((void *)unpacked.data, 'X', unpacked.len);
-    printf("%.*s %zu %c\n", (int)back.u.job.note.len, back.u.job.note.data, back.u.job.n_tags,
-           back.u.job.tags[1].data[0]);
+    printf("%.*s %zu %c %d%d\n", (int)back.u.job.note.len, back.u.job.note.data, back.u.job.n_tags,
+           back.u.job.tags[1].data[0], back.u.job.bits[0], back.u.job.bits[1]);
 }
 
 int main(void)
@@ -134,7 +148,8 @@ def a_new_field_is_one_line_of_the_schema():
         for path in schemas:
             path.write_text((ROOT / "proto" / path.name).read_text().replace(
                 "message JobRequest {\n", "message JobRequest {\n  bytes note = 98; // @text(4)\n"
-                "  repeated bytes tags = 99; // @max(2)\n"))
+                "  repeated bytes tags = 99; // @max(2)\n"
+                "  repeated bool bits = 97; // @max(2)\n"))
         (out / "main.c").write_text(PROGRAM)
         subprocess.run([sys.executable, "-B", gen_wire.__file__, out, *schemas], check=True)
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
@@ -146,7 +161,7 @@ def a_new_field_is_one_line_of_the_schema():
                        check=True)
         told = subprocess.run([out / "main"], capture_output=True, text=True, check=True).stdout
     equal(told.splitlines(),
-          ["four 2 b", "the request is malformed: note is too long, or is not printable ASCII",
+          ["four 2 b 01", "the request is malformed: note is too long, or is not printable ASCII",
            "the request is malformed: tags has too many entries"])
 
 
@@ -154,5 +169,6 @@ if __name__ == "__main__":
     main([marks_are_taken_from_a_comment_and_from_its_next_lines,
           a_mistake_is_refused_with_its_line,
           a_oneof_must_say_which_field_is_sent,
+          a_local_value_shares_no_number_with_one_that_is_sent,
           messages_of_one_name_share_their_members,
           a_new_field_is_one_line_of_the_schema], [])
