@@ -29,6 +29,8 @@
 #define WIRE_ARENA_BUDGET(n) (2 * (size_t)(n) + (4u << 20))
 /* A ring of 16384 partitions x 8 slots unpacks into 4 MiB; with a step for each slot, 11 MiB. */
 #define WIRE_ARENA_BUDGET_RING (16u << 20)
+/* For a frame that may hold a ring: on a control link, and to a client. */
+#define WIRE_ARENA_BUDGET_ANY(n) (WIRE_ARENA_BUDGET(n) + WIRE_ARENA_BUDGET_RING)
 
 /* ---- client protocol --------------------------------------------------------------------- */
 

@@ -34,7 +34,7 @@ static int answer(struct link *l, struct slice body)
     int r;
 
     /* a ring unpacks into far more than its frame */
-    arena_reset(&e->arena, WIRE_ARENA_BUDGET(body.len) + WIRE_ARENA_BUDGET_RING);
+    arena_reset(&e->arena, WIRE_ARENA_BUDGET_ANY(body.len));
     r = wire_response_unpack(body, &e->arena, &res);
     if (r == 0 && res.error.code == ERR_LOGIN && e->files)
         client_tls_look(e); /* the session renews the connection if they have changed */

@@ -195,7 +195,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     int rc = -ERR_FRAME_TOO_LARGE;
 
     if (caller->state != CALLER_NEW || body.len <= CALLER_HELLO_BYTES) {
-        arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
+        arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET_ANY(body.len));
         rc = wire_peer_unpack(body, &conn->loop->arena, &msg);
     }
     if (rc == 0 && caller->state == CALLER_NEW && msg.type == PEER_HELLO)

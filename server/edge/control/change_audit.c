@@ -188,7 +188,7 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     struct wire_request req;
     struct arena arena;
 
-    arena_init(&arena, WIRE_ARENA_BUDGET(body.len) + WIRE_ARENA_BUDGET_RING);
+    arena_init(&arena, WIRE_ARENA_BUDGET_ANY(body.len));
     if (wire_request_unpack(body, &arena, &req) < 0)
         say(w, "a request that could not be read");
     else if (op_changes_cluster(&req))

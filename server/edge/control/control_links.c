@@ -211,7 +211,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     struct wire_peer msg;
     int r;
 
-    arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
+    arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET_ANY(body.len));
     r = wire_peer_unpack(body, &conn->loop->arena, &msg);
     if (r == -ERR_LEVEL && (link->up || link->asked || !conn->other))
         levels_die(l->control, 0);

@@ -228,7 +228,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     struct form_driver *f = link->driver;
     struct wire_peer msg;
 
-    arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET(body.len));
+    arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET_ANY(body.len));
     int rc = wire_peer_unpack(body, &conn->loop->arena, &msg);
     if (rc < 0)
         conn_close(conn, rc);

@@ -924,6 +924,30 @@ static void rings_of_all_sizes_come_back(void **state)
     fixture_deinit(&f);
 }
 
+static void the_ring_of_the_largest_job_fits_the_budget_of_its_frame(void **state)
+{
+    struct wire_ring *ring = sample_ring(LIMIT_PARTITIONS_MAX, LIMIT_SLOTS_MAX, 9), moving = *ring;
+    struct wire_step *steps = calloc((size_t)LIMIT_STEPS_MAX, sizeof(*steps));
+    struct wire_peer reply = {.type = PEER_RING_REPLY, .u.ring_reply = &moving}, back;
+    struct fixture f;
+
+    assert_non_null(steps);
+    for (size_t i = 0; i < (size_t)LIMIT_STEPS_MAX; i++)
+        steps[i].kind = STEP_MOVE;
+    moving.steps = steps;
+    moving.n_steps = (size_t)LIMIT_STEPS_MAX;
+    fixture_init(&f);
+    assert_int_equal(wire_peer_pack(&reply, &f.out), 0);
+    struct slice body = body_of(&f);
+    assert_int_equal(wire_peer_unpack(body, &f.arena, &back), -ERR_NO_MEMORY);
+    arena_reset(&f.arena, WIRE_ARENA_BUDGET_ANY(body.len));
+    assert_int_equal(wire_peer_unpack(body, &f.arena, &back), 0);
+    assert_int_equal(back.u.ring_reply->n_steps, moving.n_steps);
+    fixture_deinit(&f);
+    free(steps);
+    sample_ring_free(ring);
+}
+
 /* So rings of before they were known are read, and packed to the same bytes. */
 static void bounds_of_a_job_are_in_a_ring_only_once_they_are_set(void **state)
 {
@@ -1220,6 +1244,7 @@ int main(void)
         cmocka_unit_test(peer_messages_come_back),
         cmocka_unit_test(frames_are_appended),
         cmocka_unit_test(rings_of_all_sizes_come_back),
+        cmocka_unit_test(the_ring_of_the_largest_job_fits_the_budget_of_its_frame),
         cmocka_unit_test(bounds_of_a_job_are_in_a_ring_only_once_they_are_set),
         cmocka_unit_test(what_a_later_version_adds_to_a_ring_is_carried_on),
         cmocka_unit_test(what_a_later_version_adds_to_gossip_is_told_on),
