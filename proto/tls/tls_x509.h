@@ -21,7 +21,8 @@ const char *tls_x509_time_text(const ASN1_TIME *when, char ret[CLOCK_TEXT_BYTES]
  * grows at most once, so it leaves no copy of a key behind. 0 or -ERR_NO_MEMORY. */
 int tls_x509_tidy_pem(struct slice text, struct buf *to);
 /* Appends what was written to a BIO in memory, and frees the BIO, which may be NULL. Leaves room
- * for a closing NUL, so that a caller who adds one moves no key. False: !is_written, or no memory. */
+ * for a closing NUL, so that a caller who adds one moves no key. False: nothing was written,
+ * or no memory. */
 bool tls_x509_take_pem(BIO *bio, bool is_written, struct buf *to);
 
 #endif
