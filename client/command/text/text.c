@@ -490,7 +490,7 @@ struct text text_seconds(uint64_t seconds)
 
 struct text text_moment(uint64_t ms)
 {
-    struct text t;
+    struct text t = {""};
 
     clock_text(ms, true, t.s);
     return t;
