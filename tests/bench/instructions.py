@@ -44,7 +44,7 @@ SETTLE_S = 6  # what was loaded is in the data file then
 STOP_S = 60
 DEADLINE_MS = 60_000  # a node takes fifty times as long as it does without callgrind
 START_S = 120
-PING_FUNCTION = "quoit__ping_result__init"  # called once for each ping, and for nothing else
+PING_FUNCTION = "quoit__ping_request__init"  # called once for each ping, and for nothing else
 # What goes by the clock, and so would count more on a slower machine: the thread of control, and a
 # worker's search for replicas to compare.
 UNCOUNTED = ("main", "pair_next", "store_log_leaves", "antientropy_n_behind")
