@@ -40,7 +40,8 @@ static void print_row(const struct table *t, const char *cell)
         int n = cell_bytes(t, i, cell), most = t->columns[i].width_max;
 
         if (most)
-            print_cell(t, i, text_shown(slice_of(cell, n), most + 1).s, most, !cell[n]);
+            print_cell(t, i, text_shown(slice_of(cell, n), n > most ? most + 1 : TEXT_BYTES).s,
+                       most, !cell[n]);
         else
             print_cell(t, i, cell, n, !cell[n]);
         if (!cell[n])

@@ -32,7 +32,7 @@ struct column {
     const char *title;
     unsigned flags; /* enum column_flag */
     int width;      /* the least; that of the title counts too */
-    int width_max;  /* cells are cut to this, as by text_shown; 0: they are not */
+    int width_max;  /* longer cells are cut to this, as by text_shown; 0: none is */
 };
 
 struct table {

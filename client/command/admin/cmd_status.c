@@ -378,8 +378,8 @@ static void print_problems(const struct quoit_status *s, const struct quoit_memb
             continue;
         screen_words(n_advised++ ? "" : "TO DO", LABEL_COLUMNS, "%s", advice);
     }
-    if (n_advised == 0)
-        printf("TO DO   %s", first ? "nothing\n" : "");
+    if (n_advised == 0 && first)
+        screen_words("TO DO", LABEL_COLUMNS, "nothing");
 }
 
 static int print_screen(const struct cli *cli, const struct quoit_status *s,

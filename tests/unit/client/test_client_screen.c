@@ -49,9 +49,11 @@ static void a_long_cell_is_cut(void **state)
     struct table t = {.columns = {{"NODE", COLUMN_GROWS, .width_max = 7}, {"N"}}};
 
     table_row(&t, "a-very-long-name\t1");
+    table_row(&t, "it-fits\t3");
     table_row(&t, "n2\t2");
     expect(&t, "NODE     N\n"
                "a-ve...  1\n"
+               "it-fits  3\n"
                "n2       2\n");
 }
 
