@@ -119,7 +119,7 @@ void pb_read_access_request(const Quoit__AccessRequest *pb, struct pb_reader *r,
     pb_read_access_request_fields(pb, r, ret);
     needs = fields_of[ret->order].needs;
     pb_need(r, !(has & ~(needs | fields_of[ret->order].allows)),
-            WIRE_MALFORMED "it has a field that its order does not take");
+            WIRE_MALFORMED "it has a field that its action does not take");
     if (needs & HAS_USER)
         pb_read_user(pb->user ? pb->user : &(Quoit__User)QUOIT__USER__INIT, r, &ret->user);
     if (needs & HAS_ROLE)

@@ -241,7 +241,7 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
     if (handle_is_forked(q))
         return "a forked process needs a handle of its own";
     if ((int)o->level < 0 || o->level > QUOIT_ALL)
-        return WIRE_MALFORMED "options: no such level";
+        return WIRE_MALFORMED "options: no such consistency";
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
     if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST))

@@ -112,7 +112,7 @@ const char *users_read_order(enum quoit_access_order order,
 
     *ret = (struct users_order){.wire.order = (enum wire_access_order)order};
     if ((int)order < 0 || order > QUOIT_ACCESS_TOKEN_DROP)
-        return WIRE_MALFORMED "no such order";
+        return WIRE_MALFORMED "no such action";
     if (order == QUOIT_ACCESS_LIST)
         return NULL;
     if (!theirs || !sized_valid(theirs))

@@ -166,7 +166,7 @@ def export_and_import_keep_each_moment(c):
     has(quoit(c, "export", "-b", "from").stderr, "20 records have")
 
     p = quoit(c, "import", "-q", "-b", "to", "-", stdin=exported.stdout)
-    has(p.stderr, "1 record without a moment got the bucket's time to live")
+    has(p.stderr, "1 record without an expiry time got the bucket's time to live")
     lives_about(c, "to", "kept", HOUR_MS)
     p = quoit(c, "import", "-q", "-b", "to", "--ttl", "never", "-", stdin=exported.stdout)
     equal(p.stderr, "")

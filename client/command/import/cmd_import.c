@@ -563,7 +563,7 @@ const struct verb verb_import = {
              "--sort names the column or member that is the sort key; without --key it is\n"
              "the member sort_key, or the column sort_key if keys repeat in the first rows.\n"
              "Columns and members that are not stored are named.\n"
-             "A JSON record with expires_ms keeps that moment; if it has passed, the key is\n"
+             "A JSON record with expires_ms keeps that time; if it has passed, the key is\n"
              "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
              "the time to live of the bucket.",
     .examples = "  quoit import people.csv --key email --dry-run\n"

@@ -389,7 +389,7 @@ static void note_columns(struct look *l, const struct trial *t, bool no_header)
 static void note_members(struct look *l, struct slice text)
 {
     if (memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
-        note(l, "with --key the member expires_ms sets no moment of expiry; without --key, as in "
+        note(l, "with --key the member expires_ms sets no expiry time; without --key, as in "
                 "an export, it does");
     if (!l->format.names.sort && memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
         note(l, "with --key the member sort_key is no sort key, so records of one key replace each "

@@ -70,7 +70,7 @@ static void report_lives(const struct summary *s)
                "bucket such a record leaves its key as it is.",
                text_counted(s->n_skipped, "record").s);
     if (s->sender->n_bucket_ttl > 0)
-        report("import: %s without a moment got the bucket's time to live, and will expire. "
+        report("import: %s without an expiry time got the bucket's time to live, and will expire. "
                "To keep such records for ever, import again with --ttl never.",
                text_counted(s->sender->n_bucket_ttl, "record").s);
 }

@@ -394,7 +394,7 @@ const struct verb verb_ttl = {
              "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a strong bucket,\n"
              "`quoit expire` and `quoit persist` change the time alone.",
     .examples = "  quoit ttl code:ann\n"
-                "  quoit ttl code:ann -o json          milliseconds left, and the moment\n",
+                "  quoit ttl code:ann -o json          milliseconds left, and the expiry time\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_SORT, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS),

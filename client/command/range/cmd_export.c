@@ -199,8 +199,7 @@ static int finish(struct export *ex)
                                     : "records have a sort key and were",
                ex->unprintable == 1 ? "it" : "them");
     if (ex->n_moments_lost > 0 && !ex->cli->quiet)
-        report("export: this format has no place for the moment of expiry, which %" PRIu64
-               " record%s; "
+        report("export: this format has no place for the expiry time, which %" PRIu64 " record%s; "
                "an import would not restore it. --jsonl keeps it.",
                ex->n_moments_lost, ex->n_moments_lost == 1 ? " has" : "s have");
     if (ex->is_refused && !ex->has_begun)
@@ -291,7 +290,7 @@ const struct verb verb_export = {
     .about = "Reads partition by partition, each at --consistency. Records written during the\n"
              "export may or may not be in it. Two exports of one cluster have the same\n"
              "order. -o json prints the same as -o jsonl: one object per line.\n"
-             "Only --jsonl keeps sort keys, and the moments at which records expire. Without\n"
+             "Only --jsonl keeps sort keys, and the times at which records expire. Without\n"
              "it, records that have a sort key are left out, and the exit code is 10. One\n"
              "export has one bucket: the default one, unless --bucket names another. Without\n"
              "--bucket it names the buckets that it leaves out.",

@@ -63,7 +63,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         need.what = "dropping a bucket";
         return need;
     }
-    return of_no_right(NEED_ALL_RIGHTS, "an unknown order");
+    return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
 }
 
 struct need rights_needed(const struct wire_request *req)
@@ -93,7 +93,7 @@ struct need rights_needed(const struct wire_request *req)
         return req->u.plan.commit_epoch ? of_cluster(RIGHT_ADMIN, "committing a plan")
                                         : of_cluster(RIGHT_MONITOR, "making a plan");
     case OP_JOB:
-        return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "an order to a job")
+        return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "changing a job")
                                             : of_cluster(RIGHT_MONITOR, "looking at jobs");
     case OP_UPGRADE:
         return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")

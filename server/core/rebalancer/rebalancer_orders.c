@@ -331,7 +331,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     int rc = 0;
 
     if (o->phase != ORDER_NONE) {
-        tell(r, in->u.order.id, -ERR_OVERLOADED, "another order is under way", 0);
+        tell(r, in->u.order.id, -ERR_OVERLOADED, "another change is under way", 0);
         return;
     }
     o->order = in->u.order.order;

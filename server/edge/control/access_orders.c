@@ -210,7 +210,7 @@ void access_orders_go_on(struct access_orders *a, struct control *c)
 
     for (struct access_held *h = a->first; h; h = h->next)
         if (h->phase == HELD_WAITING && now_ms >= h->until_ms)
-            finish(h, -ERR_OVERLOADED, "other orders were under way; nothing was changed", 0);
+            finish(h, -ERR_OVERLOADED, "other changes were under way; nothing was changed", 0);
     order_next(a, c);
     while (*at) {
         struct access_held *h = *at;

@@ -111,7 +111,7 @@
            "for off [all records once a day, at most 1MiB]",                                       \
            .min = CONFIG_SCRUB_RATE_MIN, .max = CONFIG_SCRUB_RATE_MAX, .example = "10MiB",         \
            .may_be_off = true)                                                                     \
-    OPTION("log-level", log_level, log_level, "LEVEL", "error, warn, info or debug",               \
+    OPTION("log-level", log_level, log_level, "SEVERITY", "error, warn, info or debug",            \
            .preset = "info")                                                                       \
     OPTION("log-format", log_format, log_format, "FORMAT", "logfmt, or json: one object per line", \
            .preset = "logfmt")                                                                     \
