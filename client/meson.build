@@ -25,17 +25,33 @@ libquoit_sources = files(
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
   'library/login.c', 'library/session_login.c', 'library/users.c')
+# Everything, hidden symbols included: for the command and for unit tests.
+client_lib = static_library('quoitclient', libquoit_sources, pic: true,
+  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
+client_dep = declare_dependency(link_with: client_lib,
+  dependencies: [proto_dep, tls_dep, uv_dep], include_directories: root_inc)
+
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.
-libquoit = both_libraries('libquoit', libquoit_sources, name_prefix: '',
+libquoit = shared_library('libquoit', link_whole: client_lib, name_prefix: '',
   link_args: ['-Wl,-z,nodelete',
     '-Wl,--version-script=' + meson.current_source_dir() / 'library/libquoit.map'],
   link_depends: 'library/libquoit.map',
   version: meson.project_version(), soversion: '0', install: true,
-  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
-# Everything, hidden symbols included, for unit tests.
-client_dep = declare_dependency(link_with: libquoit.get_static_lib(),
-  dependencies: [proto_dep, tls_dep, uv_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep])
+
+# The installed archive has one object, in which only the public functions and the compiler's own
+# symbols are global. A name such as file_exists would otherwise clash with one of the program.
+joined = custom_target(output: 'libquoit-joined.o', input: [client_lib, tls_lib, proto_lib, pb_lib],
+  command: [cc.cmd_array(), '-r', '-nostdlib', '-o', '@OUTPUT@', '-Wl,--whole-archive', '@INPUT0@',
+    '-Wl,--no-whole-archive', '@INPUT1@', '@INPUT2@', '@INPUT3@'])
+sealed = custom_target(output: 'libquoit.o', input: joined,
+  command: [find_program('objcopy'), '--wildcard', '--keep-global-symbol=quoit_[a-z]*',
+    '--keep-global-symbol=_*', '--keep-global-symbol=DW.ref.*', '@INPUT@', '@OUTPUT@'])
+# ar would keep the members of an archive that is there already.
+custom_target(output: 'libquoit.a', input: sealed, install: true, install_dir: get_option('libdir'),
+  command: ['sh', '-c', 'rm -f "$1" && "$0" rcsD "$1" "$2"', find_program('ar'), '@OUTPUT@',
+    '@INPUT@'])
 
 # A program that links with the shared library needs no other -dev package. Requires.private would
 # demand the .pc files of libuv and protobuf-c even then, so static linking lists them as flags.

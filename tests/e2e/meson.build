@@ -9,7 +9,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
       '../chaos/strong_client.c']
-    exe = executable(fs.stem(source), source, link_with: libquoit.get_shared_lib(),
+    exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
     link = custom_target(input: exe, kwargs: as_link)
     test_targets += link
@@ -84,6 +84,6 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     test('promise', e2e_python, suite: 'promise', protocol: 'tap', timeout: 900, priority: 2,
       args: ['-B', files('test_promise.py'), meson.project_source_root(),
              meson.project_build_root()],
-      depends: [quoitd, quoit_exe, libquoit.get_shared_lib()])
+      depends: [quoitd, quoit_exe, libquoit])
   endif
 endif

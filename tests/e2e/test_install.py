@@ -78,6 +78,9 @@ def a_program_builds_by_pkg_config():
                    unresolved="ignore-all" if sanitized else "report-all")
     check("libquoit" not in alone, "a program with the archive asks for the shared library")
     has(alone, "libuv.so")
+    names = output("nm", "--defined-only", "--extern-only", archive).split()[3::3]
+    equal(sorted(name for name in names if re.fullmatch("[a-z][a-z0-9_]*", name)),
+          sorted(functions()), "global names of the archive, which may clash with a program's")
 
 
 def the_header_is_exported_with_versions_and_nothing_else():
