@@ -218,6 +218,8 @@ int quoit_access(struct quoit *q, enum quoit_access_order order,
                  const struct quoit_access_change *change, struct quoit_access *told,
                  const struct quoit_options *options, struct quoit_result *ret)
 {
+    if (q->in_turn) /* before a password is hashed, or the handle's own is changed */
+        return handle_refuse(q, -ERR_BAD_REQUEST, ret);
     return wait_for(q, quoit_access_async(q, order, change, told, options, handle_on_waited, NULL),
                     ret);
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "client/library/client_uv.h"
+#include "client/library/handle.h"
 #include "proto/lookup.h"
 
 #define TURNS_MAX 1000
@@ -328,6 +329,27 @@ static void a_silent_address_has_another_turn_when_the_others_fail(void **state)
     }
 }
 
+/* After a change with an unknown outcome, the new password may be the only one that is valid. */
+static void a_blocking_call_inside_a_turn_is_refused_before_it_changes_anything(void **state)
+{
+    const struct quoit_access_change change = {sizeof(change), "ann", .password = "third"};
+    struct quoit_config config;
+    struct quoit *q;
+
+    quoit_config_init(&config);
+    assert_int_equal(quoit_new(&config, &q), 0);
+    login_set(&q->session.login, slice_str("ann"), slice_str("first"));
+    assert_true(login_begin_change(&q->session.login, slice_str("second")));
+    q->session.login.is_next_sent = true;
+    login_end_change(&q->session.login, LOGIN_MAYBE_CHANGED);
+    q->in_turn = true;
+    assert_int_equal(quoit_access(q, QUOIT_ACCESS_USER_PASSWORD, &change, NULL, NULL, NULL),
+                     -QUOIT_ERR_BAD_REQUEST);
+    q->in_turn = false;
+    assert_int_equal(q->session.login.next.len, strlen("second"));
+    quoit_free(q);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +361,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(behind_a_silent_address_the_next_is_tried, setup, teardown),
         cmocka_unit_test_setup_teardown(a_silent_address_has_another_turn_when_the_others_fail,
                                         setup, teardown),
+        cmocka_unit_test(a_blocking_call_inside_a_turn_is_refused_before_it_changes_anything),
         cmocka_unit_test(who_asks_for_the_same_name_waits_together),
         cmocka_unit_test_setup_teardown(a_resolver_that_does_not_answer_keeps_nobody, setup,
                                         teardown),
