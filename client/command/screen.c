@@ -39,7 +39,7 @@ static void print_row(const struct table *t, const char *cell)
     for (size_t i = 0;; i++) {
         int n = cell_bytes(t, i, cell), most = t->columns[i].width_max;
 
-        if (most)
+        if (most) /* text_shown always leaves room for "...", also for a cell that fits */
             print_cell(t, i, text_shown(slice_of(cell, n), n > most ? most + 1 : TEXT_BYTES).s,
                        most, !cell[n]);
         else

@@ -64,7 +64,7 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
 {
     struct session_slot *r = &s->slots[slot];
     struct wire_request *req = &r->wire;
-    int e = -ERR_TLS;
+    int e;
 
     req->id = (uint64_t)r->generation << 32 | slot;
     req->deadline_ms = slot_told_ms(r, now_ms);
@@ -77,7 +77,9 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
             slot_bound(s, r, now_ms);
         req->until = r->until;
     }
-    if (!(r->flags & SESSION_SECRET) || pool_conn(&s->pool, r->conn)->is_private) {
+    if (r->flags & SESSION_SECRET && !pool_conn(&s->pool, r->conn)->is_private) {
+        e = -ERR_TLS;
+    } else {
         if (r->flags & SESSION_OWN_PASSWORD)
             s->login.is_next_sent = true;
         e = wire_request_pack(req, out);

@@ -46,9 +46,11 @@ int file_write_all(int fd, struct slice bytes)
     while (bytes.len > 0) {
         ssize_t n = write(fd, bytes.data, bytes.len);
 
+        if (n == 0)
+            errno = ENOSPC;
         if (n > 0)
             bytes = slice_from(bytes, (size_t)n);
-        else if (n == 0 || errno != EINTR)
+        else if (errno != EINTR)
             return -1;
     }
     return 0;

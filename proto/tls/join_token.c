@@ -103,12 +103,11 @@ static_assert(sizeof(struct join_token) + 16 * (size_t)JOIN_TOKEN_MEMBERS_MAX + 
 
 static size_t pack(const struct join_token *t, uint8_t bytes[TOKEN_BYTES_MAX])
 {
-    uint8_t *to =
-        put_number(slice_put(bytes, slice_of(t->cluster.b, WIRE_ID_BYTES)), t->made_ms, 8);
+    uint8_t *to = slice_put(bytes, slice_of(t->cluster.b, WIRE_ID_BYTES));
 
     assert(t->n_authorities <= JOIN_TOKEN_AUTHORITIES_MAX &&
            t->n_members <= JOIN_TOKEN_MEMBERS_MAX);
-    to = put_number(to, t->n_authorities, 1);
+    to = put_number(put_number(to, t->made_ms, 8), t->n_authorities, 1);
     for (size_t i = 0; i < t->n_authorities; i++)
         to = slice_put(to, slice_of(t->authorities[i].b, FINGERPRINT_BYTES));
     to = put_text(put_text(to, slice_str(t->name)), slice_str(t->host));

@@ -39,8 +39,8 @@ test('sim strong repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: 
   args: [sim_link[0], '--quiet', '--twice', '--strong', '--seeds',
     sim_plain ? '2001..2003' : '2001'])
 # The checker of strong keys, on histories that are made by hand.
-exe = executable('test_search', ['search.c', 'test_search.c'], dependencies: [cmocka_dep, proto_dep],
-  kwargs: for_tests)
+exe = executable('test_search', ['search.c', 'test_search.c'],
+  dependencies: [cmocka_dep, proto_dep], kwargs: for_tests)
 search_link = custom_target(input: exe, kwargs: as_link)
 test('sim search', env_exe, args: search_link[0], suite: 'unit', protocol: 'tap', env: unit_env)
 

@@ -125,16 +125,24 @@ static bool is_filling(const struct quoit_member *m, const struct job_view *job)
     return job && m->n_joining > 0;
 }
 
+static const char *state_word(const struct quoit_member *m, const struct job_view *job)
+{
+    if (m->candidate)
+        return "candidate";
+    if (status_is_up(m) && m->weight == 0)
+        return "leaving";
+    if (has_load(m) && m->hangs)
+        return "hangs";
+    if (status_is_up(m) && is_filling(m, job))
+        return "filling";
+    return has_load(m) && m->behind ? "behind" : status_state_word(m->state);
+}
+
 static struct text show_state(const struct quoit_member *m, const struct job_view *job)
 {
     if (m->state == QUOIT_DOWN)
         return text_format("DOWN %s", show_duration(m->state_ms).s);
-    return text_format("%s", m->candidate                            ? "candidate"
-                             : status_is_up(m) && m->weight == 0     ? "leaving"
-                             : has_load(m) && m->hangs               ? "hangs"
-                             : status_is_up(m) && is_filling(m, job) ? "filling"
-                             : has_load(m) && m->behind              ? "behind"
-                                                                     : status_state_word(m->state));
+    return text_format("%s", state_word(m, job));
 }
 
 static struct text show_rate(uint64_t n)

@@ -45,7 +45,10 @@ struct text cert_view_word(const char *word)
     struct text shown = text_shown(slice_str(word), TEXT_BYTES / 2), t = text_format("%s", quote);
 
     for (const char *c = shown.s; *c && strlen(t.s) < TEXT_BYTES - 16; c++)
-        text_append(&t, "%s%c", *c == '\'' ? "'\\'" : "", *c);
+        if (*c == '\'')
+            text_append(&t, "'\\''");
+        else
+            text_append(&t, "%c", *c);
     text_append(&t, "%s", quote);
     return t;
 }

@@ -139,14 +139,16 @@ static struct text bucket_of(const struct quoit_grant *g, const struct quoit_buc
 static void add_grant(struct table *t, const char *role, const struct quoit_grant *g,
                       const struct quoit_buckets *buckets)
 {
-    const char *quote = g->prefix_len > 0 ? "\"" : "";
-    char prefix[VIEW_PREFIX_BYTES] = ALL;
+    struct text cells = text_format("%s\t%s\t%s", role, rights_show(g->rights).s,
+                                    g->bucket ? bucket_of(g, buckets).s : ALL);
+    char prefix[VIEW_PREFIX_BYTES];
 
+    text_show(slice_of(g->prefix, g->prefix_len), prefix, sizeof(prefix));
     if (g->prefix_len > 0)
-        text_show(slice_of(g->prefix, g->prefix_len), prefix, sizeof(prefix));
-    table_row(t, "%s\t%s\t%s\t%s%s%s", role, rights_show(g->rights).s,
-              g->bucket ? bucket_of(g, buckets).s : ALL, quote,
-              *quote || g->rights & (QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE) ? prefix : "-", quote);
+        table_row(t, "%s\t\"%s\"", cells.s, prefix);
+    else
+        table_row(t, "%s\t%s", cells.s,
+                  g->rights & (QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE) ? ALL : "-");
 }
 
 void view_roles(const struct quoit_role *roles, size_t n, const struct quoit_buckets *buckets)

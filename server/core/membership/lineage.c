@@ -12,6 +12,7 @@
 #include "server/core/membership/lineage.h"
 
 #include "proto/bytes.h"
+#include "proto/number.h"
 
 #define SEEN_BYTES (WIRE_ID_BYTES + LINEAGE_POSITION_BYTES)
 
@@ -55,7 +56,7 @@ static bool read_fact(struct lineage *l, struct slice fact)
 
     if (past_len == LINEAGE_PAST_BYTES) {
         first += LINEAGE_POSITION_BYTES;
-        since_boot = since_boot > bytes_get_le(first, 8) ? since_boot : bytes_get_le(first, 8);
+        since_boot = max_u64(since_boot, bytes_get_le(first, 8));
     }
     uint8_t *end = slice_put(put_number(l->past, since_boot),
                              slice_of(first, (size_t)(fact.data + at - first)));

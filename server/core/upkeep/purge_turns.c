@@ -152,7 +152,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
     r->question = ++w->purge->n_questions;
     e->u.info.cookie = id_make(OWNER_PURGE, r->question);
     e->u.info.range = ring_range(w->ring, r->partition);
-    if (w->purge->n > STORE_ZONES)
+    if (e->u.info.range.last - e->u.info.range.first < zone)
         e->u.info.range =
             (struct store_range){e->u.info.range.first & ~zone, e->u.info.range.first | zone};
 }

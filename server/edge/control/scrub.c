@@ -221,6 +221,7 @@ void scrub_start(struct scrub *s, struct control *c)
 {
     const struct config *config = &c->node->config;
 
+    /* A rate of 0 stops the scrub. Without the option the node chooses a rate. */
     *s = (struct scrub){.control = c, .stopped = config->given.scrub_rate && !config->scrub_rate};
     uv_timer_init(&c->loop.uv, &s->timer);
     s->timer.data = s;

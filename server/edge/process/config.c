@@ -55,28 +55,35 @@ static const struct config_option *option_of(int key)
                                                              : NULL;
 }
 
+/* The end of --help: the keys that only the file takes, with their defaults. */
+static void print_doc_end(FILE *f, const char *text)
+{
+    const char *comma = "";
+
+    fputs(text, f);
+    for (const struct config_option *o = config_options; o < config_options + CONFIG_ROWS; o++)
+        if (o->only == CONFIG_IN_FILE) {
+            fprintf(f, "%s %s (%s)", comma, o->name, o->preset);
+            comma = ",";
+        }
+    fprintf(f, ".\n\n%s", doc_end);
+}
+
 /* Adds the defaults to the texts of --help. argp frees a text that is not the one it gave. */
 static char *add_defaults(int key, const char *text, void *input)
 {
     const struct config_option *o = option_of(key);
-    const char *comma = "";
+    bool grows = o ? o->preset != NULL : key == ARGP_KEY_HELP_POST_DOC;
     char *whole;
     size_t len;
-    FILE *f;
+    FILE *f = grows ? open_memstream(&whole, &len) : NULL;
 
-    if ((key != ARGP_KEY_HELP_POST_DOC && !(o && o->preset)) || !(f = open_memstream(&whole, &len)))
+    if (!f)
         return (char *)(uintptr_t)text;
-    if (o) {
+    if (o)
         fprintf(f, "%s [%s]", text, o->preset);
-    } else {
-        fputs(text, f);
-        for (o = config_options; o < config_options + CONFIG_ROWS; o++)
-            if (o->only == CONFIG_IN_FILE) {
-                fprintf(f, "%s %s (%s)", comma, o->name, o->preset);
-                comma = ",";
-            }
-        fprintf(f, ".\n\n%s", doc_end);
-    }
+    else
+        print_doc_end(f, text);
     fclose(f);
     return whole;
 }

@@ -149,8 +149,7 @@ static int plan_with_token(struct config *c, char why[CONFIG_WHY_BYTES])
 
     if (c->cluster.n > 0)
         return config_refuse(
-            why, "--cluster forms a new cluster and --join-token joins one: give one of "
-                 "them");
+            why, "--cluster forms a new cluster and --join-token joins one: give one of them");
     if (c->name[0] && strcmp(c->name, t->name) != 0)
         return config_refuse(why,
                              "--name is %s, but the join token is for node %s: leave --name out",
