@@ -202,7 +202,7 @@ def write_list(m: Message, f: Field) -> list[str]:
         return [*lines, f"{target} = pb_lend({source});"]
     entry = pb_type(f.message) + " *" if f.message else f"*{target}"
     return [*lines, f"{target} = pb_new(w, {n} * sizeof({entry}));",
-            *block(f"for (size_t i = 0; !w->error && i < {n}; i++)",
+            *block(f"for (size_t i = 0; {target} && !w->error && i < {n}; i++)",
                    write_value(m, f, f"{source}[i]{column(f)}", target + "[i]"))]
 
 

@@ -184,7 +184,7 @@ def a_past_moment_deletes_and_one_in_seconds_is_refused(one, _):
     has(p.stderr, "milliseconds since 1970")
     equal(quoit(one, "get", "past", "seconds", ok=NOT_FOUND).stdout, "seconds\told\n")
     has(quoit(one, "import", "--dry-run", "--key", "key", "-", stdin=lines).stderr,
-        "sets no moment")
+        "sets no expiry time")
     tried = quoit(one, "import", "--dry-run", "-b", "typo", "-", stdin=lines.splitlines(True)[0])
     has(tried.stderr, "1 record has expired already")
     has(tried.stderr, "were not checked")

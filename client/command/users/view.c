@@ -74,8 +74,10 @@ void view_users(const struct quoit_access *access)
             {"USER", COLUMN_GROWS}, {"PASSWORD"}, {"CONNECTIONS", COLUMN_RIGHT}, {"ROLES"}}};
 
     for (size_t i = 0; i <= access->n_users; i++) {
-        if (user_at(access, i))
-            add_user(&t, user_at(access, i));
+        const struct quoit_user *u = user_at(access, i);
+
+        if (u)
+            add_user(&t, u);
     }
     table_print(&t);
     print_revoked(access);
@@ -109,8 +111,10 @@ json_t *view_users_json(const struct quoit_access *access)
     json_t *users = json_array(), *revoked = json_array(), *tokens = json_array();
 
     for (size_t i = 0; i <= access->n_users; i++) {
-        if (user_at(access, i))
-            json_array_append_new(users, user_json(user_at(access, i)));
+        const struct quoit_user *u = user_at(access, i);
+
+        if (u)
+            json_array_append_new(users, user_json(u));
     }
     for (size_t i = 0; i < access->n_revoked; i++)
         json_array_append_new(revoked, revoked_json(&access->revoked[i]));

@@ -14,6 +14,8 @@
 #include "server/core/upkeep/heal.h"
 #include "server/core/value/records.h"
 
+#include <assert.h>
+
 /* A request for a range, kept in pending.bytes while the store reads. */
 struct scan_wish {
     struct range range;
@@ -138,6 +140,7 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
         pending_tell_damaged(w, p, out);
     if (pending_gives_up(w, p, err, out))
         return;
+    assert(page);
     if (w->has_strong && ring_bucket_is_strong(w->ring, p->bucket))
         heal_note_page(w, p->until_ms);
     replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);

@@ -250,7 +250,7 @@ struct log_sentence log_sentence(const char *text)
 
 struct log_text log_date(uint64_t ms)
 {
-    struct log_text t;
+    struct log_text t = {0};
 
     clock_text(ms, false, t.s);
     return t;
@@ -258,7 +258,8 @@ struct log_text log_date(uint64_t ms)
 
 struct log_text log_id(const struct wire_id *id)
 {
-    struct log_text t;
+    struct log_text t = {0};
+
     chars_hex(id->b, 3, t.s);
     return t;
 }
