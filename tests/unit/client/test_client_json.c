@@ -31,6 +31,11 @@ static void members_keep_the_order_of_their_rows(void **state)
         "{\"a\":1,\"c\":2,\"b\":3,\"d\":4}");
 }
 
+static struct field counted_row(int *n_made)
+{
+    return field_int("no", ++*n_made);
+}
+
 static void what_is_not_known_is_null_and_what_has_no_value_is_left_out(void **state)
 {
     int n_made = 0;
@@ -38,7 +43,7 @@ static void what_is_not_known_is_null_and_what_has_no_value_is_left_out(void **s
     expect(FIELDS({field_known("k", false, 7), field_known("n", true, 7), field_text("t", NULL),
                    field_id("id", NULL)}),
            "{\"k\":null,\"n\":7,\"t\":null,\"id\":null}");
-    expect(FIELDS({FIELD_IF(false, field_int("no", ++n_made)), field_text("bad", "\xff"),
+    expect(FIELDS({FIELD_IF(false, counted_row(&n_made)), field_text("bad", "\xff"),
                    FIELD_IF(true, field_int("yes", 1))}),
            "{\"yes\":1}");
     assert_int_equal(n_made, 0);

@@ -53,7 +53,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     n_inside--;
     pthread_cond_broadcast(&changed);
     pthread_mutex_unlock(&lock);
-    if (strcmp(host, "two") && strcmp(host, "far"))
+    if (strcmp(host, "two") != 0 && strcmp(host, "far") != 0)
         return real(host, port, hints, ret);
     return two(real, host, port, hints, ret);
 }
@@ -310,7 +310,7 @@ static void a_silent_address_has_another_turn_when_the_others_fail(void **state)
 
     assert_int_equal(fcntl(t->listener, F_SETFL, O_NONBLOCK), 0);
     for (size_t i = 0; i < 2; i++) {
-        int clients[2], n = 0;
+        int clients[2] = {-1, -1}, n = 0;
 
         close_edge(t);
         open_edge(t, hosts[i]);
