@@ -351,12 +351,14 @@ struct store_ops {
 
     /* Asks whether a get of the key, or a merge of version *put (if not NULL), would wait for the
      * disk. On STORE_FETCH_LATER another thread does the waiting, and `fetched` returns the cookie
-     * after a notify; then do the get or merge without asking again. fetch and fetched are NULL in
-     * an engine that never defers reads. */
+     * after a notify; then do the get or merge without asking again. fetch, fetched and is_cold
+     * are NULL in an engine that never defers reads. */
     enum store_fetch (*fetch)(struct store *s, uint32_t queue, uint64_t cookie, uint64_t token,
                               const struct key *key, const struct version *put);
     /* Takes up to max cookies of finished fetches, in any order, and returns their number. */
     size_t (*fetched)(struct store *s, uint32_t queue, uint64_t *cookies, size_t max);
+    /* False: fetch would answer STORE_FETCH_NOW for every key, and need not be asked. */
+    bool (*is_cold)(struct store *s, uint32_t queue);
 
     /* Appends a fact's last durable value to out. 0, -ERR_IO, or 1 if the fact was never set. */
     int (*meta_get)(struct store *s, uint32_t queue, struct slice name, struct buf *out);

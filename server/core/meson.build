@@ -3,7 +3,7 @@ core_lib = static_library('core', [
   'access/access_change.c', 'access/access_change_keys.c', 'access/access_change_roles.c',
   'access/access_change_users.c', 'access/access_edit.c', 'access/cut_off.c',
   'access/access.c', 'access/excerpt.c', 'access/rights.c',
-  'worker.c',
+  'short_way.c', 'worker.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/lineage.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -2,8 +2,9 @@
  * says how the parts divide the work.
  *
  * The switch on the event type stands here and nowhere else. After the event, drain() runs the work
- * that has become runnable, as long as the effect list has room. Nothing in here waits: work that
- * needs time arms a timer, and work that needs the disk or a peer comes back as an event.
+ * that has become runnable, as long as the effect list has room; within a batch of requests that is
+ * left to the batch's last step (event.h). Nothing in here waits: work that needs time arms a
+ * timer, and work that needs the disk or a peer comes back as an event.
  */
 #include "proto/bytes.h"
 #include "server/core/replica/kept.h"
@@ -13,6 +14,7 @@
 #include "server/core/request/op.h"
 #include "server/core/request/write_back.h"
 #include "server/core/seam/settle.h"
+#include "server/core/short_way.h"
 #include "server/core/strong/strong.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -23,22 +25,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-static void empty_graves(struct worker *w)
-{
-    while (w->graves_n > 0)
-        blob_unref(w->graves[--w->graves_n]);
-}
-
 /* ---- messages ------------------------------------------------------------------------------ */
-
-/* Adopts a peer's or client's time, unless the clock's guard refuses it. */
-static void adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
-{
-    if (hlc && !clock_adopt(&w->clock, w->wall_ms, hlc)) {
-        w->stats.n_clock_refused++;
-        worker_trace(out, TRACE_CLOCK_AHEAD, version_wall_ms(hlc), w->wall_ms);
-    }
-}
 
 /* The deadline of a message, in our monotonic time; 0: none. */
 static uint64_t until_ms_of(const struct worker *w, const struct wire_peer *msg, uint64_t waited_ms)
@@ -119,7 +106,7 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
 {
     uint64_t until_ms = until_ms_of(w, msg, waited_ms);
 
-    adopt_time(w, msg->hlc, out);
+    worker_adopt_time(w, msg->hlc, out);
     if (msg->type == PEER_MISSED)
         recv_missed(w, from, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
@@ -262,7 +249,6 @@ static bool drain_strong(struct worker *w, struct effects *out)
 
 static int drain(struct worker *w, struct effects *out)
 {
-    drain_self(w, out);
     return drain_timers(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
                    drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
                    drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
@@ -385,7 +371,8 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
 {
     switch (id_owner(in->u.stored.cookie)) {
     case OWNER_PENDING:
-        replica_stored(w, in, out);
+        if (!short_way_stored(w, &in->u.stored, out))
+            replica_stored(w, in, out);
         break;
     case OWNER_CLOCK:
         clock_renewed(&w->clock, w->wall_ms, in->u.stored.error);
@@ -450,10 +437,11 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
     case EVENT_MORE:
         break;
     case EVENT_REQUEST:
-        adopt_time(w, in->u.request.request->hlc, out);
+        worker_adopt_time(w, in->u.request.request->hlc, out);
         w->tag = in->u.request.tag;
-        coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
-                                 in->u.request.waited_ms, out);
+        if (!short_way_write(w, in, out))
+            coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
+                                     in->u.request.waited_ms, out);
         break;
     case EVENT_PEER:
         w->stats.n_peer_in++;
@@ -516,14 +504,24 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
     }
 }
 
+/* True for the events of which clients' gets and puts consist. */
+static bool is_of_request(const struct event *in)
+{
+    if (in->type == EVENT_PEER)
+        return in->u.peer.msg->type == PEER_GET || in->u.peer.msg->type == PEER_GET_REPLY ||
+               in->u.peer.msg->type == PEER_PUT || in->u.peer.msg->type == PEER_PUT_REPLY;
+    if (in->type == EVENT_STORED)
+        return id_owner(in->u.stored.cookie) == OWNER_PENDING;
+    return in->type == EVENT_REQUEST || in->type == EVENT_GOT;
+}
+
 int worker_step(struct worker *w, const struct event *in, struct effects *out)
 {
-    out->n = 0;
-    empty_graves(w);
-    w->now_ms = in->now_ms;
-    w->wall_ms = in->wall_ms;
-    clock_look(&w->clock, in->now_ms, in->wall_ms);
+    worker_begin_step(w, in, out);
     recv_event(w, in, out);
+    drain_self(w, out);
+    if (in->is_in_batch && is_of_request(in))
+        return drain_strong(w, out) ? 0 : STEP_MORE;
     wheel_expire(&w->wheel, w->now_ms, &w->expired);
     return drain(w, out);
 }
@@ -582,6 +580,7 @@ struct worker *worker_new(const struct worker_config *config)
     w->nodes[w->node].was_suspect = config->was_suspect;
     w->index = config->worker;
     w->n_workers = config->n_workers;
+    w->long_way_only = config->long_way_only;
     w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;
     w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
                                                        : WORKER_INFLIGHT_BYTES(config->n_workers);
@@ -618,9 +617,9 @@ void worker_free(struct worker *w)
     for (uint32_t i = 0; w->ops && i < w->ops_high; i++)
         if (w->ops[i].used) {
             op_free(w, &w->ops[i]);
-            empty_graves(w);
+            worker_empty_graves(w);
         }
-    empty_graves(w);
+    worker_empty_graves(w);
     antientropy_deinit(w);
     heal_deinit(w);
     purge_deinit(w);

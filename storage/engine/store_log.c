@@ -198,6 +198,7 @@ static const struct store_ops log_ops = {
     .read_end = store_log_read_end,
     .fetch = store_log_fetch,
     .fetched = store_log_fetched,
+    .is_cold = store_log_is_cold,
     .meta_get = store_log_meta_get,
     .clock_bound = store_log_clock_bound,
     .load = store_log_load,

@@ -91,6 +91,11 @@ void part_faults_end(struct part *p, uint64_t begin)
         p->n_faults += thread_faults() - begin;
 }
 
+bool store_log_is_cold(struct store *store, uint32_t queue)
+{
+    return log_of(store)->parts[queue].cold.on;
+}
+
 enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t cookie,
                                  uint64_t token, const struct key *key, const struct version *put)
 {

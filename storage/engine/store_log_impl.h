@@ -527,6 +527,7 @@ uint64_t part_faults_begin(void);
 void part_faults_end(struct part *p, uint64_t begin);
 enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t cookie,
                                  uint64_t token, const struct key *key, const struct version *put);
+bool store_log_is_cold(struct store *store, uint32_t queue);
 size_t store_log_fetched(struct store *store, uint32_t queue, uint64_t *cookies, size_t max);
 
 /* ---- store_log_facts.c */

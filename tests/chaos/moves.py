@@ -77,6 +77,8 @@ class Moving(Trial):
         names = {node.name.encode() for node in nodes}
 
         def seen():
+            for node in nodes:
+                node.check_runs()
             status = self.ask("call", status=self.tools.pb.StatusRequest())
             return names <= {c.member.name for c in status.candidates if c.state == 1}
         wait_until(f"{len(names)} nodes join", seen, HEALED_S)

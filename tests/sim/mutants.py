@@ -31,9 +31,11 @@ import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
+from mutants_short import SHORT_STORY_MUTANTS
 from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
 
-STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **STRONG_STORY_MUTANTS}
+STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **SHORT_STORY_MUTANTS,
+                 **STRONG_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -180,7 +182,7 @@ UNIT_MUTANTS = [
     ("what enters during a purge round is not noticed", "server/core",
      "r->entered_since |= s->entered != msg->u.purge_reply.entered;", ""),
     ("absent answers carry no floor", "server/core",
-     "reply->u.get_reply.floor = floor_closed(w, p->replica.partition);", ""),
+     "reply->u.get_reply.floor = floor_closed(w, reply->replica.partition);", ""),
     ("a scan brings back what a floor has buried", "server/core",
      "copies.floor = purge_floor_max(copies.floor, m->op->scans[i].floor);", ";"),
     ("a write-back refused by a floor counts as held", "server/core",

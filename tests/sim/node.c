@@ -118,11 +118,14 @@ static void arm_tick(struct world *w, struct node *n, uint32_t worker)
     uint64_t at_ms = worker_deadline_ms(n->workers[worker]), now_ms = node_mono_ms(w, n);
     uint64_t at_us;
 
-    if (at_ms == UINT64_MAX) {
+    if (at_ms == UINT64_MAX && !n->owed_us[worker]) {
         n->tick_us[worker] = SIM_NEVER;
         return;
     }
-    at_us = w->now_us + (at_ms > now_ms ? (at_ms - now_ms) * MS : 0) + 1;
+    at_us = at_ms == UINT64_MAX ? SIM_NEVER
+                                : w->now_us + (at_ms > now_ms ? (at_ms - now_ms) * MS : 0) + 1;
+    if (n->owed_us[worker] && n->owed_us[worker] < at_us)
+        at_us = n->owed_us[worker] > w->now_us ? n->owed_us[worker] : w->now_us + 1;
     if (at_us == n->tick_us[worker])
         return;
     n->tick_us[worker] = at_us;
@@ -130,6 +133,44 @@ static void arm_tick(struct world *w, struct node *n, uint32_t worker)
         w, at_us,
         (struct item){
             .type = ITEM_TICK, .node = (uint16_t)n->index, .worker = (uint16_t)worker, .a = at_us});
+}
+
+/* Half of the runs go the long way only. The others take the short way and make batches as an edge
+ * does, but not always: an edge does not while its reads wait for the disk. */
+static bool is_long_way_only(const struct world *w)
+{
+    return w->options.seed % 4 < 2;
+}
+
+static bool hurries(struct world *w)
+{
+    return !is_long_way_only(w) && sim_chance(w, 800);
+}
+
+static bool step_short(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+{
+    struct store *s = n->disk.store;
+    struct glance g = {0};
+    bool is_answered;
+
+    if (!worker_wants_glance(n->workers[worker], in, &g) || !hurries(w))
+        return false;
+    g.error = s->ops->get(s, worker, g.token, g.key, &g.state, &g.lsn);
+    is_answered = worker_step_short(n->workers[worker], in, &g, &w->effects);
+    carry_out(w, n, worker);
+    if (n->alive)
+        s->ops->read_end(s, worker);
+    w->stats.covers[COVER_SHORT] += is_answered;
+    return is_answered;
+}
+
+static void join_batch(struct world *w, struct node *n, uint32_t worker, struct event *in)
+{
+    in->is_in_batch = in->type != EVENT_TICK && hurries(w);
+    if (!in->is_in_batch)
+        n->owed_us[worker] = 0;
+    else if (!n->owed_us[worker])
+        n->owed_us[worker] = w->now_us + 1 + sim_below(w, MS / 2);
 }
 
 void node_step(struct world *w, struct node *n, uint32_t worker, struct event *in)
@@ -143,6 +184,9 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     n->set_back = n->set_back || in->wall_ms + LIMIT_CLOCK_AHEAD_MS < n->wall_most_ms;
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
+    if (step_short(w, n, worker, in))
+        return;
+    join_batch(w, n, worker, in);
     do {
         r = worker_step(n->workers[worker], in, &w->effects);
         strong_check_step(w, n, worker, in);
@@ -362,7 +406,7 @@ static void free_workers(struct node *n)
     for (uint32_t i = 0; i < SIM_WORKERS_MAX; i++) {
         worker_free(n->workers[i]);
         n->workers[i] = NULL;
-        n->tick_us[i] = 0;
+        n->tick_us[i] = n->owed_us[i] = 0;
         n->reaping[i] = false;
     }
     memset(n->mail_us, 0, sizeof(n->mail_us));
@@ -388,6 +432,7 @@ void node_start(struct world *w, struct node *n)
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,
                                    .purge_age_ms = w->purge_age_ms,
                                    .clock_watched = w->options.expiry,
+                                   .long_way_only = is_long_way_only(w),
                                    .clock_trust_ms = SIM_TRUST_MS,
                                    .load_bytes = w->options.seed % 2 ? 1 : 0};
 

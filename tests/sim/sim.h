@@ -101,6 +101,7 @@ enum cover {
     COVER_NOT_FOUND,
     COVER_SCANNED,
     COVER_GATED,
+    COVER_SHORT,
     COVER_LOST_UNSYNCED,
     COVER_HEALED,
     COVER_LOADED,
@@ -256,6 +257,7 @@ struct node {
     uint32_t n_workers;
     struct worker *workers[SIM_WORKERS_MAX];
     uint64_t tick_us[SIM_WORKERS_MAX];
+    uint64_t owed_us[SIM_WORKERS_MAX]; /* when the last step of a batch comes; 0: none is owed */
     uint64_t mail_us[SIM_WORKERS_MAX + 1][SIM_WORKERS_MAX]; /* last arrival; [0]: of control */
     bool reaping[SIM_WORKERS_MAX];
     uint64_t started_us, paused_us, slow_us;

@@ -118,6 +118,7 @@ unit_tests = {
     'fill': rigs['fill'],
     'fill_faults': rigs['fill'],
     'fill_pace': rigs['fill'],
+    'short_way': rigs['fill'],
     'strong_edges': rigs['strong'],
     'strong_five': declare_dependency(sources: 'core/cluster.c', compile_args: '-DCLUSTER_NODES=5u',
       dependencies: [core_dep, storage_dep]),

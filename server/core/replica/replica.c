@@ -360,33 +360,14 @@ static bool is_filling(const struct worker *w, const struct wire_replica *r)
     return ring_home(w->ring, r->partition, w->node).stay == STAY_JOINS;
 }
 
-static void recv_put(struct worker *w, struct addr from, const struct wire_peer *msg,
-                     uint64_t until_ms, struct blob *owner, struct effects *out)
+void replica_store(struct worker *w, struct addr from, const struct wire_peer *msg, uint64_t token,
+                   uint64_t until_ms, struct blob *owner, struct effects *out)
 {
     const struct state *state = &msg->u.put.state;
     const struct floor *floor = floor_of(w, msg->replica.partition);
-    struct pending *p;
+    struct pending *p = pending_new(w, PENDING_PUT, from, msg);
     struct effect *e;
-    uint64_t token;
 
-    if (!replica_locate(w, from, msg, &msg->u.put.key, out, &token))
-        return;
-    if (w->uprooted) {
-        replica_refuse(w, from, msg, ERR_IO, out);
-        return;
-    }
-    if (state->kind == STATE_STRONG && !replica_takes_accept(w, from, msg, out))
-        return;
-    if (msg->u.put.first_hand) {
-        if (!clock_guards(w->wall_ms + w->clock.behind_ms, state->version.hlc)) {
-            w->stats.n_clock_refused++;
-            worker_trace(out, TRACE_CLOCK_AHEAD, version_wall_ms(state->version.hlc), w->wall_ms);
-            replica_refuse(w, from, msg, ERR_CLOCK, out);
-            return;
-        }
-        clock_adopt(&w->clock, w->wall_ms, state->version.hlc);
-    }
-    p = pending_new(w, PENDING_PUT, from, msg);
     if (!p) {
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
@@ -416,6 +397,32 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
     e->u.store.needed = msg->u.put.needed;
     e->u.store.floor = floor ? &floor->opened.hlc : NULL;
     e->u.store.until_ms = until_ms;
+}
+
+static void recv_put(struct worker *w, struct addr from, const struct wire_peer *msg,
+                     uint64_t until_ms, struct blob *owner, struct effects *out)
+{
+    const struct state *state = &msg->u.put.state;
+    uint64_t token;
+
+    if (!replica_locate(w, from, msg, &msg->u.put.key, out, &token))
+        return;
+    if (w->uprooted) {
+        replica_refuse(w, from, msg, ERR_IO, out);
+        return;
+    }
+    if (state->kind == STATE_STRONG && !replica_takes_accept(w, from, msg, out))
+        return;
+    if (msg->u.put.first_hand) {
+        if (!clock_guards(w->wall_ms + w->clock.behind_ms, state->version.hlc)) {
+            w->stats.n_clock_refused++;
+            worker_trace(out, TRACE_CLOCK_AHEAD, version_wall_ms(state->version.hlc), w->wall_ms);
+            replica_refuse(w, from, msg, ERR_CLOCK, out);
+            return;
+        }
+        clock_adopt(&w->clock, w->wall_ms, state->version.hlc);
+    }
+    replica_store(w, from, msg, token, until_ms, owner, out);
 }
 
 bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -562,21 +569,29 @@ void replica_release(struct worker *w, struct pending *p, struct effects *out)
 
 /* ---- done events --------------------------------------------------------------------------- */
 
-static void fill_get_reply(const struct worker *w, const struct pending *p,
-                           const struct state *state, struct wire_peer *reply)
+void replica_show(const struct worker *w, const struct state *state, bool brief,
+                  struct wire_peer *reply)
 {
     if (state->kind == STATE_NONE) {
         reply->u.get_reply.found = FOUND_ABSENT;
-        reply->u.get_reply.floor = floor_closed(w, p->replica.partition);
+        reply->u.get_reply.floor = floor_closed(w, reply->replica.partition);
         return;
     }
     reply->u.get_reply.state = *state;
-    if (p->kind == PENDING_GET) {
+    if (!brief) {
         reply->u.get_reply.found = FOUND_STATE;
         return;
     }
     reply->u.get_reply.found = FOUND_BRIEF;
     reply->u.get_reply.state.value = (struct slice){0};
+}
+
+void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
+                        const struct state *state, uint64_t until_ms)
+{
+    heal_note_reply(w, token, until_ms);
+    if (state->kind != STATE_STRONG && version_wall_ms(state->version.hlc) + KEPT_MS > w->wall_ms)
+        kept_note(w, r, token, state->version);
 }
 
 void pending_tell_damaged(struct worker *w, const struct pending *p, struct effects *out)
@@ -603,11 +618,8 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
     if (p->promise.term && !pending_keeps_term(w, p, out))
         return;
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);
-    fill_get_reply(w, p, &in->u.got.state, &reply);
-    heal_note_reply(w, p->token, p->until_ms);
-    if (in->u.got.state.kind != STATE_STRONG &&
-        version_wall_ms(in->u.got.state.version.hlc) + KEPT_MS > w->wall_ms)
-        kept_note(w, &p->replica, p->token, in->u.got.state.version);
+    replica_show(w, &in->u.got.state, p->kind == PENDING_BRIEF, &reply);
+    replica_note_shown(w, &p->replica, p->token, &in->u.got.state, p->until_ms);
     err = in->u.got.lsn > w->durable_lsn ? gate_value(w, p, &reply) : 0;
     if (err)
         pending_refuse(w, p, err, out);

@@ -58,7 +58,16 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
 /* Takes a request. until_ms: its deadline; 0: none. */
 void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct blob *owner, struct effects *out);
+/* Gives the store a put that has passed all checks. */
+void replica_store(struct worker *w, struct addr from, const struct wire_peer *msg, uint64_t token,
+                   uint64_t until_ms, struct blob *owner, struct effects *out);
 void replica_got(struct worker *w, const struct event *in, struct effects *out);
+/* Fills in the reply to a get, which replica_reply_init has begun. brief: without the value. */
+void replica_show(const struct worker *w, const struct state *state, bool brief,
+                  struct wire_peer *reply);
+/* Tells heal.h and kept.h that the slot has shown a state to a get with the deadline until_ms. */
+void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
+                        const struct state *state, uint64_t until_ms);
 void replica_scanned(struct worker *w, const struct event *in, struct effects *out);
 void replica_stored(struct worker *w, const struct event *in, struct effects *out);
 /* Answers one gated request whose LSN is durable. */

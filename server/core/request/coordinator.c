@@ -131,7 +131,7 @@ static bool awaits_links(const struct worker *w, const struct op *op)
     return n_up < op->need && n_up + n_unmet >= op->need;
 }
 
-static void op_begin(struct worker *w, struct op *op, struct effects *out)
+void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
@@ -220,8 +220,8 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     return 0;
 }
 
-static void start_data(struct worker *w, uint64_t conn, const struct wire_request *req,
-                       uint64_t waited_ms, struct effects *out)
+struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
+                            uint64_t waited_ms, struct effects *out)
 {
     struct op *op = NULL;
     int err = coordinator_admit(w, req, waited_ms, &op, out);
@@ -229,11 +229,20 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err,
                              err == ERR_BAD_REQUEST ? scan_wrong(w, req) : err_text(err), out);
-        return;
+        return NULL;
     }
     op->conn = conn;
     op->tag = w->tag;
-    op_begin(w, op, out);
+    return op;
+}
+
+static void start_data(struct worker *w, uint64_t conn, const struct wire_request *req,
+                       uint64_t waited_ms, struct effects *out)
+{
+    struct op *op = coordinator_take(w, conn, req, waited_ms, out);
+
+    if (op)
+        coordinator_begin(w, op, out);
 }
 
 static void reply_hello(struct worker *w, uint64_t conn, const struct wire_request *req,
@@ -328,7 +337,7 @@ struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_
                              uint32_t *ret_slot)
 {
     uint32_t slot;
-    struct op *op = op_of_message(w, msg, &slot);
+    struct op *op = op_of_message(w, msg->id, &slot);
     const struct ring_slot *s;
 
     if (!op || !is_answer_to(op, msg->type))
@@ -409,7 +418,7 @@ static void op_follow_ring(struct worker *w, struct op *op)
 void coordinator_review(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->stage == STAGE_MEET) {
-        op_begin(w, op, out);
+        coordinator_begin(w, op, out);
         return;
     }
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */

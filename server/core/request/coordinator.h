@@ -10,6 +10,10 @@ void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire
 /* Makes an operation for a request, and does not begin it. 0, or the error to refuse it with. */
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out);
+/* The same for a client's request. NULL: it has been refused. */
+struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
+                            uint64_t waited_ms, struct effects *out);
+void coordinator_begin(struct worker *w, struct op *op, struct effects *out);
 /* The operation that waits for this reply, and the slot that sent it; or NULL. */
 struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_peer *msg,
                              uint32_t *ret_slot);

@@ -50,18 +50,26 @@
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
+/* Makes the message for a slot, which from now on may hold the write. */
+static void put_message(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *ret)
+{
+    ret->type = PEER_PUT;
+    ret->u.put.key = op->key;
+    ret->u.put.state = op->state;
+    ret->u.put.first_hand = op->first_hand;
+    ret->u.put.source = 0;
+    ret->u.put.needed = false;
+    op->slots[slot].maybe = true;
+    op_address(w, op, slot, ret);
+    op_note_asked(w, op, slot, ret);
+}
+
 static void put_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     struct wire_peer msg;
 
-    msg.type = PEER_PUT;
-    msg.u.put.key = op->key;
-    msg.u.put.state = op->state;
-    msg.u.put.first_hand = op->first_hand;
-    msg.u.put.source = 0;
-    msg.u.put.needed = false;
-    op->slots[slot].maybe = true;
-    op_ask(w, op, slot, &msg, out);
+    put_message(w, op, slot, &msg);
+    op_send(w, op, slot, &msg, out);
 }
 
 /* Sends the write to every slot that has not replied and is due. Returns when the next is due. */
@@ -159,8 +167,8 @@ static bool put_has_quorum(const struct worker *w, const struct op *op)
     return up >= op->need && !(op->level == LEVEL_ALL && joining);
 }
 
-/* Begins the first round once the clock gives a version; the deadline's timer stays armed. */
-void put_stamp(struct worker *w, struct op *op, struct effects *out)
+/* Gives the write its first version. False: it has ended, or waits for the clock. */
+static bool put_take_version(struct worker *w, struct op *op, struct effects *out)
 {
     int verdict;
 
@@ -169,29 +177,37 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
     verdict = clock_stamp(&w->clock, w->wall_ms, &op->state.version);
     if (verdict < 0) {
         op_reply_error(w, op, -verdict, out);
-        return;
+        return false;
     }
     put_renew_clock(w, out);
     if (verdict > 0) {
         put_wait_for_clock(w, op, verdict, out);
-        return;
+        return false;
     }
     if (op->state.version.hlc > op->until) {
         op_reply_error(w, op, ERR_DEADLINE, out);
-        return;
+        return false;
     }
     if (op->ttl_ms && !expiry_stamp(w, op)) {
         expiry_refuse(w, op, out);
-        return;
+        return false;
     }
     list_remove(&op->stamping);
+    op->first_hand = true;
+    op->doubted = 0;
+    return true;
+}
+
+/* Begins the first round once the clock gives a version; the deadline's timer stays armed. */
+void put_stamp(struct worker *w, struct op *op, struct effects *out)
+{
+    if (!put_take_version(w, op, out))
+        return;
     if (!put_has_quorum(w, op)) { /* the quorum may have gone during the wait for the clock */
         op_reply_error(w, op, ERR_NO_QUORUM, out);
         return;
     }
     op_move(op, STAGE_WRITE);
-    op->first_hand = true;
-    op->doubted = 0;
     put_review(w, op, out);
 }
 
@@ -234,6 +250,19 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     put_stamp(w, op, out);
+}
+
+bool put_start_alone(struct worker *w, struct op *op, struct wire_peer *ret, struct effects *out)
+{
+    op->need = 1;
+    op->state.kind = STATE_LWW;
+    op->state.deleted = op->kind == OP_DELETE;
+    if (!put_take_version(w, op, out))
+        return false;
+    op_move(op, STAGE_WRITE);
+    put_message(w, op, 0, ret);
+    op_arm(w, op, w->now_ms + COORDINATOR_RESEND_MS);
+    return true;
 }
 
 /* A version just above `highest`, which our clock cannot or must not reach. It must differ from
@@ -343,7 +372,7 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
 
 /* ---- deciding ------------------------------------------------------------------------------ */
 
-static void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out)
+void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out)
 {
     struct wire_response res = {.type = RESULT_WRITE};
 

@@ -212,16 +212,16 @@ uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slo
     return id_make(OWNER_OP, (uint64_t)op->generation << 32 | place);
 }
 
-struct op *op_of_message(struct worker *w, const struct wire_peer *msg, uint32_t *ret_slot)
+struct op *op_of_message(struct worker *w, uint64_t id, uint32_t *ret_slot)
 {
-    uint32_t index = (uint32_t)(msg->id & 0xffff);
+    uint32_t index = (uint32_t)(id & 0xffff);
     struct op *op;
 
     if (index >= w->ops_high)
         return NULL;
     op = &w->ops[index];
-    *ret_slot = (uint32_t)(msg->id >> 16) & 0xf;
-    if (!op->used || *ret_slot >= op->entry.n_slots || op_message_id(w, op, *ret_slot) != msg->id)
+    *ret_slot = (uint32_t)(id >> 16) & 0xf;
+    if (!op->used || *ret_slot >= op->entry.n_slots || op_message_id(w, op, *ret_slot) != id)
         return NULL;
     return op;
 }
@@ -283,6 +283,12 @@ void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *ms
 void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
                       struct effects *out)
 {
+    op_note_asked(w, op, slot, msg);
+    op_send(w, op, slot, msg, out);
+}
+
+void op_note_asked(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg)
+{
     msg->id = op_message_id(w, op, slot);
     msg->deadline_ms = op->deadline_ms > w->now_ms ? (uint32_t)(op->deadline_ms - w->now_ms) : 1;
     op->slots[slot].phase = PHASE_ASKED;
@@ -290,7 +296,6 @@ void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wir
     op->slots[slot].late = op->slots[slot].late && op->slots[slot].tries > 0;
     if (op->slots[slot].tries < UINT8_MAX)
         op->slots[slot].tries++;
-    op_send(w, op, slot, msg, out);
 }
 
 bool op_refusal_passes(int err)

@@ -227,6 +227,8 @@ void op_address(const struct worker *w, const struct op *op, uint32_t slot, stru
 /* Sends a message that op_address has prepared. */
 void op_send(struct worker *w, const struct op *op, uint32_t slot, const struct wire_peer *msg,
              struct effects *out);
+/* Gives a request of this round its id and deadline, and marks the slot ASKED. Sends nothing. */
+void op_note_asked(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg);
 /* Sends a request of this round to a slot, and marks the slot ASKED. */
 void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
             struct effects *out);
@@ -264,8 +266,8 @@ struct blob *op_space_text(const struct worker *w, const struct op *op);
  * budget is used up, or the rest is reserved for writes. A worker's only operation always
  * succeeds. */
 bool op_charge(struct worker *w, struct op *op, size_t bytes);
-/* The operation and slot that a message answers, or NULL. */
-struct op *op_of_message(struct worker *w, const struct wire_peer *msg, uint32_t *ret_slot);
+/* The operation and slot that a message with this id answers, or NULL. */
+struct op *op_of_message(struct worker *w, uint64_t id, uint32_t *ret_slot);
 
 /* ---- the kinds: coordinator_put.c, coordinator_get.c, coordinator_scan.c ------------------- */
 
@@ -273,6 +275,11 @@ void put_start(struct worker *w, struct op *op, struct effects *out);
 void put_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void put_review(struct worker *w, struct op *op, struct effects *out);
+/* As put_start, for a write without a stamp whose only slot is READY here, while none waits for the
+ * clock. True: the caller hands *ret to that slot. False: the write has ended, or waits. */
+bool put_start_alone(struct worker *w, struct op *op, struct wire_peer *ret, struct effects *out);
+/* Acknowledges the write, which `acks` slots have stored. */
+void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out);
 /* Stamps a version and begins the write, or goes on waiting for the clock. */
 void put_stamp(struct worker *w, struct op *op, struct effects *out);
 

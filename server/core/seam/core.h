@@ -110,6 +110,7 @@ struct worker {
     uint64_t forced_n;     /* number of such versions */
     struct ring *ring;
     bool stopping;
+    bool long_way_only;
     bool uprooted;            /* the data directory is gone: new writes would not last */
     uint64_t now_ms, wall_ms; /* of the step under way */
     uint64_t tag;             /* the edge's tag of the request being taken or answered */
@@ -174,6 +175,12 @@ static inline bool worker_room(const struct worker *w, const struct effects *out
            WORKER_GRAVES_MAX - w->graves_n >= WORKER_UNIT_GRAVES;
 }
 
+/* Begins a step: empties the list of effects and the graves, and takes the event's times. */
+void worker_begin_step(struct worker *w, const struct event *in, struct effects *out);
+/* Drops the references that worker_bury has kept. */
+void worker_empty_graves(struct worker *w);
+/* Adopts a peer's or client's time, unless the clock's guard refuses it. */
+void worker_adopt_time(struct worker *w, uint64_t hlc, struct effects *out);
 struct effect *worker_emit(struct effects *out, enum effect_type type);
 /* Emits the read of a full page, forward from the cursor. The caller sets its range. */
 struct effect *worker_emit_scan(struct effects *out, uint64_t cookie, struct slice cursor);
@@ -193,5 +200,8 @@ void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, s
 void worker_reply_refusal(struct worker *w, uint64_t conn, uint64_t id, int err, const char *text,
                           struct effects *out);
 void worker_reply(struct worker *w, uint64_t conn, struct wire_response *res, struct effects *out);
+/* Emits a reply without an error. The caller fills in its result. */
+struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
+                                        enum wire_result type, struct effects *out);
 
 #endif

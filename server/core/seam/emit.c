@@ -6,6 +6,29 @@
 #include "server/core/seam/core.h"
 #include <assert.h>
 
+void worker_empty_graves(struct worker *w)
+{
+    while (w->graves_n > 0)
+        blob_unref(w->graves[--w->graves_n]);
+}
+
+void worker_begin_step(struct worker *w, const struct event *in, struct effects *out)
+{
+    out->n = 0;
+    worker_empty_graves(w);
+    w->now_ms = in->now_ms;
+    w->wall_ms = in->wall_ms;
+    clock_look(&w->clock, in->now_ms, in->wall_ms);
+}
+
+void worker_adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
+{
+    if (hlc && !clock_adopt(&w->clock, w->wall_ms, hlc)) {
+        w->stats.n_clock_refused++;
+        worker_trace(out, TRACE_CLOCK_AHEAD, version_wall_ms(hlc), w->wall_ms);
+    }
+}
+
 struct effect *worker_emit(struct effects *out, enum effect_type type)
 {
     struct effect *e;
@@ -71,16 +94,29 @@ bool worker_node_up(const struct worker *w, uint32_t node)
            (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
 }
 
-void worker_reply(struct worker *w, uint64_t conn, struct wire_response *res, struct effects *out)
+struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
+                                        enum wire_result type, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_REPLY);
+    struct wire_response *res = &e->u.reply.response;
 
+    e->u.reply.conn = conn;
+    e->u.reply.tag = w->tag;
+    res->id = id;
+    res->type = type;
+    res->error = (struct wire_error){0};
     res->ring_epoch = w->ring ? ring_epoch(w->ring) : 0;
     res->hlc = w->clock.last;
     res->now = clock_told(&w->clock, w->wall_ms);
-    e->u.reply.conn = conn;
-    e->u.reply.tag = w->tag;
-    e->u.reply.response = *res;
+    return res;
+}
+
+void worker_reply(struct worker *w, uint64_t conn, struct wire_response *res, struct effects *out)
+{
+    struct wire_response *reply = worker_emit_reply(w, conn, res->id, res->type, out);
+
+    reply->error = res->error;
+    reply->u = res->u;
 }
 
 void worker_reply_refusal(struct worker *w, uint64_t conn, uint64_t id, int err, const char *text,

@@ -15,6 +15,10 @@
  * A full effect list is not an error. The step keeps the remaining work and returns STEP_MORE; the
  * caller carries the list out and calls again with EVENT_MORE. Lists are never cleared, only n = 0.
  *
+ * Batches: a caller that has several events at hand marks them with is_in_batch. After those of
+ * gets and puts the step then does not look for other work that is due. The caller owes one step
+ * without the mark before it sleeps.
+ *
  * Deadlines: a message says how many milliseconds were left when it was sent. Its event says how
  * long it has waited on this node since, in a sibling worker's mailbox or on a connection that was
  * held. A message past its deadline is not worked on. An effect that is still queued at its
@@ -83,6 +87,7 @@ enum event_type {
 
 struct event {
     enum event_type type;
+    bool is_in_batch;
     uint64_t now_ms;  /* monotonic */
     uint64_t wall_ms; /* since 1970 */
     union {

@@ -49,6 +49,7 @@ struct worker_config {
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
     bool was_suspect;          /* the store may have lost what it acknowledged: see node_state */
+    bool long_way_only;        /* for tests that compare: never take short_way.c */
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
@@ -81,11 +82,30 @@ struct worker_stats {
     struct strong_waits waits;
 };
 
+/* One record that the caller reads before the step of the event that asks for it. */
+struct glance {
+    const struct key *key; /* borrowed from the event */
+    uint64_t token;
+    struct wire_replica replica; /* the slot that answers */
+    uint64_t left_ms;            /* until the deadline of the read */
+    /* Filled in by the caller, as the store's get gives them: */
+    int error;
+    struct state state;
+    uint64_t lsn;
+};
+
 struct worker *worker_new(const struct worker_config *config); /* NULL: out of memory */
 void worker_free(struct worker *w);
 
 /* 0, or STEP_MORE: carry the effects out and call again with EVENT_MORE. */
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
+/* The short way of a plain read, which a caller may try before worker_step (short_way.c). True: the
+ * caller reads ret->key if that takes no wait for the disk, and calls worker_step_short at once. */
+bool worker_wants_glance(const struct worker *w, const struct event *in, struct glance *ret);
+/* True: the effects answer the event, and borrow the record's bytes. False: there are none, and
+ * the event goes to worker_step. */
+bool worker_step_short(struct worker *w, const struct event *in, const struct glance *g,
+                       struct effects *out);
 /* Monotonic milliseconds; UINT64_MAX: never. */
 uint64_t worker_deadline_ms(struct worker *w);
 /* The ring that the worker uses, or NULL. Needed to read the facts for a newer ring

@@ -35,14 +35,28 @@
 
 /* ---- the core ------------------------------------------------------------------------------ */
 
-static void step_once(struct worker_loop *wl, struct event *event)
+/* The short way of a plain read. False: the event has to go the long way. */
+static bool step_short(struct worker_loop *wl, const struct event *event)
 {
-    assert(!wl->stepping);
-    wl->stepping = true;
-    event->now_ms = loop_now_ms(&wl->loop);
-    event->wall_ms = loop_wall_ms(&wl->loop);
-    if (wl->stopping && !wl->finishing && event->type == EVENT_REQUEST)
-        wl->quiet_ms = event->now_ms;
+    struct store *s = wl->node->store;
+    struct glance g;
+
+    if (!worker_wants_glance(wl->core, event, &g) ||
+        (s->ops->is_cold && s->ops->is_cold(s, wl->index)))
+        return false;
+    g.state = (struct state){0};
+    g.lsn = 0;
+    g.error = s->ops->get(s, wl->index, g.token, g.key, &g.state, &g.lsn);
+    wl->read = true;
+    if (!worker_step_short(wl->core, event, &g, wl->effects))
+        return false;
+    worker_effects_run(wl, wl->effects);
+    return true;
+}
+
+static void step_long(struct worker_loop *wl, struct event *event)
+{
+    wl->owes_step = event->is_in_batch = event->type != EVENT_TICK;
     int more = worker_step(wl->core, event, wl->effects);
     worker_effects_run(wl, wl->effects);
     while (more == STEP_MORE) {
@@ -51,6 +65,18 @@ static void step_once(struct worker_loop *wl, struct event *event)
         more = worker_step(wl->core, &again, wl->effects);
         worker_effects_run(wl, wl->effects);
     }
+}
+
+static void step_once(struct worker_loop *wl, struct event *event)
+{
+    assert(!wl->stepping);
+    wl->stepping = true;
+    event->now_ms = loop_now_ms(&wl->loop);
+    event->wall_ms = loop_wall_ms(&wl->loop);
+    if (wl->stopping && !wl->finishing && event->type == EVENT_REQUEST)
+        wl->quiet_ms = event->now_ms;
+    if (!step_short(wl, event))
+        step_long(wl, event);
     wl->stepping = false;
 }
 
@@ -354,10 +380,12 @@ static void on_flush(struct loop *l)
     bool again = true;
 
     for (unsigned round = 0; again && round < FLUSH_ROUNDS_MAX; round++) {
+        if (wl->owes_step)
+            worker_loop_feed(wl, &(struct event){.type = EVENT_TICK});
         worker_effects_submit(wl);
         again = wl->dones.n > 0;
         feed_dones(wl);
-        again |= post_outboxes(wl);
+        again |= post_outboxes(wl) || wl->owes_step;
     }
     if (again)
         loop_wake(l);
@@ -403,6 +431,8 @@ static void on_flushed(struct loop *l)
     meter_flush(&wl->meters);
     if (wl->closing)
         return;
+    if (wl->owes_step) /* a connection that was held has been read during the flush */
+        loop_wake(l);
     arm_timer(wl);
     if (wl->stopping && !wl->idle_told && stop_step_done(wl)) {
         wl->idle_told = true;

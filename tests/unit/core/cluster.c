@@ -233,6 +233,20 @@ static void carry_out(struct cluster *c, uint32_t node, const struct effect *lis
         reap(c, node);
 }
 
+static bool step_short(struct cluster *c, uint32_t node, const struct event *e, struct effects *out)
+{
+    struct store *s = c->stores[node];
+    struct glance g = {0};
+
+    if (!c->options.glances || !worker_wants_glance(c->workers[node], e, &g))
+        return false;
+    g.error = s->ops->get(s, 0, g.token, g.key, &g.state, &g.lsn);
+    if (!worker_step_short(c->workers[node], e, &g, out))
+        return false;
+    c->n_short++;
+    return true;
+}
+
 void cluster_step(struct cluster *c, uint32_t node, struct event *e)
 {
     struct effects *effects = malloc(sizeof(*effects));
@@ -242,7 +256,7 @@ void cluster_step(struct cluster *c, uint32_t node, struct event *e)
     do {
         e->now_ms = c->now_ms;
         e->wall_ms = c->wall_ms + (uint64_t)c->ahead_ms[node];
-        r = worker_step(c->workers[node], e, effects);
+        r = step_short(c, node, e, effects) ? 0 : worker_step(c->workers[node], e, effects);
         /* Effects' bytes live until the next step, and what is read leads to one: scans keep their
          * cursor in the worker, which copies; so only the list is kept. */
         carry_out(c, node, effects->list, effects->n);
@@ -597,6 +611,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .seed = 1 + node + CLUSTER_NODES * c->boots[node],
                                    .compare_ms = CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
+                                   .long_way_only = c->options.long_way_only,
                                    .purge_age_ms = c->options.purge_age_ms,
                                    .clock_trust_ms = c->options.clock_trust_ms,
                                    .name = slice_str("n"),

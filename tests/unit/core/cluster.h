@@ -62,7 +62,9 @@ struct cluster_options {
     uint32_t n_partitions; /* 0: 64 */
     uint32_t replicas;     /* 0: 3 */
     uint32_t purge_age_ms, clock_trust_ms;
-    uint32_t load_bytes; /* as in worker_config */
+    uint32_t load_bytes; /* these two as in worker_config */
+    bool long_way_only;
+    bool glances; /* reads try the short way */
 };
 
 struct cluster {
@@ -78,6 +80,7 @@ struct cluster {
     uint32_t at, n, n_held;
     uint64_t n_sent[CLUSTER_TYPES], n_bytes, n_lost;
     int refusals[CLUSTER_TYPES];                /* the first error of each type of answer */
+    uint64_t n_short;                           /* reads that went the short way */
     uint64_t n_purges;                          /* carried out by a store */
     struct wire_filling filling[CLUSTER_NODES]; /* as a worker told last */
     uint64_t pause_us[CLUSTER_NODES];

@@ -1,0 +1,12 @@
+/* short_way: the common case of a write. See short_way.c; the short way of a read is declared in
+ * seam/worker.h, because the caller takes part in it. Private to server/core. */
+#ifndef QUOIT_CORE_SHORT_WAY_H
+#define QUOIT_CORE_SHORT_WAY_H
+
+#include "server/core/seam/core.h"
+
+/* Each takes its event, or returns false and has changed nothing. */
+bool short_way_write(struct worker *w, const struct event *in, struct effects *out);
+bool short_way_stored(struct worker *w, const struct store_done *done, struct effects *out);
+
+#endif
