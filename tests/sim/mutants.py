@@ -155,6 +155,9 @@ PURGE_MUTANTS = [
 # among UNIT_TESTS that fails.
 UNIT_MUTANTS = [
     # found by the simulator
+    ("a slot forgets a write that repair had brought and a get has counted", "server/core",
+     " || done->outcome == OUTCOME_DUPLICATE) && p->counts", ") && p->counts"),
+    # found by the simulator
     ("a get that begins anew keeps the state that it dropped", "server/core",
      "op->generation == generation && op->round == round &&", "op->generation == generation &&"),
     ("a slot that is read while it joins", "server/core",

@@ -5,9 +5,10 @@
  * a majority has ever held may have been read, and must not reappear under a newer version. So such
  * a slot replies "duplicate" instead (coordinator_put.c).
  *
- * A write is noted when a slot stores it, and when the slot shows it to a get, since it may have
- * come another way. Writes stored while the slot was being filled are not noted: it may have lacked
- * a newer one then. Only the latest writes are remembered, and none over a restart.
+ * A write is noted when a slot stores it. It may also have come by repair, so it is noted too when
+ * the slot shows it to a get, or tells a write-back that it has it. Writes stored while the slot
+ * was being filled are not noted: it may have lacked a newer one then. Only the latest writes are
+ * remembered, and none over a restart.
  *
  * A delete with a stamp is never noted. It shares token and version with the deletes of other sort
  * keys, and its coordinator must hear of every newer record, so as not to rise above one.

@@ -707,7 +707,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
-    if (done->outcome == OUTCOME_STORED && p->counts && p->header.kind != STATE_STRONG)
+    if ((done->outcome == OUTCOME_STORED || done->outcome == OUTCOME_DUPLICATE) && p->counts &&
+        p->header.kind != STATE_STRONG)
         kept_note(w, &p->replica, p->token, p->header.version);
     if (replica_check(w, &p->replica, USE_WRITE)) {
         /* The write is stored, but we no longer answer for this slot. A refusal would be wrong, so

@@ -96,6 +96,23 @@ static void test_put_that_was_stored_and_hidden_is_a_duplicate(void **state)
     story_end(s);
 }
 
+/* Repair has brought the record, and a get has counted the slot's answer to its write-back. */
+static void test_put_that_was_found_here_and_hidden_is_a_duplicate(void **state)
+{
+    struct story *s = begin();
+    struct wire_peer m = request(s, PEER_PUT, 5);
+    struct version newer = m.u.put.state.version;
+
+    newer.hlc += 10;
+    feed(s, &m);
+    story_stored(s, 1, 0, OUTCOME_DUPLICATE, m.u.put.state.version);
+    s->lines[0] = '\0';
+    feed(s, &m);
+    story_stored(s, 2, 0, OUTCOME_SUPERSEDED, newer);
+    story_expect(s, "store put 2\nanswer 42 duplicate\n");
+    story_end(s);
+}
+
 static void test_wrong_addresses_are_refused(void **state)
 {
     struct story *s = begin();
@@ -721,6 +738,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_put_is_answered_when_durable),
         cmocka_unit_test(test_put_that_was_stored_and_hidden_is_a_duplicate),
+        cmocka_unit_test(test_put_that_was_found_here_and_hidden_is_a_duplicate),
         cmocka_unit_test(test_wrong_addresses_are_refused),
         cmocka_unit_test(test_a_node_whose_data_was_deleted_takes_no_puts),
         cmocka_unit_test(test_first_hand_puts_from_the_future_are_refused_and_states_are_not),
