@@ -28,9 +28,9 @@ python = find_program('/usr/bin/python3', 'python3')
 wire_generated = custom_target('wire',
   input: ['ring.proto', 'quoit.proto', 'peer.proto'],
   output: ['enums.wire.h', 'ring.wire.h', 'quoit.wire.h', 'peer.wire.h', 'convert.wire.h',
-    'convert.wire.c', 'copy.wire.c'],
+    'convert.wire.c', 'copy.wire.c', 'direct.wire.c'],
   depend_files: ['gen/schema.py', 'gen/names.py', 'gen/emit_structs.py', 'gen/emit_convert.py',
-    'gen/emit_copy.py'],
+    'gen/emit_copy.py', 'gen/emit_direct.py'],
   command: [python, '-B', files('gen/gen_wire.py'), '@OUTDIR@', '@INPUT@'])
 wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_generated[3]]
 

@@ -3,10 +3,10 @@
  * The structs are generated from the schemas: the message JobStep is struct wire_job_step, with the
  * same fields, unless a mark in the schema says otherwise (gen/README.md).
  *
- * wire*.c are the only files that include generated protobuf code. Unpacking copies into an arena
- * with a budget, so the structs' slices live until the arena is reset. Packing appends one whole
- * frame, header included, to a buf. Nothing from the network is trusted: unpacking checks lengths
- * (keys, ids, arrays) and the range of enums, and promises nothing else.
+ * wire*.c are the only files that include generated protobuf code. After unpacking, the structs'
+ * slices point into the frame or into an arena with a budget: keep both while they are used.
+ * Packing appends one whole frame, header included, to a buf. Nothing from the network is trusted:
+ * unpacking checks lengths (keys, ids, arrays) and the range of enums, and promises nothing else.
  *
  * Ownership: every slice is borrowed. To keep bytes past the step, copy them (blob_copy).
  */

@@ -1,5 +1,5 @@
 /* wire_fixed: what the messages of fixed layout share: the numbers of their forms, their head, keys
- * and numbers. Private to wire_data.c, which draws the layout, and wire_lead.c. */
+ * and numbers. Private to wire_data.c, which draws the layout, wire_lead.c and wire_direct.h. */
 #ifndef QUOIT_PROTO_WIRE_FIXED_H
 #define QUOIT_PROTO_WIRE_FIXED_H
 

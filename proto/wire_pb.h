@@ -3,7 +3,8 @@
  *
  * Each message has a pb_read_NAME and a pb_write_NAME, which gen/ writes. Where a schema says
  * @hand, the function stands in a wire_*.c, and calls the generated pb_read_NAME_fields or
- * pb_write_NAME_fields for all that marks can say.
+ * pb_write_NAME_fields for all that marks can say. The functions that @rules names see only the
+ * plain struct, so the direct codecs (wire_ways.h) call them too.
  *
  * None of them returns an error. The reader or writer keeps the first one, and what follows does no
  * harm: a list is left empty. So a function that indexes by what it has read looks at r->error.
@@ -90,8 +91,8 @@ struct slice pb_read_extra(const ProtobufCMessage *msg, struct pb_reader *r, siz
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-/* Room for protobuf-c's structs of a get, a put, an update or an answer to one: they are packed
- * without an allocation. */
+/* Room for protobuf-c's structs of a small message, such as an error: it is packed without an
+ * allocation. */
 #define PB_WRITER_BYTES 512u
 #define PB_ALIGN 8u
 

@@ -17,8 +17,9 @@
  * is judged where the ring and the clock are.
  */
 #include "proto/wire_pb.h"
+#include "proto/wire_ways.h"
 
-int wire_request_pack(const struct wire_request *req, struct buf *out)
+int wire_general_pack_request(const struct wire_request *req, struct buf *out)
 {
     Quoit__Request pb;
     struct pb_writer w;
@@ -28,34 +29,30 @@ int wire_request_pack(const struct wire_request *req, struct buf *out)
     return pb_pack_frame(&pb.base, &w, out);
 }
 
+int wire_request_pack(const struct wire_request *req, struct buf *out)
+{
+    int r = wire_direct_pack_request(req, out);
+
+    return r == WIRE_NOT_DIRECT ? wire_general_pack_request(req, out) : r;
+}
+
 /* ---- keys ---------------------------------------------------------------------------------- */
 
-void pb_read_get_request(const Quoit__GetRequest *pb, struct pb_reader *r, struct wire_request *ret)
+void pb_rules_key(struct pb_reader *r, struct wire_request *ret)
 {
-    pb_read_get_request_fields(pb, r, ret);
     pb_fail(r, key_check(&ret->key));
 }
 
-void pb_read_put_request(const Quoit__PutRequest *pb, struct pb_reader *r, struct wire_request *ret)
+void pb_rules_put(struct pb_reader *r, struct wire_request *ret)
 {
-    pb_read_put_request_fields(pb, r, ret);
-    pb_fail(r, key_check(&ret->key));
-    pb_fail(r, pb->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
+    pb_rules_key(r, ret);
+    pb_fail(r, ret->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
 }
 
-void pb_read_delete_request(const Quoit__DeleteRequest *pb, struct pb_reader *r,
-                            struct wire_request *ret)
+void pb_rules_stamped_delete(struct pb_reader *r, struct wire_request *ret)
 {
-    pb_read_delete_request_fields(pb, r, ret);
-    pb_fail(r, key_check(&ret->key));
-}
-
-void pb_read_stamped_delete_request(const Quoit__StampedDeleteRequest *pb, struct pb_reader *r,
-                                    struct wire_request *ret)
-{
-    pb_read_stamped_delete_request_fields(pb, r, ret);
-    pb_fail(r, key_check(&ret->key));
-    pb_need(r, pb->stamp != 0, WIRE_MALFORMED "stamp is 0");
+    pb_rules_key(r, ret);
+    pb_need(r, ret->u.stamp != 0, WIRE_MALFORMED "stamp is 0");
 }
 
 /* ---- scans --------------------------------------------------------------------------------- */
@@ -189,17 +186,10 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
 /* ---- the envelope -------------------------------------------------------------------------- */
 
 /* An attempt counts only for a write. */
-void pb_read_request(const Quoit__Request *pb, struct pb_reader *r, struct wire_request *ret)
+void pb_rules_attempt(struct pb_reader *r, struct wire_request *ret)
 {
     const struct wire_attempt *a = &ret->attempt;
 
-    pb_read_request_fields(pb, r, ret);
-    if (ret->op == OP_NONE) {
-        pb_fail(r, pb->base.n_unknown_fields ? -ERR_UNSUPPORTED : 0);
-        pb_need(r, false, WIRE_MALFORMED "it has no operation (get, put, ...)");
-    }
-    if (!pb->attempt)
-        return;
     if (!op_writes(ret->op)) {
         ret->attempt = (struct wire_attempt){0};
         return;
@@ -211,7 +201,7 @@ void pb_read_request(const Quoit__Request *pb, struct pb_reader *r, struct wire_
     pb_need(r, a->doubt_first <= a->doubt_last, WIRE_MALFORMED "doubt_first is above doubt_last");
 }
 
-int wire_request_unpack(struct slice body, struct arena *arena, struct wire_request *ret)
+int wire_general_unpack_request(struct slice body, struct arena *arena, struct wire_request *ret)
 {
     struct pb_reader r = {.arena = arena, .secrets = true};
     const Quoit__Request *pb = pb_unpack(&quoit__request__descriptor, body, &r);
@@ -219,8 +209,19 @@ int wire_request_unpack(struct slice body, struct arena *arena, struct wire_requ
     memset(ret, 0, sizeof(*ret));
     if (pb)
         pb_read_request(pb, &r, ret);
+    if (pb && ret->op == OP_NONE) {
+        pb_fail(&r, pb->base.n_unknown_fields ? -ERR_UNSUPPORTED : 0);
+        pb_need(&r, false, WIRE_MALFORMED "it has no operation (get, put, ...)");
+    }
     ret->wrong = r.wrong;
     return r.error;
+}
+
+int wire_request_unpack(struct slice body, struct arena *arena, struct wire_request *ret)
+{
+    if (wire_direct_unpack_request(body, ret))
+        return 0;
+    return wire_general_unpack_request(body, arena, ret);
 }
 
 /* Takes a varint off the front. False: it is incomplete. */

@@ -9,6 +9,7 @@
  * of either kind each record reads as a last-writer-wins state with a value.
  */
 #include "proto/wire_pb.h"
+#include "proto/wire_ways.h"
 
 void pb_read_error(const Quoit__Error *pb, struct pb_reader *r, struct wire_error *ret)
 {
@@ -41,7 +42,7 @@ void pb_read_plan_result(const Quoit__PlanResult *pb, struct pb_reader *r,
                         pb->step_from[i] < pb->n_shares && pb->step_to[i] < pb->n_shares);
 }
 
-int wire_response_pack(const struct wire_response *res, struct buf *out)
+int wire_general_pack_response(const struct wire_response *res, struct buf *out)
 {
     Quoit__Response pb;
     struct pb_writer w;
@@ -51,7 +52,14 @@ int wire_response_pack(const struct wire_response *res, struct buf *out)
     return pb_pack_frame(&pb.base, &w, out);
 }
 
-int wire_response_unpack(struct slice body, struct arena *arena, struct wire_response *ret)
+int wire_response_pack(const struct wire_response *res, struct buf *out)
+{
+    int r = wire_direct_pack_response(res, out);
+
+    return r == WIRE_NOT_DIRECT ? wire_general_pack_response(res, out) : r;
+}
+
+int wire_general_unpack_response(struct slice body, struct arena *arena, struct wire_response *ret)
 {
     struct pb_reader r = {.arena = arena};
     const Quoit__Response *pb = pb_unpack(&quoit__response__descriptor, body, &r);
@@ -60,4 +68,11 @@ int wire_response_unpack(struct slice body, struct arena *arena, struct wire_res
     if (pb)
         pb_read_response(pb, &r, ret);
     return r.error;
+}
+
+int wire_response_unpack(struct slice body, struct arena *arena, struct wire_response *ret)
+{
+    if (wire_direct_unpack_response(body, ret))
+        return 0;
+    return wire_general_unpack_response(body, arena, ret);
 }

@@ -17,12 +17,9 @@ static void check_life(const struct wire_life *life, struct pb_reader *r)
     pb_need(r, life->expires_ms <= LIMIT_EXPIRES_MS, WIRE_MALFORMED "expires_ms is not below 2^48");
 }
 
-void pb_read_timed_put_request(const Quoit__TimedPutRequest *pb, struct pb_reader *r,
-                               struct wire_request *ret)
+void pb_rules_timed_put(struct pb_reader *r, struct wire_request *ret)
 {
-    pb_read_timed_put_request_fields(pb, r, ret);
-    pb_fail(r, key_check(&ret->key));
-    pb_fail(r, pb->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
+    pb_rules_put(r, ret);
     pb_need(r, count_lives(&ret->u.life) == 1,
             WIRE_MALFORMED "set one of ttl_ms, expires_ms and forever");
     check_life(&ret->u.life, r);
@@ -54,14 +51,12 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
     return NULL;
 }
 
-void pb_read_update_request(const Quoit__UpdateRequest *pb, struct pb_reader *r,
-                            struct wire_request *ret)
+void pb_rules_update(struct pb_reader *r, struct wire_request *ret)
 {
     const char *wrong;
 
-    pb_read_update_request_fields(pb, r, ret);
-    pb_fail(r, key_check(&ret->key));
-    if ((unsigned int)pb->kind > UPDATE_EXPIRE || (unsigned int)pb->condition > IF_VALUE)
+    pb_rules_key(r, ret);
+    if (ret->u.update.kind > UPDATE_EXPIRE || ret->u.update.condition > IF_VALUE)
         pb_fail(r, -ERR_UNSUPPORTED);
     pb_fail(r, wire_request_value_bytes(ret) > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
     wrong = update_wrong(&ret->u.update, ret->value);

@@ -6,9 +6,9 @@ pb_write_NAME_fields. proto/wire_pb.h has the functions that the generated ones 
 """
 from __future__ import annotations
 
-from names import (block, case_of, column, count, expression, function, indented, is_array,
-                   is_empty, is_flat, leads_column, length, path, pb_macro, pb_type, per, selector,
-                   snake, switch, tag)
+from names import (block, c_switch, case_of, column, count, expression, function, indented,
+                   is_array, is_empty, is_flat, leads_column, length, path, pb_macro, pb_type, per,
+                   selector, snake, switch, tag)
 from schema import NUMBERS, Field, Item, Message, Schema
 
 
@@ -57,7 +57,8 @@ def read_number(f: Field, source: str, target: str) -> list[str]:
         if numbers != list(range(len(numbers))):
             raise f.wrong("the enum's numbers have gaps, so the field needs @unknown(kept)")
         known = f"(unsigned){source} <= {numbers[-1]}"
-        value = f"({known} ? {source} : 0)"
+        other = "UINT_MAX" if f.marks.get("unknown") == "highest" else "0"
+        value = f"({known} ? (unsigned){source} : {other})"
         if f.marks.get("unknown") == "unsupported":
             lines.append(f"pb_fail(r, {known} ? 0 : -ERR_UNSUPPORTED);")
         elif "unknown" not in f.marks:
@@ -131,6 +132,12 @@ def read_list(m: Message, f: Field) -> list[str]:
                          read_value(m, f, f"pb->{f.name}[i]", entry + column(f)))
 
 
+def valid(f: Field) -> list[str]:
+    if "check" not in f.marks:
+        return []
+    return [need(f, f"{f.marks['check']}(ret->{path(f)})", "is not valid")]
+
+
 def read_field(m: Message, f: Field) -> list[str]:
     source, target = "pb->" + f.name, "ret->" + path(f)
     if f.repeated:
@@ -144,29 +151,41 @@ def read_field(m: Message, f: Field) -> list[str]:
         lines.insert(0, f"static const {pb_type(f.message)} no_{snake(f.message.name)} = "
                         f"{pb_macro(f.message, 'INIT')};")
         lines = ["{", *indented(lines), "}"]
-    if "check" in f.marks:
-        lines.append(need(f, f"{f.marks['check']}({target})", "is not valid"))
+    lines += valid(f)
     return block("if (r->secrets)", lines) if "secret" in f.marks else lines
+
+
+def read_rest(m: Message, oneof: list[str], present: dict[str, str]) -> list[str]:
+    """What follows the fields outside the oneof. oneof: the statements that read it, if there is
+    one. present: for the messages that may have come, by the field's name, whether they have."""
+    lines = [need(local, f"{local.marks['check']}(ret->{local.name.split()[-1]})", "is not valid")
+             for local in m.locals if "check" in local.marks]
+    if "extra" in m.marks:
+        lines.append(f"ret->extra = pb_read_extra(&pb->base, r, {m.marks['extra']});")
+    if m.oneof and "unless" in m.oneof.marks:
+        lines += block(f"if (!({expression(m.oneof.marks['unless'], 'ret->')}))", oneof)
+    elif m.oneof:
+        lines += oneof
+    for f in m.fields:
+        if "rules" in f.marks and f.name in present:
+            lines += block(f"if ({present[f.name]})", [f"{f.marks['rules']}(r, ret);"])
+    return lines + ([f"{m.marks['rules']}(r, ret);"] if "rules" in m.marks else [])
+
+
+def read_oneof(m: Message) -> list[str]:
+    if not m.oneof:
+        return []
+    return c_switch(f"pb->{m.oneof.name}_case", {
+        pb_macro(m, f"{m.oneof.name}_{f.name}"): [
+            f"ret->{selector(m.oneof)[1]} = {case_of(f)};",
+            *read_value(m, f, "pb->" + f.name, "ret->" + path(f))]
+        for f in m.fields if f.oneof}, [])
 
 
 def read_body(m: Message) -> list[str]:
     lines = [line for f in m.fields if not f.oneof and not f.by_hand("read")
              for line in read_field(m, f)]
-    lines += [need(local, f"{local.marks['check']}(ret->{local.name.split()[-1]})", "is not valid")
-              for local in m.locals if "check" in local.marks]
-    if "extra" in m.marks:
-        lines.append(f"ret->extra = pb_read_extra(&pb->base, r, {m.marks['extra']});")
-    if not m.oneof:
-        return lines
-    if "unless" in m.oneof.marks:
-        lines += block(f"if ({expression(m.oneof.marks['unless'], 'ret->')})", ["return;"])
-    lines.append(f"switch (pb->{m.oneof.name}_case) {{")
-    for f in m.fields:
-        if f.oneof:
-            lines.append(f"case {pb_macro(m, f'{m.oneof.name}_{f.name}')}:")
-            lines += indented([f"ret->{selector(m.oneof)[1]} = {case_of(f)};",
-                               *read_value(m, f, "pb->" + f.name, "ret->" + path(f)), "break;"])
-    return [*lines, "default:", "    break;", "}"]
+    return lines + read_rest(m, read_oneof(m), {f.name: "pb->" + f.name for f in m.fields})
 
 
 # ---- writing ------------------------------------------------------------------------------------
@@ -246,7 +265,10 @@ def header(schemas: list[Schema]) -> list[str]:
         lines.append(head(m, direction) + ";")
         if m.by_hand(direction):
             lines.append(head(m, direction, "_fields") + ";")
-    return lines
+    rules = (f"void {item.marks['rules']}(struct pb_reader *r, struct {tag(m)} *ret);"
+             for s in schemas for m in s.messages for item in [m, *m.fields]
+             if "rules" in item.marks)
+    return lines + sorted(set(rules))
 
 
 def source(schemas: list[Schema]) -> list[str]:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import emit_convert
 import emit_copy
+import emit_direct
 import emit_structs
 from schema import Schema, SchemaError, read_files
 
@@ -27,6 +28,7 @@ def files(schemas: list[Schema]) -> dict[str, str]:
         "convert.wire.h": (["wire.h"], emit_convert.header(schemas)),
         "convert.wire.c": (["wire_pb.h"], emit_convert.source(schemas)),
         "copy.wire.c": (["wire_copy.h"], emit_copy.source(schemas)),
+        "direct.wire.c": (["wire_direct.h"], emit_direct.source(schemas)),
     }
     above = "enums.wire.h"
     for schema in schemas:

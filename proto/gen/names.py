@@ -21,6 +21,13 @@ def block(head: str, body: list[str]) -> list[str]:
     return [head + " {", *indented(body), "}"]
 
 
+def c_switch(value: str, bodies: dict[str, list[str]], otherwise: list[str]) -> list[str]:
+    lines = [f"switch ({value}) {{"]
+    for case, body in bodies.items():
+        lines += [f"case {case}:", *indented([*body, "break;"])]
+    return [*lines, "default:", *indented([*otherwise, "break;"]), "}"]
+
+
 def function(head: str, body: list[str]) -> list[str]:
     return ["", head, "{", *indented(body), "}"]
 

@@ -16,17 +16,17 @@ MARKS = {
     "Schema": {"include"},
     "Enum": {"enum", "last"},
     "Value": {"as"},
-    "Message": {"struct", "extra", "when", "hand"},
+    "Message": {"struct", "extra", "when", "hand", "direct", "rules"},
     "Oneof": {"by", "last", "unless"},
     "Local": {"local", "check"},
     "Field": {"max", "min", "text", "id", "size", "check", "unknown", "or", "ascending", "len",
               "as", "type", "count", "per", "inline", "pointer", "none",
-              "when", "always", "optional", "secret", "no_extra", "is", "hand"},
+              "when", "always", "optional", "secret", "no_extra", "is", "hand", "rules"},
 }
 # Marks that may stand without an argument, and the arguments of those that have only a few.
 BARE = {"id", "ascending", "inline", "pointer", "none", "when", "always", "optional", "secret",
-        "no_extra", "hand"}
-CHOICES = {"unknown": {"zero", "kept", "unsupported"}, "hand": {"", "read", "write"}}
+        "no_extra", "hand", "direct"}
+CHOICES = {"unknown": {"zero", "kept", "highest", "unsupported"}, "hand": {"", "read", "write"}}
 
 
 class SchemaError(Exception):
@@ -221,6 +221,7 @@ def check_field(message: Message, f: Field) -> None:
         "or": not (is_bytes or f.message), "unknown": f.enum,
         "pointer": f.message and not f.repeated, "no_extra": f.message and not f.repeated,
         "always": f.message and not f.repeated, "is": f.oneof,
+        "rules": f.message and not f.repeated,
         "len": f.repeated, "count": f.repeated, "per": f.repeated and is_number,
         "ascending": f.repeated and f.type_name in ("uint32", "fixed32"),
         "inline": f.repeated and (is_number or is_array),  # its entries point to nothing

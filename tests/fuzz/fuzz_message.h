@@ -4,6 +4,7 @@
  *   FUZZ_UNPACK   its unpack
  *   FUZZ_PACK     its pack
  *   FUZZ_HEADER   bytes of frame header that pack writes
+ *   FUZZ_WAYS     if it has a direct codec: the function that compares that with protobuf-c
  *
  * The first byte of the input chooses the arena's budget, so that running out of it is fuzzed too.
  * What unpack accepts is packed, unpacked and packed again: both packed forms must be the same.
@@ -43,6 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size == 0)
         return 0;
+#ifdef FUZZ_WAYS
+    FUZZ_CHECK(FUZZ_WAYS(slice_of(data + 1, size - 1)));
+#endif
     size_t budget = data[0] < 64 ? (size_t)data[0] * 32 : WIRE_ARENA_BUDGET(size);
     arena_init(&arena, budget);
     int r = FUZZ_UNPACK(slice_of(data + 1, size - 1), &arena, &msg);

@@ -42,6 +42,7 @@ unit_tests = {
     'wire_access': rigs['wire_sample'],
     'wire_bad': rigs['wire_sample'],
     'wire_bucket': rigs['wire_sample'],
+    'wire_direct': rigs['wire_sample'],
     'wire_range': proto_dep,
     'wire_strong': proto_dep,
   },

@@ -104,11 +104,15 @@ static inline void note_send(struct story *t, const struct session_action *a)
     struct wire_request req;
     struct sent *sent = &t->sent[t->n_sent];
     struct buf out;
+    uint8_t *kept; /* t->request points into the frame */
 
     buf_init(&out);
     assert_int_equal(session_pack(&t->s, t->now, a->slot, &out), 0);
     arena_reset(&t->arena, WIRE_ARENA_BUDGET_RING);
-    assert_int_equal(wire_request_unpack(slice_of(out.data + 4, out.len - 4), &t->arena, &req), 0);
+    kept = arena_alloc(&t->arena, out.len);
+    assert_non_null(kept);
+    struct slice body = slice_keep(&kept, slice_from(buf_slice(&out), 4));
+    assert_int_equal(wire_request_unpack(body, &t->arena, &req), 0);
     assert_true(t->n_sent < SENT_MAX);
     t->n_sent++;
     snprintf(sent->key, sizeof(sent->key), "%.*s", (int)req.key.partition.len,

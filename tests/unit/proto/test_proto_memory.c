@@ -136,7 +136,7 @@ static void every_failing_allocation_is_an_outcome(void **state)
     for (size_t i = 0; i < SAMPLE_PEERS; i++)
         fail_each(PEER, &peers[i]);
     fail_each(RING, ring);
-    /* Each packing allocates, and each unpacking but that of a fixed layout. */
+    /* Each packing allocates, and each unpacking but a direct one or that of a fixed layout. */
     assert_true(n_failed > 2 * (SAMPLE_REQUESTS + SAMPLE_RESPONSES) + SAMPLE_PEERS);
     sample_ring_free(ring);
 }
