@@ -21,7 +21,8 @@ import statistics
 import tempfile
 import time
 
-import compare
+import servers
+import stores
 
 IDLE_S = 90  # two rounds in which all replicas are compared
 CASES = [{"op": "get", "clients": 50, "depth": 1}, {"op": "get", "clients": 50, "depth": 16},
@@ -36,14 +37,14 @@ def both_started(args, case, nodes):
     try:
         for name, build in (("other", args.other), ("this", args.build)):
             os.mkdir(os.path.join(directory, name))
-            arms[name] = compare.Quoit(nodes)
-            arms[name].start(argparse.Namespace(build=build), case, os.path.join(directory, name))
+            arms[name] = stores.Quoit(nodes)
+            arms[name].start(build, case, os.path.join(directory, name))
+            arms[name].aim(case)
             arms[name].command[0] = os.path.join(args.build, "client/quoit")
-        time.sleep(compare.SETTLE_S)
+        time.sleep(servers.SETTLE_S)
         yield arms
     finally:
-        while compare.Server.running:
-            compare.Server.running.pop().stop()
+        servers.stop_all()
         shutil.rmtree(directory, ignore_errors=True)
 
 
@@ -53,7 +54,7 @@ def in_turns(arms, rounds):
 
 
 def p99_us(arm, rate):
-    text = compare.run(arm.command + ["--warmup", "200ms", "--duration", "1s", "--rate", str(rate)])
+    text = servers.run(arm.command + ["--warmup", "200ms", "--duration", "1s", "--rate", str(rate)])
     result = json.loads(text)
     if result["errors"]:
         raise SystemExit(f"beside: requests failed: {text}")
@@ -79,7 +80,7 @@ def run_case(args, case, nodes):
 
 def run_idle(args):
     def cpu_of_each(arm):
-        return [compare.cpu_seconds([pid]) for pid in arm.server.pids()]
+        return [servers.cpu_seconds([pid]) for pid in arm.server.pids()]
 
     with both_started(args, CASES[0], 3) as arms:
         before = {name: cpu_of_each(arm) for name, arm in arms.items()}

@@ -21,9 +21,9 @@ import time
 from pathlib import Path
 
 import beside
-import compare
 import purge
 import repair
+import servers
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
 from client import Client, load_schemas  # noqa: E402
@@ -42,11 +42,11 @@ def cpu_per_put_us(options, nodes):
         arms["this"].command += ["--ttl", "1h"]
         for _, arm in beside.in_turns(arms, 2):  # until most keys have their new form
             arm.load_for(1)
-        before = {name: compare.cpu_seconds(arm.server.pids()) for name, arm in arms.items()}
+        before = {name: servers.cpu_seconds(arm.server.pids()) for name, arm in arms.items()}
         n_puts = dict.fromkeys(arms, 0)
         for name, arm in beside.in_turns(arms, options.rounds):
             n_puts[name] += arm.load_for(1)[1]
-        return [(compare.cpu_seconds(arms[name].server.pids()) - before[name]) / n_puts[name] * 1e6
+        return [(servers.cpu_seconds(arms[name].server.pids()) - before[name]) / n_puts[name] * 1e6
                 for name in ("other", "this")]
 
 

@@ -23,7 +23,7 @@ import subprocess
 import sys
 import tempfile
 
-import compare
+import servers
 
 # The closed loops, of which the best is the peak: enough under way to keep every queue busy.
 PEAKS = ((32, 8), (32, 32))
@@ -35,7 +35,7 @@ CLIENTS, DEPTH = 64, 1024
 def bench(args, endpoints, reads, more, timeout=None):
     argv = ["taskset", "-c", args.client_cpus, os.path.join(args.build, "client/quoit"),
             "--endpoints", endpoints, "--timeout", timeout or args.timeout, "bench", "--keys",
-            str(compare.KEYS), "--value-size", str(compare.VALUE), "--reads", str(reads),
+            str(servers.KEYS), "--value-size", str(servers.VALUE), "--reads", str(reads),
             "--duration", f"{args.seconds}s", "-o", "json"] + more
     done = subprocess.run(argv, capture_output=True, text=True, check=False)
     if not done.stdout.startswith("{"):
@@ -48,11 +48,11 @@ def run_case(args, nodes, reads):
     directory = tempfile.mkdtemp(prefix="quoit-overload-", dir=args.directory)
     here = os.sched_getaffinity(0)
     os.sched_setaffinity(0, {int(c) for c in args.server_cpus.split(",")})
-    server, endpoints = compare.start_quoit(directory, args.build, nodes)
+    server, endpoints = servers.start_quoit(directory, args.build, nodes)
     os.sched_setaffinity(0, here)
     try:
         # the first run loads the keys
-        bench(args, endpoints, reads, ["--clients", str(compare.CLIENTS), "--depth", "16"], "20s")
+        bench(args, endpoints, reads, ["--clients", str(servers.CLIENTS), "--depth", "16"], "20s")
         peak = max(bench(args, endpoints, reads, ["--clients", str(clients), "--depth",
                                                   str(depth), "--no-load"])["ops_per_s"]
                    for clients, depth in PEAKS)

@@ -22,7 +22,7 @@ import time
 from pathlib import Path
 from typing import Iterator, NamedTuple
 
-import compare
+import servers
 
 VALUE_BYTES = 100
 SAMPLE_S = 0.01  # between two looks at the nodes' memory
@@ -38,7 +38,7 @@ class Cost(NamedTuple):
 class Nodes:
     def __init__(self, build: Path, directory: str, n_nodes: int) -> None:
         self.build, self.n_nodes = build, n_nodes
-        self.server, self.endpoints = compare.start_quoit(directory, str(build), n_nodes)
+        self.server, self.endpoints = servers.start_quoit(directory, str(build), n_nodes)
 
     def command(self, *args: object) -> list[str]:
         return [str(self.build / "client/quoit"), *map(str, args), "-q", "-e", self.endpoints]
@@ -78,13 +78,12 @@ def one_and_three(build: Path) -> Iterator[tuple[Nodes, Nodes]]:
         try:
             yield Nodes(build, one, 1), Nodes(build, three, 3)
         finally:
-            while compare.Server.running:
-                compare.Server.running.pop().stop()
+            servers.stop_all()
 
 
 def in_turns(cases: list[tuple[Nodes, str]], n_records: int, n_rounds: int) -> list[Cost]:
     """Medians; of the memory the most, since only the first round has to allocate it."""
-    time.sleep(compare.SETTLE_S)
+    time.sleep(servers.SETTLE_S)
     rounds = [[nodes.cost(line.split(), n_records) for nodes, line in cases]
               for _ in range(n_rounds)]
     return [Cost(*map(statistics.median, zip(*costs)))._replace(

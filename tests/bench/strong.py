@@ -25,7 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Callable
 
-import compare
+import servers
 
 NODES = 3
 # Name -> bucket, and the options of `quoit bench`. Each has keys of its own.
@@ -48,10 +48,10 @@ FAULT_S = 4  # of load after a fault
 class Nodes:
     def __init__(self, options: argparse.Namespace, directory: str) -> None:
         self.options = options
-        self.server, self.endpoints = compare.start_quoit(directory, str(options.build), NODES,
+        self.server, self.endpoints = servers.start_quoit(directory, str(options.build), NODES,
                                                           with_http=True)
         for kind in "lww", "strong":
-            compare.run(self.command("admin", "bucket", "create", kind, "--kind", kind))
+            servers.run(self.command("admin", "bucket", "create", kind, "--kind", kind))
 
     def command(self, *args: object) -> list[str]:
         return [str(self.options.build / "client/quoit"), *map(str, args), "-q", "-e",
@@ -62,12 +62,12 @@ class Nodes:
         return self.command(
             "bench", "--bucket", bucket, *how.split(), "--prefix", f"{list(LOADS).index(name)}:",
             "--keys", 1 if name.endswith("one key") else self.options.keys, "--distribution",
-            "uniform", "--value-size", compare.VALUE, "--clients", clients, "--depth", 1,
+            "uniform", "--value-size", servers.VALUE, "--clients", clients, "--depth", 1,
             "--warmup", "0s", "--duration", f"{seconds}s", "-o", "json",
             *([] if loads else ["--no-load"]))
 
     def load(self, name: str, seconds: float, clients: int, loads: bool = False) -> Any:
-        result = json.loads(compare.run(self.bench(name, seconds, clients, loads)))
+        result = json.loads(servers.run(self.bench(name, seconds, clients, loads)))
         if result["errors"] or result["not_found"]:
             sys.exit(f"strong: errors or missing keys in {name}: {result}")
         return result
@@ -95,18 +95,18 @@ class Nodes:
 
 
 def etcd_loads(options: argparse.Namespace, directory: str) -> dict[str, Callable[[], float]]:
-    if not compare.find_etcd(options.build):
+    if not servers.find_etcd(options.build):
         print("without etcd: run scripts/setup bench, and build anew")
         return {}
-    _, ports = compare.start_etcd(directory, options.build)
+    _, ports = servers.start_etcd(directory, options.build)
 
     def command(what: str, n_keys: int) -> list[str]:
         return list(map(str, [options.build / "tests/bench/etcd_bench", ports, what,
-                              options.clients, options.seconds, n_keys, compare.VALUE]))
+                              options.clients, options.seconds, n_keys, servers.VALUE]))
 
     def rate(what: str) -> float:
-        return float(json.loads(compare.run(command(what, options.keys)))["ops_per_s"])
-    compare.wait_until("etcd", lambda: subprocess.run(command("load", options.clients),
+        return float(json.loads(servers.run(command(what, options.keys)))["ops_per_s"])
+    servers.wait_until("etcd", lambda: subprocess.run(command("load", options.clients),
                                                       capture_output=True).returncode == 0)
     rate("load")
     return {f"etcd {what}": partial(rate, what) for what in ("put", "get")}
@@ -117,7 +117,7 @@ def run_rates(options: argparse.Namespace, nodes: Nodes) -> None:
     loads |= etcd_loads(options, nodes.server.directory)
     for name in LOADS:
         nodes.fill(name)
-    time.sleep(compare.SETTLE_S)
+    time.sleep(servers.SETTLE_S)
     rounds = [{name: loads[name]() for name in random.sample(list(loads), len(loads))}
               for _ in range(options.rounds)]
     for name in loads:
@@ -134,7 +134,7 @@ def run_syncs(options: argparse.Namespace, nodes: Nodes) -> None:
     """One round trip and one sync: a strong write needs what an lww write needs."""
     for name in "lww put", "strong put", "strong add":
         nodes.fill(name)
-        time.sleep(compare.SETTLE_S)  # comparisons of replicas send messages too
+        time.sleep(servers.SETTLE_S)  # comparisons of replicas send messages too
         metrics = "quoit_store_syncs_total", "quoit_peer_messages_total"
         before = [nodes.metric(metric) for metric in metrics]
         result = nodes.load(name, 3 * options.seconds, 1)
@@ -162,7 +162,7 @@ def pause_after(options: argparse.Namespace, nodes: Nodes, fault: signal.Signals
         nodes.server.processes[i] = nodes.server.processes.pop()
     for endpoint in nodes.endpoints.split(","):
         argv = [*nodes.command("put", "ready", 1, "-c", "all", "--direct")[:-1], endpoint]
-        compare.wait_until("the node", lambda: subprocess.run(argv, capture_output=True
+        servers.wait_until("the node", lambda: subprocess.run(argv, capture_output=True
                                                               ).returncode == 0, 60)
     return result
 
@@ -197,8 +197,7 @@ def main() -> None:
                 parts[name](options, Nodes(options, directory))
                 sys.stdout.flush()
             finally:
-                while compare.Server.running:
-                    compare.Server.running.pop().stop()
+                servers.stop_all()
 
 
 if __name__ == "__main__":

@@ -33,9 +33,9 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 from client import frame, load_schemas  # noqa: E402
-from compare import cpu_seconds  # noqa: E402
 from doors import TlsNodes, context  # noqa: E402
 from harness import wait_until  # noqa: E402
+from servers import cpu_seconds  # noqa: E402
 
 CPU_GOALS = {1: 1.35, 16: 1.2}  # by depth
 BACK_GOAL_S = 5

@@ -1,0 +1,152 @@
+"""servers: starts and stops what the benchmarks measure, on loopback, and reads its CPU time."""
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+
+TICKS = os.sysconf("SC_CLK_TCK")
+KEYS = 100_000
+VALUE = 100
+CLIENTS = 50
+SETTLE_S = 8  # what was loaded is moved to its place once nothing has come for five seconds
+
+
+def free_ports(n):
+    """Ports that are free now; the sockets are held until all are known."""
+    socks = [socket.socket() for _ in range(n)]
+    for s in socks:
+        s.bind(("127.0.0.1", 0))
+    ports = [s.getsockname()[1] for s in socks]
+    for s in socks:
+        s.close()
+    return ports
+
+
+def cpu_seconds(pids):
+    """User and system time, with that of ended children: Redis rewrites its file in one. A
+    process's own is read from its clock, because /proc tells it only in steps of 10 ms."""
+    total = 0
+    for pid in pids:
+        with open(f"/proc/{pid}/stat") as f:
+            fields = f.read().rsplit(")", 1)[1].split()
+        clock = ~pid << 3 | 2  # what clock_getcpuclockid() returns on Linux
+        total += time.clock_gettime(clock) + (int(fields[13]) + int(fields[14])) / TICKS
+    return total
+
+
+def wait_until(what, check, seconds=20):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        if check():
+            return
+        time.sleep(0.02)
+    sys.exit(f"bench: {what} did not come up in {seconds} s")
+
+
+class Server:
+    """Processes started for one case; stopped and removed with it."""
+
+    running = []
+
+    def __init__(self, directory):
+        Server.running.append(self)
+        self.directory = directory
+        self.processes = []
+
+    def start(self, argv, executable=None):
+        log = open(os.path.join(self.directory, f"log{len(self.processes)}"), "w")
+        self.processes.append(subprocess.Popen(argv, executable=executable, stdout=log, stderr=log,
+                                               cwd=self.directory))
+
+    def pids(self):
+        return [p.pid for p in self.processes]
+
+    def stop(self):
+        for p in self.processes:
+            p.send_signal(signal.SIGTERM)
+        for p in self.processes:
+            try:
+                p.wait(10)
+            except subprocess.TimeoutExpired:
+                p.kill()
+                p.wait()
+
+
+def stop_all():
+    while Server.running:
+        Server.running.pop().stop()
+
+
+# The stores that speak the protocol of Redis, and their programs; None where there is none. Redis
+# is one program under two names; the second is in redis-tools, which starts no service.
+RESP_PROGRAMS = {"redis": shutil.which("redis-server") or shutil.which("redis-check-rdb"),
+                 "valkey": shutil.which("valkey-server"), "kvrocks": shutil.which("kvrocks")}
+
+
+def resp_argv(store, durable):
+    """Durable: a write is synced before it is answered. All else is the store's default."""
+    switch = "yes" if durable else "no"
+    if store == "kvrocks":
+        return ["kvrocks", "--rocksdb.write_options.sync", switch]
+    return [f"{store}-server", "--save", "", "--appendonly", switch, "--appendfsync", "always"]
+
+
+def start_resp(directory, store, durable):
+    port = str(free_ports(1)[0])
+    server = Server(directory)
+    server.start(resp_argv(store, durable) + ["--bind", "127.0.0.1", "--port", port,
+                                              "--dir", directory], executable=RESP_PROGRAMS[store])
+    wait_until(store, lambda: subprocess.run(
+        ["redis-cli", "-p", port, "ping"], capture_output=True).stdout == b"PONG\n")
+    return server, port
+
+
+def find_etcd(build):
+    """With what puts load on it: `scripts/setup bench`, then build anew."""
+    return (os.path.exists(f"{build}/tests/bench/etcd_bench") and
+            shutil.which("etcd", path=f"{build}/tools:{os.environ['PATH']}"))
+
+
+def start_etcd(directory, build):
+    ports = free_ports(6)
+    urls = [f"http://127.0.0.1:{port}" for port in ports]
+    members = ",".join(f"e{i}={urls[3 + i]}" for i in range(3))
+    server = Server(directory)
+    for i in range(3):
+        server.start([find_etcd(build), "--name", f"e{i}", "--data-dir", f"{directory}/e{i}",
+                      "--listen-client-urls", urls[i], "--advertise-client-urls", urls[i],
+                      "--listen-peer-urls", urls[3 + i], "--initial-cluster", members,
+                      "--initial-advertise-peer-urls", urls[3 + i], "--log-level", "error"])
+    return server, ",".join(str(port) for port in ports[:3])
+
+
+def start_quoit(directory, build, n, with_http=False):
+    ports = free_ports(3 * n)
+    peers = ",".join(f"127.0.0.1:{p}" for p in ports[n:2 * n])
+    server = Server(directory)
+    server.http_ports = ports[2 * n:] if with_http else []
+    for i in range(n):
+        argv = [os.path.join(build, "server/quoitd"), "--data", os.path.join(directory, f"n{i}"),
+                "--name", f"n{i}", "--listen", f"127.0.0.1:{ports[i]}",
+                "--peer-listen", f"127.0.0.1:{ports[n + i]}", "--map-size", "4GiB",
+                "--http-listen", f"127.0.0.1:{ports[2 * n + i]}" if with_http else "off"]
+        if n > 1:
+            argv += ["--cluster", peers]
+        server.start(argv)
+    endpoints = ",".join(f"127.0.0.1:{p}" for p in ports[:n])
+    quoit = os.path.join(build, "client/quoit")
+    for p in ports[:n]:
+        wait_until("quoitd", lambda: subprocess.run(
+            [quoit, "--endpoints", f"127.0.0.1:{p}", "--timeout", "1s", "put", "ready", "1"],
+            capture_output=True).returncode == 0)
+    return server, endpoints
+
+
+def run(argv):
+    done = subprocess.run(argv, capture_output=True, text=True)
+    if done.returncode:
+        sys.exit(f"bench: {' '.join(argv)} failed:\n{done.stdout}{done.stderr}")
+    return done.stdout

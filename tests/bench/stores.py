@@ -1,0 +1,195 @@
+"""stores: those that are compared, each with its servers, its keys and its load generator.
+
+All get the same keys (key:000000000000 and so on) with random values of the same size. Every key
+is stored before anything is measured, and a get that finds nothing ends the benchmark.
+
+A case is a dict: op (get, set or add), clients, depth, durable, and perhaps keys and value (bytes).
+"""
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+
+import servers
+from servers import CLIENTS, KEYS, VALUE, run
+
+PREFIX = "key:"  # redis-benchmark knows no other
+PROBE_S = 0.1  # a run of redis-benchmark that takes this long tells its rate
+LOADING_BYTES = 8 << 20  # of values in flight at most while keys are stored: no node refuses that
+
+
+class Arm:
+    """One of those compared. Arms with the same setup() can take each other's place."""
+
+    nodes = 0  # of quoit
+
+    def __init__(self, keys=None):
+        """keys: in place of those of the case."""
+        self.own_keys = keys
+
+    def data(self, case):
+        return self.own_keys or case.get("keys", KEYS), case.get("value", VALUE)
+
+    def setup(self, case):
+        return *self.data(case), case["durable"], case["op"] == "add"
+
+    def start(self, build, case, directory):
+        """Starts self.server, stores the keys, and sets self.label."""
+        raise NotImplementedError
+
+    def aim(self, case):
+        """Chooses the load of the turns that follow."""
+        raise NotImplementedError
+
+    def generate(self, seconds):
+        """Returns ops and ops_per_s, as the load generator reports them."""
+        raise NotImplementedError
+
+    def load_for(self, seconds):
+        """Returns (ops/s, operations)."""
+        result = self.generate(seconds)
+        return result["ops_per_s"], result["ops"]
+
+    def cpu_of_each(self):
+        return [servers.cpu_seconds([pid]) for pid in self.server.pids()]
+
+    def measure(self, seconds, before=None):
+        """One turn. before: its CPU time counts from this earlier cpu_of_each()."""
+        before = before or self.cpu_of_each()
+        turn = self.generate(seconds)
+        each = [round(now - then, 4) for now, then in zip(self.cpu_of_each(), before)]
+        return {**turn, "cpu_s": sum(each), "cpu_s_each": each}
+
+
+def lone_bench(build):
+    return os.path.join(build, "tests/bench/lone_bench")
+
+
+class Resp(Arm):
+    """Redis, Valkey or Kvrocks, under redis-benchmark."""
+
+    def __init__(self, store, keys=None):
+        super().__init__(keys)
+        self.store = store
+
+    def start(self, build, case, directory):
+        self.build = build
+        self.server, self.port = servers.start_resp(directory, self.store, case["durable"])
+        version = re.search(r"\d+\.\d+", self.info(f"{self.store}_version"))[0]
+        self.label = f"{self.store.capitalize()} {version}"
+        self.store_keys(*self.data(case))
+
+    def info(self, name):
+        return re.search(rf"^{name}:(\S+)", run(["redis-cli", "-p", self.port, "info"]), re.M)[1]
+
+    def store_keys(self, keys, value):
+        """redis-benchmark would choose them at random, and leave out a third. Many keys share a
+        command, because Kvrocks syncs each command by itself."""
+        at_once = max(1, min(1000, LOADING_BYTES // value))
+        with subprocess.Popen(["redis-cli", "-p", self.port, "--pipe"], stdin=subprocess.PIPE,
+                              stdout=subprocess.DEVNULL) as cli:
+            for first in range(0, keys, at_once):
+                words = [b"MSET"]
+                for i in range(first, min(first + at_once, keys)):
+                    words += b"%s%012d" % (PREFIX.encode(), i), random.randbytes(value)
+                cli.stdin.write(b"*%d\r\n" % len(words) +
+                                b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
+        if cli.returncode:
+            sys.exit(f"bench: {self.label} did not store its keys")
+
+    def aim(self, case):
+        self.case = case
+        keys, value = self.data(case)
+        self.command = ["redis-benchmark", "-p", self.port, "-d", str(value), "-r", str(keys),
+                        "-c", str(case["clients"]), "-t", case["op"], "-P", str(case["depth"]),
+                        "--csv"]
+        self.n_least = n = case["clients"] * case["depth"]
+        while n / self.load_n(n) < PROBE_S:
+            n *= 4
+
+    def load_n(self, n):
+        """Returns the rate. The generator's clock counts milliseconds, so that may be infinite."""
+        text = run(self.command + ["-n", str(n)])
+        self.ops_per_s = float(text.splitlines()[-1].split(",")[1].strip('"'))
+        return self.ops_per_s
+
+    def generate(self, seconds):
+        if self.case.get("blocking"):
+            return json.loads(run([lone_bench(self.build), "resp", self.port, str(seconds),
+                                   *map(str, self.data(self.case))]))
+        # It wants a number of operations: those that took as long the last time.
+        n = max(self.n_least, int(self.ops_per_s * seconds))
+        return {"ops": n, "ops_per_s": self.load_n(n)}
+
+    def measure(self, seconds, before=None):
+        turn = super().measure(seconds, before)
+        if self.info("keyspace_misses") != "0":
+            sys.exit(f"bench: {self.label} was asked for keys that it does not have")
+        return turn
+
+
+class Quoit(Arm):
+    def __init__(self, nodes, strong=False, keys=None, level=None):
+        super().__init__(keys)
+        self.nodes = nodes
+        self.strong = strong
+        self.level = level
+        self.label = "quoit"
+
+    def start(self, build, case, directory):
+        self.build = build
+        self.server, self.endpoints = servers.start_quoit(directory, build, self.nodes)
+        quoit = [os.path.join(build, "client/quoit"), "--endpoints", self.endpoints]
+        keys, value = self.data(case)
+        self.bench = quoit + ["bench", "--keys", str(keys), "--value-size", str(value),
+                              "--prefix", PREFIX, "--warmup", "0s", "-o", "json"]
+        if self.strong:
+            run(quoit + ["admin", "bucket", "create", "strong", "--kind", "strong"])
+            self.bench += ["--bucket", "strong"]
+        if case["op"] == "add":
+            self.bench += ["--write", "add"]
+        clients, depth = (CLIENTS, 16) if CLIENTS * 16 * value < LOADING_BYTES else (4, 1)
+        run(self.bench + ["--clients", str(clients), "--depth", str(depth), "--reads", "100",
+                          "--duration", "100ms", "--timeout", "60s"])
+
+    def aim(self, case):
+        self.case = case
+        self.command = self.bench + ["--clients", str(case["clients"]), "--depth",
+                                     str(case["depth"]), "--no-load",
+                                     "--reads", "100" if case["op"] == "get" else "0"]
+        if self.level:
+            self.command += ["-c", self.level]
+
+    def generate(self, seconds):
+        if self.case.get("blocking"):
+            return json.loads(run([lone_bench(self.build), "quoit", self.endpoints, str(seconds),
+                                   *map(str, self.data(self.case))]))
+        text = run(self.command + ["--duration", f"{round(seconds * 1000)}ms"])
+        result = json.loads(text)
+        if result["errors"] or result["not_found"]:
+            sys.exit(f"bench: errors or missing keys in {text}")
+        return {"ops": result["ops"], "ops_per_s": result["ops_per_s"]}
+
+
+class Etcd(Arm):
+    """Three members, under etcd_bench. Puts only."""
+
+    def start(self, build, case, directory):
+        self.server, self.ports = servers.start_etcd(directory, build)
+        self.program = os.path.join(build, "tests/bench/etcd_bench")
+        version = re.search(r"\d+\.\d+", run([servers.find_etcd(build), "--version"]))[0]
+        self.label = f"etcd {version}"
+        servers.wait_until("etcd", lambda: subprocess.run(self.load("load", 1, 1, 1),
+                                                          capture_output=True).returncode == 0)
+        run(self.load("load", 256, 1, KEYS))
+
+    def load(self, what, clients, seconds, keys):
+        return [self.program, self.ports, what, str(clients), str(seconds), str(keys), str(VALUE)]
+
+    def aim(self, case):
+        self.clients = case["clients"]
+
+    def generate(self, seconds):
+        return json.loads(run(self.load("put", self.clients, seconds, KEYS)))
