@@ -146,8 +146,11 @@ struct op_strong {
     uint64_t arrival;            /* its number among the requests that were queued here */
     uint64_t covers;             /* requests up to this number came before the round began */
     uint64_t term;               /* of the round */
-    struct version open;         /* the client's write, if its round has failed; else none */
-    struct wire_update_result result;    /* of the client's write, once that is chosen */
+    struct version open;         /* the record that carries it, while that may become chosen */
+    bool changes;                /* it was judged to change the key */
+    bool is_chosen;              /* `open` is chosen: only the answer is left to give */
+    int error;                   /* it was judged to fail with this error; 0: it has a result */
+    struct wire_update_result result;    /* as it was judged */
     struct blob *shown;                  /* holds result.value */
     struct blob *found[LIMIT_SLOTS_MAX]; /* QUESTION: copies of the whole records that came */
 };

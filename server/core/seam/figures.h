@@ -66,6 +66,9 @@
       "expired.")                                                                                  \
     X(n_rewritten, counter, "quoit_strong_restamped_records_total",                                \
       "Records that this node wrote again as leader, to settle them.")                             \
+    X(n_batched, counter, "quoit_strong_batched_requests_total",                                   \
+      "Requests that this node, as leader, carried out in one round with an earlier write of "     \
+      "their key.")                                                                                \
     X(n_conflicts, counter, "quoit_strong_conflicts_total",                                        \
       "Conditions that failed at this node as leader.")                                            \
     X(n_repeats, counter, "quoit_strong_repeated_writes_total",                                    \
