@@ -178,6 +178,9 @@ void arena_reset(struct arena *a, size_t budget)
 {
     struct arena_chunk *keep = NULL;
 
+    a->budget = budget;
+    if (a->used == 0) /* as after a get or a put, which borrow from their frame */
+        return;
     while (a->head) {
         struct arena_chunk *chunk = a->head;
         a->head = chunk->next;
@@ -190,7 +193,6 @@ void arena_reset(struct arena *a, size_t budget)
         }
     }
     a->head = keep;
-    a->budget = budget;
     a->used = 0;
 }
 

@@ -17,32 +17,24 @@
 #include <assert.h>
 
 /* A call would cost more than most of these functions, and would force the cursor into memory. */
+#ifdef __OPTIMIZE__
 #define DIRECT_INLINE static inline __attribute__((always_inline, unused))
+#else
+#define DIRECT_INLINE static inline __attribute__((unused))
+#endif
 
 #define VARINT_MORE 0x80u /* in a byte of a varint: another byte follows */
 #define VARINT_BITS 7u    /* of the number, in each byte */
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-/* The largest envelope. Each message zeroes one, so a larger part of it must be a @pointer. */
-#define DIRECT_ENVELOPE_BYTES_MAX 320u
-/* Compilers zero this much with plain stores, and more with a string instruction that starts
- * slowly. */
-#define DIRECT_ZERO_BYTES 64u
+/* The largest struct of an operation or a result. Each message zeroes room for it, so a larger one
+ * must be a @pointer. */
+#define DIRECT_UNION_BYTES_MAX 192u
 
-_Static_assert(sizeof(struct wire_request) <= DIRECT_ENVELOPE_BYTES_MAX &&
-                   sizeof(struct wire_response) <= DIRECT_ENVELOPE_BYTES_MAX,
+_Static_assert(sizeof((struct wire_request){0}.u) <= DIRECT_UNION_BYTES_MAX &&
+                   sizeof((struct wire_response){0}.u) <= DIRECT_UNION_BYTES_MAX,
                "a new operation must not make gets slower");
-
-DIRECT_INLINE void direct_zero(void *envelope, size_t len)
-{
-    uint8_t *bytes = envelope;
-
-#pragma GCC unroll 8
-    for (; len > DIRECT_ZERO_BYTES; len -= DIRECT_ZERO_BYTES, bytes += DIRECT_ZERO_BYTES)
-        memset(bytes, 0, DIRECT_ZERO_BYTES);
-    memset(bytes, 0, len);
-}
 
 struct direct_in {
     const uint8_t *at, *end;

@@ -1,11 +1,12 @@
 /* wire_fixed: what the messages of fixed layout share: the numbers of their forms, their head, keys
- * and numbers. Private to wire_data.c, which draws the layout, wire_lead.c and wire_direct.h. */
+ * and numbers. Private to proto/; wire_data.c draws the layout. */
 #ifndef QUOIT_PROTO_WIRE_FIXED_H
 #define QUOIT_PROTO_WIRE_FIXED_H
 
 #include "proto/frame.h"
 #include "proto/wire.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <limits.h>
 
@@ -140,6 +141,22 @@ static inline int put_frame(struct buf *out, size_t len, uint8_t **ret)
 }
 
 /* ---- unpacking ----------------------------------------------------------------------------- */
+
+/* Compilers zero this much with plain stores, and more with a string instruction that starts
+ * slowly. */
+#define ZERO_STEP_BYTES 64u
+
+/* Zeroes the plain struct of a message, whose size is a constant. */
+static inline void zero_message(void *message, size_t len)
+{
+    uint8_t *bytes = message;
+
+    assert(bytes); /* or gcc warns of the NULL that its own sanitizer tests for */
+#pragma GCC unroll 8
+    for (; len > ZERO_STEP_BYTES; len -= ZERO_STEP_BYTES, bytes += ZERO_STEP_BYTES)
+        memset(bytes, 0, ZERO_STEP_BYTES);
+    memset(bytes, 0, len);
+}
 
 static inline struct version take_version(const uint8_t **from)
 {

@@ -11,6 +11,7 @@
  * Gets, puts and requests for a leader have forms of their own: wire_data.c, wire_lead.c.
  */
 #include "proto/wire_data.h"
+#include "proto/wire_fixed.h"
 #include "proto/wire_pb.h"
 
 /* ---- records ------------------------------------------------------------------------------- */
@@ -187,7 +188,7 @@ static int unpack_message(struct slice body, struct arena *arena, struct wire_pe
 
 int wire_peer_unpack(struct slice body, struct arena *arena, struct wire_peer *ret)
 {
-    memset(ret, 0, sizeof(*ret));
+    zero_message(ret, sizeof(*ret));
     if (body.len > 0 && body.data[0] == 0)
         return wire_data_unpack(body, ret);
     return unpack_message(body, arena, ret);

@@ -185,7 +185,7 @@ def functions(m: Message) -> list[str]:
             *function(f"bool wire_direct_unpack_{name}(struct slice body, {plain} *ret)",
                       ["struct pb_reader r = {0};",
                        *block("if (body.len > LIMIT_FRAME_BYTES)", ["return false;"]),
-                       "direct_zero(ret, sizeof(*ret));", f"read_{name}(body, &r, ret);",
+                       "zero_message(ret, sizeof(*ret));", f"read_{name}(body, &r, ret);",
                        "return !r.error;"]),
             *function(f"int wire_direct_pack_{name}(const {plain} *from, struct buf *out)",
                       pack_body(m))]

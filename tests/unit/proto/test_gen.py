@@ -83,6 +83,21 @@ def a_local_value_shares_no_number_with_one_that_is_sent():
     equal(refusal(text % 11), "accepted")
 
 
+def a_direct_message_has_only_what_its_codec_can_do():
+    text = ("message P { // @when\n  bool p = 1;\n}\nmessage Q {\n  bool q = 1;\n}\n"
+            "message A { // @direct\n  %s\n}")
+    equal(refusal(text % "uint32 a = 2047; // @max(3)"), "accepted")
+    for line, why in [
+            ("repeated uint32 a = 1; // @max(3)", "9: a: a direct message has no list"),
+            ("bytes a = 1; // @secret", "9: a: a direct message has no list, @secret"),
+            ("uint32 a = 2048;", "9: a: a direct message has no number above 2047"),
+            ("uint32 a = 1; // @hand(read)", "8: A: a direct message needs a field, and takes"),
+            ("Q a = 1;", "9: a: it is always sent, so Q needs @direct too"),
+            ("P a = 1;", "9: a: only an envelope may hold P")]:
+        told = refusal(text % line)
+        check(told.startswith("t.proto:" + why), f"{line}: {told}")
+
+
 def messages_of_one_name_share_their_members():
     text = """message A { // @struct(wire_s)
   uint32 x = 1;
@@ -102,6 +117,7 @@ message B { // @struct(wire_s)
 
 PROGRAM = r"""
 #include "proto/wire_copy.h"
+#include "tests/unit/proto/both_ways.h"
 #include <stdio.h>
 
 static void through_the_wire(const char *note, size_t n_tags)
@@ -129,8 +145,27 @@ static void through_the_wire(const char *note, size_t n_tags)
            back.u.job.tags[1].data[0], back.u.job.bits[0], back.u.job.bits[1]);
 }
 
+static void directly(const char *hint)
+{
+    struct wire_request req = {.op = OP_GET, .key.partition = slice_str("k"), .late = 7,
+                               .hint = slice_str(hint), .owner.b[3] = 5}, back;
+    struct buf out = {0};
+
+    if (wire_direct_pack_request(&req, &out) != 0 || !request_packs_agree(&req))
+        return;
+    struct slice body = slice_from(buf_slice(&out), 4);
+    if (!request_ways_agree(body))
+        return;
+    if (wire_direct_unpack_request(body, &back))
+        printf("%zu %u %d\n", back.hint.len, back.late, back.owner.b[3]);
+    else
+        puts("declined");
+}
+
 int main(void)
 {
+    directly("four");
+    directly("longer");
     through_the_wire("four", 2);
     through_the_wire("longer", 2);
     through_the_wire("four", 3);
@@ -140,7 +175,7 @@ int main(void)
 
 
 def a_new_field_is_one_line_of_the_schema():
-    """It is packed, checked, unpacked and copied."""
+    """It is packed, checked, unpacked and copied; in a direct message also by the direct way."""
     with tempfile.TemporaryDirectory() as folder:
         out = Path(folder, "proto")
         out.mkdir()
@@ -149,7 +184,11 @@ def a_new_field_is_one_line_of_the_schema():
             path.write_text((ROOT / "proto" / path.name).read_text().replace(
                 "message JobRequest {\n", "message JobRequest {\n  bytes note = 98; // @text(4)\n"
                 "  repeated bytes tags = 99; // @max(2)\n"
-                "  repeated bool bits = 97; // @max(2)\n"))
+                "  repeated bool bits = 97; // @max(2)\n").replace(
+                "  Level level = 2;\n}\nmessage GetResult", "  Level level = 2;\n"
+                "  bytes hint = 99; // @text(4)\n  bytes owner = 9; // @id @optional\n"
+                "}\nmessage GetResult").replace(
+                "  oneof op {", "  fixed32 late = 2047;\n  oneof op {"))
         (out / "main.c").write_text(PROGRAM)
         subprocess.run([sys.executable, "-B", gen_wire.__file__, out, *schemas], check=True)
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
@@ -161,7 +200,8 @@ def a_new_field_is_one_line_of_the_schema():
                        check=True)
         told = subprocess.run([out / "main"], capture_output=True, text=True, check=True).stdout
     equal(told.splitlines(),
-          ["four 2 b 01", "the request is malformed: note is too long, or is not printable ASCII",
+          ["4 7 5", "declined", "four 2 b 01",
+           "the request is malformed: note is too long, or is not printable ASCII",
            "the request is malformed: tags has too many entries"])
 
 
@@ -170,5 +210,6 @@ if __name__ == "__main__":
           a_mistake_is_refused_with_its_line,
           a_oneof_must_say_which_field_is_sent,
           a_local_value_shares_no_number_with_one_that_is_sent,
+          a_direct_message_has_only_what_its_codec_can_do,
           messages_of_one_name_share_their_members,
           a_new_field_is_one_line_of_the_schema], [])
