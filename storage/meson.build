@@ -18,6 +18,7 @@ storage_sources = files(
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
+  'lmdb/read_index.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_layout.c',
   'lmdb/store_lmdb_others.c',
   'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',

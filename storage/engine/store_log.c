@@ -31,6 +31,10 @@
 #define LOG_DIR_NAME "log"
 #define TABLES_PART_OF_FILE 4u
 #define TABLES_PART_OF_MEMORY 16u
+/* The read indexes of all owners take at most this part of the node's memory, and at most this many
+ * bytes: enough for 16 million records. */
+#define INDEX_PART_OF_MEMORY 64u
+#define INDEX_BYTES_MAX (256ull << 20)
 
 void store_log_fail(struct store_log *s, const char *sentence)
 {
@@ -355,6 +359,8 @@ static int start(struct store_log *s, const struct store_log_options *o, char *w
         return r;
     s->log_shares_disk = share_disk(s->dir, log_dir);
     log.bytes_max = choose_sizes(s, o);
+    lmdb_index_reads(&s->env, s->n_owners,
+                     clamp(s->memory_bytes / INDEX_PART_OF_MEMORY, 0, INDEX_BYTES_MAX));
     r = store_log_recover(s, &log, why);
     if (r < 0)
         return r;

@@ -60,7 +60,7 @@ void store_log_read_end(struct store *store, uint32_t queue)
 static int tables_find(const struct part *p, uint64_t token, struct slice store_key,
                        const struct memtable_entry **ret)
 {
-    int found = table_find(p->active, token, store_key, ret);
+    int found = table_is_empty(p->active) ? 0 : table_find(p->active, token, store_key, ret);
 
     if (found == 0 && p->frozen && !table_is_behind(p->frozen, token))
         found = table_find(p->frozen, token, store_key, ret);
@@ -74,7 +74,7 @@ static uint64_t disk_hidden_by(const struct part *p, uint64_t token)
 
     for (int i = 0; i < 2 && tables[i]; i++) {
         bool done;
-        uint64_t lsn = table_wiped(tables[i], token, &done);
+        uint64_t lsn = tables[i]->n_wipes ? table_wiped(tables[i], token, &done) : 0;
 
         if (lsn && !done && !table_is_behind(tables[i], token))
             return lsn;
@@ -91,7 +91,7 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
               struct state *ret, uint64_t *ret_lsn)
 {
     struct part *p = &s->parts[queue];
-    const struct memtable_entry *e;
+    const struct memtable_entry *e = NULL;
     uint64_t hidden_by;
     struct state disk;
     int found, r;
@@ -119,7 +119,7 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
 bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key)
 {
     const struct part *p = &s->parts[queue];
-    const struct memtable_entry *e;
+    const struct memtable_entry *e = NULL;
 
     if (disk_hidden_by(p, token))
         return false;

@@ -9,7 +9,7 @@
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
  *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
- *   store_lmdb_layout.c what sifts and holes know of LMDB's pages
+ *   store_lmdb_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact) and "zones" (number -> summary,
@@ -61,6 +61,9 @@ struct lmdb_env {
     /* As of the last commit: the file's bytes on disk, up to its last page; that commit's
      * number. */
     _Atomic uint64_t file_bytes, newest;
+    /* Number of the last commit that changes records, set before that commit; 0: none since open. */
+    _Atomic uint64_t edition;
+    uint32_t n_indexes;             /* the first queues, which have a read index */
     _Atomic uint64_t others_oldest; /* oldest commit that another process reads; 0: none */
     struct token_space space;       /* valid once knows_tokens is set; never changes after that */
     atomic_bool knows_tokens;
@@ -95,6 +98,9 @@ struct slice lmdb_fact_name(struct slice name, uint8_t out[META_NAME_BYTES_MAX])
 
 /* ---- reading: store_lmdb_read.c, store_lmdb_walk.c; all of a queue from one thread ---- */
 
+/* Gives each of the first n queues an index of the records that it reads (read_index.h), of at most
+ * `bytes` in all. Call before their first read. */
+void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes);
 /* Opens another snapshot for the queue. Later reads use it; bytes borrowed from earlier snapshots
  * stay valid until lmdb_snapshots_end. 0, -ERR_FULL (too many), -ERR_IO, ... */
 int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue);

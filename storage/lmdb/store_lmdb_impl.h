@@ -4,6 +4,7 @@
 
 #include <lmdb.h>
 
+#include "storage/lmdb/read_index.h"
 #include "storage/lmdb/store_lmdb_env.h"
 
 /* Snapshots that one queue may hold between two read_end. */
@@ -13,7 +14,9 @@ struct reader {
     MDB_txn *txn[SNAPSHOTS_MAX];
     unsigned n_txn, n_open;  /* transactions made; those open, of which the last is current */
     bool broken;             /* the current one met a damaged page: LMDB refuses its further use */
+    bool uses_index;         /* the current one shows the edition of `index` */
     _Atomic uint64_t oldest; /* any thread: commit number of its oldest snapshot; 0: none */
+    struct read_index index;
 } __attribute__((aligned(64)));
 
 static inline MDB_val lmdb_val(struct slice s)
@@ -49,11 +52,17 @@ void lmdb_readers_deinit(struct lmdb_env *e);
 /* ---- store_lmdb_layout.c ---- */
 
 #define LMDB_PAGE_HEADER_BYTES 16u
+#define LMDB_ENTRY_HEADER_BYTES 8u /* before a key in a leaf page */
 
 /* False: nothing may be read from a page but what LMDB hands out. */
 bool lmdb_layout_is_known(void);
 /* For a value on pages of its own: true if their header fits it; then sets the number of the first
  * page. is_new: the present transaction has put the value. The layout must be known. */
 bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint64_t *ret_first);
+/* For a value that LMDB has found under a key of key_len bytes: its entry in the leaf page, or NULL
+ * if the value has pages of its own. The layout must be known. */
+const void *lmdb_entry_of(struct slice value, size_t key_len);
+/* True if the entry has this key, and its value behind the key; then sets *ret to the value. */
+bool lmdb_entry_value(const void *entry, struct slice key, struct slice *ret);
 
 #endif

@@ -1,9 +1,15 @@
 /* store_lmdb_layout: what the store knows of LMDB's pages, which lmdb.h does not promise.
  *
- * Two things need it: punching holes (store_lmdb_holes.c) and removing a damaged entry
- * (store_lmdb_sift.c). With a wrong idea of the layout either would destroy intact records. So both
- * are left undone unless the library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer
- * page header, and its previews call themselves 0.9.90.
+ * Three things need it: punching holes (store_lmdb_holes.c), removing a damaged entry
+ * (store_lmdb_sift.c), and reading a record at a known address (store_lmdb_read.c). With a wrong
+ * idea of the layout the first two would destroy intact records. So all are left undone unless the
+ * library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer page header, and its previews
+ * call themselves 0.9.90.
+ *
+ * A small value lies in its entry of a leaf page, whose numbers are in the machine's byte order:
+ *
+ *   0                  4          6                8
+ *   | length of value  | flags, 0 | length of key  | the key ... | the value ...
  *
  * A large value lies on pages of its own, behind one header in the machine's byte order:
  *
@@ -19,6 +25,14 @@
 #define PAGE_COUNT_AT 12u
 #define PAGE_FLAG_OVERFLOW 0x04u
 #define PAGE_FLAG_DIRTY 0x10u
+#define PAGE_BYTES_MIN 4096u
+
+struct entry_header {
+    uint32_t value_len;
+    uint16_t flags, key_len;
+};
+
+_Static_assert(sizeof(struct entry_header) == LMDB_ENTRY_HEADER_BYTES, "it has no padding");
 
 bool lmdb_layout_is_known(void)
 {
@@ -51,5 +65,25 @@ bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint
         n != (LMDB_PAGE_HEADER_BYTES + value->mv_size + page_bytes - 1) / page_bytes)
         return false;
     memcpy(ret_first, page, sizeof(*ret_first));
+    return true;
+}
+
+/* A value on pages of its own begins right behind a page header, where no entry's value can. */
+const void *lmdb_entry_of(struct slice value, size_t key_len)
+{
+    if ((uintptr_t)value.data % PAGE_BYTES_MIN == LMDB_PAGE_HEADER_BYTES)
+        return NULL;
+    return value.data - key_len - LMDB_ENTRY_HEADER_BYTES;
+}
+
+bool lmdb_entry_value(const void *entry, struct slice key, struct slice *ret)
+{
+    const uint8_t *its_key = (const uint8_t *)entry + LMDB_ENTRY_HEADER_BYTES;
+    struct entry_header h;
+
+    memcpy(&h, entry, sizeof(h));
+    if (h.flags != 0 || !slice_equal(slice_of(its_key, h.key_len), key))
+        return false;
+    *ret = slice_of(its_key + h.key_len, h.value_len);
     return true;
 }

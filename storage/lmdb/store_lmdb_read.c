@@ -6,8 +6,14 @@
  * LMDB shows a transaction to readers only after its meta page is on disk, so whatever is read is
  * durable.
  *
- * Each get searches from the root. Sorting a wake-up's gets for one cursor is 4 to 13 % slower:
- * keys are hashed, so two gets rarely share a leaf. Prefetching a page gains nothing in a node.
+ * A get asks the queue's read index for the record's address, and else searches from the root.
+ * Sorting a wake-up's gets for one cursor is 4 to 13 % slower: keys are hashed, so two gets rarely
+ * share a leaf.
+ *
+ * The index only replaces the search. All snapshots of one edition have the same pages of records,
+ * so an address leads to the very bytes that a search would find, and the open snapshot keeps them
+ * in place. A commit announces its edition before it can be seen. So a snapshot at or after the
+ * last announced commit shows that edition; an older one does without the index.
  *
  * Lengths and checksums are verified before anything is returned. A page that LMDB
  * itself rejects is -ERR_CORRUPT and makes the snapshot unusable; a page that is missing from the
@@ -19,6 +25,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "storage/disk/fault_guard.h"
 
@@ -26,6 +33,24 @@
 #define AHEAD_FROM_BYTES (16u << 10)
 /* Bytes per madvise call: the kernel's default read-ahead, and its limit for one call. */
 #define AHEAD_STEP_BYTES (128u << 10)
+/* Most pages of a record, on a system with the smallest pages. */
+#define RECORD_PAGES_MAX ((RECORD_HEADER_BYTES_MAX + LIMIT_VALUE_BYTES) / 4096u + 1)
+#define CACHE_LINE_BYTES 64u
+/* Bytes of an entry that are asked for at once: its key and a small value. */
+#define ENTRY_PREFETCH_BYTES (4 * CACHE_LINE_BYTES)
+
+/* True if the pages from `at` to `end` are in memory. Asking costs a tenth of a needless advice. */
+static bool is_in_memory(uintptr_t at, uintptr_t end, uintptr_t page)
+{
+    unsigned char present[RECORD_PAGES_MAX];
+    size_t n = (end - at + page - 1) / page, i = 0;
+
+    if (n > sizeof(present) || mincore((void *)at, end - at, present) != 0)
+        return false;
+    while (i < n && (present[i] & 1))
+        i++;
+    return i == n;
+}
 
 /* The map has no read-ahead, because most records are small and scattered; a large record would
  * wait for each page in turn. The first page is left out on purpose: waiting for a page that is
@@ -35,7 +60,10 @@ static void read_ahead(struct slice bytes)
     uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), at = (uintptr_t)bytes.data;
     uintptr_t end = at + bytes.len;
 
-    for (at += page - at % page; at < end; at += AHEAD_STEP_BYTES)
+    at += page - at % page;
+    if (at >= end || is_in_memory(at, end, page))
+        return;
+    for (; at < end; at += AHEAD_STEP_BYTES)
         (void)madvise((void *)at, end - at < AHEAD_STEP_BYTES ? end - at : AHEAD_STEP_BYTES,
                       MADV_WILLNEED);
 }
@@ -61,14 +89,24 @@ void lmdb_readers_deinit(struct lmdb_env *e)
     for (uint32_t q = 0; e->readers && q < e->n_queues; q++) {
         for (unsigned i = 0; i < e->readers[q].n_txn; i++)
             mdb_txn_abort(e->readers[q].txn[i]);
+        read_index_deinit(&e->readers[q].index);
     }
     free(e->readers);
     e->readers = NULL;
 }
 
+void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes)
+{
+    assert(n <= e->n_queues);
+    e->n_indexes = lmdb_layout_is_known() ? n : 0;
+    for (uint32_t q = 0; q < e->n_indexes; q++)
+        e->readers[q].index.bytes_max = (size_t)(bytes / n);
+}
+
 int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
 {
     struct reader *r = &e->readers[queue];
+    uint64_t edition;
     int rc;
 
     if (r->n_open == SNAPSHOTS_MAX)
@@ -81,8 +119,11 @@ int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
     }
     if (rc != 0)
         return lmdb_err(rc);
-    if (r->n_open == 0)
-        atomic_store_explicit(&r->oldest, mdb_txn_id(r->txn[0]), memory_order_relaxed);
+    /* Both in full order, so that the edition is read after the snapshot was taken. */
+    atomic_store(&r->oldest, mdb_txn_id(r->txn[0]));
+    edition = atomic_load(&e->edition);
+    r->uses_index = queue < e->n_indexes && edition <= mdb_txn_id(r->txn[r->n_open]);
+    read_index_turn(&r->index, edition);
     r->n_open++;
     r->broken = false;
     return 0;
@@ -126,20 +167,55 @@ MDB_txn *lmdb_snapshot_txn(struct lmdb_env *e, uint32_t queue)
     return r->txn[r->n_open - 1];
 }
 
-int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)
+/* Finds a record by a search. Returns an LMDB code. */
+static int search(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct slice *ret)
 {
     MDB_val k = lmdb_val(store_key), v;
+    int rc = mdb_get(lmdb_snapshot_txn(e, queue), e->kv, &k, &v);
+
+    if (rc == 0)
+        *ret = lmdb_slice(v);
+    return rc;
+}
+
+/* Like search, but asks the queue's index first, and adds what it had to search for. */
+static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key,
+                        struct slice *ret)
+{
+    struct read_index *index = &e->readers[queue].index;
+    uint64_t hash = XXH3_64bits(store_key.data, store_key.len);
+    const uint8_t *entry = read_index_find(index, hash);
+    int rc;
+
+    for (size_t at = CACHE_LINE_BYTES; entry && at < ENTRY_PREFETCH_BYTES; at += CACHE_LINE_BYTES)
+        __builtin_prefetch(entry + at);
+    if (entry && lmdb_entry_value(entry, store_key, ret))
+        return 0;
+    rc = search(e, queue, store_key, ret);
+    entry = rc == 0 ? lmdb_entry_of(*ret, store_key.len) : NULL;
+    if (entry)
+        read_index_add(index, hash, entry,
+                       atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes);
+    return rc;
+}
+
+int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)
+{
+    struct reader *reader = &e->readers[queue];
+    struct slice record;
     int rc, r = 0;
 
+    assert(reader->n_open > 0);
     *ret = (struct state){0};
     fault_guard_enter();
-    rc = mdb_get(lmdb_snapshot_txn(e, queue), e->kv, &k, &v);
+    rc = reader->uses_index ? find_indexed(e, queue, store_key, &record)
+                            : search(e, queue, store_key, &record);
     if (rc == 0)
-        r = lmdb_record_decode(store_key, lmdb_slice(v), ret);
+        r = lmdb_record_decode(store_key, record, ret);
     fault_guard_leave();
     if (rc == 0 || rc == MDB_NOTFOUND)
         return r;
-    e->readers[queue].broken = true;
+    reader->broken = true;
     return lmdb_err(rc);
 }
 

@@ -34,9 +34,7 @@
 
 /* Most damaged entries in a row that the look-ahead passes to find an intact one: a few pages. */
 #define SIFT_RUN_MAX 1024u
-/* The layout of LMDB 0.9 (store_lmdb_layout.c): the header before a key in a leaf page, and the
- * page number that stands in for an overflow value. */
-#define NODE_HEADER_BYTES 8u
+/* The page number that stands in for an overflow value in LMDB 0.9 (store_lmdb_layout.c). */
 #define PAGE_NUMBER_BYTES 8u
 
 static void sift_init(struct lmdb_sift *w, struct store_range range, struct slice after)
@@ -278,7 +276,7 @@ struct spot {
 
 static void look_at_neighbour(struct spot *s, const MDB_val *key)
 {
-    const uint8_t *other = (const uint8_t *)key->mv_data - NODE_HEADER_BYTES;
+    const uint8_t *other = (const uint8_t *)key->mv_data - LMDB_ENTRY_HEADER_BYTES;
 
     s->below = s->below || other >= s->end;
     s->clear = s->clear && (other < s->start || other >= s->end);
@@ -322,7 +320,7 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     if (rc != 0)
         return rc;
     s.page_bytes = (ptrdiff_t)st.ms_psize;
-    s.start = (const uint8_t *)k.mv_data - NODE_HEADER_BYTES;
+    s.start = (const uint8_t *)k.mv_data - LMDB_ENTRY_HEADER_BYTES;
     s.end = (const uint8_t *)k.mv_data + k.mv_size;
     *ret = v.mv_data == s.end || lmdb_value_pages(&v, st.ms_psize, false, &page);
     s.end += v.mv_data == s.end ? v.mv_size : PAGE_NUMBER_BYTES;

@@ -116,6 +116,8 @@ int lmdb_txn_commit(struct lmdb_txn *t)
         mdb_txn_abort(t->txn);
         return rc;
     }
+    if (t->touched) /* before the commit, so that no reader sees it and not its edition */
+        atomic_store(&e->edition, mdb_txn_id(t->txn));
     rc = commit(t->txn);
     if (rc != 0)
         return rc;
@@ -257,6 +259,7 @@ int lmdb_txn_fence(struct lmdb_txn *t, struct slice store_key, struct lmdb_fence
     ret->key[store_key.len] = 0;
     k.mv_size = store_key.len + 1;
     rc = mdb_cursor_put(t->kv, &k, &v, MDB_NOOVERWRITE);
+    t->touched = true;
     if (rc == 0)
         ret->len = k.mv_size;
     return rc == MDB_KEYEXIST ? 0 : rc;

@@ -15,6 +15,8 @@ model_tests = {
   'log_damage': log_rig_dep,
   'store': store_rig_dep,
   'store_crash': store_rig_dep,
+  'store_index': [store_rig_dep, declare_dependency(
+    link_args: ['-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=XXH3_64bits'])],
   'store_memory': [store_rig_dep, wrap_malloc_dep,
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
   'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],
@@ -50,7 +52,8 @@ fault_tests = {
   'store_log': ['test_store_log.c', [fault_dep, declare_dependency(
     link_args: ['-Wl,--wrap=lmdb_snapshot_next', '-Wl,--wrap=log_append',
       '-Wl,--wrap=getrusage', '-Wl,--wrap=lmdb_walk_next', '-Wl,--wrap=log_segment_read',
-      '-Wl,--wrap=log_stop', '-Wl,--wrap=pace_rest_ms', '-Wl,--wrap=madvise'])]],
+      '-Wl,--wrap=log_stop', '-Wl,--wrap=pace_rest_ms', '-Wl,--wrap=madvise',
+      '-Wl,--wrap=mincore'])]],
   'store_log_damage': ['test_store_log_damage.c', fault_dep],
   'store_log_full': ['test_store_log_full.c', fault_dep],
   'store_log_io': ['test_store_log_io.c', fault_dep],

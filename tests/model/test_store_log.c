@@ -684,6 +684,22 @@ int __wrap_madvise(void *at, size_t len, int advice)
     return __real_madvise(at, len, advice);
 }
 
+int __real_mincore(void *at, size_t len, unsigned char *present);
+int __wrap_mincore(void *at, size_t len, unsigned char *present);
+
+/* Of the pages asked about, the last one seems not to be in memory, and no other. */
+static bool last_page_is_cold;
+
+int __wrap_mincore(void *at, size_t len, unsigned char *present)
+{
+    size_t last = (len - 1) / (size_t)sysconf(_SC_PAGESIZE);
+    int r = __real_mincore(at, len, present);
+
+    memset(present, 1, last);
+    present[last] = !last_page_is_cold;
+    return r;
+}
+
 static void load_large(struct rig *rig, unsigned n)
 {
     uint8_t *bytes = calloc(1, LARGE_BYTES);
@@ -713,6 +729,9 @@ static void a_large_value_is_asked_for_as_a_whole(void **state)
     load_large(&rig, 2);
     bytes_ahead = 0;
     assert_int_equal(get(&rig, "0", NULL), 1);
+    assert_int_equal(bytes_ahead, 0);
+    last_page_is_cold = true;
+    assert_int_equal(get(&rig, "0", NULL), 1);
     assert_true(bytes_ahead >= LARGE_BYTES - LOG_BLOCK_BYTES &&
                 bytes_ahead < LARGE_BYTES + LOG_BLOCK_BYTES);
     for (unsigned i = 0; i < 3; i++) { /* the third goes back to the first */
@@ -727,6 +746,7 @@ static void a_large_value_is_asked_for_as_a_whole(void **state)
         assert_int_equal(n_steps, 0);
         assert_in_range(bytes_ahead, LARGE_BYTES - LOG_BLOCK_BYTES, LARGE_BYTES + LOG_BLOCK_BYTES);
     }
+    last_page_is_cold = false;
     rig_close(&rig);
 }
 

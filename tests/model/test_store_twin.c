@@ -211,6 +211,13 @@ static void compare_key(struct twins *t, unsigned i)
     assert_same_state(&a, &b);
 }
 
+/* This also leaves the address of every record on disk in the read index. */
+static void compare_keys(struct twins *t)
+{
+    for (unsigned i = 0; i < N_KEYS; i++)
+        compare_key(t, i);
+}
+
 /* The queue that purges owns all tables, so nothing that is due may stay. A dropped bucket is
  * written again here, which no node does: the restart makes the store forget the last drop. */
 static void purge_some(struct twins *t)
@@ -228,11 +235,11 @@ static void purge_some(struct twins *t)
             submit_a_batch(t);
         what.dropped = (struct bucket_ids){ids + 2 * below(t, 2), below(t, 4) > 0};
     }
+    compare_keys(t);
     end_wake_up(t);
     rig_purge_with(&t->disk, range, &what);
     rig_purge_with(&t->mem, range, &what);
-    for (unsigned i = 0; i < N_KEYS; i++)
-        compare_key(t, i);
+    compare_keys(t);
     end_wake_up(t);
 }
 
@@ -371,7 +378,7 @@ static void step(struct twins *t)
     if (dice < 400)
         submit_a_batch(t);
     else if (dice < 700)
-        compare_key(t, (unsigned)below(t, N_KEYS));
+        compare_keys(t);
     else if (dice < 850)
         for (unsigned i = 0; i < SCANS_IN_A_ROW; i++)
             scan_some(t);

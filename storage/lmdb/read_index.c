@@ -1,0 +1,113 @@
+/* read_index: a hash table whose buckets are cache lines, so that a lookup waits for memory once.
+ *
+ *   hash   | tag, 16 bits | ...                  | number of the line |
+ *   line   | edition | way | way | way | way | way | way | way |
+ *   way    | tag, 16 bits | address, 48 bits |           0: free
+ *
+ * A line of another edition counts as empty, and is cleared when it is next written. So a new
+ * edition costs nothing, however large the index is.
+ *
+ * Growing forgets all addresses, because their hashes are not kept. So the index grows in large
+ * steps, chosen so that the last one reaches the final size from an eighth of it.
+ */
+#include "storage/lmdb/read_index.h"
+
+#include <sys/mman.h>
+
+#define WAYS 7u
+#define ADDRESS_BITS 48u
+#define ADDRESS_MASK ((UINT64_C(1) << ADDRESS_BITS) - 1)
+/* Addresses per line, on average, at which the index is full: 2 in 100 then find no free way. */
+#define LINE_LOAD 4u
+#define GROWTH 8u
+#define LINES_MIN 64u /* a page */
+
+struct read_index_line {
+    uint64_t edition;
+    uint64_t way[WAYS];
+};
+
+size_t read_index_bytes(const struct read_index *x)
+{
+    return x->n_lines * sizeof(*x->lines);
+}
+
+void read_index_deinit(struct read_index *x)
+{
+    if (x->lines)
+        munmap(x->lines, read_index_bytes(x));
+    x->lines = NULL;
+    x->n_lines = x->n_added = 0;
+}
+
+void read_index_turn(struct read_index *x, uint64_t edition)
+{
+    if (edition != x->edition)
+        x->n_added = 0;
+    x->edition = edition;
+}
+
+const void *read_index_find(const struct read_index *x, uint64_t hash)
+{
+    const struct read_index_line *line;
+
+    if (x->n_lines == 0)
+        return NULL;
+    line = &x->lines[hash & (x->n_lines - 1)];
+    if (line->edition != x->edition)
+        return NULL;
+    for (unsigned i = 0; i < WAYS; i++)
+        if ((line->way[i] ^ hash) <= ADDRESS_MASK)
+            return (const void *)(uintptr_t)(line->way[i] & ADDRESS_MASK);
+    return NULL;
+}
+
+/* The next size in lines; not above the present one if the index has its final size. */
+static size_t lines_next(const struct read_index *x, uint64_t n_records)
+{
+    size_t most = x->bytes_max / sizeof(*x->lines), n = LINES_MIN;
+
+    if (most < n)
+        return 0;
+    while (n * LINE_LOAD < n_records && n * 2 <= most)
+        n *= 2;
+    while (n / GROWTH > x->n_lines && n / GROWTH >= LINES_MIN)
+        n /= GROWTH;
+    return n;
+}
+
+/* The memory comes from mmap, which clears it page by page as it is used. With malloc the thread
+ * would stand still while all of it is cleared. */
+static void grow(struct read_index *x, uint64_t n_records)
+{
+    size_t n = lines_next(x, n_records), bytes = n * sizeof(*x->lines);
+    void *lines;
+
+    x->n_added = 0;
+    if (n <= x->n_lines)
+        return;
+    lines = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (lines == MAP_FAILED)
+        return;
+    read_index_deinit(x);
+    x->lines = lines;
+    x->n_lines = n;
+}
+
+void read_index_add(struct read_index *x, uint64_t hash, const void *at, uint64_t n_records)
+{
+    struct read_index_line *line;
+    unsigned i = 0;
+
+    if (x->n_added >= x->n_lines * LINE_LOAD)
+        grow(x, n_records);
+    if (x->n_lines == 0 || (uint64_t)(uintptr_t)at > ADDRESS_MASK)
+        return;
+    line = &x->lines[hash & (x->n_lines - 1)];
+    if (line->edition != x->edition)
+        *line = (struct read_index_line){.edition = x->edition};
+    while (i < WAYS && line->way[i] && (line->way[i] ^ hash) > ADDRESS_MASK)
+        i++;
+    line->way[i < WAYS ? i : x->n_added % WAYS] = (hash & ~ADDRESS_MASK) | (uintptr_t)at;
+    x->n_added++;
+}

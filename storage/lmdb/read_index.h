@@ -1,0 +1,40 @@
+/* read_index: remembers where recently read records lie in the data file's map, by a hash of their
+ * key, so that a get need not search LMDB's tree. One thread uses it.
+ *
+ * It holds addresses, never bytes. An address is a candidate: the caller compares the key that lies
+ * there, and checks the record as after a search.
+ *
+ * Addresses belong to an *edition* of the records. A transaction that changes any record makes a
+ * new edition, because LMDB moves whole pages and later reuses the old ones. Only addresses of the
+ * present edition are found.
+ *
+ * The index takes no memory before the first address, grows while it fills, and never shrinks. When
+ * it may not grow, or finds no memory, new addresses push old ones out.
+ */
+#ifndef QUOIT_STORAGE_READ_INDEX_H
+#define QUOIT_STORAGE_READ_INDEX_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct read_index_line;
+
+/* Zeroed: an index that remembers nothing. */
+struct read_index {
+    size_t bytes_max; /* set by the caller */
+    struct read_index_line *lines;
+    size_t n_lines; /* 0, or a power of two */
+    uint64_t edition;
+    size_t n_added; /* addresses added in this edition, since the index last grew */
+};
+
+void read_index_deinit(struct read_index *x);
+/* Makes `edition` the present one. Takes constant time. */
+void read_index_turn(struct read_index *x, uint64_t edition);
+/* The address that was added with this hash or a similar one, or NULL. */
+const void *read_index_find(const struct read_index *x, uint64_t hash);
+/* n_records: how many records there are to read; the index grows no larger than they need. */
+void read_index_add(struct read_index *x, uint64_t hash, const void *at, uint64_t n_records);
+size_t read_index_bytes(const struct read_index *x);
+
+#endif

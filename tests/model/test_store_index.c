@@ -1,0 +1,337 @@
+/* test_store_index: the read index spares searches, and never changes what a get answers.
+ *
+ * Each way in which records change has a case: a record is read until its address is known, changed
+ * in the data file, and read again. The old page is intact then, so a stale address would show.
+ */
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "storage/disk/store_dir.h"
+#include "storage/engine/store_log_impl.h"
+#include "storage/lmdb/store_lmdb_impl.h"
+#include "tests/model/store_rig.h"
+
+#define TABLES_BYTES (1u << 20)
+
+static _Thread_local unsigned n_searches;
+static _Thread_local bool hashes_collide;
+static _Thread_local void (*around_commit)(bool is_done);
+
+int __real_mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value);
+int __wrap_mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value);
+int __real_mdb_txn_commit(MDB_txn *txn);
+int __wrap_mdb_txn_commit(MDB_txn *txn);
+uint64_t __real_XXH3_64bits(const void *data, size_t len);
+uint64_t __wrap_XXH3_64bits(const void *data, size_t len);
+
+int __wrap_mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
+{
+    n_searches++;
+    return __real_mdb_get(txn, dbi, key, value);
+}
+
+int __wrap_mdb_txn_commit(MDB_txn *txn)
+{
+    int rc;
+
+    if (around_commit)
+        around_commit(false);
+    rc = __real_mdb_txn_commit(txn);
+    if (around_commit)
+        around_commit(true);
+    return rc;
+}
+
+uint64_t __wrap_XXH3_64bits(const void *data, size_t len)
+{
+    return hashes_collide ? 1 : __real_XXH3_64bits(data, len);
+}
+
+/* ---- the table ----------------------------------------------------------------------------- */
+
+static const void *address_of(uint64_t i)
+{
+    return (const void *)(uintptr_t)(2 * i + 2);
+}
+
+static uint64_t hash_of(uint64_t i)
+{
+    return test_random_u64(&(struct test_random){.s = i});
+}
+
+/* Reads n records once each. Returns how many addresses were known. */
+static uint64_t read_all(struct read_index *x, uint64_t n)
+{
+    uint64_t n_known = 0;
+
+    for (uint64_t i = 0; i < n; i++) {
+        if (read_index_find(x, hash_of(i)) == address_of(i))
+            n_known++;
+        else
+            read_index_add(x, hash_of(i), address_of(i), n);
+    }
+    return n_known;
+}
+
+static void an_index_grows_to_what_the_records_need(void **state)
+{
+    struct read_index x = {.bytes_max = SIZE_MAX};
+
+    read_all(&x, 100000);
+    read_all(&x, 100000);
+    for (unsigned i = 0; i < 10; i++)
+        assert_in_range(read_all(&x, 100000), 97000, 100000);
+    assert_in_range(read_index_bytes(&x), 16 * 100000, 32 * 100000);
+    read_index_deinit(&x);
+}
+
+static void an_index_keeps_to_its_limit_and_knows_the_last_address(void **state)
+{
+    static const size_t limits[] = {0, 4095, 4096, 100000};
+
+    for (size_t l = 0; l < ARRAY_LEN(limits); l++) {
+        struct read_index x = {.bytes_max = limits[l]};
+
+        for (uint64_t i = 0; i < 50000; i++) {
+            read_index_add(&x, hash_of(i), address_of(i), UINT64_MAX);
+            assert_ptr_equal(read_index_find(&x, hash_of(i)),
+                             limits[l] < 4096 ? NULL : address_of(i));
+        }
+        assert_true(read_index_bytes(&x) <= limits[l]);
+        read_index_deinit(&x);
+    }
+}
+
+/* Also when other addresses are added to the same lines. Few reads of many records stay small. */
+static void a_new_edition_forgets_all_addresses(void **state)
+{
+    struct read_index x = {.bytes_max = SIZE_MAX};
+
+    for (uint64_t edition = 1; edition < 100; edition++) {
+        read_index_turn(&x, edition);
+        for (uint64_t i = 0; i < 200; i++) {
+            assert_null(read_index_find(&x, hash_of(i)));
+            read_index_add(&x, hash_of(i), address_of(i), 1u << 20);
+        }
+    }
+    assert_int_equal(read_index_bytes(&x), 4096);
+    read_index_deinit(&x);
+}
+
+/* ---- in a store ---------------------------------------------------------------------------- */
+
+static void load(struct rig *rig, struct store_op op)
+{
+    struct store_item item = {.token = op.token, .key = op.key, .state = op.state};
+
+    assert_int_equal(rig_load(rig, &item, 1), 0);
+}
+
+static struct store_op k_op(uint64_t hlc)
+{
+    return rig_merge_op(slice_str("k"), hlc, slice_str("the value of k"));
+}
+
+/* The version of "k" in a wake-up of its own; 0: it is absent. */
+static uint64_t read_k(struct rig *rig)
+{
+    uint64_t hlc = rig_get(rig, "k").version.hlc;
+
+    rig->s->ops->read_end(rig->s, 0);
+    return hlc;
+}
+
+static void assert_known(struct rig *rig, uint64_t hlc)
+{
+    n_searches = 0;
+    assert_int_equal(read_k(rig), hlc);
+    assert_int_equal(n_searches, 0);
+}
+
+/* A store whose index knows where "k" is. */
+static void set_up(struct rig *rig, struct store_op op)
+{
+    rig_open_with(rig, RIG_LOG, RIG_MAP_BYTES, TABLES_BYTES);
+    load(rig, op);
+    n_searches = 0;
+    assert_int_equal(read_k(rig), 1);
+    assert_int_equal(n_searches, 1);
+    assert_known(rig, 1);
+}
+
+/* Waits until the tables are on disk and gone. */
+static void apply(struct rig *rig)
+{
+    struct part *p = &log_of(rig->s)->parts[0];
+
+    atomic_store(&p->wants_freeze, true);
+    for (rig->s->ops->read_end(rig->s, 0); p->frozen; rig->s->ops->read_end(rig->s, 0))
+        rig_wait_notified(rig, 0);
+    assert_true(table_is_empty(p->active));
+}
+
+static void a_put_is_seen_before_and_after_its_apply(void **state)
+{
+    struct rig rig;
+
+    set_up(&rig, k_op(1));
+    rig_put(&rig, "k", 2, "new");
+    assert_int_equal(read_k(&rig), 2);
+    apply(&rig);
+    assert_int_equal(read_k(&rig), 2);
+    assert_known(&rig, 2);
+    rig_close(&rig);
+}
+
+static void a_wipe_is_seen_before_and_after_its_apply(void **state)
+{
+    struct rig rig;
+
+    set_up(&rig, k_op(1));
+    rig_wipe(&rig, 0, UINT64_MAX);
+    assert_int_equal(read_k(&rig), 0);
+    apply(&rig);
+    assert_int_equal(read_k(&rig), 0);
+    rig_close(&rig);
+}
+
+static void a_purge_is_seen(void **state)
+{
+    struct store_op op = rig_merge_op(slice_str("k"), 1, (struct slice){0});
+    struct rig rig;
+
+    op.state.deleted = true;
+    set_up(&rig, op);
+    rig_purge(&rig, 0, UINT64_MAX, 1);
+    assert_int_equal(read_k(&rig), 0);
+    rig_close(&rig);
+}
+
+/* The load's outcome renews the snapshot that the first get holds open. */
+static void a_load_is_seen_within_a_wake_up(void **state)
+{
+    struct rig rig;
+
+    set_up(&rig, k_op(1));
+    assert_int_equal(rig_get(&rig, "k").version.hlc, 1);
+    load(&rig, k_op(2));
+    assert_int_equal(read_k(&rig), 2);
+    assert_known(&rig, 2);
+    rig_close(&rig);
+}
+
+static void a_commit_of_facts_keeps_the_addresses(void **state)
+{
+    struct lmdb_txn t;
+    struct rig rig;
+
+    set_up(&rig, k_op(1));
+    for (uint64_t i = 0; i < 5; i++) {
+        assert_int_equal(lmdb_txn_begin(&log_of(rig.s)->env, &t), 0);
+        assert_int_equal(lmdb_txn_number_put(&t, "f:test", i), 0);
+        assert_int_equal(lmdb_txn_commit(&t), 0);
+        assert_known(&rig, 1);
+    }
+    rig_close(&rig);
+}
+
+static struct rig *committing;
+
+static void read_around_commit(bool is_done)
+{
+    assert_int_equal(read_k(committing), is_done ? 0 : 1);
+}
+
+static void a_read_just_before_or_after_a_commit_sees_its_snapshot(void **state)
+{
+    struct lmdb_record rec;
+    struct lmdb_txn t;
+    struct rig rig;
+
+    set_up(&rig, k_op(1));
+    assert_int_equal(lmdb_txn_begin(&log_of(rig.s)->env, &t), 0);
+    assert_int_equal(
+        lmdb_txn_seek(&t, (struct store_range){0, UINT64_MAX}, (struct slice){0}, &rec), 0);
+    assert_int_equal(lmdb_txn_delete(&t), 0);
+    committing = &rig;
+    around_commit = read_around_commit;
+    assert_int_equal(lmdb_txn_commit(&t), 0);
+    around_commit = NULL;
+    rig_close(&rig);
+}
+
+static void damage_at_a_known_address_is_an_error(void **state)
+{
+    static char file[1u << 20];
+    struct store_op op = k_op(1);
+    struct state got;
+    struct rig rig;
+    char path[128];
+    const char *at;
+    uint64_t lsn;
+    ssize_t n;
+    int fd;
+
+    set_up(&rig, op);
+    snprintf(path, sizeof(path), "%s/" STORE_DIR_DATA, rig.dir);
+    fd = open(path, O_RDWR);
+    assert_true(fd >= 0);
+    n = read(fd, file, sizeof(file));
+    assert_true(n > 0);
+    at = memmem(file, (size_t)n, op.state.value.data, op.state.value.len);
+    assert_non_null(at);
+    assert_int_equal(pwrite(fd, "T", 1, at - file), 1);
+    close(fd);
+    assert_int_equal(rig.s->ops->get(rig.s, 0, op.token, &op.key, &got, &lsn), -ERR_CORRUPT);
+    rig_close(&rig);
+}
+
+/* One key begins with the other, and a third has a value on pages of its own. */
+static void keys_with_one_hash_are_kept_apart(void **state)
+{
+    static const uint8_t large[5000];
+    struct store_op ops[] = {k_op(1), k_op(2), k_op(3), k_op(4)};
+    struct state got;
+    struct rig rig;
+    uint64_t lsn;
+
+    ops[1].key.sort = slice_str("a");
+    ops[2].key.sort = slice_str("b");
+    ops[3].key.sort = slice_str("c");
+    ops[3].state.value = slice_of(large, sizeof(large));
+    set_up(&rig, ops[0]);
+    for (size_t i = 1; i < ARRAY_LEN(ops); i++)
+        load(&rig, ops[i]);
+    hashes_collide = true;
+    for (size_t i = 0; i < 32; i++) { /* each after each */
+        const struct store_op *op = &ops[i % 2 ? i / 8 : i / 2 % 4];
+
+        assert_int_equal(rig.s->ops->get(rig.s, 0, op->token, &op->key, &got, &lsn), 0);
+        assert_int_equal(got.version.hlc, op->state.version.hlc);
+        assert_true(slice_equal(got.value, op->state.value));
+    }
+    hashes_collide = false;
+    rig_close(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_index_grows_to_what_the_records_need),
+        cmocka_unit_test(an_index_keeps_to_its_limit_and_knows_the_last_address),
+        cmocka_unit_test(a_new_edition_forgets_all_addresses),
+        cmocka_unit_test(a_put_is_seen_before_and_after_its_apply),
+        cmocka_unit_test(a_wipe_is_seen_before_and_after_its_apply),
+        cmocka_unit_test(a_purge_is_seen),
+        cmocka_unit_test(a_load_is_seen_within_a_wake_up),
+        cmocka_unit_test(a_commit_of_facts_keeps_the_addresses),
+        cmocka_unit_test(a_read_just_before_or_after_a_commit_sees_its_snapshot),
+        cmocka_unit_test(damage_at_a_known_address_is_an_error),
+        cmocka_unit_test(keys_with_one_hash_are_kept_apart),
+    };
+
+    rig_segment_bytes = 1u << 20;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
