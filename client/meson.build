@@ -24,7 +24,7 @@ libquoit_sources = files(
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
-  'library/login.c', 'library/session_login.c', 'library/users.c')
+  'library/login.c', 'library/session_login.c', 'library/spares.c', 'library/users.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)

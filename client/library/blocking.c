@@ -1,8 +1,9 @@
 /* blocking: the blocking functions of quoit.h.
  *
  * A blocking call is an asynchronous request, and turns of the edge until the request has ended.
- * Its callback copies the result into the handle, so that the result outlives the turn. Inside a
- * callback the request is refused when it is submitted, so a handle has one such call at a time.
+ * Its callback copies the result into the handle, so that the result outlives the turn; a large
+ * value stays in the buffer that it was read into, which the handle takes. Inside a callback the
+ * request is refused when it is submitted, so a handle has one such call at a time.
  */
 #include "client/library/handle.h"
 #include "client/library/update.h"
@@ -20,6 +21,17 @@ static const void *keep(struct quoit *q, const void *data, size_t len)
     return len ? q->kept.data + at : NULL;
 }
 
+static bool keep_in_place(struct quoit *q, const struct quoit_result *r)
+{
+    struct buf reply;
+
+    if (r->value_len <= BLOCKING_KEEP_BYTES || !client_uv_take_reply(q->edge, r->value, &reply))
+        return false;
+    buf_deinit(&q->kept);
+    q->kept = reply;
+    return true;
+}
+
 /* Allocates nothing for a result without bytes: a write that was stored must not fail here. */
 static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoit_result *out)
 {
@@ -31,6 +43,8 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
     if (q->kept.cap > BLOCKING_KEEP_BYTES)
         buf_deinit(&q->kept);
     q->kept.len = 0;
+    if (keep_in_place(q, r))
+        return 0;
     if (buf_reserve(&q->kept, total) < 0)
         return -ERR_NO_MEMORY;
     if (handle_reserve_records(&q->kept_records, &q->kept_moments, &q->kept_records_cap,
@@ -47,9 +61,6 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
         q->kept_moments[i] = q->moments[i];
     }
     out->records = r->n_records ? q->kept_records : NULL;
-    q->kept_existed = q->existed;
-    q->kept_expiry = q->expiry;
-    q->kept_expiry.records_expires_ms = r->n_records ? q->kept_moments : NULL;
     return 0;
 }
 
@@ -82,6 +93,10 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
         out->text = err_text(out->code);
         if (r->code == 0 && q->op == OP_UPDATE)
             lose_value(out);
+    } else {
+        q->kept_existed = q->existed;
+        q->kept_expiry = q->expiry;
+        q->kept_expiry.records_expires_ms = r->n_records ? q->kept_moments : NULL;
     }
     out->text = chars_copy(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
     out->node = chars_copy(q->kept_node, sizeof(q->kept_node), slice_str(r->node));

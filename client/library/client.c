@@ -285,6 +285,9 @@ static int submit(struct quoit *q, struct session_request *req, const struct quo
     req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;
+    /* the caller waits, and no callback of another request can change its bytes meanwhile */
+    if (callback == handle_on_waited && q->session.n_pending == 0)
+        req->flags |= SESSION_LENT;
     req->lane = o->lane;
     req->wire.key.bucket = o->bucket;
     req->wire.key.sort = slice_of(o->sort_key, o->sort_key_len);

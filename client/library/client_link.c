@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "proto/frame.h"
 #include "proto/tls/secret.h"
 
 #define READ_BYTES_FIRST (16u << 10) /* first size of a connection's read buffer */
@@ -90,19 +91,18 @@ void client_link_close(struct link *l)
 
 /* ---- reading ----------------------------------------------------------------------------- */
 
+/* Leaves room behind the frame too: libuv reads again after a read that has filled the buffer, and
+ * the buffer would then have to grow, with all its bytes. */
 size_t client_link_make_room(struct link *l)
 {
-    size_t want = l->in_want > l->in.len ? l->in_want - l->in.len : 0;
-    size_t room = l->in.cap - l->in.len;
+    size_t want = 0, used, missing;
+    struct slice body;
 
-    if (room < want || room < READ_BYTES_FIRST / 4) {
-        /* a buffer read to its end last time was too small */
-        if (want < READ_BYTES_FIRST)
-            want = READ_BYTES_FIRST;
-        buf_reserve(&l->in, want);
-        room = l->in.cap - l->in.len;
-    }
-    return room;
+    frame_next(buf_slice(&l->in), &body, &used, &want); /* a bad length is refused later */
+    missing = want > l->in.len ? want - l->in.len : 0;
+    if (l->in.cap - l->in.len < missing + READ_BYTES_FIRST / 4)
+        spares_reserve(&l->edge->session->spares, &l->in, missing + READ_BYTES_FIRST);
+    return l->in.cap - l->in.len;
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
@@ -154,14 +154,19 @@ void client_link_note_room(struct link *l)
     }
 }
 
+void client_link_empty(struct link *l, struct buf *bytes)
+{
+    bytes->len = 0;
+    if (bytes->cap > 2 * OUT_BYTES_HIGH)
+        spares_give(&l->edge->session->spares, bytes);
+}
+
 static void on_written(uv_write_t *req, int status)
 {
     struct link *l = req->data;
 
     l->writing = false;
-    l->sent.len = 0;
-    if (l->sent.cap > 2 * OUT_BYTES_HIGH)
-        buf_deinit(&l->sent);
+    client_link_empty(l, &l->sent);
     if (l->closing)
         return;
     if (status < 0) {
@@ -199,9 +204,7 @@ static void write_bytes(struct link *l, struct buf *bytes)
     if (r < 0 && r != UV_EAGAIN) {
         client_link_break(l, uv_strerror(r));
     } else if (r == (int)bytes->len) {
-        bytes->len = 0;
-        if (bytes->cap > 2 * OUT_BYTES_HIGH)
-            buf_deinit(bytes);
+        client_link_empty(l, bytes);
     } else {
         write_rest(l, bytes, r > 0 ? (size_t)r : 0);
     }

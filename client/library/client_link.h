@@ -26,7 +26,7 @@ struct link {
     struct link *next_ready, *next_dirty;
     bool in_ready, in_dirty;
     struct buf in;
-    size_t in_used, in_want;
+    size_t in_used;
     struct buf out, sent;
     uv_connect_t connect;
     uv_write_t write;
@@ -53,12 +53,13 @@ struct client_uv {
     void *ctx;
     struct link **links; /* by number of connection */
     uint32_t n_links;
-    struct link *ready; /* something was read, or it broke */
-    struct link *dirty; /* something to write */
-    uint64_t armed_ms;  /* when the timer fires; 0: not armed */
-    uint64_t next_ms;   /* the earliest next_ms of a link, or before it */
-    uint64_t looked_ns; /* when the sockets were last polled */
-    bool unseen;        /* the kernel does not know yet what we wait for */
+    struct link *ready;     /* something was read, or it broke */
+    struct link *dirty;     /* something to write */
+    struct link *answering; /* its reply is being handed out */
+    uint64_t armed_ms;      /* when the timer fires; 0: not armed */
+    uint64_t next_ms;       /* the earliest next_ms of a link, or before it */
+    uint64_t looked_ns;     /* when the sockets were last polled */
+    bool unseen;            /* the kernel does not know yet what we wait for */
     struct arena arena;
     int n_done;
     struct tls_files *files; /* NULL: plain text */
@@ -96,6 +97,8 @@ void client_link_free(struct link *l);
 int client_link_read(struct link *l);
 /* Makes room in `in` for the frame that has begun. Returns the room; 0: out of memory. */
 size_t client_link_make_room(struct link *l);
+/* Empties a buffer of bytes to send. A large one becomes a spare. */
+void client_link_empty(struct link *l, struct buf *bytes);
 /* Tells the session whether the link takes more requests. */
 void client_link_note_room(struct link *l);
 void client_link_flush_all(struct client_uv *e);

@@ -132,10 +132,9 @@ void client_tls_seal(struct link *l)
 
     if (!l->is_shaken || l->out.len == 0)
         return;
+    spares_reserve(&l->edge->session->spares, &l->sealed, l->out.len); /* or it grows by itself */
     r = tls_session_write(l->tls, buf_slice(&l->out), &l->sealed);
-    l->out.len = 0;
-    if (l->out.cap > 2 * OUT_BYTES_HIGH)
-        buf_deinit(&l->out);
+    client_link_empty(l, &l->out);
     if (r < 0)
         fail(l, r);
 }

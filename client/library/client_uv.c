@@ -19,7 +19,7 @@
 #include "proto/frame.h"
 #include "proto/os/file.h"
 
-#define READ_BYTES_KEEP (256u << 10) /* a larger read buffer is freed when it is empty */
+#define READ_BYTES_KEEP (256u << 10) /* a larger read buffer becomes a spare when empty */
 #define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */
 #define PAUSE_NS 1000000u            /* after this time without a poll, poll before sending */
 #define LOOKS_MAX 4                  /* polls to read the last replies and the end of the stream */
@@ -42,21 +42,34 @@ static int answer(struct link *l, struct slice body)
         r = session_answer(e->session, uv_now(&e->loop), l->conn, &res, &done);
     if (r == 1) {
         e->n_done++;
+        e->answering = l;
         e->done(e->ctx, &done);
+        e->answering = NULL;
     }
     return r;
+}
+
+bool client_uv_take_reply(struct client_uv *e, const void *within, struct buf *ret)
+{
+    struct link *l = e->answering;
+
+    if (!l || l->in_used < l->in.len || (uintptr_t)within - (uintptr_t)l->in.data >= l->in.len)
+        return false;
+    *ret = l->in;
+    buf_init(&l->in);
+    return true;
 }
 
 static void drain(struct link *l)
 {
     struct slice body;
-    size_t used;
+    size_t used, want;
     int r = 0;
 
     session_received(l->edge->session, uv_now(&l->edge->loop), l->conn);
     while (r >= 0 && !l->closing && l->in.data) {
         r = frame_next(slice_of(l->in.data + l->in_used, l->in.len - l->in_used), &body, &used,
-                       &l->in_want);
+                       &want);
         if (r <= 0)
             break;
         l->in_used += used;
@@ -71,7 +84,7 @@ static void drain(struct link *l)
     } else {
         l->in.len = 0;
         if (l->in.cap > READ_BYTES_KEEP)
-            buf_deinit(&l->in);
+            spares_give(&l->edge->session->spares, &l->in);
     }
     l->in_used = 0;
 }
@@ -186,7 +199,7 @@ static void look(struct client_uv *e)
 {
     int n;
 
-    if (uv_hrtime() - e->looked_ns < PAUSE_NS || !session_has_to_send(e->session))
+    if (!session_has_to_send(e->session) || uv_hrtime() - e->looked_ns < PAUSE_NS)
         return;
     for (n = 0; n < LOOKS_MAX; n++) {
         run(e, UV_RUN_NOWAIT);
@@ -218,6 +231,8 @@ int client_uv_turn(struct client_uv *e, uint64_t timeout_ms)
     session_tick(e->session, uv_now(&e->loop));
     look(e); /* callbacks may have taken long */
     act(e);
+    if (e->session->n_pending == 0)
+        spares_free_all(&e->session->spares);
     return e->n_done;
 }
 

@@ -30,6 +30,9 @@ void client_uv_free(struct client_uv *e); /* accepts NULL */
 /* Runs one turn; waits at most timeout_ms (0: not at all) if nothing is ready. Returns the number
  * of finished requests. */
 int client_uv_turn(struct client_uv *e, uint64_t timeout_ms);
+/* From a client_uv_done: hands over the buffer that holds the reply, so that it need not be copied.
+ * False: `within` does not point into that buffer, or further replies wait in it. */
+bool client_uv_take_reply(struct client_uv *e, const void *within, struct buf *ret);
 /* Carries out the session's actions and hands out finished requests, without waiting. */
 int client_uv_flush(struct client_uv *e);
 /* Time in ms at which the next turn is due even without an event; or SESSION_WAIT_FOREVER. */

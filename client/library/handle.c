@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "client/library/reader.h"
@@ -102,6 +103,24 @@ static void ignore_sigpipe(void)
         signal(SIGPIPE, SIG_IGN);
 }
 
+/* A true flag that is false in a forked child, or NULL. Some emulators accept any advice and follow
+ * none, so advice that does not exist must be refused. */
+static bool *parent_flag_new(void)
+{
+    bool *flag =
+        mmap(NULL, sizeof(*flag), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    if (flag == MAP_FAILED)
+        return NULL;
+    if (madvise(flag, sizeof(*flag), -1) == 0 ||
+        madvise(flag, sizeof(*flag), MADV_WIPEONFORK) < 0) {
+        munmap(flag, sizeof(*flag));
+        return NULL;
+    }
+    *flag = true;
+    return flag;
+}
+
 int quoit_new(const struct quoit_config *config, struct quoit **ret)
 {
     struct quoit *q;
@@ -112,6 +131,7 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
     q = calloc(1, sizeof(*q));
     if (!q)
         return -ERR_NO_MEMORY;
+    q->is_parent = parent_flag_new();
     q->pid = getpid();
     q->config = *config;
     q->config.endpoints = q->config.client = NULL;
@@ -167,7 +187,7 @@ int quoit_use_password(struct quoit *q, const char *password)
 
 bool handle_is_forked(const struct quoit *q)
 {
-    return q->pid != getpid();
+    return q->is_parent ? !*q->is_parent : q->pid != getpid();
 }
 
 void quoit_free(struct quoit *q)
@@ -200,6 +220,8 @@ void quoit_free(struct quoit *q)
     free(q->records);
     free(q->moments);
     free(q->client);
+    if (q->is_parent)
+        munmap(q->is_parent, sizeof(*q->is_parent));
     free(q);
 }
 

@@ -21,7 +21,10 @@ struct quoit {
     struct client_uv *edge;
     struct quoit_config config;
     char *client;
-    pid_t pid; /* a forked child shares the sockets and would steal replies */
+    /* A forked child shares the sockets and would steal replies. `is_parent` lies in a page that
+     * the kernel zeroes in a child; where it cannot, it is NULL, and each call asks for the pid. */
+    bool *is_parent;
+    pid_t pid;
     bool session_ready, in_turn;
     const char *wrong;            /* why the library itself refused the last request; static */
     size_t actual;                /* bytes of that request's key or value, if it was too large */

@@ -70,7 +70,7 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
     if (r->state == SLOT_FLIGHT) {
         struct pool_conn *c = pool_conn(&s->pool, r->conn);
 
-        c->flight_bytes -= r->bytes.len;
+        c->flight_bytes -= r->size;
         if (c->queued.n > 0 || c->state == POOL_DRAINING)
             session_mark(s, r->conn); /* there is room in flight again, or it can be closed */
     }
@@ -78,7 +78,7 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
     if (conn != POOL_NONE)
         r->conn = conn;
     if (r->state == SLOT_FLIGHT)
-        pool_conn(&s->pool, r->conn)->flight_bytes += r->bytes.len;
+        pool_conn(&s->pool, r->conn)->flight_bytes += r->size;
     list_push(s, list_of(s, r), i);
 }
 
@@ -116,6 +116,7 @@ void session_deinit(struct session *s)
 
     for (i = 0; i < s->n_used; i++)
         buf_deinit(&s->slots[i].bytes);
+    spares_free_all(&s->spares);
     free(s->slots);
     free(s->member_target);
     route_free(s->route);
@@ -174,7 +175,7 @@ static void slot_renew(struct session_slot *r)
 void slot_free(struct session *s, struct session_slot *r)
 {
     slot_move(s, r, SLOT_FREE, POOL_NONE);
-    s->bytes -= r->bytes.len;
+    s->bytes -= r->size;
     if (!(r->flags & SESSION_INTERNAL))
         s->n_pending--;
     if (r->flags & SESSION_PAGE)
@@ -182,7 +183,7 @@ void slot_free(struct session *s, struct session_slot *r)
     if (r->flags & SESSION_SECRET)
         secret_wipe(r->bytes.data, r->bytes.len);
     if (r->bytes.cap > SESSION_KEEP_BYTES)
-        buf_deinit(&r->bytes);
+        spares_give(&s->spares, &r->bytes);
     r->bytes.len = 0;
     slot_renew(r);
 }
@@ -356,17 +357,21 @@ static int request_check(const struct wire_request *req)
     return r;
 }
 
-static int slot_fill(struct session_slot *r, const struct session_request *req)
+static int slot_fill(struct session *s, struct session_slot *r, const struct session_request *req)
 {
+    size_t lent = req->flags & SESSION_LENT ? req->wire.value.len : 0;
     struct copier c = {0};
 
     r->wire = req->wire;
+    r->wire.value.len -= lent; /* the copier leaves an empty slice where it is */
     wire_request_copy(&c, &r->wire);
-    if (buf_reserve(&r->bytes, c.len) < 0)
+    if (spares_reserve(&s->spares, &r->bytes, c.len) < 0)
         return -ERR_NO_MEMORY;
     c = (struct copier){.at = r->bytes.data};
     wire_request_copy(&c, &r->wire);
+    r->wire.value.len += lent;
     r->bytes.len = c.len;
+    r->size = c.len + lent;
     r->change = op_changes_cluster(&r->wire);
     r->flags = req->flags;
     r->lane = req->lane;
@@ -412,11 +417,11 @@ static int submit(struct session *s, uint64_t now_ms, const struct session_reque
     if (i == POOL_NONE)
         return -ERR_FULL;
     r = &s->slots[i];
-    e = slot_fill(r, req);
+    e = slot_fill(s, r, req);
     if (e < 0)
         return e;
     slot_reset(r, now_ms, req->timeout_ms);
-    s->bytes += r->bytes.len;
+    s->bytes += r->size;
     if (r->flags & SESSION_PAGE)
         s->n_pages++;
     s->rotor++;
@@ -629,7 +634,7 @@ static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot 
         r->attempt_ms = now_ms + (soon ? SESSION_LOOK_AGAIN_MS : slot_share_ms(r));
         if (to != POOL_NONE) {
             slot_move(s, r, SLOT_QUEUED, to);
-            room -= r->bytes.len < room ? r->bytes.len : room;
+            room -= r->size < room ? r->size : room;
         }
     }
     if (to != POOL_NONE)
@@ -725,6 +730,7 @@ void session_tick(struct session *s, uint64_t now_ms)
     if (now_ms < s->wake_ms)
         return;
     s->wake_ms = SESSION_WAIT_FOREVER;
+    spares_free_all(&s->spares); /* or a handle that is never idle would keep them for good */
     tick_connecting(s, now_ms);
     for (i = 0; i < s->n_used; i++)
         tick_slot(s, now_ms, &s->slots[i]);

@@ -45,6 +45,7 @@
 #include "client/library/mark.h"
 #include "client/library/pool.h"
 #include "client/library/route.h"
+#include "client/library/spares.h"
 #include "client/quoit.h"
 #include "proto/wire.h"
 
@@ -87,7 +88,7 @@
 /* Minimum time that a suspect connection stays open while other requests are in flight on it. */
 #define SESSION_SUSPECT_MS 1000u
 #define SESSION_CONN_FLIGHT_MAX 1024u /* requests in flight on one connection */
-#define SESSION_KEEP_BYTES 4096u      /* a larger buffer is freed when its request ends */
+#define SESSION_KEEP_BYTES 4096u      /* a larger buffer leaves its slot with the request */
 #define SESSION_ROUTE_AFTER 8u        /* requests before a handle finds the ring worth fetching */
 #define SESSION_RING_PAUSE_MS 100u    /* between fetches of the ring */
 #define SESSION_RING_TIMEOUT_MS 2000u
@@ -118,12 +119,13 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
-    SESSION_INTERNAL = 1 << 16,    /* the handle's own fetch of the ring */
-    SESSION_PAGE = 1 << 17,        /* a query's page: it is no reason to refuse a large request */
-    SESSION_HASTY = 1 << 18,       /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
-    SESSION_PATIENT = 1 << 19,     /* NO_QUORUM: retried until the time-out */
-    SESSION_SECRET = 1 << 20,      /* for private connections only; its bytes are wiped */
-    SESSION_OWN_PASSWORD = 1 << 21 /* it changes the password to that of login_begin_change */
+    SESSION_INTERNAL = 1 << 16,     /* the handle's own fetch of the ring */
+    SESSION_PAGE = 1 << 17,         /* a query's page: it is no reason to refuse a large request */
+    SESSION_HASTY = 1 << 18,        /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
+    SESSION_PATIENT = 1 << 19,      /* NO_QUORUM: retried until the time-out */
+    SESSION_SECRET = 1 << 20,       /* for private connections only; its bytes are wiped */
+    SESSION_OWN_PASSWORD = 1 << 21, /* it changes the password to that of login_begin_change */
+    SESSION_LENT = 1 << 22 /* its value is not copied: it stays as it is until the request ends */
 };
 
 struct session_done;
@@ -205,6 +207,7 @@ struct session {
     uint32_t rotor;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
+    struct spares spares; /* the edge uses them too */
 };
 
 /* Whom a connection with TLS must reach: either a host or a name is set. */

@@ -384,7 +384,7 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     repeat_earn(s);
     if (slot_is_write(r) && now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
-        pool_unease(&s->pool, r->conn, r->bytes.len);
+        pool_unease(&s->pool, r->conn, r->size);
     slot_finish(s, r, ret);
     ret->response = res;
     return 1;

@@ -1,6 +1,8 @@
 /* session_pack: makes the frame of each attempt of a request, and of a connection's Hello. */
 #include "client/library/session_slot.h"
 
+#define PACK_HEAD_BYTES 1024u /* more than a frame takes beside its key and values */
+
 int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf *out)
 {
     struct wire_request req = {.id = SESSION_HELLO_ID, .op = OP_HELLO, .hlc = s->hlc};
@@ -32,7 +34,7 @@ static void slot_bound(struct session *s, struct session_slot *r, uint64_t now_m
 
     if (ms > SESSION_STAMP_MS)
         ms = SESSION_STAMP_MS;
-    ms += r->bytes.len / SESSION_STAMP_BYTES_PER_MS;
+    ms += r->size / SESSION_STAMP_BYTES_PER_MS;
     r->until_ms = r->deadline_ms;
     if (slot_may_repeat(r) && !r->late && now_ms + ms < r->deadline_ms)
         r->until_ms = now_ms + ms;
@@ -82,6 +84,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     } else {
         if (r->flags & SESSION_OWN_PASSWORD)
             s->login.is_next_sent = true;
+        if (r->size >= SPARES_LARGE_BYTES) /* after a failure, packing tries by itself */
+            spares_reserve(&s->spares, out, r->size + PACK_HEAD_BYTES);
         e = wire_request_pack(req, out);
     }
     if (e < 0) {

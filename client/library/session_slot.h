@@ -38,9 +38,11 @@ struct session_slot {
     uint64_t until_ms;   /* `until` on the client's clock */
     uint64_t above;      /* write: the highest hlc that lost attempts got or may get */
     uint64_t needs;      /* write: the `until` needed to pass a record dated in the future; or 0 */
-    /* Points into `bytes`. `attempt` is as sent last, with the doubts since; id 0: it has none. */
+    /* Points into `bytes`, but for a lent value. `attempt` is as sent last, with the doubts since;
+     * id 0: it has none. */
     struct wire_request wire;
     struct buf bytes;
+    size_t size;               /* bytes that `wire` points to */
     struct pool_reading named; /* the mark that a leader has named for the next attempt */
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;

@@ -1,4 +1,5 @@
-/* Calls of the library while memory runs out: each allocation fails in turn. */
+/* What calls of the library take, in memory and system calls; and calls while memory runs out: each
+ * allocation fails in turn. */
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>
@@ -8,10 +9,13 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/library/spares.h"
 #include "client/quoit.h"
 #include "proto/frame.h"
 #include "proto/wire.h"
@@ -21,6 +25,8 @@
 #define LARGE (1u << 20)
 
 static unsigned left = UINT32_MAX; /* allocations until one fails */
+static unsigned n_large;           /* allocations of LARGE bytes or more */
+static uint8_t large[LARGE];       /* the value of every key but "small" */
 
 void *__real_malloc(size_t n);
 void *__real_realloc(void *p, size_t n);
@@ -31,11 +37,13 @@ void *__wrap_calloc(size_t n, size_t size);
 
 void *__wrap_malloc(size_t n)
 {
+    n_large += n >= LARGE;
     return left-- == 0 ? NULL : __real_malloc(n);
 }
 
 void *__wrap_realloc(void *p, size_t n)
 {
+    n_large += n >= LARGE;
     return left-- == 0 ? NULL : __real_realloc(p, n);
 }
 
@@ -103,7 +111,6 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
     static const struct wire_plan_result plan = {.epoch = 2, .job = 1};
     static const struct wire_node_levels nodes[] = {{.least = 1, .most = 2}};
     static const struct wire_upgrade_result upgrade = {2, 2, nodes, 1};
-    static const uint8_t large[LARGE];
     struct wire_response res = {.id = req->id, .type = RESULT_WRITE};
 
     if (req->op == OP_DELETE && req->u.stamp != NOW_HLC - 1) /* is never answered */
@@ -116,6 +123,10 @@ static void answer(struct node *node, const struct wire_request *req, struct buf
     } else if (req->op == OP_GET) {
         res.type = RESULT_GET;
         res.u.get = (struct wire_get_result){.found = true, .value = slice_of(large, LARGE)};
+        if (slice_equal(req->key.partition, slice_str("small")))
+            res.u.get.value.len = 1;
+    } else if (req->op == OP_PUT) {
+        res.u.write.replicas = slice_equal(req->value, slice_of(large, LARGE));
     } else if (req->op == OP_UPDATE) {
         res.type = RESULT_UPDATE;
         res.u.update = (struct wire_update_result){.done = true, .value = slice_str("-7")};
@@ -173,6 +184,8 @@ static int start_node(void **state)
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     socklen_t size = sizeof(at);
 
+    for (size_t i = 0; i < LARGE; i++)
+        large[i] = (uint8_t)(i % 251);
     assert_int_equal(bind(listener, (struct sockaddr *)&at, sizeof(at)), 0);
     assert_int_equal(listen(listener, 4), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &size), 0);
@@ -327,6 +340,156 @@ static void a_large_value_is_not_kept_for_good(void **state)
     quoit_free(q);
 }
 
+static void a_blocking_call_has_a_large_value_in_one_buffer(void **state)
+{
+    struct quoit *q = connect_to(*state);
+    struct quoit_result r;
+
+    n_large = 0;
+    assert_int_equal(quoit_get(q, "k", 1, NULL, &r), 0);
+    assert_int_equal(r.value_len, LARGE);
+    assert_memory_equal(r.value, large, LARGE);
+    assert_int_equal(n_large, 1);
+    assert_int_equal(quoit_put(q, "k", 1, r.value, r.value_len, NULL, &r), 0);
+    assert_int_equal(r.replicas, 1); /* the node got these bytes */
+    assert_int_equal(n_large, 2);
+    quoit_free(q);
+}
+
+static void spoil(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    memset(ctx, 0, LARGE);
+}
+
+/* The first put fills the connection, so the second is packed only after the first's callback. */
+static void a_callback_cannot_change_the_value_of_a_blocking_put(void **state)
+{
+    static uint8_t value[LARGE];
+    struct quoit *q = connect_to(*state);
+    struct quoit_result r;
+
+    memcpy(value, large, LARGE);
+    assert_int_equal(quoit_put_async(q, "k", 1, value, LARGE, NULL, spoil, value), 0);
+    assert_int_equal(quoit_put(q, "k", 1, value, LARGE, NULL, &r), 0);
+    assert_int_equal(r.replicas, 1);
+    quoit_free(q);
+}
+
+static void get_again(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    unsigned *n_left = ctx;
+
+    assert_int_equal(r->value_len, LARGE);
+    assert_memory_equal(r->value, large, LARGE);
+    if (*n_left > 0 && quoit_get_async(q, "k", 1, NULL, get_again, n_left) == 0)
+        --*n_left;
+}
+
+static void a_blocking_get_leaves_the_replies_behind_its_own(void **state)
+{
+    struct quoit *q = connect_to(*state);
+    struct quoit_result r;
+    unsigned n_left = 4;
+
+    assert_int_equal(quoit_get_async(q, "k", 1, NULL, get_again, &n_left), 0);
+    while (n_left > 0) {
+        assert_int_equal(quoit_get(q, "k", 1, NULL, &r), 0);
+        assert_int_equal(r.attempts, 1);
+        assert_memory_equal(r.value, large, LARGE);
+    }
+    while (quoit_pending(q) > 0)
+        quoit_poll(q, -1);
+    quoit_free(q);
+}
+
+static void a_busy_handle_uses_a_large_buffer_again_and_an_idle_one_frees_it(void **state)
+{
+    struct quoit *q = connect_to(*state);
+    unsigned n_left = 16;
+    size_t before;
+
+    assert_int_equal(quoit_put(q, "k", 1, "v", 1, NULL, NULL), 0);
+    before = allocated();
+    n_large = 0;
+    assert_int_equal(quoit_get_async(q, "k", 1, NULL, get_again, &n_left), 0);
+    while (quoit_pending(q) > 0)
+        quoit_poll(q, -1);
+    assert_int_equal(n_left, 0);
+    assert_in_range(n_large, 1, 8); /* one, and another each time that the timer has fired */
+    assert_true(allocated() < before + LARGE / 2);
+    quoit_free(q);
+}
+
+static void spares_are_bounded_and_keep_the_bytes_that_move_in(void **state)
+{
+    static const size_t sizes[] = {SPARES_LARGE_BYTES, (size_t)3 * LARGE};
+    struct spares s = {0};
+    struct buf b = {0};
+
+    for (size_t k = 0; k < ARRAY_LEN(sizes); k++) {
+        spares_free_all(&s);
+        for (size_t i = 0; i <= SPARES_MAX; i++) {
+            assert_int_equal(buf_reserve(&b, sizes[k]), 0);
+            spares_give(&s, &b);
+            assert_null(b.data);
+        }
+        assert_int_equal(s.n, k == 0 ? SPARES_MAX : SPARES_BYTES_MAX / sizes[k]);
+    }
+    n_large = 0;
+    assert_int_equal(buf_append(&b, "head", 4), 0);
+    assert_int_equal(spares_reserve(&s, &b, LARGE), 0);
+    assert_int_equal(n_large, 0);
+    assert_int_equal(spares_reserve(&s, &b, b.cap), 0); /* more than any spare has */
+    assert_int_equal(n_large, 1);
+    assert_true(slice_equal(buf_slice(&b), slice_str("head")));
+    buf_deinit(&b);
+    spares_free_all(&s);
+}
+
+#define NOT_TRACED 77 /* exit code: the system does not allow it */
+
+static void get_traced(const struct node *node)
+{
+    struct quoit *q = connect_to(node);
+    int r = 0;
+
+    if (ptrace(PTRACE_TRACEME, 0, NULL, NULL) < 0)
+        _exit(NOT_TRACED);
+    raise(SIGSTOP);
+    for (int i = 0; i < 200 && r == 0; i++)
+        r = quoit_get(q, "small", 5, NULL, NULL);
+    _exit(r != 0);
+}
+
+/* The fewest system calls from one write to the next count: after a pause of a millisecond the
+ * library looks at its sockets first. Reading the clock is no system call on most machines. */
+static void a_blocking_get_is_one_write_one_wait_and_one_read(void **state)
+{
+    struct __ptrace_syscall_info call;
+    unsigned n = 100, fewest = n;
+    pid_t child = fork();
+    int status;
+
+    if (child == 0)
+        get_traced(*state);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_TRACED)
+        skip();
+    ptrace(PTRACE_SETOPTIONS, child, NULL, PTRACE_O_TRACESYSGOOD | PTRACE_O_EXITKILL);
+    while (ptrace(PTRACE_SYSCALL, child, NULL, NULL) == 0 && waitpid(child, &status, 0) == child &&
+           ptrace(PTRACE_GET_SYSCALL_INFO, child, sizeof(call), &call) > 0) {
+        if (call.op != PTRACE_SYSCALL_INFO_ENTRY || call.entry.nr == SYS_clock_gettime)
+            continue;
+        n++;
+        if (call.entry.nr == SYS_write) {
+            fewest = n < fewest ? n : fewest;
+            n = 0;
+        }
+    }
+    assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
+    assert_int_equal(fewest, 3);
+}
+
 static int iterate(struct quoit *q, const struct quoit_query *query,
                    const struct quoit_options *options, quoit_progress_callback tell, void *ctx,
                    struct quoit_progress *ret)
@@ -404,6 +567,18 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_range_delete_tells_what_went_stayed_and_failed,
                                         start_node, stop_node),
         cmocka_unit_test_setup_teardown(a_large_value_is_not_kept_for_good, start_node, stop_node),
+        cmocka_unit_test_setup_teardown(a_blocking_call_has_a_large_value_in_one_buffer, start_node,
+                                        stop_node),
+        cmocka_unit_test_setup_teardown(a_callback_cannot_change_the_value_of_a_blocking_put,
+                                        start_node, stop_node),
+        cmocka_unit_test_setup_teardown(a_blocking_get_leaves_the_replies_behind_its_own,
+                                        start_node, stop_node),
+        cmocka_unit_test_setup_teardown(
+            a_busy_handle_uses_a_large_buffer_again_and_an_idle_one_frees_it, start_node,
+            stop_node),
+        cmocka_unit_test_setup_teardown(a_blocking_get_is_one_write_one_wait_and_one_read,
+                                        start_node, stop_node),
+        cmocka_unit_test(spares_are_bounded_and_keep_the_bytes_that_move_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
