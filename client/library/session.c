@@ -44,7 +44,7 @@ static void list_remove(struct session *s, struct pool_list *l, uint32_t i)
     l->n--;
 }
 
-static struct pool_list *list_of(struct session *s, const struct session_slot *r)
+static inline struct pool_list *list_of(struct session *s, const struct session_slot *r)
 {
     switch ((enum slot_state)r->state) {
     case SLOT_FREE:

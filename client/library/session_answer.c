@@ -393,14 +393,15 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
 int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
                    const struct wire_response *res, struct session_done *ret)
 {
+    struct pool_conn *c = pool_conn(&s->pool, conn);
     uint32_t i = (uint32_t)res->id;
     struct session_slot *r;
 
     if (res->hlc > s->hlc)
         s->hlc = res->hlc;
     if (res->now) {
-        pool_conn(&s->pool, conn)->now = res->now;
-        pool_conn(&s->pool, conn)->now_ms = now_ms;
+        c->now = res->now;
+        c->now_ms = now_ms;
         pool_target_of(&s->pool, conn)->clock = (struct pool_reading){res->now, now_ms};
     }
     if (res->ring_epoch > s->epoch_seen)
@@ -421,13 +422,13 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     r = &s->slots[i];
     if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
         return 0; /* reply to an abandoned attempt */
-    pool_conn(&s->pool, conn)->answer_ms = now_ms - r->sent_ms;
+    c->answer_ms = now_ms - r->sent_ms;
     if (res->error.code) {
         answer_refused(s, now_ms, r, &res->error);
         return 0;
     }
     if (!answer_fits(r, res))
         return -ERR_BAD_REQUEST;
-    pool_conn(&s->pool, conn)->served = true;
+    c->served = true;
     return answer_ok(s, now_ms, r, res, ret);
 }

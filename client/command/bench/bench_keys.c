@@ -4,6 +4,7 @@
 #include "proto/number.h"
 
 #include <math.h>
+#include <string.h>
 
 #define ZIPF_THETA 0.99
 
@@ -77,9 +78,8 @@ uint64_t bench_key_next(struct bench_random *r, enum bench_distribution d,
 
 void bench_key_write(char *to, uint64_t key)
 {
-    int i;
-
-    for (i = BENCH_KEY_DIGITS - 1; i >= 0; i--) {
+    memset(to, '0', BENCH_KEY_DIGITS);
+    for (int i = BENCH_KEY_DIGITS - 1; i >= 0 && key > 0; i--) {
         to[i] = (char)('0' + key % 10);
         key /= 10;
     }

@@ -79,14 +79,18 @@ static const void *choose_value(struct bench_thread *t)
     return t->bench->values + bench_random_next(&t->random) % BENCH_VALUE_SPREAD;
 }
 
+/* NULL without --ttl, which spares the library a check. */
+static const struct quoit_life *life_of(const struct bench *b)
+{
+    return b->cli->opt.of[OPT_TTL] ? &b->cli->life : NULL;
+}
+
 static int send_update(struct hand *h, const struct quoit_options *o)
 {
     struct bench_thread *t = h->thread;
     const struct bench *b = t->bench;
-    struct quoit_update u = {.size = sizeof(u)};
+    struct quoit_update u = {.size = sizeof(u), .life = life_of(b)};
 
-    if (b->cli->opt.of[OPT_TTL])
-        u.life = &b->cli->life;
     if (b->config->write == BENCH_ADD) {
         u.kind = QUOIT_UPDATE_ADD;
         u.amount = 1;
@@ -126,7 +130,7 @@ static int send(struct hand *h)
     if (c->write != BENCH_PUT)
         return send_update(h, &o);
     return quoit_put_timed_async(t->q, t->key, key_len, choose_value(t), c->value_size,
-                                 &t->bench->cli->life, &o, finish, h);
+                                 life_of(t->bench), &o, finish, h);
 }
 
 /* ---- measuring --------------------------------------------------------------------------- */
@@ -342,7 +346,7 @@ static void load_one(struct bench_thread *t, uint64_t key)
     bench_key_write(t->key + t->prefix_len, key);
     r = quoit_put_timed_async(
         t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, is_counter ? "0" : choose_value(t),
-        is_counter ? 1 : t->bench->config->value_size, &t->bench->cli->life, &o, on_loaded, h);
+        is_counter ? 1 : t->bench->config->value_size, life_of(t->bench), &o, on_loaded, h);
     if (r < 0) {
         refused.code = r;
         refused.text = quoit_error_text(r);
