@@ -62,8 +62,9 @@ CASES = [
 ]
 # What tells an arm from another of the same store.
 LABELS = {"quoit x3": "{}, 3 nodes", "strong x3": "{}, strong", "etcd x3": "{}, 3 nodes",
-          "quoit 3M": "{}, 3 M", "redis 3M": "{}, 3 M", "one key": "one key",
-          "spread": "10,000 keys", "quorum": "{}, 3 nodes", "one": "{}, 3 nodes"}
+          "quoit 3M": "{}, 3 M keys", "redis 3M": "{}, 3 M keys", "one key": "quoit, one key",
+          "spread": "quoit, 10,000 keys", "quorum": "{}, 3 nodes",
+          "one": "{}, 3 nodes"}
 
 
 def arms_of(args, case):
@@ -122,6 +123,7 @@ def take_turns(args, case, arms):
     """All servers at once, and load on one after the other: of what a machine does from minute to
     minute each gets its share. Those that wait use next to nothing."""
     for arm in arms.values():
+        arm.server.read_files()
         arm.aim(case)
         arm.generate(args.seconds / 2)  # to warm up
     turns = {name: [] for name in arms}

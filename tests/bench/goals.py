@@ -5,7 +5,7 @@ from typing import NamedTuple
 # A figure of an arm -> what it is, and how it is written.
 FIGURES = {
     "ops_per_s": ("operations per second", "{:,.0f}"),
-    "cpu_us": ("CPU per operation", "{:,.1f} us"),
+    "cpu_us": ("CPU per operation", "{:,.2f} us"),
     "p50_us": ("median time", "{:,.1f} us"),
     "instructions": ("instructions per operation", "{:,.0f}"),
     "busiest": ("the busiest node's share of CPU", "{:.0%}"),
@@ -34,7 +34,7 @@ GOALS = [
     Goal("quorum get, three nodes, depth 16", "get-deep", "cpu_us", "quoit x3", 3.5, "redis"),
     Goal("quorum put, three nodes, 64 clients", "set-64", "ops_per_s", "quoit x3", 5, "etcd x3"),
     Goal("get of 1 MB, 8 clients", "get-large", "cpu_us", "quoit", 1.1, "redis", PEERS),
-    Goal("get, depth 16, 3 M keys", "get-many-keys", "cpu_us", "quoit 3M", 1.3, "quoit",
+    Goal("get, depth 16, 30 times the keys", "get-many-keys", "cpu_us", "quoit 3M", 1.3, "quoit",
          ("redis 3M", "redis")),
     Goal("adds to one strong key, 64 clients", "add-hot", "ops_per_s", "one key", 1, "spread"),
     Goal("reads of one hot key at quorum", "get-hot", "busiest", "quorum", 0.45),
@@ -83,15 +83,16 @@ def verdicts(run):
 
 
 def markdown(run):
-    found = {verdict.goal: verdict for verdict in verdicts(run)}
+    found = verdicts(run)
     rows = [("case", "figure", "quoit", "beside it", "ratio", "goal", "verdict"), ("---",) * 7]
-    for goal, v in found.items():
+    for v in found:
+        goal = v.goal
         others = [f"{v.arms[name]['label']}: {v.written(name)}"
                   for name in (goal.beside, *goal.also) if name in v.arms]
         rows.append((goal.what, FIGURES[goal.figure][0], v.written(goal.arm), "; ".join(others),
                      v.measured() if goal.beside else "", v.wanted(),
                      "met" if v.is_met() else "**not met**"))
     lines = ["| " + " | ".join(row) + " |" for row in rows]
-    n_met = sum(verdict.is_met() for verdict in found.values())
+    n_met = sum(v.is_met() for v in found)
     return "\n".join([*lines, "", f"Of {len(GOALS)} goals, {len(found)} were measured and "
                                   f"{n_met} met. A ratio is to the first of those beside it."])

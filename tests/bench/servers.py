@@ -1,4 +1,5 @@
 """servers: starts and stops what the benchmarks measure, on loopback, and reads its CPU time."""
+import contextlib
 import os
 import shutil
 import signal
@@ -63,6 +64,14 @@ class Server:
 
     def pids(self):
         return [p.pid for p in self.processes]
+
+    def read_files(self):
+        """Brings them into the page cache, which a virtual machine may empty while nobody reads."""
+        for folder, _, names in os.walk(self.directory):
+            for name in names:
+                with contextlib.suppress(FileNotFoundError), open(f"{folder}/{name}", "rb") as f:
+                    while f.read(1 << 20):
+                        pass
 
     def stop(self):
         for p in self.processes:
