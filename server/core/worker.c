@@ -150,6 +150,21 @@ static bool drain_timers(struct worker *w, struct effects *out)
     return true;
 }
 
+/* Begins the gets of hot keys that have waited for the end of the batch (request/share.h). */
+static bool drain_gathered(struct worker *w, struct effects *out)
+{
+    while (!list_empty(&w->gathered)) {
+        struct op *asker = list_entry(w->gathered.next, struct op, sharing);
+
+        if (!worker_room(w, out))
+            return false;
+        list_remove(&asker->sharing);
+        coordinator_begin(w, asker, out);
+        drain_self(w, out);
+    }
+    return true;
+}
+
 static bool drain_gate(struct worker *w, struct effects *out)
 {
     while (!list_empty(&w->gate)) {
@@ -249,10 +264,11 @@ static bool drain_strong(struct worker *w, struct effects *out)
 
 static int drain(struct worker *w, struct effects *out)
 {
-    return drain_timers(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
-                   drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
-                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
-                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_strong(w, out)
+    return drain_timers(w, out) && drain_gathered(w, out) && drain_gate(w, out) &&
+                   drain_resting(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
+                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
+                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
+                   drain_strong(w, out)
                ? 0
                : STEP_MORE;
 }
@@ -595,6 +611,7 @@ struct worker *worker_new(const struct worker_config *config)
     wheel_init(&w->wheel, 0);
     list_init(&w->expired);
     list_init(&w->stamping);
+    list_init(&w->gathered);
     list_init(&w->gate);
     list_init(&w->resting);
     list_init(&w->runnable);

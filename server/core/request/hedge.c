@@ -3,7 +3,8 @@
  * Order: first nodes that reply in time, then nodes that were late recently, then suspects. Among
  * equals: this node's own slot, then the same zone, then the primary, then by random lot. A node's
  * lot holds for one millisecond, so the reads of one wake-up go to one node in one write and their
- * replies come back together. Over time reads spread evenly.
+ * replies come back together. Over time reads spread evenly. Preferring the primary keeps a key in
+ * few nodes' memory; a hot key prefers none, so that its replicas take turns.
  *
  * Delay: a read hedges after the recent 95th percentile of the fastest slot that it has not asked.
  * So the delay does not grow with the slow node's latency, and a near slot is not hedged by a far
@@ -45,7 +46,7 @@ static uint32_t rank_of(const struct worker *w, const struct op *op, uint32_t sl
     uint32_t trust = n->suspect ? 0 : w->now_ms < n->reads.slow_until_ms ? 1 : 2;
 
     return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) + 2 * n->near +
-           (slot == op->entry.primary);
+           (slot == op->entry.primary && !op->is_hot);
 }
 
 static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)

@@ -75,7 +75,10 @@ struct op *op_new(struct worker *w)
     /* `small` and the slots are written before they are read; the rest starts clean. */
     wheel_timer_init(&op->timer);
     list_init(&op->stamping);
+    list_init(&op->sharing);
+    list_init(&op->sharers);
     op->used = true;
+    op->is_hot = false;
     op->is_strong = false;
     op->stage = STAGE_NEW;
     op->round = 0;
@@ -100,14 +103,35 @@ void op_make_strong(struct op *op)
     list_init(&op->strong.in_key);
 }
 
-void op_to_leader(struct worker *w, struct op *op)
+/* Takes the first of the gets that share this one; NULL: there is none. */
+static struct op *take_sharer(struct op *op)
 {
-    if (op->stage == STAGE_READ)
-        hedge_ended(w, op);
+    struct list *first = op->sharers.next;
+
+    if (list_empty(&op->sharers))
+        return NULL;
+    list_remove(first);
+    return list_entry(first, struct op, sharing);
+}
+
+static void route(struct worker *w, struct op *op)
+{
     op_move(op, STAGE_ROUTE);
     op->round++;
     op_arm(w, op, op->deadline_ms);
     list_append(&w->runnable, &op->strong.link);
+}
+
+void op_to_leader(struct worker *w, struct op *op)
+{
+    if (op->stage == STAGE_READ)
+        hedge_ended(w, op);
+    route(w, op);
+    for (struct op *sharer = take_sharer(op); sharer; sharer = take_sharer(op)) {
+        op_enter(w, sharer);
+        sharer->need = op->need;
+        route(w, sharer);
+    }
 }
 
 /* Its key does not lie in `small`: this step's effects may still point there, for an operation that
@@ -153,6 +177,7 @@ void op_free(struct worker *w, struct op *op)
         hedge_ended(w, op);
     wheel_cancel(&op->timer);
     list_remove(&op->stamping);
+    list_remove(&op->sharing);
     worker_bury(w, op->bytes);
     worker_bury(w, op->value);
     if (op->kind == OP_SCAN)
@@ -401,13 +426,23 @@ static void note_end(struct worker *w, const struct op *op)
                     op->begun_ms, op->deadline_ms - op->begun_ms);
 }
 
-void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out)
+static void answer(struct worker *w, const struct op *op, struct wire_response *res,
+                   struct effects *out)
 {
     res->id = op->id;
     latency_add(&w->front, w->now_ms, w->now_ms - op->begun_ms);
     note_end(w, op);
     w->tag = op->tag;
     worker_reply(w, op->conn, res, out);
+}
+
+void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out)
+{
+    answer(w, op, res, out);
+    for (struct op *sharer = take_sharer(op); sharer; sharer = take_sharer(op)) {
+        answer(w, sharer, res, out);
+        op_free(w, sharer);
+    }
     op_free(w, op);
 }
 

@@ -75,7 +75,7 @@ enum op_held {
 };
 
 enum op_stage {
-    STAGE_NEW,   /* admitted, not begun */
+    STAGE_NEW,   /* admitted, not begun; between steps: a get that shares (share.h) */
     STAGE_STAMP, /* put: waits for the clock; in worker.stamping */
     STAGE_WRITE, /* put: asked all slots */
     STAGE_READ,  /* get: collecting answers */
@@ -158,9 +158,12 @@ struct op_strong {
 struct op {
     struct wheel_timer timer;
     struct list stamping; /* in worker.stamping while STAGE_STAMP */
+    struct list sharing;  /* get, STAGE_NEW: in worker.gathered, or in its asker's `sharers` */
+    struct list sharers;  /* get: the gets that wait for its reply (share.h) */
     uint32_t generation;
     uint32_t next_free;
     bool used;
+    bool is_hot;    /* get: of a hot key */
     bool is_strong; /* of a strong bucket: `strong` is set */
     uint8_t kind;   /* enum wire_op */
     uint8_t level;
@@ -260,6 +263,7 @@ void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, 
 /* The error with its text, which lasts until the next step. */
 struct wire_error op_error(struct worker *w, const struct op *op, int err);
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
+/* Replies to the client, and to those of the gets that share this one. Ends all of them. */
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
 /* Ends an operation whose reply goes to no client of this worker. */
 void op_end(struct worker *w, struct op *op);

@@ -51,6 +51,8 @@
       "Damaged records that found too many waiting, and are healed when they are met again.")      \
     X(n_hedges, counter, "quoit_hedged_reads_total",                                               \
       "Slow replicas that a read did not wait for.")                                               \
+    X(n_shared, counter, "quoit_shared_reads_total",                                               \
+      "Gets of a hot key that shared their question to the replicas with another get.")            \
     X(n_clock_refused, counter, "quoit_clocks_refused_total",                                      \
       "Times of others that were too far ahead.")                                                  \
     X(n_corrupt, counter, "quoit_corrupt_records_total",                                           \

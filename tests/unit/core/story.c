@@ -166,6 +166,7 @@ void story_step(struct story *s, struct event *e)
 
     e->now_ms = s->now_ms;
     e->wall_ms = s->wall_ms;
+    e->is_in_batch = s->is_in_batch && e->type == EVENT_REQUEST;
     do {
         /* The list is never cleared: what an effect does not set is what was there before. */
         memset(s->effects.list, 1, sizeof(s->effects.list));

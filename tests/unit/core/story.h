@@ -50,6 +50,7 @@ struct story {
         scans[STORY_STORES_MAX]; /* cookies by running number, from 1 */
     uint32_t n_stores, n_gets, n_scans;
     uint64_t leaves;             /* cookie of the last */
+    bool is_in_batch;            /* client requests are; the next other event ends the batch */
     bool quiet_clock;            /* leases are granted at once and not written down (default) */
     struct version last_version; /* of the last put sent or stored */
     uint64_t got, needs;         /* of the last reply: the hlc that the write got, and needs */

@@ -139,10 +139,13 @@ static void play_round(struct twin *t, uint32_t round)
     struct key key = draw_key(t);
     uint32_t what = draw(t, 40);
 
-    /* The long way draws lots for the slots that it asks. Both twins are to draw the same. */
+    /* The long way draws lots for the slots that it asks. Both twins are to draw the same,
+     * and to find no key hot: only the long way counts its gets. */
     cluster_pass(t->c, 1);
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++)
+    for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
         prng_init(&t->c->workers[i]->prng, round);
+        memset(t->c->workers[i]->shares, 0, sizeof(t->c->workers[i]->shares));
+    }
     t->answers.len = 0;
     if (what < 16)
         request(t, OP_GET, key);
