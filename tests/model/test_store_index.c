@@ -190,7 +190,7 @@ static void a_wipe_is_seen_before_and_after_its_apply(void **state)
     struct rig rig;
 
     set_up(&rig, k_op(1));
-    rig_wipe(&rig, 0, UINT64_MAX);
+    rig_wipe(&rig, k_op(1).token, k_op(1).token);
     assert_int_equal(read_k(&rig), 0);
     apply(&rig);
     assert_int_equal(read_k(&rig), 0);

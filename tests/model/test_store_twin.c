@@ -218,6 +218,25 @@ static void compare_keys(struct twins *t)
         compare_key(t, i);
 }
 
+/* A pass that does nothing but wipe. The first purge that names a dropped bucket waits for it. */
+static void wipe_alone(struct twins *t)
+{
+    static const uint32_t unused[] = {N_BUCKETS + 1, N_BUCKETS + 1};
+    uint64_t token = token_of_key((unsigned)below(t, 8));
+
+    end_wake_up(t);
+    rig_reopen(&t->mem);
+    rig_reopen(&t->disk);
+    compare_keys(t);
+    end_wake_up(t);
+    rig_wipe(&t->mem, token, token);
+    rig_wipe(&t->disk, token, token);
+    rig_purge_with(&t->disk, (struct store_range){0, 0},
+                   &(struct store_purge){.dropped = {unused, 1}});
+    compare_keys(t);
+    end_wake_up(t);
+}
+
 /* The queue that purges owns all tables, so nothing that is due may stay. A dropped bucket is
  * written again here, which no node does: the restart makes the store forget the last drop. */
 static void purge_some(struct twins *t)
@@ -384,8 +403,10 @@ static void step(struct twins *t)
             scan_some(t);
     else if (dice < 880)
         load_some(t);
-    else if (dice < 900)
+    else if (dice < 897)
         wipe_some(t);
+    else if (dice < 900)
+        wipe_alone(t);
     else if (dice < 925)
         purge_some(t);
     else if (dice < 940)
