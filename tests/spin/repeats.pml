@@ -25,6 +25,9 @@
  *            just below the stamp to replace the lowest mark. Or it takes a new term, writes the
  *            key, and compares the origin with its write. Equal: done. Below: not done, and the
  *            attempt begins again with all checks. Above: unknown.
+ *   batch    A first attempt may share a record with a write of others, before or after it. Each
+ *            has its stamp. The record has only the origin and the id of the last, and is the open
+ *            write of both. batches.pml has the queue from which batches are made.
  *   purge    A floor refuses terms up to it. It closes when the slots agree on the records of those
  *            terms. A tombstone is then forgotten if its stamp is at or below the floor. Absent
  *            counts as written at the floor, and keeps that origin when it is stamped anew.
@@ -32,7 +35,7 @@
  * What holds: the add is chosen at most once; "done" means that it was; "refused" and "condition
  * failed" mean that it never is; each chosen write has a higher stamp than the one before.
  *
- * Options: PURGE (one floor), REPLACE (a slot is made anew from both others, at any time),
+ * Options: BATCH, PURGE (one floor), REPLACE (a slot is made anew from both others, at any time),
  * ONLY_ONCE (the order of stamps is not checked: a mistake in it must lead to a wrong answer or to
  * a second add).
  * Bounds: TIME (at most 7), ATTEMPTS (at most 3; 1 is a client that sends no marks).
@@ -49,6 +52,11 @@
  *   BUG_NOT_DONE_EARLY  an open write counts as not done without a write in the new term
  *   BUG_AGAIN_BLINDLY   an open write that was not done is done again without the checks
  *   BUG_NO_ORIGIN       the tombstone of an expired value has neither origin nor id
+ *   with BATCH:
+ *   BUG_JOINS_ABOVE     an attempt joins a batch under a term above its mark
+ *   BUG_JOINS_LOW       it gets the batch's next stamp, whatever its mark
+ *   BUG_FIRST_VERSION   the record has the version of the batch's first write
+ *   BUG_REPEAT_JOINS    a repeat joins a batch
  *   with REPLACE:
  *   BUG_HIGH_NOT_COPIED the new slot does not take over `high`
  *   with PURGE:
@@ -71,10 +79,15 @@
 #define NOBODY 0
 #define OTHERS 1
 #define CLIENT 2
-#define RECORD(version, origin, writer) ((version) << 10 | (origin) << 2 | (writer))
-#define VERSION_OF(r) ((r) >> 10)
-#define ORIGIN(r) (((r) >> 2) & 255)
+#define RECORD(version, origin, writer) ((version) << 12 | (origin) << 4 | (writer))
+#define VERSION_OF(r) ((r) >> 12)
+#define ORIGIN(r) (((r) >> 4) & 255)
 #define WRITER(r) ((r) & 3)
+/* Who has made the write before the last one of a batch. No leader can see that. */
+#define BOTH(inside, writer) ((inside) << 2 | (writer))
+#define INSIDE(r) (((r) >> 2) & 3)
+#define WRITERS(r) ((r) & 15)
+#define HAS_ADD(r) (WRITER(r) == CLIENT || INSIDE(r) == CLIENT)
 /* Absent is newer than all that was written in terms up to the floor. */
 #ifdef BUG_ABSENT_IS_OLD
 #define ABSENT(floor) RECORD(VERSION(floor, 15), 0, NOBODY)
@@ -95,10 +108,10 @@ inline note_chosen(r) {
     :: WRITER(r) != NOBODY && ORIGIN(r) != last_origin ->
         printf("  the write of origin %d.%d is chosen\n", TERM(ORIGIN(r)), STAMP(ORIGIN(r)));
 #ifndef ONLY_ONCE
-        assert(STAMP(ORIGIN(r)) > STAMP(last_origin));
+        assert(STAMP(ORIGIN(r)) - (INSIDE(r) != NOBODY) > STAMP(last_origin));
 #endif
-        assert(WRITER(r) != CLIENT || (!is_added && !is_denied));
-        is_added = is_added || WRITER(r) == CLIENT;
+        assert(!HAS_ADD(r) || (!is_added && !is_denied));
+        is_added = is_added || HAS_ADD(r);
         last_origin = ORIGIN(r)
     :: else -> skip
     fi
@@ -243,7 +256,7 @@ inline settle(a, b) {
         choose_fate();
         d_step {
             printf("slots %d and %d differ\n", a, b);
-            last = LAST_AFTER(a, b); write(ORIGIN(record[b]), WRITER(record[b])) } }
+            last = LAST_AFTER(a, b); write(ORIGIN(record[b]), WRITERS(record[b])) } }
     fi
 }
 
@@ -284,6 +297,28 @@ inline add(a) {
         stage[a] = OPEN; written[a] = NEXT; write(written[a], CLIENT) }
 }
 
+#if defined(BUG_JOINS_ABOVE)
+#define FITS_BATCH(a, n) (last + (n) > mark[a])
+#elif defined(BUG_JOINS_LOW)
+#define FITS_BATCH(a, n) (term <= mark[a])
+#else
+#define FITS_BATCH(a, n) (term <= mark[a] && last + (n) > mark[a])
+#endif
+/* True if the attempt may be write number n of a batch of two. */
+#ifdef BUG_REPEAT_JOINS
+#define MAY_JOIN(a, n) (is_leading && last + 1 < TIME && (IS_FINAL(a) || FITS_BATCH(a, n)))
+#else
+#define MAY_JOIN(a, n) (is_leading && last + 1 < TIME && a == 0 && FITS_BATCH(a, n))
+#endif
+
+inline add_in_batch(a, n_before, writers) {
+    choose_fate();
+    d_step {
+        printf("attempt %d is carried out in a batch\n", a);
+        last = last + n_before;
+        stage[a] = OPEN; written[a] = NEXT; write(written[a], writers) }
+}
+
 /* What the client and the leader of the moment do with attempt A. It stays OPEN also if its write
  * is chosen: the acks may be lost, and else "done" is right. */
 #define A _pid
@@ -299,6 +334,13 @@ active [ATTEMPTS] proctype attempt() {
             n_attempts++; stage[A] = SENT; mark[A] = reached; low[A] = reached; reached = 0 } }
     :: atomic { stage[A] == SENT && MAY_WRITE && IS_CLEARED(A) && (IS_FINAL(A) || FITS_MARK(A)) ->
         add(A) }
+#ifdef BATCH
+    :: atomic { stage[A] == SENT && MAY_JOIN(A, 1) -> add_in_batch(A, 1, BOTH(CLIENT, OTHERS)) }
+    :: atomic { stage[A] == SENT && MAY_JOIN(A, 2) -> add_in_batch(A, 1, BOTH(OTHERS, CLIENT)) }
+#endif
+#ifdef BUG_FIRST_VERSION
+    :: atomic { stage[A] == SENT && MAY_JOIN(A, 2) -> add_in_batch(A, 0, BOTH(CLIENT, OTHERS)) }
+#endif
     :: d_step { stage[A] == SENT && A > 0 && MAY_JUDGE(A) && WRITER(known) == CLIENT ->
         say_done(A) }
     :: d_step { stage[A] == SENT && IS_AWAITED(A) && IS_CLEARED(A) && MAY_FAIL(A) ->
@@ -341,7 +383,7 @@ active proctype leader() {
         d_step { printf("another client writes\n"); write(NEXT, OTHERS) } }
     :: atomic { MAY_WRITE && is_settled ->
         choose_fate();
-        d_step { printf("stamped anew, or expired\n"); write(ORIGIN(known), WRITER(known)) } }
+        d_step { printf("stamped anew, or expired\n"); write(ORIGIN(known), WRITERS(known)) } }
 #ifdef BUG_NO_ORIGIN
     :: atomic { MAY_WRITE && is_settled ->
         choose_fate();

@@ -35,6 +35,7 @@ HEALED = ["HEAL", "ADDS=1"]
 ONE_TERM = ["TERMS=1"]
 TWICE = ["TIME=4"]
 THRICE = ["TIME=4", "ATTEMPTS=3"]
+BATCH = TWICE + ["BATCH"]
 
 # (what it says, model, switches, whether it holds)
 RUNS = [
@@ -216,6 +217,28 @@ RUNS = [
      TWICE + ["PURGE", "BUG_AGREE_BY_STAMP"], False),
     ("mistake: a purged key counts as never written", "repeats",
      TWICE + ["PURGE", "BUG_ABSENT_IS_OLD"], False),
+    ("an add in a batch is done once at most", "repeats", BATCH, True),
+    ("mistake: an attempt joins a batch under a term above its mark", "repeats",
+     BATCH + ["BUG_JOINS_ABOVE"], False),
+    ("mistake: an attempt in a batch is stamped at or below its mark", "repeats",
+     BATCH + ["BUG_JOINS_LOW"], False),
+    ("mistake: a batch's record has the version of its first write", "repeats",
+     BATCH + ["ONLY_ONCE", "BUG_FIRST_VERSION"], False),
+    ("mistake: a repeat joins a batch", "repeats", BATCH + ["BUG_REPEAT_JOINS"], False),
+    ("each request of a batch gets a true answer", "batches", [], True),
+    ("mistake: all of a batch is judged on the value before it", "batches",
+     ["BUG_SAME_BASE"], False),
+    ("mistake: the writes of a batch share a stamp", "batches", ["BUG_SAME_STAMP"], False),
+    ("mistake: a look is answered before its batch is chosen", "batches",
+     ["BUG_LOOK_EARLY"], False),
+    ("mistake: a look keeps its answer from a batch that is not chosen", "batches",
+     ["BUG_LOOK_KEPT"], False),
+    ("mistake: only the first write of a batch is open", "batches", ["BUG_FIRST_OPEN"], False),
+    ("mistake: a write in a batch is refused at its deadline", "batches",
+     ["BUG_LATE_REFUSED"], False),
+    ("mistake: a look frees the writes of a batch that is hidden", "batches",
+     ["BUG_LOOK_FREES"], False),
+    ("mistake: a write at all joins a batch", "batches", ["BUG_ALL_JOINS"], False),
 ]
 
 LARGE_RUNS = [
@@ -229,6 +252,9 @@ LARGE_RUNS = [
     ("two attempts within five times", "repeats", ["TIME=5"], True),
     ("two attempts, with a purge and replaced slots", "repeats",
      TWICE + ["PURGE", "REPLACE"], True),
+    ("three attempts, the first in a batch", "repeats", THRICE + ["BATCH"], True),
+    ("a batch before a purge", "repeats", BATCH + ["PURGE"], True),
+    ("batches of four requests", "batches", ["REQUESTS=4", "STAMPS=9"], True),
 ]
 
 
@@ -238,7 +264,7 @@ def limit_time():
 
 def effort(model, holds, is_large):
     """(options for gcc, for the search). For a short search the compiler's time counts most."""
-    if is_large or model not in ("strong", "terms", "repeats"):
+    if is_large or model not in ("strong", "terms", "repeats", "batches"):
         return ["-O2", "-DCOLLAPSE"], ["-w24"]
     return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
 
