@@ -40,6 +40,7 @@ LOADS = {
 }
 GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("strong add", "lww put", 0.85), ("strong get", "lww get", 0.9),
+         ("strong add, one key", "strong add", 1.0),
          ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0)]
 PAUSE_GOAL_S = 1.5
 FAULT_S = 4  # of load after a fault
@@ -121,12 +122,12 @@ def run_rates(options: argparse.Namespace, nodes: Nodes) -> None:
     rounds = [{name: loads[name]() for name in random.sample(list(loads), len(loads))}
               for _ in range(options.rounds)]
     for name in loads:
-        print(f"{name:24} {statistics.median(r[name] for r in rounds):10,.0f} ops/s")
+        print(f"{name:32} {statistics.median(r[name] for r in rounds):10,.0f} ops/s")
     for name, beside, goal in GOALS:
         if beside in loads:
             ratios = [r[name] / r[beside] for r in rounds]
             ratio = statistics.median(ratios)
-            print(f"{name + ' / ' + beside:24} {ratio:5.2f} x ({min(ratios):.2f} to "
+            print(f"{name + ' / ' + beside:32} {ratio:5.2f} x ({min(ratios):.2f} to "
                   f"{max(ratios):.2f}), goal {goal:g}: {'met' if ratio >= goal else 'NOT met'}")
 
 

@@ -2,10 +2,10 @@
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'expiry.c',
   'fault.c', 'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
-  'strong.c', 'strong_ambush.c', 'strong_check.c', 'strong_client.c', 'strong_terms.c',
-  'verdict.c', 'world.c')
+  'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
+  'strong_terms.c', 'verdict.c', 'world.c')
 exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
-  kwargs: for_tests)
+  link_args: '-Wl,--wrap=batch_fill', kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)
 
 # Meson has malloc fill memory; a worker's tables are tens of MiB of untouched zeros.

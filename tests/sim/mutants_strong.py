@@ -1,13 +1,13 @@
 """Planted mistakes of strong keys, for mutants.py: (name, folder, text, replacement[, seed]).
 
-They are in the order of the rules that they break, T1 to T12 of server/core/strong/README.md.
+They are in the order of the rules that they break: server/core/strong/README.md.
 """
 
 CORE = "server/core"
 STRONG = "server/core/strong"
 
-UNWRITTEN = ("if (expired || "
-             "(s->attempt.doubt_last && chosen->version.hlc <= s->attempt.doubt_last))")
+UNWRITTEN = ("if (verdict.has_expired ||\n        "
+             "(s->attempt.doubt_last && copy_state(known)->version.hlc <= s->attempt.doubt_last))")
 
 # Caught by `sim --strong`. The last number is a seed that catches the mistake. If the code changes
 # the runs, the search goes on from there.
@@ -94,10 +94,10 @@ STRONG_MUTANTS = [
     ("an open write is done again without a record above it", STRONG,
      "if (version_compare(copy_state(known)->version, op->strong.open) < 0) {", "if (false) {", 51),
     ("an open write that is chosen is done again", STRONG,
-     "    bool is_doubted = strong_is_open(op) || s->attempt.doubt_last;\n",
+     "    bool is_doubted = strong_is_carried(op) || s->attempt.doubt_last;\n",
      "    s->open = (struct version){0};\n    bool is_doubted = s->attempt.doubt_last;\n", 3),
     ("an open write that was overwritten is done again", STRONG,
-     "if (strong_is_open(op) && s->open.actor - 1 < before)", "if (false)", 62),
+     "if (strong_is_carried(op) && s->open.actor - 1 < before)", "if (false)", 62),
     # T8: no answer from memory
     ("a leader answers from memory", STRONG,
      "else if (s->arrival > s->key->confirmed)", "else if (false)", 30),
@@ -134,7 +134,7 @@ STRONG_MUTANTS = [
     ("an attempt runs in a term above its mark", STRONG,
      "(mark > term && mark <= term_latest(w))", "mark <= term_latest(w)", 10),
     ("an attempt is stamped at or below its mark", STRONG,
-     "above > s->attempt.mark ? above : s->attempt.mark", "above", 131),
+     "max_u64(above, s->attempt.mark)", "above", 131),
     ("a repeat does not end the term of the attempts in doubt", STRONG,
      "    if (term > doubted)\n", "    if (term)\n", 10),
     ("a repeat that finds its own write is carried out", STRONG,
@@ -150,13 +150,49 @@ STRONG_MUTANTS = [
      "    op->state = *old;\n", "    op->state = *old;\n    op->state.request_id = 0;\n", 3),
     # T12: expiry
     ("a leader says absent before the deletion is written", STRONG,
-     UNWRITTEN, UNWRITTEN.replace("expired || ", ""), 24),
+     UNWRITTEN, UNWRITTEN.replace("verdict.has_expired ||", ""), 24),
     ("any node says that a strong value has expired", CORE,
      "if (op_is_linearizable(op) && get->ttl_ms == 0) {", "if (false) {", 4),
     ("a scan shows a strong value that has expired", CORE,
      "    if (is_chosen && first->state.expires_ms)\n", "    if (false)\n", 8),
     ("a repeat of an expired write says that it never expires", STRONG,  # found by the simulator
      "written->deleted && update->kind != UPDATE_DELETE ?", "false ?", 32),
+    # T14: batches
+    ("a request of a batch is judged on the record before the last write", STRONG,
+     "        blob_unref(record);\n        record = after;\n",
+     "        if (behind(op) && n == 1) {\n            blob_unref(after);\n        } else {\n"
+     "            blob_unref(record);\n            record = after;\n        }\n", 2),
+    ("the writes of a batch share a version", STRONG,
+     "    return op->strong.changes ? copy_new(&op->state)",
+     "    op->state.version = op->state.origin = first->state.version;\n"
+     "    if (op->strong.changes)\n"
+     "        op->strong.result.version = first->strong.result.version;\n"
+     "    return op->strong.changes ? copy_new(&op->state)", 2),
+    ("a batch sends its first record", STRONG,
+     "    if (record)\n        op->state = *copy_state(record);\n",
+     "    if (record)\n        op->state.version = copy_state(record)->version;\n"
+     "    worker_bury(w, record);\n    record = NULL;\n", 2),
+    ("an attempt joins a batch under a term above its mark", STRONG,
+     "term_fits_mark(w, first->state.version.hlc, op->strong.attempt.mark)",
+     "op->strong.attempt.mark <= term_latest(w)", 2),
+    ("a read or a refusal keeps its answer, whatever becomes of its batch", STRONG,
+     "    return op->strong.changes ? copy_new(&op->state)",
+     "    op->strong.is_chosen = !op->strong.changes;\n"
+     "    return op->strong.changes ? copy_new(&op->state)", 2),
+    ("only the first write of a batch is open when its round fails", STRONG,
+     "    if (!op->strong.restamps)\n        op->strong.open =",
+     "    batch_dissolve(op, op->state.version);\n"
+     "    if (!op->strong.restamps)\n        op->strong.open =", 2),
+    ("a write in a batch is refused at its deadline", STRONG,
+     "    if (op->strong.is_chosen)\n        verdict_answer(w, op, out);\n    else if",
+     "    if (op->strong.key && op->strong.key->queue.next != &op->strong.in_key)\n"
+     "        op->strong.open = (struct version){0};\n"
+     "    if (op->strong.is_chosen)\n        verdict_answer(w, op, out);\n    else if", 2),
+    ("a read that is judged anew frees the writes of its batch", STRONG,
+     "        s->open = (struct version){0}; /* it is",
+     "        batch_dissolve(op, s->open);\n        s->open = (struct version){0}; /* it is", 2),
+    ("a repeat in doubt joins a batch", STRONG,
+     "return op->strong.attempt.doubt_last || strong_is_carried", "return strong_is_carried", 2),
     # the operations
     ("a delete with a stamp takes a newer strong value", STRONG,
      "return shown.hlc <= update->if_version.hlc;", "return true;", 2),
@@ -175,6 +211,22 @@ STRONG_STORY_MUTANTS = {
         ("a round confirms requests that came after it began", STRONG,
          "    key->confirmed = op->strong.covers;\n}",
          "    key->confirmed = w->strong->n_arrived;\n}"),
+    ],
+    "unit/test_strong_batch": [
+        ("a write in a batch is stamped above the mark of the first only", STRONG,
+         "    op->entry = first->entry;\n",
+         "    op->entry = first->entry;\n    if (op->strong.attempt.mark > term_now(w))\n"
+         "        op->strong.attempt.mark = first->strong.attempt.mark;\n"),
+        ("a batch is answered when it is sent", STRONG,
+         "        joined->strong.open = copy_state(record)->version;",
+         "        joined->strong.is_chosen = true, strong_wake(w, joined);"),
+        ("a write at all shares a round", STRONG, " || strong_writes_to_all(op) ||", " ||"),
+        ("a batch says absent of a value that it writes", STRONG,
+         "return !verdict->has_expired;", "return true;"),
+        ("a delete takes a put along to full disks", STRONG,
+         "return rule_adds_data(&first->strong.update) ||", "return true ||"),
+        ("a batch that is not chosen stays open behind its first request", STRONG,
+         "    batch_dissolve(op, op->strong.open);\n", ""),
     ],
     "unit/test_strong_five": [
         ("a replacement among five copies a minority's strong record", CORE,
@@ -201,7 +253,7 @@ STRONG_STORY_MUTANTS = {
     ],
     "unit/test_strong_doubt": [
         ("a repeat's condition fails before the key is written in this term", STRONG,
-         UNWRITTEN, "if (expired)"),
+         UNWRITTEN, "if (verdict.has_expired)"),
     ],
 }
 

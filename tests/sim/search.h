@@ -1,7 +1,7 @@
 /* search: whether the history of one key of a strong bucket is linearizable.
  *
- * A history has the operations of clients, and the writes that any disk was asked to keep. The
- * search looks for one order of the operations in which
+ * A history has the operations of clients, and the writes that any disk was asked to keep or that
+ * a leader has replaced within a batch. The search looks for one order of the operations in which
  *
  *   - each takes effect between its call and its answer, and answers as a plain variable would;
  *   - one without an answer takes effect once, at any time after its call, or never;
@@ -30,7 +30,7 @@ struct search_value {
 struct search_write {
     struct version version; /* as clients see it */
     uint64_t request_id;
-    uint64_t since_us; /* when the first disk was asked */
+    uint64_t since_us; /* when the first disk was asked, or the batch was made */
     bool deletes;
     struct search_value value;
     uint64_t expires_ms;

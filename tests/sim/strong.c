@@ -14,6 +14,8 @@
 
 /* One seed in this many has no fault. */
 #define CALM_SEEDS 10u
+/* One seed in this many has crowds. */
+#define CROWDED_SEEDS 3u
 #define BUCKET_TTL_MS 1500u
 /* Time in which rounds remove the tombstones, when nothing goes wrong. */
 #define PURGED_US (20 * SECOND)
@@ -164,7 +166,9 @@ void strong_draw_keys(struct world *w)
     s->timed = w->options.expiry || sim_chance(w, 300) ? 300 + s->reading / 2 : 0;
     s->hasty = !w->is_calm && sim_chance(w, 600) ? 100 : 0;
     sim_push(w, (w->is_calm ? 4 : 1) * SECOND, (struct item){.type = ITEM_TASK});
+    s->is_crowded = w->options.seed % CROWDED_SEEDS == 2;
     strong_ambush_init(w);
+    strong_batches_init(w);
 }
 
 void strong_free(struct world *w)

@@ -4,6 +4,7 @@
  *   strong          the keys, and the end of a run       strong_client  tasks and their attempts
  *   strong_ambush   faults that aim at leaders           strong_check   what must hold
  *   search          whether a history is linearizable    strong_terms   what must hold of terms
+ *   strong_batches  writes that no disk sees
  *
  * The strong keys are the last keys of the world, so they are damaged, moved and compared like the
  * others. sim.h declares what the rest of the simulator calls. This file is private to strong*.c.
@@ -61,6 +62,7 @@ struct strong_run {
     struct task *tasks;
     size_t n_tasks, cap_tasks;
     uint32_t n_open, n_open_max;
+    bool is_crowded;       /* many tasks begin on one key at a time, so that batches form */
     uint64_t pause_us;     /* between two tasks, at most */
     uint32_t reading;      /* per mille of the tasks that are reads in any case */
     uint32_t timed, hasty; /* per mille: writes with a moment; attempts that are given up early */
@@ -95,6 +97,10 @@ bool strong_read_value(struct slice text, struct search_value *ret);
 
 void strong_ambush_init(struct world *w);
 void strong_ambush_look(struct world *w, const struct node *n, const struct wire_peer *msg);
+
+/* ---- strong_batches.c ---- */
+
+void strong_batches_init(struct world *w);
 
 /* ---- strong_check.c ---- */
 

@@ -23,6 +23,8 @@
 /* Numbers that puts write lie this far apart, so that sums hardly meet them. */
 #define VALUE_STEP 1000000000ll
 #define TEXT_BYTES 24u
+/* Tasks of a crowd. */
+#define CROWD 10u
 
 /* ---- values ------------------------------------------------------------------------------ */
 
@@ -361,9 +363,13 @@ static bool meets_rot(const struct world *w, const struct task *t)
                             : t->level != LEVEL_QUORUM && w->rotten[t->key];
 }
 
-static void begin_task(struct world *w)
+static uint32_t draw_key(struct world *w)
 {
-    uint32_t key = strong_first_key(w) + (uint32_t)sim_below(w, w->n_strong_keys);
+    return strong_first_key(w) + (uint32_t)sim_below(w, w->n_strong_keys);
+}
+
+static void begin_task(struct world *w, uint32_t key)
+{
     struct task *t = task_new(w, draw_op(w), key);
 
     t->node = (uint32_t)sim_below(w, w->n_nodes);
@@ -381,13 +387,20 @@ static void begin_task(struct world *w)
     strong_attempt(w, t->what.name);
 }
 
+static void begin_tasks(struct world *w)
+{
+    uint32_t n = !sim_chance(w, 200) ? 1 : w->strong->is_crowded ? CROWD : 3, key = draw_key(w);
+
+    for (uint32_t i = 0; i < n; i++)
+        begin_task(w, i == 0 || n == CROWD ? key : draw_key(w));
+}
+
 void strong_act(struct world *w)
 {
     const struct strong_run *s = w->strong;
 
     if (w->clients[SIM_CLIENT_STRONG].active && s->n_open < s->n_open_max)
-        for (uint64_t n = sim_chance(w, 200) ? 3 : 1; n > 0; n--)
-            begin_task(w);
+        begin_tasks(w);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 600 * MS : s->pause_us),
              (struct item){.type = ITEM_TASK});
 }

@@ -88,6 +88,7 @@ unit_tests = {
     'scan_every_replica': rigs['scan'],
     'stamped_delete': [rigs['story'], rigs['round']],
     'strong_leader': rigs['strong'],
+    'strong_batch': rigs['strong'],
     'strong_rule': core_dep,
     'strong_keys': core_dep,
     'strong_promise': rigs['strong'],

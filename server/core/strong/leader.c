@@ -6,16 +6,17 @@
  *   the chosen record    question.c, unless it is known in this term or the request does not look
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" before that is chosen
- *   its write            one round; or, if it writes nothing,
+ *   its write            one round, shared with the requests behind it (batch.h); or, without one,
  *   a confirmation       of the term, by any round that began after the request came
  *
  * A write whose round fails may still become chosen, in this term or a later one. So the term ends.
- * The request stays first, and under the next term it finds out what has become of its write.
+ * The request stays first, and under the next term it finds out what has become of its write. It
+ * does so for its whole batch; if it has ended meanwhile, the next request of the batch does.
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/strong/rule.h"
-#include "server/core/upkeep/floor.h"
+#include "server/core/strong/batch.h"
+#include "server/core/strong/verdict.h"
 
 #include <assert.h>
 
@@ -88,7 +89,7 @@ void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
 /* 0, or why the client's write is refused before it is sent. A write for which too few slots have
  * space would be stored on those and then fail, which ends the term. If no slot has space it is
  * sent all the same: their refusals say how many bytes are missing. */
-static int check_slots(const struct worker *w, const struct op *op, const struct state *state)
+static int check_slots(const struct worker *w, const struct op *op)
 {
     uint32_t n_up = 0, n_roomy = 0, n_filling = 0;
 
@@ -101,48 +102,39 @@ static int check_slots(const struct worker *w, const struct op *op, const struct
     }
     if (n_up < op->need || (op->level == LEVEL_ALL && n_filling > 0))
         return ERR_NO_QUORUM;
-    if (state->deleted || op->strong.update.kind == UPDATE_EXPIRE) /* may use reserved space */
+    if (!rule_adds_data(&op->strong.update))
         return 0;
     return n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
 }
 
-/* Begins the client's write. known: the copy that the ruling borrows from, or NULL. */
-static void write_ruling(struct worker *w, struct op *op, const struct ruling *ruling,
-                         struct blob *known, struct effects *out)
+/* Begins the client's write, and takes the requests behind it along. known: what the verdict is
+ * about, or NULL. */
+static void write_verdict(struct worker *w, struct op *op, const struct verdict *verdict,
+                          struct blob *known, struct effects *out)
 {
-    struct op_strong *s = &op->strong;
-    uint64_t above = known ? copy_state(known)->version.actor : 0;
+    struct blob *record;
     int err;
 
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
-    err = op->until < term_now(w) ? ERR_DEADLINE : check_slots(w, op, &ruling->next);
-    if (err) {
-        answer_error(w, op, err, out);
+    err = op->until < term_now(w) ? ERR_DEADLINE : check_slots(w, op);
+    if (err || !verdict_keep(w, op, verdict, known)) {
+        answer_error(w, op, err ? err : ERR_NO_MEMORY, out);
         return;
     }
-    op->state = ruling->next;
-    s->result = ruling->result;
-    worker_bury(w, s->shown);
-    s->shown = s->update.kind == UPDATE_ADD ? blob_copy(ruling->next.value) : blob_ref(known);
-    if (s->update.kind == UPDATE_ADD && !s->shown) {
-        answer_error(w, op, ERR_NO_MEMORY, out);
-        return;
-    }
-    if (s->update.kind == UPDATE_ADD)
-        op->state.value = s->result.value = blob_slice(s->shown);
-    op->state.version =
-        term_stamp(w, op->partition, above > s->attempt.mark ? above : s->attempt.mark);
-    op->state.origin = op->state.version;
-    op->state.request_id = s->attempt.id;
-    s->result.version = state_shown_version(&op->state);
-    s->restamps = false;
-    write_state(w, op, s->shown, op->need, out);
+    op->strong.restamps = false;
+    record = batch_fill(w, op);
+    if (record)
+        op->state = *copy_state(record);
+    write_state(w, op, record ? record : op->strong.shown, op->need, out);
+    worker_bury(w, record);
 }
 
 void leader_abandon(struct worker *w, struct op *op)
 {
-    if (!op_tally(op).maybe)
+    if (!op_tally(op).maybe) {
+        batch_dissolve(op, op->state.version);
         return;
+    }
     term_end(w, op->partition, op->strong.term);
     if (!op->strong.restamps)
         op->strong.open = op->state.version;
@@ -167,11 +159,10 @@ void leader_review(struct worker *w, struct op *op, struct effects *out)
         return;
     if (state == ROUND_WON) {
         note_chosen(w, op);
-        s->result.replicas = op_tally(op).done;
         if (s->restamps)
             round_end(w, op);
         else
-            answer_result(w, op, &s->result, out);
+            batch_answer(w, op, op->state.version, op_tally(op).done, out);
         return;
     }
     err = round_refusal(w, op);
@@ -214,58 +205,42 @@ static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *
 static bool answer_doubt(struct worker *w, struct op *op, const struct state *chosen,
                          struct effects *out)
 {
-    const struct op_strong *s = &op->strong;
+    struct op_strong *s = &op->strong;
     uint64_t before = s->attempt.doubt_last ? s->attempt.doubt_first : UINT64_MAX, time_ms = 0;
-    bool is_open_write = strong_is_open(op) && version_compare(chosen->origin, s->open) == 0;
+    bool is_open_write = strong_is_carried(op) && version_compare(chosen->origin, s->open) == 0;
     bool is_earlier_attempt = s->attempt.id && chosen->request_id == s->attempt.id;
-    struct wire_update_result result = s->result;
+    struct wire_update_result result;
 
-    if (strong_is_open(op) && s->open.actor - 1 < before)
+    if (strong_is_carried(op) && s->open.actor - 1 < before)
         before = s->open.actor - 1;
-    if ((is_open_write || is_earlier_attempt) && op->level == LEVEL_ALL &&
+    if ((is_open_write || is_earlier_attempt) && strong_writes_to_all(op) &&
         strong_majority(op) < op->entry.n_counted) {
         answer_unknown(w, op, TEXT_NOT_ALL, out);
     } else if (is_open_write) {
-        result.replicas = strong_majority(op);
-        answer_result(w, op, &result, out);
+        batch_answer(w, op, s->open, strong_majority(op), out);
     } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
         if (rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
             answer_known(w, op, &result, out);
         else
             answer_unknown(w, op, TEXT_VALUE_GONE, out);
-    } else if (chosen->origin.actor > before) {
-        answer_unknown(w, op, TEXT_OVERWRITTEN, out);
-    } else {
+    } else if (chosen->origin.actor <= before) {
         return false;
+    } else if (strong_is_carried(op) && !s->changes) {
+        s->open = (struct version){0}; /* it is judged anew; the writes of its batch stay open */
+        strong_wake(w, op);
+    } else {
+        answer_unknown(w, op, TEXT_OVERWRITTEN, out);
     }
     return true;
 }
 
-/* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
- * a value before all slots have opened such a floor. */
-static bool has_expired(const struct worker *w, const struct op *op, const struct state *state,
-                        uint64_t time_ms)
+static void answer_unwritten(struct worker *w, struct op *op, const struct verdict *verdict,
+                             struct blob *known, struct effects *out)
 {
-    return state->expires_ms && (state->hollow || state->expires_ms <= time_ms ||
-                                 state->expires_ms <= floor_of(w, op->partition)->opened.expiry_ms);
-}
-
-static void answer_unwritten(struct worker *w, struct op *op, int rc, struct ruling *ruling,
-                             struct effects *out)
-{
-    const struct state *chosen = copy_state(op->strong.key->known);
-
-    if (rc < 0) {
-        answer_error(w, op, -rc, out);
-        return;
-    }
-    if (chosen->deleted && !version_is_none(chosen->version))
-        ruling->result.version = state_shown_version(chosen);
-    w->stats.n_settled += !strong_writes(op);
-    w->stats.n_conflicts += !ruling->result.done && op->strong.update.condition != IF_ANY &&
-                            op->strong.update.condition != IF_NOT_AFTER;
-    answer_known(w, op, &ruling->result, out);
+    (void)verdict_keep(w, op, verdict, known); /* only a write needs memory */
+    op->strong.result.replicas = strong_majority(op);
+    verdict_answer(w, op, out);
 }
 
 /* known: the chosen record; NULL only for a request that does not look at it. */
@@ -273,39 +248,30 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
                       struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    const struct state *chosen = known && rule_looks(&s->update) ? copy_state(known) : NULL;
-    struct rule_input in = {.update = &s->update,
-                            .value = s->value,
-                            .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, op->key.bucket)};
-    struct ruling ruling;
-    bool expired;
-    int rc;
+    struct verdict verdict;
 
-    if (((chosen && chosen->expires_ms) || rule_needs_time(&s->update, in.bucket_ttl_ms)) &&
-        !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &in.time_ms)) {
+    if (!verdict_find(w, op, known, &verdict)) {
         route_pass(w, op, ERR_CLOCK, out);
         return;
     }
-    expired = chosen && has_expired(w, op, chosen, in.time_ms);
-    in.present = chosen && !chosen->deleted && !expired ? chosen : NULL;
-    rc = rule_apply(&in, &ruling);
-    if (rc == 0 && ruling.writes) {
-        write_ruling(w, op, &ruling, known, out);
+    if (verdict.ruling.writes) {
+        write_verdict(w, op, &verdict, known, out);
         return;
     }
-    assert(chosen);
+    assert(known);
     /* An attempt in doubt may lie on a minority, and come up in a later term, until the key has a
      * record above it. */
-    if (expired || (s->attempt.doubt_last && chosen->version.hlc <= s->attempt.doubt_last))
-        leader_restamp(w, op, term, known, expired, out);
+    if (verdict.has_expired ||
+        (s->attempt.doubt_last && copy_state(known)->version.hlc <= s->attempt.doubt_last))
+        leader_restamp(w, op, term, known, verdict.has_expired, out);
     else if (s->arrival > s->key->confirmed)
         question_start(w, op, term, true, out);
     else
-        answer_unwritten(w, op, rc, &ruling, out);
+        answer_unwritten(w, op, &verdict, known, out);
 }
 
 /* Rules out our open write, which is not chosen: gives the key a chosen record above it. Then the
- * request is tried again, or refused. */
+ * request is tried again, or refused, and the others of its batch are judged anew. */
 static void close_open(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                        struct effects *out)
 {
@@ -313,6 +279,7 @@ static void close_open(struct worker *w, struct op *op, uint64_t term, struct bl
         leader_restamp(w, op, term, known, false, out);
         return;
     }
+    batch_dissolve(op, op->strong.open);
     op->strong.open = (struct version){0};
     if (op->strong.refusal)
         answer_error(w, op, op->strong.refusal, out);
@@ -359,9 +326,9 @@ static uint64_t get_term(struct worker *w, struct op *op, struct effects *out)
 /* True if the attempt may be carried out in this term. Otherwise it has been refused. */
 static bool fits_mark(struct worker *w, struct op *op, uint64_t term, struct effects *out)
 {
-    uint64_t mark = op->strong.attempt.mark, now;
+    uint64_t now;
 
-    if (!mark || mark == term || (mark > term && mark <= term_latest(w)))
+    if (term_fits_mark(w, term, op->strong.attempt.mark))
         return true;
     now = term_now(w);
     answer_mark(w, op, now > term ? now : term, out);
@@ -371,7 +338,7 @@ static bool fits_mark(struct worker *w, struct op *op, uint64_t term, struct eff
 void leader_step(struct worker *w, struct op *op, struct effects *out)
 {
     struct op_strong *s = &op->strong;
-    bool is_doubted = strong_is_open(op) || s->attempt.doubt_last;
+    bool is_doubted = strong_is_carried(op) || s->attempt.doubt_last;
     struct blob *known;
     uint64_t term;
 
@@ -383,7 +350,7 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     term = get_term(w, op, out);
-    if (!term || (!strong_is_open(op) && !fits_mark(w, op, term, out)))
+    if (!term || (!strong_is_carried(op) && !fits_mark(w, op, term, out)))
         return;
     known = s->key->term == term ? s->key->known : NULL;
     if (!known && (is_doubted || rule_looks(&s->update)))
@@ -392,7 +359,7 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
         settle(w, op, term, known, out);
     else if (known && is_doubted && answer_doubt(w, op, copy_state(known), out))
         return;
-    else if (known && strong_is_open(op))
+    else if (known && strong_is_carried(op))
         close_open(w, op, term, known, out);
     else
         carry_out(w, op, term, known, out);

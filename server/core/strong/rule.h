@@ -23,6 +23,8 @@ struct ruling {
 
 /* False for a plain put: its outcome does not depend on what the key holds. */
 bool rule_looks(const struct wire_update *update);
+/* False for a write that a slot takes although it is out of space. */
+bool rule_adds_data(const struct wire_update *update);
 /* True if the update gives the value a moment of its own or of its bucket. */
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
 /* 0, -ERR_NOT_NUMBER or -ERR_OVERFLOW. */

@@ -6,6 +6,8 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/strong/verdict.h"
+
 #include <stdlib.h>
 
 void strong_wake(struct worker *w, struct op *op)
@@ -24,6 +26,7 @@ void strong_leave_key(struct worker *w, struct op *op)
     list_remove(&op->strong.in_key);
     key->n_queued--;
     op->strong.key = NULL;
+    op->strong.open = (struct version){0};
     if (list_empty(&key->queue))
         keys_rest(w, &w->strong->keys, key);
     else if (was_first)
@@ -41,7 +44,10 @@ static void step(struct worker *w, struct op *op, struct effects *out)
     }
     if (op->stage == STAGE_TERM)
         op_move(op, STAGE_QUEUED);
-    leader_step(w, op, out);
+    if (op->strong.is_chosen)
+        verdict_answer(w, op, out);
+    else
+        leader_step(w, op, out);
 }
 
 static void expire(struct worker *w, struct op *op, struct effects *out)
@@ -50,7 +56,9 @@ static void expire(struct worker *w, struct op *op, struct effects *out)
         term_abandon(w, op);
     else if (op->stage == STAGE_ACCEPT)
         leader_abandon(w, op);
-    if (op->stage == STAGE_HANDED && strong_writes(op))
+    if (op->strong.is_chosen)
+        verdict_answer(w, op, out);
+    else if (op->stage == STAGE_HANDED && strong_writes(op))
         answer_unknown(w, op, NULL, out);
     else if (op->stage == STAGE_ROUTE && op->strong.lacks_clock)
         answer_error(w, op, ERR_CLOCK, out);

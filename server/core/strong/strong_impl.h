@@ -42,10 +42,22 @@ static inline bool strong_writes(const struct op *op)
     return op->strong.update.kind < UPDATE_GET;
 }
 
-/* True if a round with the client's write has failed, and some slot may hold that write. */
-static inline bool strong_is_open(const struct op *op)
+static inline bool strong_writes_to_all(const struct op *op)
+{
+    return strong_writes(op) && op->level == LEVEL_ALL;
+}
+
+/* True if the request's outcome depends on a record that some slot may hold: its own round has
+ * failed, or it has joined the batch of another request. */
+static inline bool strong_is_carried(const struct op *op)
 {
     return !version_is_none(op->strong.open);
+}
+
+/* True if that record has the client's write in it. The request must not be refused then. */
+static inline bool strong_is_open(const struct op *op)
+{
+    return strong_is_carried(op) && op->strong.changes;
 }
 
 /* ---- strong.c ---- */
@@ -104,6 +116,8 @@ void term_abandon(struct worker *w, struct op *op);
 /* term_now: the time, as an hlc. term_latest: the highest mark that a client may send now. */
 uint64_t term_now(const struct worker *w);
 uint64_t term_latest(const struct worker *w);
+/* True if an attempt with this mark may be carried out in the term. mark 0: it has none. */
+bool term_fits_mark(const struct worker *w, uint64_t term, uint64_t mark);
 /* The next version of the present term, with a stamp above `above`. */
 struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above);
 

@@ -58,6 +58,11 @@ uint64_t term_latest(const struct worker *w)
     return term_now(w) + version_hlc_from_ms(w->clock.behind_ms + LIMIT_CLOCK_AHEAD_MS);
 }
 
+bool term_fits_mark(const struct worker *w, uint64_t term, uint64_t mark)
+{
+    return !mark || mark == term || (mark > term && mark <= term_latest(w));
+}
+
 struct version term_stamp(struct worker *w, uint32_t partition, uint64_t above)
 {
     struct term *t = term_of(w, partition);

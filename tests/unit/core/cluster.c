@@ -66,9 +66,9 @@ static void reply(struct cluster *c, const struct wire_response *res)
 {
     struct cluster_answer *a = res->id < ID_BESIDE ? &c->answer : &c->beside[res->id - ID_BESIDE];
 
-    assert_false(a->done);
     if (c->on_reply)
         c->on_reply(c, res);
+    assert_false(a->done);
     *a = (struct cluster_answer){.done = true,
                                  .error = res->error.code,
                                  .retryable = res->error.retryable,

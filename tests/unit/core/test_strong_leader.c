@@ -131,7 +131,7 @@ static void requests_for_one_key_run_in_the_order_of_their_coming(void **state)
         assert_string_equal(s->c->beside[i].value, sum);
         assert_true(i == 0 || s->c->beside[i].version.hlc > s->c->beside[i - 1].version.hlc);
     }
-    assert_string_equal(strong_cost(s), "promise 2 question 2 put 16");
+    assert_string_equal(strong_cost(s), "promise 2 question 2 put 2");
 }
 
 static void requests_for_many_keys_share_one_election(void **state)

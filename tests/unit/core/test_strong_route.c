@@ -247,6 +247,7 @@ static void a_write_whose_time_ends_in_the_queue_is_refused_and_never_done(void 
 
     strong_lose(s, PEER_PUT, ANY, ANY);
     cluster_request_beside(s->c, s->a, 0, &first);
+    cluster_settle(s->c);
     assert_int_equal(strong_ask(s, s->z, hurried(strong_add(s, 0, 100))).error, ERR_DEADLINE);
     strong_mend(s);
     assert_string_equal(strong_do(s, s->a, strong_add(s, 0, 10)).value, "11");

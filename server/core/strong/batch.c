@@ -1,0 +1,105 @@
+/* batch: see batch.h. A batch ends before the first request that needs more than a verdict and this
+ * round. That request is first in the queue later, where leader.c gets it what it lacks. */
+#include "server/core/strong/batch.h"
+
+#include "server/core/strong/strong_impl.h"
+#include "server/core/strong/verdict.h"
+
+/* The next request in the key's queue, or NULL. */
+static struct op *behind(const struct op *op)
+{
+    struct list *next = op->strong.in_key.next;
+
+    return next == &op->strong.key->queue ? NULL : list_entry(next, struct op, strong.in_key);
+}
+
+/* The same, if the record with this version carries it. */
+static struct op *carried_behind(const struct op *op, struct version version)
+{
+    struct op *next = behind(op);
+
+    return next && version_compare(next->strong.open, version) == 0 ? next : NULL;
+}
+
+/* A repeat in doubt needs a term and a look of its own, a write at `all` another quorum, and upkeep
+ * a record that slots hold. */
+static bool goes_alone(const struct op *op)
+{
+    return op->strong.attempt.doubt_last || strong_is_carried(op) || strong_writes_to_all(op) ||
+           op->strong.update.kind == UPDATE_SETTLE;
+}
+
+/* False also for a request that is to be refused for its mark or its time. */
+static bool may_join(const struct worker *w, const struct op *first, const struct op *op)
+{
+    return !goes_alone(op) &&
+           term_fits_mark(w, first->state.version.hlc, op->strong.attempt.mark) &&
+           w->now_ms < op->deadline_ms && term_now(w) <= op->until;
+}
+
+/* False if the verdict needs a round of another kind. "Absent" is said of an expired value only
+ * after its deletion is written. A delete or a renewal must succeed on full disks, so it takes no
+ * write along that they would refuse. */
+static bool suits_round(const struct op *first, const struct op *op, const struct verdict *verdict)
+{
+    if (!verdict->ruling.writes)
+        return !verdict->has_expired;
+    return rule_adds_data(&first->strong.update) || !rule_adds_data(&op->strong.update);
+}
+
+/* Judges the request on `before`. Returns a copy of the record after it; NULL: it does not join. */
+static struct blob *join(struct worker *w, const struct op *first, struct op *op,
+                         struct blob *before)
+{
+    struct verdict verdict;
+
+    op->entry = first->entry;
+    if (!may_join(w, first, op) || !verdict_find(w, op, before, &verdict) ||
+        !suits_round(first, op, &verdict) || !verdict_keep(w, op, &verdict, before))
+        return NULL;
+    return op->strong.changes ? copy_new(&op->state) : blob_ref(before);
+}
+
+struct blob *batch_fill(struct worker *w, struct op *first)
+{
+    struct op *op = behind(first);
+    size_t bytes = first->state.value.len;
+    struct blob *record;
+    uint32_t n = 1;
+
+    if (!op || goes_alone(first) || bytes >= BATCH_BYTES_MAX)
+        return NULL;
+    record = copy_new(&first->state);
+    if (!record)
+        return NULL;
+    for (; op && n < BATCH_REQUESTS_MAX && bytes + op->strong.value.len < BATCH_BYTES_MAX; n++) {
+        struct blob *after = join(w, first, op, record);
+
+        if (!after)
+            break;
+        bytes += op->strong.changes ? copy_state(after)->value.len : 0;
+        blob_unref(record);
+        record = after;
+        op = behind(op);
+    }
+    for (struct op *joined = behind(first); joined != op; joined = behind(joined))
+        joined->strong.open = copy_state(record)->version;
+    w->stats.n_batched += n - 1;
+    return record;
+}
+
+void batch_answer(struct worker *w, struct op *first, struct version version, uint32_t n_replicas,
+                  struct effects *out)
+{
+    for (struct op *op = first; op; op = carried_behind(op, version)) {
+        op->strong.is_chosen = true;
+        op->strong.result.replicas = n_replicas;
+    }
+    verdict_answer(w, first, out);
+}
+
+void batch_dissolve(struct op *first, struct version version)
+{
+    for (struct op *op = carried_behind(first, version); op; op = carried_behind(op, version))
+        op->strong.open = (struct version){0};
+}

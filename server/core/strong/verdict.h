@@ -1,0 +1,30 @@
+/* verdict: what the leader makes of one request, given the record that comes before it.
+ *
+ * That record is the chosen one, or the one that an earlier write of the same batch has made. A
+ * verdict is found, which changes nothing; kept in the operation, which gives a write its version;
+ * and answered. The caller decides when each of these is safe.
+ */
+#ifndef QUOIT_CORE_VERDICT_H
+#define QUOIT_CORE_VERDICT_H
+
+#include "server/core/request/op.h"
+#include "server/core/strong/rule.h"
+
+struct verdict {
+    struct ruling ruling;
+    int error;        /* ERR_NOT_NUMBER or ERR_OVERFLOW: the request writes nothing; else 0 */
+    bool has_expired; /* the record has a value, and the ruling takes it for absent */
+};
+
+/* before: a copy of the record; NULL only for a request that does not look at it. The verdict
+ * borrows from it. False: the request needs the time, and our clock is not to be trusted. */
+bool verdict_find(struct worker *w, const struct op *op, const struct blob *before,
+                  struct verdict *ret);
+/* Keeps the answer in the operation and, for a write, the stamped record in op.state. Buries
+ * nothing, so one unit of work may keep many. False: no memory for a write. */
+bool verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict,
+                  struct blob *before);
+/* Ends the operation with the answer that it keeps. */
+void verdict_answer(struct worker *w, struct op *op, struct effects *out);
+
+#endif
