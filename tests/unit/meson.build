@@ -43,6 +43,7 @@ unit_tests = {
     'wire_bad': rigs['wire_sample'],
     'wire_bucket': rigs['wire_sample'],
     'wire_direct': rigs['wire_sample'],
+    'wire_gap': proto_dep,
     'wire_range': proto_dep,
     'wire_strong': proto_dep,
   },

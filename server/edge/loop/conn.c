@@ -23,8 +23,8 @@
  * Turns: libuv reads a connection repeatedly while the kernel has data, and small requests can be
  * expensive. After CONN_TURN_NS the remaining frames wait until other connections had their turn.
  *
- * Large frames: conn_large.c. Opening, moving and closing: conn_life.c. With TLS, conn_tls.c stands
- * between the socket and all of the above.
+ * Large frames that come in: conn_large.c. Large values that go out: conn_gap.c. Opening, moving
+ * and closing: conn_life.c. With TLS, conn_tls.c stands between the socket and all of the above.
  *
  * Time-outs: conn_sweep closes a connection that sends a frame too slowly, reads its replies too
  * slowly, or is idle.
@@ -126,19 +126,19 @@ bool conn_takes_answer(const struct conn *c, size_t size)
 
 /* A connection gets one turn per wake-up, however often it is read; one more if the loop's clock
  * has had to catch up. */
-static void turn_begin(struct conn *c)
+static void turn_begin(struct conn *c, uint64_t now_ns)
 {
     uint64_t now_ms = loop_now_ms(c->loop);
 
     if (c->turn_ms == now_ms)
         return;
     c->turn_ms = now_ms;
-    c->turn_ns = uv_hrtime();
+    c->turn_ns = now_ns;
 }
 
-/* After each frame: reading the clock so often costs 1 % of the CPU, and keeps a turn short. */
 void conn_turn_check(struct conn *c)
 {
+    c->n_quick = 0;
     if (uv_hrtime() - c->turn_ns < CONN_TURN_NS)
         return;
     conn_hold(c, HOLD_TURN);
@@ -199,13 +199,13 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
             break;
         }
         enum conn_verdict verdict = c->handler->on_frame(c, body);
-        size_t keep = verdict == CONN_MOVE_WITH ? at : at + used;
         at += used;
-        if (verdict != CONN_NEXT) {
-            c->handler->on_move(c, slice_of(in.data + keep, in.len - keep));
+        if (verdict >= CONN_MOVE) {
+            c->handler->on_move(c, verdict == CONN_MOVE_WITH ? rest : slice_from(in, at));
             break;
         }
-        conn_turn_check(c);
+        if (verdict != CONN_QUICK || ++c->n_quick >= CONN_QUICK_FRAMES)
+            conn_turn_check(c);
     }
     return c->state == CONN_OPEN ? at : in.len;
 }
@@ -235,7 +235,7 @@ void conn_resume(struct conn *c)
     c->holds &= (uint8_t)~HOLD_TURN;
     if (c->state != CONN_OPEN || c->holds)
         return;
-    turn_begin(c);
+    turn_begin(c, uv_hrtime());
     if (c->in.len > 0) {
         c->waited_ms = loop_now_ms(c->loop) - c->active_ms;
         size_t used = conn_drain(c, buf_slice(&c->in), &want);
@@ -323,7 +323,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
             conn_eof(c, nread);
         return;
     }
-    loop_catch_up(c->loop);
+    uint64_t now_ns = loop_catch_up(c->loop);
     c->active_ms = loop_now_ms(c->loop);
     if (conn_is_shaking(c)) {
         conn_shake_received(c, slice_of(buf->base, (size_t)nread));
@@ -331,7 +331,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
     }
     if (c->state != CONN_OPEN)
         return; /* finishing: thrown away */
-    turn_begin(c);
+    turn_begin(c, now_ns);
     if (c->tls)
         conn_tls_received(c, slice_of(buf->base, (size_t)nread));
     else
@@ -390,7 +390,11 @@ int conn_respond(struct conn *c, const struct wire_response *res, size_t size)
 
     if (!out)
         return -ERR_CLOSED;
-    int rc = conn_takes_answer(c, size) ? c->handler->encode(res, out) : -ERR_OVERLOADED;
+    if (!conn_takes_answer(c, size))
+        return -ERR_OVERLOADED;
+    if (size >= CONN_GAP_BYTES && c->handler->encode_gap && conn_takes_gap(c))
+        return conn_respond_gap(c, res);
+    int rc = c->handler->encode(res, out);
     if (rc == 0)
         conn_sent(c);
     return rc;
@@ -468,8 +472,7 @@ static void conn_queue(struct conn *c, struct buf *wire, size_t done)
     w->begun_left = c->progress_left = conn_left(c);
 }
 
-/* Empties `wire`, unless it closes c. */
-static void conn_write(struct conn *c, struct buf *wire)
+void conn_write(struct conn *c, struct buf *wire)
 {
     uv_buf_t all = {.base = (char *)wire->data, .len = wire->len};
     int n = uv_try_write(&c->stream, &all, 1);

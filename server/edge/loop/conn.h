@@ -3,11 +3,16 @@
 #define QUOIT_EDGE_CONN_H
 
 #include "proto/tls/tls_session.h"
+#include "proto/wire_gap.h"
 #include "server/edge/loop/loop.h"
 
 /* A frame larger than this is received straight into a buffer of its final size; smaller ones are
  * parsed where they were read. A copy of 64 KiB costs some 10 us, less than a second read call. */
 #define CONN_LARGE_BYTES (64u << 10)
+
+/* A value of this size or more is written at once, from where it lies. A smaller one is cheaper to
+ * copy, because it then shares a write with other frames. */
+#define CONN_GAP_BYTES (64u << 10)
 
 /* Size limit of one read while the loop's connections buffer more than LOOP_KEPT_BYTES_MAX. */
 #define CONN_READ_SCARCE_BYTES 4096u
@@ -35,6 +40,8 @@
 /* Time that one connection may use in one wake-up before the others get their turn: a few hundred
  * gets, or one scan. */
 #define CONN_TURN_NS 1000000u
+/* Quick frames between two looks at the clock. One look costs a twentieth of a get. */
+#define CONN_QUICK_FRAMES 16u
 
 /* Time that the other side gets to read a final message (an error, "shutting down"). */
 #define CONN_LINGER_MS 1000u
@@ -70,10 +77,11 @@ enum conn_hold {
 };
 
 enum conn_verdict {
-    CONN_NEXT = 0, /* the frame is handled */
+    CONN_NEXT = 0,  /* the frame is handled */
+    CONN_QUICK = 1, /* as CONN_NEXT, for a frame that is about a single record */
     /* Moves are not allowed while c->large is set: the connection is closed instead. */
-    CONN_MOVE = 1,     /* on_move takes the socket, and the bytes after this frame */
-    CONN_MOVE_WITH = 2 /* as CONN_MOVE, including this frame */
+    CONN_MOVE = 2,     /* on_move takes the socket, and the bytes after this frame */
+    CONN_MOVE_WITH = 3 /* as CONN_MOVE, including this frame */
 };
 
 /* Whether a connection must be encrypted. */
@@ -108,6 +116,8 @@ struct conn_handler {
     void (*on_closed)(struct conn *c);
     /* Of a client's connection: every response goes through it. */
     response_encoder *encode;
+    /* The same bytes, with a gap for a large value. No callback: `encode` copies the value. */
+    int (*encode_gap)(const struct wire_response *res, struct buf *out, struct wire_gap *ret);
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
     bool peer;        /* keep-alive and user time-out */
@@ -151,6 +161,7 @@ struct conn {
 
     uint64_t turn_ms;     /* loop time of its last turn */
     uint64_t turn_ns;     /* start of that turn, by uv_hrtime */
+    uint32_t n_quick;     /* quick frames since the last look at the clock */
     uint64_t active_ms;   /* when bytes last arrived */
     uint64_t waited_ms;   /* during on_frame: minimum time that the frame has been buffered */
     uint64_t frame_ms;    /* when the incomplete frame began; 0 = none */
@@ -195,6 +206,11 @@ void conn_release(struct conn *c, enum conn_hold why);
  * appending. */
 struct buf *conn_out(struct conn *c);
 void conn_sent(struct conn *c);
+/* True if the frame that is appended next may have a gap: no write is pending. */
+bool conn_takes_gap(const struct conn *c);
+/* As conn_sent, after a frame with a gap. The bytes of the gap are borrowed for the call. It may
+ * close c. */
+void conn_sent_gap(struct conn *c, struct wire_gap gap);
 /* Encodes a response to a client and appends it. size: as for conn_takes_answer. 0, -ERR_CLOSED,
  * -ERR_OVERLOADED, or the error of the encoder; nothing is appended then. */
 int conn_respond(struct conn *c, const struct wire_response *res, size_t size);

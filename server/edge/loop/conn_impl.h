@@ -72,8 +72,10 @@ void conn_received(struct conn *c, size_t n);
 /* The input has ended; nread is libuv's code. */
 void conn_eof(struct conn *c, ssize_t nread);
 void conn_count_unsent(struct conn *c);
+/* Gives `wire` to the kernel or to c->writing, and so empties it; or closes c. */
+void conn_write(struct conn *c, struct buf *wire);
 int conn_in_append(struct conn *c, struct slice bytes);
-/* Call after each frame: puts c on hold if its turn is over. */
+/* Looks at the clock, and puts c on hold if its turn is over. */
 void conn_turn_check(struct conn *c);
 /* Frees c->in. */
 void conn_in_drop(struct conn *c);
@@ -90,6 +92,11 @@ void conn_large_drop(struct conn *c);
 /* Call while c waits for room: refuses its frame if on_crowded decides so. */
 void conn_large_crowded(struct conn *c, uint64_t now_ms);
 
+/* ---- conn_gap.c */
+
+/* The rest of conn_respond, for a connection that takes a gap. */
+int conn_respond_gap(struct conn *c, const struct wire_response *res);
+
 /* ---- conn_life.c */
 
 /* Closes the socket of a connection that is CONNECTING, and dials the same address again. */
@@ -104,7 +111,9 @@ void conn_tls_received(struct conn *c, struct slice bytes);
 void conn_tls_resume(struct conn *c);
 /* Encrypts c->out into loop.sealed. False: there is nothing to write, or c is closed. */
 bool conn_tls_seal(struct conn *c);
-/* Call after conn_tls_seal and the write. */
+/* Encrypts these bytes, and appends them to loop.sealed. False: c is closed. */
+bool conn_tls_seal_more(struct conn *c, struct slice plain);
+/* Call after sealing and the write. */
 void conn_tls_sealed(struct loop *l);
 /* Before the socket is closed: tries once to send close_notify. */
 void conn_tls_goodbye(struct conn *c);

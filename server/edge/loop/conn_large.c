@@ -118,7 +118,7 @@ void conn_large_received(struct conn *c, size_t n)
     enum conn_verdict verdict = c->handler->on_frame(c, blob_slice(c->large));
     conn_large_drop(c);
     c->frame_ms = 0;
-    if (verdict != CONN_NEXT) /* no handler does that; its frame's bytes are not ours to move */
+    if (verdict >= CONN_MOVE) /* no handler does that; its frame's bytes are not ours to move */
         conn_close(c, -ERR_INTERNAL);
     conn_turn_check(c);
 }

@@ -164,6 +164,21 @@ static int seal_frames(struct conn *c, struct buf *sealed)
     return rc;
 }
 
+/* Closes c if rc is an error. */
+static bool seal_went_well(struct conn *c, int rc)
+{
+    if (rc == -ERR_TLS)
+        c->why = tls_session_why(c->tls->session);
+    if (rc < 0)
+        conn_close(c, rc);
+    return rc == 0;
+}
+
+bool conn_tls_seal_more(struct conn *c, struct slice plain)
+{
+    return seal_went_well(c, tls_session_write(c->tls->session, plain, &c->loop->sealed));
+}
+
 bool conn_tls_seal(struct conn *c)
 {
     struct conn_tls *t = c->tls;
@@ -177,11 +192,7 @@ bool conn_tls_seal(struct conn *c)
     }
     if (rc == 0 && t->stage == STAGE_RECORDS)
         rc = seal_frames(c, sealed);
-    if (rc == -ERR_TLS)
-        c->why = tls_session_why(t->session);
-    if (rc < 0)
-        conn_close(c, rc);
-    return rc == 0 && sealed->len > 0;
+    return seal_went_well(c, rc) && sealed->len > 0;
 }
 
 /* TLS libraries report a close without it as an error. It says that nothing is missing, so it is

@@ -6,8 +6,8 @@
  * out-buffers, to the batch for the store, to the outboxes. The flush then does the work once:
  * resume held connections, on_flush (store, mailboxes), one write per dirty connection, on_flushed.
  * It runs in both libuv hooks, because timers fire before the poll and sockets during it. So sixty
- * requests that arrive together cost one submit and one write each way, and no reply leaves before
- * the collected operations were offered to the store.
+ * requests that arrive together cost one submit and one write each way. Only a large value does not
+ * wait for the flush (conn_gap.c).
  *
  * Waking from other threads: an eventfd behind uv_poll, which is an order of magnitude cheaper than
  * uv_async when both threads share a core. Repeated wakes before the loop runs cost one write.
@@ -39,13 +39,16 @@ uint64_t loop_wall_ms(struct loop *l)
     return l->wall_ms;
 }
 
-void loop_catch_up(struct loop *l)
+uint64_t loop_catch_up(struct loop *l)
 {
-    if (uv_hrtime() / 1000000 <= loop_now_ms(l) + LOOP_LAG_MS)
-        return;
+    uint64_t now_ns = uv_hrtime();
+
+    if (now_ns / 1000000 <= loop_now_ms(l) + LOOP_LAG_MS)
+        return now_ns;
     if (!l->woke_ms)
         l->woke_ms = loop_now_ms(l);
     uv_update_time(&l->uv);
+    return now_ns;
 }
 
 /* ---- wake-up and flush --------------------------------------------------------------------- */

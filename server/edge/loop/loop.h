@@ -140,8 +140,8 @@ static inline uint64_t loop_now_ms(const struct loop *l)
 uint64_t loop_wall_ms(struct loop *l);
 /* Both clocks are read once per wake-up. This reads them again if that was more than LOOP_LAG_MS
  * ago. Call after receiving: a thread that stood still would else take a fresh stamp for one from
- * the future, and a late reply for one in time. */
-void loop_catch_up(struct loop *l);
+ * the future, and a late reply for one in time. Returns uv_hrtime. */
+uint64_t loop_catch_up(struct loop *l);
 /* Sets the timer to due_ms, in loop_now_ms time. A past time fires at once, UINT64_MAX never. */
 void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms);
 

@@ -162,6 +162,7 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
         struct event event = {.type = EVENT_REQUEST,
                               .u.request = {.conn = c->id,
                                             .request = req,
+                                            .owner = c->large,
                                             .waited_ms = c->waited_ms,
                                             .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
 
@@ -190,7 +191,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);
     }
-    return CONN_NEXT;
+    return req.op == OP_GET || req.op == OP_PUT ? CONN_QUICK : CONN_NEXT;
 }
 
 static bool on_large(struct conn *c, struct slice head)
@@ -292,6 +293,7 @@ static const struct conn_handler handler = {.on_frame = on_frame,
                                             .on_crowded = on_crowded,
                                             .on_closed = on_closed,
                                             .encode = wire_response_pack,
+                                            .encode_gap = wire_response_pack_gap,
                                             .idle_closes = true,
                                             .pauses = true};
 

@@ -15,9 +15,16 @@
 
 static bool link_pack(struct link *link, const struct wire_peer *msg)
 {
-    int rc = wire_peer_pack(msg, conn_out(&link->conn));
-    if (rc == 0)
-        conn_sent(&link->conn);
+    struct conn *c = &link->conn;
+    bool is_large = wire_peer_value(msg).len >= CONN_GAP_BYTES && conn_takes_gap(c);
+    struct wire_gap gap;
+    int rc =
+        is_large ? wire_peer_pack_gap(msg, conn_out(c), &gap) : wire_peer_pack(msg, conn_out(c));
+
+    if (rc == 0 && is_large)
+        conn_sent_gap(c, gap);
+    else if (rc == 0)
+        conn_sent(c);
     else
         log_warn(link->conn.loop->log, "a message to a peer was dropped", "error=%s", err_name(rc));
     return rc == 0;
@@ -86,12 +93,18 @@ static void recv_message(struct link *link, const struct wire_peer *msg)
         .u.peer = {.from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id},
                    .node = link->node,
                    .msg = msg,
+                   .owner = msg->type == PEER_PUT ? link->conn.large : NULL,
                    .waited_ms = link->conn.waited_ms}};
     if (!link->greeted) {
         conn_close(&link->conn, -ERR_BAD_REQUEST);
         return;
     }
     worker_loop_feed(link->wl, &event);
+}
+
+static bool is_about_one_record(enum wire_peer_type type)
+{
+    return type == PEER_GET || type == PEER_GET_REPLY || type == PEER_PUT || type == PEER_PUT_REPLY;
 }
 
 static enum conn_verdict on_frame(struct conn *c, struct slice body)
@@ -110,7 +123,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         recv_hello_reply(link, &msg);
     else if (peer_table[msg.type].thread == PEER_BY_WORKER) /* others are ignored on this link */
         recv_message(link, &msg);
-    return CONN_NEXT;
+    return is_about_one_record(msg.type) ? CONN_QUICK : CONN_NEXT;
 }
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)

@@ -34,7 +34,7 @@ struct test {
     uint64_t wall_ms;   /* of the loop, at the last frame */
     uint64_t frame_ns;  /* what handling one takes */
     bool owe;           /* each frame owes an answer */
-    bool echo;
+    bool echo, quick;
     bool refuses; /* a frame that has waited for room for a second */
 };
 
@@ -65,7 +65,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         assert_int_equal(buf_append_slice(conn_out(c), body), 0);
         conn_sent(c);
     }
-    return CONN_NEXT;
+    return t->quick ? CONN_QUICK : CONN_NEXT;
 }
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
@@ -775,6 +775,25 @@ static void requests_that_cost_much_are_taken_in_turns(void **state)
     end(&t);
 }
 
+static void quick_frames_end_a_turn_too(void **state)
+{
+    struct test t;
+    struct buf bytes;
+    struct test_random r = {.s = 14};
+
+    begin(&t, 60000, 60000, 60000);
+    t.quick = true;
+    t.frame_ns = CONN_TURN_NS / 4;
+    buf_init(&bytes);
+    make_frames(&bytes, 4 * CONN_QUICK_FRAMES, 8, &r);
+    send_all(&t, bytes.data, bytes.len);
+    turn(&t);
+    assert_int_equal(t.n_frames, 2 * CONN_QUICK_FRAMES); /* in its turn, and at the resumption */
+    UNTIL(&t, t.n_frames == 4 * CONN_QUICK_FRAMES);
+    buf_deinit(&bytes);
+    end(&t);
+}
+
 /* Both frames are read in one wake-up, and the thread stands still over the first. */
 static void the_clocks_catch_up_after_a_standstill(void **state)
 {
@@ -1059,6 +1078,7 @@ int main(void)
         cmocka_unit_test(who_reads_slowly_takes_something),
         cmocka_unit_test(too_many_unanswered_requests_stop_the_reading),
         cmocka_unit_test(requests_that_cost_much_are_taken_in_turns),
+        cmocka_unit_test(quick_frames_end_a_turn_too),
         cmocka_unit_test(the_clocks_catch_up_after_a_standstill),
         cmocka_unit_test(large_answers_owed_stop_the_reading),
         cmocka_unit_test(answers_with_a_payload_are_refused_above_the_bounds),

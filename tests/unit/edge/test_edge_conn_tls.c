@@ -17,10 +17,11 @@
 /* The first byte of a frame tells the handler what to do besides echoing it. */
 #define MOVE 'm'
 #define HOLD 'h'
+#define GAP 'g' /* all but the first and the last byte are echoed from where they lie */
 
 struct end {
     struct conn *conn; /* NULL once closed */
-    unsigned n_frames, n_opens, n_moves;
+    unsigned n_frames, n_opens, n_moves, n_gaps;
     int broken, closed_with;
     char why[TLS_WHY_BYTES], other[LIMIT_NAME_BYTES + 1];
 
@@ -63,6 +64,20 @@ static void add_frame(struct buf *to, struct slice body)
     assert_int_equal(buf_append_slice(to, body), 0);
 }
 
+/* The value is overwritten afterwards: it is borrowed only for the call. */
+static void echo_with_gap(struct conn *c, struct slice body)
+{
+    struct buf *out = conn_out(c);
+    struct blob *value = blob_copy(slice_of(body.data + 1, body.len - 2));
+    uint8_t around[] = {0, 0, 0, 0, body.data[0], body.data[body.len - 1]};
+
+    frame_header(around, (uint32_t)body.len);
+    assert_int_equal(buf_append(out, around, sizeof(around)), 0);
+    conn_sent_gap(c, (struct wire_gap){out->len - 1, blob_slice(value)});
+    memset(value->data, 0, value->len);
+    blob_unref(value);
+}
+
 static void on_open(struct conn *c)
 {
     ((struct peer *)c)->end->n_opens++;
@@ -78,6 +93,11 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     snprintf(e->other, sizeof(e->other), "%s", c->other ? c->other->name : "plain");
     if (body.data[0] == HOLD) {
         conn_hold(c, HOLD_LOGIN);
+        return CONN_NEXT;
+    }
+    if (body.data[0] == GAP && conn_takes_gap(c)) {
+        e->n_gaps++;
+        echo_with_gap(c, body);
         return CONN_NEXT;
     }
     add_frame(conn_out(c), body);
@@ -706,6 +726,88 @@ static void reads_are_small_while_memory_is_short(void **state)
     buf_deinit(&sent);
 }
 
+/* ---- gaps, with TLS and without ------------------------------------------------------------ */
+
+static void greet(struct end *e, bool with_tls)
+{
+    if (with_tls)
+        shake(e);
+    else
+        arrive(e, (struct conn_policy){0}, NULL);
+    send_frame(e, "first");
+    TALK(e, got_text(e, "first"));
+    e->got.len = 0;
+}
+
+static void add_gap_frame(struct buf *to, size_t len)
+{
+    add_frames(to, &len, 1);
+    to->data[to->len - len] = GAP;
+}
+
+static void frames_with_gaps_arrive_whole_and_in_order(void **state)
+{
+    static const size_t lens[] = {2, 3, 70000, (256u << 10) + 2, 3u << 20, 9, 600000, 600000};
+    static const size_t small = 5;
+    struct buf sent = {0};
+    struct end e;
+
+    for (size_t i = 0; i < ARRAY_LEN(lens); i++) {
+        add_frames(&sent, &small, 1);
+        add_gap_frame(&sent, lens[i]);
+    }
+    for (int with_tls = 0; with_tls < 2; with_tls++) {
+        greet(&e, with_tls);
+        send_bytes(&e, buf_slice(&sent));
+        assert_echoed(&e, &sent);
+        assert_true(e.n_gaps >= 3);
+        leave(&e);
+    }
+    buf_deinit(&sent);
+}
+
+static void of_a_gap_only_what_the_kernel_leaves_is_kept_and_counted(void **state)
+{
+    struct buf fits = {0}, large = {0};
+    struct end e;
+
+    add_gap_frame(&fits, CONN_GAP_BYTES);
+    add_gap_frame(&large, 4u << 20);
+    for (int with_tls = 0; with_tls < 2; with_tls++) {
+        greet(&e, with_tls);
+        echo_with_gap(e.conn, slice_from(buf_slice(&fits), LIMIT_FRAME_HEADER_BYTES));
+        assert_true(loops[0].unsent_bytes == 0 && e.conn->out.cap < CONN_GAP_BYTES);
+        assert_echoed(&e, &fits);
+        e.got.len = 0;
+        echo_with_gap(e.conn, slice_from(buf_slice(&large), LIMIT_FRAME_HEADER_BYTES));
+        assert_in_range(conn_unsent(e.conn), CONN_OUT_PAUSE_BYTES, large.len - CONN_GAP_BYTES);
+        assert_true(loops[0].unsent_bytes >= conn_unsent(e.conn) && e.conn->holds == HOLD_OUT);
+        turn();
+        assert_false(conn_takes_gap(e.conn));
+        assert_echoed(&e, &large);
+        leave(&e);
+    }
+    buf_deinit(&fits);
+    buf_deinit(&large);
+}
+
+static void a_gap_for_a_client_that_has_gone_closes_the_connection(void **state)
+{
+    struct buf frame = {0};
+    struct end e;
+
+    add_gap_frame(&frame, 1u << 20);
+    for (int with_tls = 0; with_tls < 2; with_tls++) {
+        greet(&e, with_tls);
+        shutdown(e.fd, SHUT_RD);
+        echo_with_gap(e.conn, slice_from(buf_slice(&frame), LIMIT_FRAME_HEADER_BYTES));
+        UNTIL(!e.conn, (void)0);
+        assert_int_equal(e.closed_with, -ERR_CLOSED);
+        leave(&e);
+    }
+    buf_deinit(&frame);
+}
+
 /* ---- the unfriendly ------------------------------------------------------------------------ */
 
 static void a_handshake_has_a_time_limit_and_silence_costs_no_session(void **state)
@@ -834,6 +936,9 @@ int main(void)
         CASE(records_that_complete_no_frame_end_a_turn),
         CASE(who_reads_no_replies_is_not_read),
         CASE(reads_are_small_while_memory_is_short),
+        CASE(frames_with_gaps_arrive_whole_and_in_order),
+        CASE(of_a_gap_only_what_the_kernel_leaves_is_kept_and_counted),
+        CASE(a_gap_for_a_client_that_has_gone_closes_the_connection),
         CASE(a_handshake_has_a_time_limit_and_silence_costs_no_session),
         CASE(a_stalled_handshake_gives_way_when_all_places_are_taken),
         CASE(a_damaged_handshake_never_lets_a_frame_through),

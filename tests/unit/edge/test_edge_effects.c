@@ -889,10 +889,55 @@ static void what_a_leader_says_of_a_write_is_never_refused(void **state)
     letter_free(letter);
     struct addr back = {.kind = ADDR_LINK, .link = last_conn(r)->id};
     filler.u.put.state.value = slice_of(value, sizeof(value));
+    send_peer(r, back, &filler);
+    conn_flush(last_conn(r)); /* the kernel has a part: the out-buffer begins anew behind it */
     while (conn_unsent(last_conn(r)) <= LINK_OUT_BYTES_MAX)
         send_peer(r, back, &filler);
     assert_only_reads_are_refused(r, back, last_on_link);
     close(fds[0]);
+    rig_free(r);
+}
+
+/* The kernel has these bytes, and the connection has made no room for a copy. */
+static void assert_sent_at_once(const struct conn *c, int fd, struct buf *bytes)
+{
+    static uint8_t got[2 * CONN_GAP_BYTES];
+    ssize_t n = recv(fd, got, sizeof(got), MSG_DONTWAIT);
+
+    assert_in_range(n, bytes->len, sizeof(got));
+    assert_memory_equal(got + n - bytes->len, bytes->data, bytes->len);
+    assert_true(conn_unsent(c) == 0 && c->out.cap < CONN_GAP_BYTES);
+    buf_deinit(bytes);
+}
+
+static void large_values_go_out_without_a_copy(void **state)
+{
+    static const uint8_t bytes[CONN_GAP_BYTES] = "a value";
+    struct slice value = slice_of(bytes, sizeof(bytes));
+    struct wire_response res = {
+        .id = 1, .type = RESULT_GET, .u.get = {.found = true, .value = value, .replicas = 1}};
+    struct wire_peer put = put_request(5);
+    struct letter *letter = letter_new(LETTER_SOCKET, 0);
+    struct rig *r = rig_new();
+    struct buf whole = {0};
+    int client[2], link[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, client), 0);
+    client_accept(&r->wl, client[1]);
+    assert_int_equal(conn_respond(last_conn(r), &res, value.len), 0);
+    assert_int_equal(wire_response_pack(&res, &whole), 0);
+    assert_sent_at_once(last_conn(r), client[0], &whole);
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, link), 0);
+    letter->u.socket.fd = link[1];
+    link_accept(&r->wl, letter);
+    letter_free(letter);
+    put.u.put.state.value = value;
+    send_peer(r, (struct addr){.kind = ADDR_LINK, .link = last_conn(r)->id}, &put);
+    assert_int_equal(wire_peer_pack(&put, &whole), 0);
+    assert_sent_at_once(last_conn(r), link[0], &whole);
+    close(client[0]);
+    close(link[0]);
     rig_free(r);
 }
 
@@ -976,6 +1021,7 @@ int main(void)
         cmocka_unit_test(values_on_their_way_to_a_sibling_are_bounded),
         cmocka_unit_test(refusals_are_bounded),
         cmocka_unit_test(what_a_leader_says_of_a_write_is_never_refused),
+        cmocka_unit_test(large_values_go_out_without_a_copy),
         cmocka_unit_test(a_full_link_refuses_instead_of_losing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
