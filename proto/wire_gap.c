@@ -3,7 +3,8 @@
  *     to a peer   length | fixed layout | gap
  *     response    length | envelope | get, length | found | value, length | gap | other fields
  *
- * In a response the result is the last field, and found and value are the first two of the result.
+ * Found and value are the first two fields of the result. A response is packed whole unless the
+ * result is its last field, and only varints and numbers of 64 bits come before it.
  */
 #include "proto/wire_gap.h"
 
@@ -27,29 +28,33 @@ static void count_gap(struct buf *out, size_t begin, struct slice value)
                  (uint32_t)(out->len - begin - LIMIT_FRAME_HEADER_BYTES + value.len));
 }
 
-/* The fields of the result. *ret_at: where its tag lies in the body. */
-static struct slice find_result(struct slice body, size_t *ret_at)
+/* Finds the fields of the result, and where its tag lies. False: the body has another layout. */
+static bool find_result(struct slice body, struct slice *ret_fields, size_t *ret_at)
 {
     struct pb_reader r = {0};
     struct direct_in in = direct_in_of(body, &r);
 
     while (direct_has(&in, 1) && *in.at != TAG_GET) {
-        if ((direct_take_tag(&in) & WIRE_TYPE_MASK) == PROTOBUF_C_WIRE_TYPE_VARINT)
+        unsigned type = direct_take_tag(&in) & WIRE_TYPE_MASK;
+
+        if (type == PROTOBUF_C_WIRE_TYPE_VARINT)
             direct_take_varint(&in);
-        else
+        else if (type == PROTOBUF_C_WIRE_TYPE_64BIT)
             direct_take_fixed64(&in);
+        else
+            return false;
     }
     assert(!r.error);
     *ret_at = (size_t)(in.at++ - body.data);
-    struct slice fields = direct_take_slice(&in);
-    assert(!r.error && in.at == in.end);
-    return fields;
+    *ret_fields = direct_take_slice(&in);
+    assert(!r.error && ret_fields->data);
+    return in.at == in.end;
 }
 
 int wire_response_pack_gap(const struct wire_response *res, struct buf *out, struct wire_gap *ret)
 {
     struct wire_response bare = *res;
-    struct slice value = res->u.get.value;
+    struct slice value = res->u.get.value, others;
     uint8_t head[RESULT_HEAD_BYTES_MAX], *to;
     size_t begin = out->len, body = begin + LIMIT_FRAME_HEADER_BYTES, at;
 
@@ -66,7 +71,10 @@ int wire_response_pack_gap(const struct wire_response *res, struct buf *out, str
         out->len = begin;
         return rc;
     }
-    struct slice others = find_result(slice_from(buf_slice(out), body), &at);
+    if (!find_result(slice_from(buf_slice(out), body), &others, &at)) {
+        out->len = begin;
+        return wire_response_pack(res, out);
+    }
     to = direct_put_varint(head, TAG_GET,
                            direct_size_varint(TAG_FOUND, true) +
                                direct_size_message(TAG_VALUE, value.len) + others.len);

@@ -117,6 +117,7 @@ message B { // @struct(wire_s)
 
 PROGRAM = r"""
 #include "proto/wire_copy.h"
+#include "proto/wire_gap.h"
 #include "tests/unit/proto/both_ways.h"
 #include <stdio.h>
 
@@ -162,8 +163,22 @@ static void directly(const char *hint)
         puts("declined");
 }
 
+static void around_a_value(uint32_t early, uint64_t late)
+{
+    struct wire_response res = {.type = RESULT_GET, .early = early, .late = late,
+                                .u.get = {.found = true, .value = slice_str("value")}};
+    struct buf whole = {0}, around = {0};
+    struct wire_gap gap;
+
+    if (wire_response_pack(&res, &whole) == 0 && wire_response_pack_gap(&res, &around, &gap) == 0)
+        printf("gap %zu %d\n", gap.bytes.len, slice_equal(buf_slice(&whole), buf_slice(&around)));
+}
+
 int main(void)
 {
+    around_a_value(0, 0);
+    around_a_value(1, 0);
+    around_a_value(0, 1);
     directly("four");
     directly("longer");
     through_the_wire("four", 2);
@@ -188,7 +203,8 @@ def a_new_field_is_one_line_of_the_schema():
                 "  Level level = 2;\n}\nmessage GetResult", "  Level level = 2;\n"
                 "  bytes hint = 99; // @text(4)\n  bytes owner = 9; // @id @optional\n"
                 "}\nmessage GetResult").replace(
-                "  oneof op {", "  fixed32 late = 2047;\n  oneof op {"))
+                "  oneof op {", "  fixed32 late = 2047;\n  oneof op {").replace(
+                "  oneof result {", "  fixed32 early = 7;\n  uint64 late = 99;\n  oneof result {"))
         (out / "main.c").write_text(PROGRAM)
         subprocess.run([sys.executable, "-B", gen_wire.__file__, out, *schemas], check=True)
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
@@ -200,7 +216,7 @@ def a_new_field_is_one_line_of_the_schema():
                        check=True)
         told = subprocess.run([out / "main"], capture_output=True, text=True, check=True).stdout
     equal(told.splitlines(),
-          ["4 7 5", "declined", "four 2 b 01",
+          ["gap 5 0", "gap 0 1", "gap 0 1", "4 7 5", "declined", "four 2 b 01",
            "the request is malformed: note is too long, or is not printable ASCII",
            "the request is malformed: tags has too many entries"])
 
