@@ -55,6 +55,7 @@ int admin_check(const struct wire_request *asked, struct arena *arena, struct wi
     struct buf packed = {0};
     int r = wire_request_pack(asked, &packed);
 
+    assert(!op_has_key(asked->op)); /* its direct codec would leave *ret pointing into `packed` */
     if (r == 0) {
         arena_reset(arena, WIRE_ARENA_BUDGET(packed.len));
         r = wire_request_unpack(

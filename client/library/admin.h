@@ -10,9 +10,9 @@ void admin_changes(const struct quoit_change *from, size_t n, struct wire_change
 /* The user and host, as "ann@desk", for the history of jobs; under sudo, the user who ran sudo.
  * Printable, and cut to fit. */
 struct slice admin_who(char text[LIMIT_JOB_BY_BYTES + 1]);
-/* Reads the request as a node would, so that a malformed one is refused before it is sent. *ret
- * points into the arena. Returns 0, -ERR_NO_MEMORY, or the node's error: -ERR_BAD_REQUEST (static
- * reason in ret->wrong) or -ERR_UNSUPPORTED. */
+/* Reads a request without a key as a node would, so that a malformed one is refused before it is
+ * sent. *ret points into the arena. Returns 0, -ERR_NO_MEMORY, or the node's error:
+ * -ERR_BAD_REQUEST (static reason in ret->wrong) or -ERR_UNSUPPORTED. */
 int admin_check(const struct wire_request *asked, struct arena *arena, struct wire_request *ret);
 
 /* Everything in *ret lives in the arena. 0 or -ERR_NO_MEMORY. */
