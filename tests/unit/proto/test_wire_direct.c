@@ -4,6 +4,8 @@
 #include "tests/unit/proto/both_ways.h"
 #include "tests/unit/proto/wire_sample.h"
 
+#include <assert.h>
+
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 #define GET "\x52\x05\x0a\x03\x12\x01k"
 #define MUTANTS 2000 /* of each sample */
@@ -170,6 +172,7 @@ static void compare_mutants(struct slice sample, bool (*agree)(struct slice))
 {
     struct test_random random = {sample.len};
 
+    assert(sample.len > 0);
     for (size_t i = 0; i < MUTANTS; i++) {
         size_t len = i < sample.len ? i + 1 : sample.len;
         uint8_t *bytes = malloc(len);
