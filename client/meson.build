@@ -17,10 +17,10 @@ endforeach
 
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
-  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/iter.c', 'library/kinds.c',
-  'library/many.c', 'library/mark.c', 'library/session_strong.c', 'library/update.c',
-  'library/page.c', 'library/page_token.c', 'library/patience.c', 'library/pool.c',
-  'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
+  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/hot.c', 'library/iter.c',
+  'library/kinds.c', 'library/many.c', 'library/mark.c', 'library/session_strong.c',
+  'library/update.c', 'library/page.c', 'library/page_token.c', 'library/patience.c',
+  'library/pool.c', 'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',

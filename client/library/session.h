@@ -40,6 +40,7 @@
 #ifndef QUOIT_CLIENT_SESSION_H
 #define QUOIT_CLIENT_SESSION_H
 
+#include "client/library/hot.h"
 #include "client/library/kinds.h"
 #include "client/library/login.h"
 #include "client/library/mark.h"
@@ -205,6 +206,7 @@ struct session {
     uint64_t ring_next_ms;  /* the ring is not fetched before this time */
     bool ring_fetching, ring_wanted, closed;
     uint32_t rotor;
+    struct hot hot;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
     struct spares spares; /* the edge uses them too */

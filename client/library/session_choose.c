@@ -5,6 +5,8 @@
  * not suspect wins. Connections to the nodes before it are started for later requests; a request
  * never waits for a better connection while a usable one is up.
  *
+ * The first attempt of a hot key's get goes to the owner whose turn it is (hot.h), if that is up.
+ *
  * Two kinds of target are used only when nothing else is up: the one that failed this request last,
  * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
  * closes its connections; other nodes are connected to instead.
@@ -301,6 +303,34 @@ static uint64_t start_some(struct session *s, const struct session_slot *r,
     return retry > now_ms ? retry : now_ms + 1;
 }
 
+/* For a get of a hot key: the connection to the owner whose turn it is. POOL_NONE for any other
+ * request, and while that connection is not good. */
+static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, uint32_t partition,
+                               uint64_t now_ms)
+{
+    struct route_owner owners[LIMIT_SLOTS_MAX];
+    uint32_t n, target, conn;
+
+    if (op_writes(r->wire.op))
+        hot_note_write(&s->hot, r->token, now_ms);
+    if (r->wire.op != OP_GET || r->conn != POOL_NONE || !hot_note_read(&s->hot, r->token, now_ms))
+        return POOL_NONE;
+    if (hot_is_written(&s->hot, r->token, now_ms) &&
+        (r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) == KINDS_STRONG))
+        return POOL_NONE;
+    n = route_owners(s->route, partition, owners);
+    if (n < 2)
+        return POOL_NONE;
+    target = s->member_target[owners[hot_turn(&s->hot, r->token, s->config.seed, n)].member];
+    if (target == POOL_NONE)
+        return POOL_NONE;
+    conn = conn_for(s, r, target);
+    if (conn_good(s, r, conn, now_ms))
+        return conn;
+    start(s, conn, now_ms);
+    return POOL_NONE;
+}
+
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake)
 {
@@ -310,6 +340,9 @@ uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_
     if (s->route && !s->config.direct)
         partition = partition_of(s, r);
     if (partition != UINT32_MAX) {
+        conn = choose_in_turn(s, r, partition, now_ms);
+        if (conn != POOL_NONE)
+            return conn;
         /* the usual case, without a list */
         member = route_primary(s->route, partition);
         if (member != UINT32_MAX && s->member_target[member] != POOL_NONE) {

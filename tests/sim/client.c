@@ -12,6 +12,8 @@
 
 /* Beyond its deadline an answer may be late by what the way takes, timers' grain, and drift. */
 #define SLACK_US (100 * MS)
+/* Gets that travel together arrive at multiples of this time. */
+#define CROWD_US (30 * MS)
 
 struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
@@ -101,6 +103,13 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
     req->u.life = c->life;
 }
 
+/* In one run of eight, gets reach a node together and at one worker, so that they can share a
+ * question. Those runs make batches (node.c). */
+static bool travels_in_crowd(const struct world *w, const struct call *c)
+{
+    return c->op == OP_GET && w->options.seed % 8 == 7;
+}
+
 static void send_call(struct world *w, uint64_t id)
 {
     struct call *c = &w->history.calls[id];
@@ -108,6 +117,7 @@ static void send_call(struct world *w, uint64_t id)
     struct wire_request req;
     char key_text[16], value_text[SIM_VALUE_MAX];
     struct item item = {.type = ITEM_REQUEST, .node = (uint16_t)c->node, .a = id};
+    uint64_t at_us;
 
     fill_request(w, id, c, key_text, value_text, &req);
     w->scratch.len = 0;
@@ -118,7 +128,12 @@ static void send_call(struct world *w, uint64_t id)
     w->stats.n_requests++;
     item.bytes = blob_copy(buf_slice(&w->scratch));
     item.worker = (uint16_t)sim_below(w, n->n_workers);
-    sim_push(w, w->now_us + c->late_us + n->slow_us + sim_delay(w, 2 * MS), item);
+    at_us = w->now_us + c->late_us + n->slow_us + sim_delay(w, 2 * MS);
+    if (travels_in_crowd(w, c)) {
+        item.worker = 0;
+        at_us += CROWD_US - at_us % CROWD_US;
+    }
+    sim_push(w, at_us, item);
     sim_push(w, w->now_us + c->deadline_us + c->deadline_us / 50 + SLACK_US,
              (struct item){.type = ITEM_LATE, .a = id});
     if (w->enabled[FAULT_GONE] && !w->healed && sim_chance(w, 30)) {

@@ -31,11 +31,12 @@ import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
+from mutants_share import SHARE_MUTANTS, SHARE_STORY_MUTANTS
 from mutants_short import SHORT_STORY_MUTANTS
 from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
 
 STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **SHORT_STORY_MUTANTS,
-                 **STRONG_STORY_MUTANTS}
+                 **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -591,7 +592,7 @@ def check_texts(source):
     """Whether each mutant's text occurs once, and each name."""
     every = MUTANTS + PURGE_MUTANTS + UNIT_MUTANTS + GOSSIP_MUTANTS + REGISTER_MUTANTS
     every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS + STRONG_MUTANTS
-    every += COPY_MUTANTS
+    every += COPY_MUTANTS + SHARE_MUTANTS
     every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
@@ -610,7 +611,8 @@ def main():
     if sys.argv[1] == "--texts":
         return check_texts(os.path.abspath(sys.argv[2]))
     source, build, names = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2]), sys.argv[3:]
-    every = [("sim",) + m for m in MUTANTS] + [("purge",) + m for m in PURGE_MUTANTS]
+    every = [("sim",) + m for m in MUTANTS + SHARE_MUTANTS]
+    every += [("purge",) + m for m in PURGE_MUTANTS]
     every += [("moves",) + m for m in MOVE_MUTANTS] + [("expiry",) + m for m in EXPIRY_MUTANTS]
     every += [("scans",) + m for m in SCAN_MUTANTS] + [("strong",) + m for m in STRONG_MUTANTS]
     every += [("copies",) + m for m in COPY_MUTANTS] + [("unit",) + m for m in UNIT_MUTANTS]

@@ -188,7 +188,11 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
         return;
     join_batch(w, n, worker, in);
     do {
+        const struct worker_stats *counters = worker_counters(n->workers[worker]);
+        uint64_t n_shared = counters->n_shared;
+
         r = worker_step(n->workers[worker], in, &w->effects);
+        w->stats.covers[COVER_SHARED] += counters->n_shared - n_shared;
         strong_check_step(w, n, worker, in);
         carry_out(w, n, worker);
         if (w->moves)

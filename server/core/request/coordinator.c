@@ -10,7 +10,8 @@
  *   review   a timer fired, a node came or went, or a ring was published: retry what is due, and
  *            give up if the operation can no longer succeed
  *
- * Writes of strong keys are only admitted here, and then pass to ../strong/.
+ * Writes of strong keys are only admitted here, and then pass to ../strong/. Gets of a hot key wait
+ * for each other before they start (share.h).
  *
  * An operation keeps the version of its write through all retries, and a copy of the partition's
  * ring entry. A newer fence version starts the round again; a slot with a new incarnation is asked
@@ -21,7 +22,7 @@
  * slot holds the write. UNKNOWN_OUTCOME means that some slot may hold it, now or later.
  */
 #include "server/core/request/coordinator.h"
-#include "server/core/request/op.h"
+#include "server/core/request/share.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
@@ -241,7 +242,7 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
 {
     struct op *op = coordinator_take(w, conn, req, waited_ms, out);
 
-    if (op)
+    if (op && !(op->kind == OP_GET && share_gathers(w, op)))
         coordinator_begin(w, op, out);
 }
 
@@ -421,6 +422,8 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
         coordinator_begin(w, op, out);
         return;
     }
+    if (op->stage == STAGE_NEW) /* it shares a question, and has no slots of its own */
+        return;
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
         return;
     op_follow_ring(w, op);
