@@ -6,6 +6,7 @@
 #include "tests/unit/core/strong_scene.h"
 
 #include "server/core/strong/batch.h"
+#include "server/core/strong/keys.h"
 
 #include <stdlib.h>
 
@@ -412,6 +413,86 @@ static void a_repeat_finds_only_the_last_write_of_a_batch(void **state)
     assert_string_equal(strong_held(s, 0), "12 12 12");
 }
 
+/* ---- a node that stops, or lacks memory ---------------------------------------------------- */
+
+static void a_leader_that_is_stopping_finishes_its_queue(void **state)
+{
+    struct strong_scene *s = gated(*state);
+
+    queue_add(s, 1);
+    queue_look(s);
+    queue_add(s, 2);
+    cluster_step(s->c, s->a, &(struct event){.type = EVENT_STOP});
+    queue_add(s, 4);
+    assert_string_equal(settled(s), "11 no:11 13 SHUTTING_DOWN");
+}
+
+static void forget_unknown(struct cluster *c, const struct wire_response *res)
+{
+    assert_int_equal(res->error.code, ERR_UNKNOWN_OUTCOME);
+    c->beside[0].done = false;
+}
+
+static void a_batch_whose_leader_restarts_takes_effect_whole(void **state)
+{
+    struct strong_scene *s = gated(*state);
+
+    strong_lose(s, PEER_PUT_REPLY, ANY, s->a);
+    assert_int_equal(rounds_for(s, strong_add(s, 0, 1), BATCH_REQUESTS_MAX), 1);
+    s->c->on_reply = forget_unknown;
+    cluster_restart(s->c, s->a);
+    s->c->on_reply = NULL;
+    strong_mend(s);
+    assert_int_equal(strtol(strong_read(s, s->b, 0), NULL, 10), 10 + BATCH_REQUESTS_MAX);
+}
+
+static int n_before_failure = -1; /* copies of records and of sums that still succeed */
+
+struct blob *__real_copy_new(const struct state *record);
+struct blob *__wrap_copy_new(const struct state *record);
+struct blob *__real_blob_copy(struct slice bytes);
+struct blob *__wrap_blob_copy(struct slice bytes);
+
+static bool fails_now(void)
+{
+    return n_before_failure >= 0 && n_before_failure-- == 0;
+}
+
+struct blob *__wrap_copy_new(const struct state *record)
+{
+    return fails_now() ? NULL : __real_copy_new(record);
+}
+
+/* A sum has two digits here. The longer copies are the messages of the rig. */
+struct blob *__wrap_blob_copy(struct slice bytes)
+{
+    return bytes.len == 2 && fails_now() ? NULL : __real_blob_copy(bytes);
+}
+
+/* Only the sum of the first write is needed. Without any other copy the batch ends sooner. */
+static void a_copy_that_fails_ends_a_batch_and_loses_no_write(void **state)
+{
+    bool has_failed = true;
+    int n;
+
+    (void)state;
+    for (n = 0; has_failed; n++) {
+        struct strong_scene *s = gated(strong_scene_new(NULL));
+
+        queue_add(s, 1);
+        queue_look(s);
+        queue_add(s, 2);
+        queue_add(s, 4);
+        n_before_failure = n;
+        assert_string_equal(settled(s), n ? "11 no:11 13 17" : "NO_MEMORY no:10 12 16");
+        has_failed = n_before_failure < 0;
+        n_before_failure = -1;
+        assert_string_equal(strong_held(s, 0), n ? "17 17 17" : "16 16 16");
+        strong_scene_free(s);
+    }
+    assert_true(n > 6); /* a sum and a record for each add */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -435,6 +516,9 @@ int main(void)
         STRONG_TEST(a_deadline_within_a_batch_ends_only_its_own_request),
         STRONG_TEST(a_batch_outlives_the_deadline_of_its_first_request),
         STRONG_TEST(a_repeat_finds_only_the_last_write_of_a_batch),
+        STRONG_TEST(a_leader_that_is_stopping_finishes_its_queue),
+        STRONG_TEST(a_batch_whose_leader_restarts_takes_effect_whole),
+        cmocka_unit_test(a_copy_that_fails_ends_a_batch_and_loses_no_write),
     };
 
     return cmocka_run_group_tests_name("strong_batch", tests, NULL, NULL);
