@@ -21,9 +21,11 @@
  * small enough to be kept. */
 #define PIECE_BYTES (256u << 10)
 
+/* Behind many unsent bytes there is no gap: each one would copy all of them again. */
 bool conn_takes_gap(const struct conn *c)
 {
-    return !c->writing && (!c->tls || (c->tls->stage == STAGE_RECORDS && c->tls->out.len == 0));
+    return !c->writing && c->out.len < CONN_GAP_BYTES &&
+           (!c->tls || (c->tls->stage == STAGE_RECORDS && c->tls->out.len == 0));
 }
 
 /* Takes len bytes from the front of the parts. */

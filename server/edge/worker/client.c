@@ -162,7 +162,6 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
         struct event event = {.type = EVENT_REQUEST,
                               .u.request = {.conn = c->id,
                                             .request = req,
-                                            .owner = c->large,
                                             .waited_ms = c->waited_ms,
                                             .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
 

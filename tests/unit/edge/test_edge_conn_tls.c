@@ -782,6 +782,7 @@ static void of_a_gap_only_what_the_kernel_leaves_is_kept_and_counted(void **stat
         echo_with_gap(e.conn, slice_from(buf_slice(&large), LIMIT_FRAME_HEADER_BYTES));
         assert_in_range(conn_unsent(e.conn), CONN_OUT_PAUSE_BYTES, large.len - CONN_GAP_BYTES);
         assert_true(loops[0].unsent_bytes >= conn_unsent(e.conn) && e.conn->holds == HOLD_OUT);
+        assert_false(conn_takes_gap(e.conn)); /* the rest would be copied again */
         turn();
         assert_false(conn_takes_gap(e.conn));
         assert_echoed(&e, &large);
