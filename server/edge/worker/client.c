@@ -183,6 +183,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     if (!c->large && wants_move(cl, &req))
         return CONN_MOVE_WITH;
     cl->known = true;
+    cl->wl->has_read_large = false;
     rc = door_admit(&cl->door, &req, cl->wl->ring);
     if (rc < 0) {
         meter_refused(&cl->wl->meters, req.op, meter_outcome_of(rc));
@@ -190,6 +191,8 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);
     }
+    if (cl->wl->has_read_large)
+        return CONN_NEXT;
     return req.op == OP_GET || req.op == OP_PUT ? CONN_QUICK : CONN_NEXT;
 }
 

@@ -292,6 +292,7 @@ static void get_now(struct worker_loop *wl, const struct store_op *op)
     ev->u.got.error =
         s->ops->get(s, wl->index, op->token, &op->key, &ev->u.got.state, &ev->u.got.lsn);
     wl->read = true;
+    wl->has_read_large |= ev->u.got.state.value.len > CONN_ANSWER_SMALL_BYTES;
 }
 
 static void get_failed(struct worker_loop *wl, uint64_t cookie, int error)
