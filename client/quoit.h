@@ -29,8 +29,8 @@
  * Within the timeout of a call, the library:
  *   - connects when needed, and reconnects after a loss with jittered exponential back-off;
  *   - learns the cluster's ring and sends a request to the primary owner of its key, else to
- *     another owner, else to any endpoint; the owners of a key that is read very often take turns
- *     (`direct` turns this off);
+ *     another owner, else to any endpoint; the owners of a key that is read very often take turns,
+ *     and gets that are started together may go to one of their owners (`direct` turns this off);
  *   - retries a get, scan, ping or ring on another node when the connection is lost or the node is
  *     silent for a third of the timeout; with back-off when the node refuses with OVERLOADED,
  *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times

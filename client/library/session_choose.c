@@ -6,6 +6,8 @@
  * never waits for a better connection while a usable one is up.
  *
  * The first attempt of a hot key's get goes to the owner whose turn it is (hot.h), if that is up.
+ * Another get that needs several replicas goes to any owner for which gets are queued already, so
+ * that gets which a program starts together take one write and one wake-up of a node.
  *
  * Two kinds of target are used only when nothing else is up: the one that failed this request last,
  * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
@@ -20,6 +22,9 @@
 #include "client/library/session_slot.h"
 
 #define CANDIDATES_MAX (LIMIT_SLOTS_MAX + POOL_ENDPOINTS_MAX)
+/* Requests on a connection, queued or in flight, below which other primaries' gets join them. A
+ * longer run saves little more, and would leave the other nodes idle or pile up at a slow one. */
+#define COMPANY_REQUESTS_MAX 32u
 
 struct candidates {
     uint32_t targets[CANDIDATES_MAX];
@@ -331,6 +336,37 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
     return POOL_NONE;
 }
 
+/* True if a get that is queued on the connection now leaves in one write with another get. */
+static bool has_company(const struct session *s, const struct pool_conn *c)
+{
+    return c->queued.n > 0 && c->queued.n + c->flight.n < COMPANY_REQUESTS_MAX &&
+           conn_has_room(c) && s->slots[c->queued.tail].wire.op == OP_GET;
+}
+
+/* For the first attempt of a get that any owner coordinates equally well: the connection to the
+ * first owner on which it has company. Else `primary`. At `one` the primary's memory has the key,
+ * and a strong key's get may need the primary as its leader. */
+static uint32_t choose_in_company(struct session *s, const struct session_slot *r,
+                                  uint32_t partition, uint32_t primary, uint64_t now_ms)
+{
+    struct route_owner owners[LIMIT_SLOTS_MAX];
+    uint32_t n;
+
+    if (s->dirty_head == POOL_NONE || r->wire.op != OP_GET || r->conn != POOL_NONE ||
+        r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) != KINDS_OTHER)
+        return primary;
+    n = route_owners(s->route, partition, owners);
+    for (uint32_t i = 0; n > 1 && i < n; i++) {
+        uint32_t target = s->member_target[owners[i].member];
+        uint32_t conn = target == POOL_NONE ? POOL_NONE : conn_for(s, r, target);
+
+        if (conn != POOL_NONE && has_company(s, pool_conn(&s->pool, conn)) &&
+            conn_good(s, r, conn, now_ms))
+            return conn;
+    }
+    return primary;
+}
+
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake)
 {
@@ -348,7 +384,7 @@ uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_
         if (member != UINT32_MAX && s->member_target[member] != POOL_NONE) {
             conn = conn_for(s, r, s->member_target[member]);
             if (conn_good(s, r, conn, now_ms))
-                return conn;
+                return choose_in_company(s, r, partition, conn, now_ms);
         }
     }
     candidates_fill(s, partition, &c);

@@ -1,4 +1,5 @@
-/* Gets of a hot key as stories of the session; session_story.h has their vocabulary. */
+/* Gets that go to another owner than the primary, because their key is hot or because they travel
+ * together, as stories of the session; session_story.h has their vocabulary. */
 #include "tests/unit/client/session_story.h"
 
 #define ROUND (3 * HOT_TURN_GETS)
@@ -109,6 +110,49 @@ static void test_a_strong_key_that_may_just_have_been_written_stays_with_its_lea
     end(&t);
 }
 
+/* Queues `first` for a, and n gets for b's keys with it. Returns how many of those went to a. */
+static uint32_t count_joined(enum wire_op first, uint32_t bucket, enum wire_level level, uint32_t n)
+{
+    struct story t;
+    const char *key = begin_hot(&t);
+    struct session_request req = {.wire = {.op = first, .key.partition = slice_str(key)},
+                                  .timeout_ms = 3000};
+    uint32_t n_joined, a = conn_of(&t, 'a');
+
+    t.s.hot = (struct hot){0};
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    req.wire = (struct wire_request){.op = OP_GET, .level = level, .key.bucket = bucket};
+    for (uint32_t i = 0, name = 0; i < n; name++) {
+        char text[16];
+
+        snprintf(text, sizeof(text), "other%u", name);
+        req.wire.key.partition = slice_str(text);
+        if (route_partition(t.s.route, route_token(t.s.route, &req.wire.key)) % 3 != 1)
+            continue;
+        assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+        i++;
+    }
+    n_joined = pool_conn(&t.s.pool, a)->queued.n - 1;
+    assert_int_equal(pool_conn(&t.s.pool, conn_of(&t, 'b'))->queued.n, n - n_joined);
+    end(&t);
+    return n_joined;
+}
+
+static void test_gets_that_start_together_go_to_one_owner_up_to_a_bound(void **state)
+{
+    (void)state;
+    assert_int_equal(count_joined(OP_GET, 0, LEVEL_QUORUM, 15), 15);
+    assert_int_equal(count_joined(OP_GET, 0, LEVEL_QUORUM, 50), 31);
+}
+
+static void test_a_get_joins_no_write_and_neither_at_one_nor_for_a_strong_key(void **state)
+{
+    (void)state;
+    assert_int_equal(count_joined(OP_PUT, 0, LEVEL_QUORUM, 3), 0);
+    assert_int_equal(count_joined(OP_GET, 0, LEVEL_ONE, 3), 0);
+    assert_int_equal(count_joined(OP_GET, STRONG, LEVEL_QUORUM, 3), 0);
+}
+
 static void test_a_key_is_hot_only_while_it_has_most_reads_of_its_cell(void **state)
 {
     struct heat h = {0};
@@ -129,6 +173,8 @@ int main(void)
         cmocka_unit_test(test_the_primary_takes_the_turn_of_an_owner_that_is_down),
         cmocka_unit_test(test_reads_at_one_stay_with_the_primary_after_a_write),
         cmocka_unit_test(test_a_strong_key_that_may_just_have_been_written_stays_with_its_leader),
+        cmocka_unit_test(test_gets_that_start_together_go_to_one_owner_up_to_a_bound),
+        cmocka_unit_test(test_a_get_joins_no_write_and_neither_at_one_nor_for_a_strong_key),
         cmocka_unit_test(test_a_key_is_hot_only_while_it_has_most_reads_of_its_cell),
     };
 
