@@ -12,7 +12,10 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <stdalign.h>
+#include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/library/client_link.h"
@@ -26,6 +29,16 @@
 
 /* ---- replies ----------------------------------------------------------------------------- */
 
+/* A program may read a value as a struct. So one that lies in the link's buffer is moved down to
+ * where malloc could have put it, over bytes that are unpacked already. */
+static void align_value(struct link *l, struct slice *value)
+{
+    uintptr_t at = (uintptr_t)value->data - (uintptr_t)l->in.data;
+
+    if (at < l->in.len && at % alignof(max_align_t) != 0)
+        value->data = memmove(l->in.data + at - at % alignof(max_align_t), value->data, value->len);
+}
+
 static int answer(struct link *l, struct slice body)
 {
     struct client_uv *e = l->edge;
@@ -38,6 +51,10 @@ static int answer(struct link *l, struct slice body)
     r = wire_response_unpack(body, &e->arena, &res);
     if (r == 0 && res.error.code == ERR_LOGIN && e->files)
         client_tls_look(e); /* the session renews the connection if they have changed */
+    if (r == 0 && res.error.code == 0 && res.type == RESULT_GET)
+        align_value(l, &res.u.get.value);
+    if (r == 0 && res.error.code == 0 && res.type == RESULT_UPDATE)
+        align_value(l, &res.u.update.value);
     if (r == 0)
         r = session_answer(e->session, uv_now(&e->loop), l->conn, &res, &done);
     if (r == 1) {

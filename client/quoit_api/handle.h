@@ -95,7 +95,7 @@ struct quoit_result {
     uint32_t replicas;            /* get: replies counted; put, del: replicas that had synced it */
     struct quoit_version version; /* get: of the value, or of its deletion; put, del: written */
 
-    const void *value; /* get, update; not aligned, so read a number or a struct with memcpy */
+    const void *value; /* get, update */
     size_t value_len;
 
     const struct quoit_record *records; /* scan: one page, in key order */

@@ -8,6 +8,8 @@
 #include <dlfcn.h>
 #include <link.h>
 #include <poll.h>
+#include <stdalign.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -206,6 +208,29 @@ static void many_at_once(const char *endpoint)
     CHECK(c.failed == 0 && c.refused == MANY && quoit_pending(q) == 0);
     CHECK(quoit_poll(q, 0) == 0 && quoit_poll(q, -1) == 0);
     CHECK(quoit_get(q, "async0", 6, NULL, &r) == 0 && r.value_len == 6);
+    quoit_free(q);
+}
+
+static void on_own_key(struct quoit *q, const struct quoit_result *r, void *key)
+{
+    (void)q;
+    CHECK(r->code == 0 && r->value_len == strlen(key) && !memcmp(r->value, key, r->value_len));
+    CHECK((uintptr_t)r->value % alignof(max_align_t) == 0);
+}
+
+/* Replies that arrive together lie at any offset. many_at_once has written the keys. */
+static void values_are_aligned(const char *endpoint)
+{
+    struct quoit *q = open_handle(endpoint, false, 64);
+    char keys[32][16];
+
+    for (int i = 0; i < 32; i++) {
+        size_t len = (size_t)snprintf(keys[i], sizeof(keys[i]), "async%d", i);
+
+        CHECK(quoit_get_async(q, keys[i], len, NULL, on_own_key, keys[i]) == 0);
+    }
+    while (quoit_pending(q) > 0)
+        CHECK(quoit_poll(q, -1) > 0);
     quoit_free(q);
 }
 
@@ -692,6 +717,7 @@ int main(int argc, char **argv)
     status(argv[1]);
     wrong_arguments(argv[1]);
     many_at_once(argv[1]);
+    values_are_aligned(argv[1]);
     in_another_loop(argv[1]);
     writing_in_another_loop(argv[1]);
     scan_everything(argv[1]);

@@ -206,7 +206,7 @@ void conn_release(struct conn *c, enum conn_hold why);
  * appending. */
 struct buf *conn_out(struct conn *c);
 void conn_sent(struct conn *c);
-/* True if the frame that is appended next may have a gap: no write is pending, and few bytes wait. */
+/* True if the frame that is appended next may have a gap: no write is pending, few bytes wait. */
 bool conn_takes_gap(const struct conn *c);
 /* As conn_sent, after a frame with a gap. The bytes of the gap are borrowed for the call. It may
  * close c. */
