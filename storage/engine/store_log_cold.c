@@ -8,9 +8,9 @@
  * not counted.
  *
  * Reading the fault counter is a system call, so normally it is read only at the end of a wake-up,
- * once UNWATCHED_READS reads have gathered. A fault seen that way may have any cause. So after one,
- * the counter is read before the first read and at the end of each of the next wake-ups, and only
- * those exact counts are used.
+ * once COLD_UNWATCHED_READS reads have gathered. A fault seen that way may have any cause. So after
+ * one, the counter is read before the first read and at the end of each of the next wake-ups, and
+ * only those exact counts are used.
  */
 #include <sys/resource.h>
 
@@ -18,8 +18,6 @@
 
 /* Wake-ups with reads that are counted exactly after one with a fault. */
 #define WATCHED_WAKE_UPS 64u
-/* Reads that share one look at the counter otherwise. So many may wait for the disk unnoticed. */
-#define UNWATCHED_READS 16u
 
 static void read_ahead(void *ctx, uint32_t reader, struct slice store_key)
 {
@@ -69,7 +67,7 @@ void part_note_reads(struct part *p)
     bool exact = counts_from_the_first(p);
     uint64_t faults, more;
 
-    if (p->n_disk_reads < (exact || p->n_faults == FAULTS_UNKNOWN ? 1 : UNWATCHED_READS))
+    if (p->n_disk_reads < (exact || p->n_faults == FAULTS_UNKNOWN ? 1 : COLD_UNWATCHED_READS))
         return;
     faults = thread_faults();
     more = p->n_faults == FAULTS_UNKNOWN ? 0 : faults - p->n_faults;

@@ -1667,7 +1667,7 @@ static void make_cold(struct rig *rig)
     rig_put(rig, "disk", 1, "v");
     freeze_all(rig, "disk", 1);
     wake_up(rig, 1, 0);
-    wake_up(rig, 10, 50);
+    wake_up(rig, COLD_UNWATCHED_READS, 50);
     assert_int_equal(fetch(rig, 0, "disk", 0), STORE_FETCH_NOW);
     wake_up(rig, 10, 5);
 }
@@ -1728,7 +1728,7 @@ static void faults_of_scans_make_nothing_cold(void **state)
     rig_put(&rig, "disk", 1, "v");
     freeze_all(&rig, "disk", 1);
     wake_up(&rig, 1, 0);
-    wake_up(&rig, 5, 1); /* from now on each is counted exactly */
+    wake_up(&rig, COLD_UNWATCHED_READS, 1); /* from now on each is counted exactly */
     assert_int_equal(get(&rig, "disk", NULL), 1);
     faults_of_a_step = 100;
     assert_int_equal(scan_all(&rig, items, 4).n, 1);
@@ -1742,6 +1742,23 @@ static void faults_of_scans_make_nothing_cold(void **state)
     rig_close(&rig);
 }
 
+static void lone_reads_share_a_look_at_the_faults(void **state)
+{
+    struct rig rig;
+
+    set_up(&rig);
+    rig_put(&rig, "disk", 1, "v");
+    freeze_all(&rig, "disk", 1);
+    wake_up(&rig, 1, 0);
+    for (unsigned i = 0; i < COLD_UNWATCHED_READS; i++) {
+        wake_up(&rig, 1, 1);
+        assert_int_equal(more_faults == 0, i + 1 == COLD_UNWATCHED_READS);
+    }
+    wake_up(&rig, 1, COLD_FAULTS_AT_ONCE); /* from then on each read is watched */
+    assert_true(store_log_is_cold(rig.s, 0));
+    rig_close(&rig);
+}
+
 static void announced_reads_are_bounded(void **state)
 {
     uint64_t cookies[STORE_FETCH_MAX];
@@ -1751,6 +1768,7 @@ static void announced_reads_are_bounded(void **state)
 
     set_up(&rig);
     make_cold(&rig);
+    assert_true(store_log_is_cold(rig.s, 0)); /* else the loop has no end */
     for (unsigned i = 0; (r = fetch(&rig, i, "disk", 0)) != STORE_FETCH_FULL; i++)
         n_out += r == STORE_FETCH_LATER; /* the others are tries */
     assert_int_equal(n_out, STORE_FETCH_MAX);
@@ -1829,6 +1847,7 @@ int main(void)
         cmocka_unit_test(cold_reads_are_announced),
         cmocka_unit_test(announced_reads_are_bounded),
         cmocka_unit_test(faults_of_scans_make_nothing_cold),
+        cmocka_unit_test(lone_reads_share_a_look_at_the_faults),
         cmocka_unit_test(reads_are_warm_again_when_nothing_waits),
     };
 
