@@ -8,7 +8,7 @@
  * edition costs nothing, however large the index is.
  *
  * Growing forgets all addresses, because their hashes are not kept. So the index grows in large
- * steps, chosen so that the last one reaches the final size from an eighth of it.
+ * steps, chosen so that the last one reaches the final size from a 32nd of it.
  */
 #include "storage/lmdb/read_index.h"
 
@@ -19,8 +19,11 @@
 #define ADDRESS_MASK ((UINT64_C(1) << ADDRESS_BITS) - 1)
 /* Addresses per line, on average, at which the index is full: 2 in 100 then find no free way. */
 #define LINE_LOAD 4u
-#define GROWTH 8u
+#define GROWTH 32u
 #define LINES_MIN 64u /* a page */
+/* Neighbours are added once searches have found this part of all records. Those searches took
+ * about as long as it takes to add all the rest. */
+#define NEIGHBOURS_FROM_PART 32u
 
 struct read_index_line {
     uint64_t edition;
@@ -37,13 +40,13 @@ void read_index_deinit(struct read_index *x)
     if (x->lines)
         munmap(x->lines, read_index_bytes(x));
     x->lines = NULL;
-    x->n_lines = x->n_added = 0;
+    x->n_lines = x->n_added = x->n_neighbours = 0;
 }
 
 void read_index_turn(struct read_index *x, uint64_t edition)
 {
     if (edition != x->edition)
-        x->n_added = 0;
+        x->n_added = x->n_neighbours = 0;
     x->edition = edition;
 }
 
@@ -94,20 +97,42 @@ static void grow(struct read_index *x, uint64_t n_records)
     x->n_lines = n;
 }
 
-void read_index_add(struct read_index *x, uint64_t hash, const void *at, uint64_t n_records)
+static void put(struct read_index *x, uint64_t hash, const void *at)
 {
-    struct read_index_line *line;
+    struct read_index_line *line = &x->lines[hash & (x->n_lines - 1)];
     unsigned i = 0;
 
-    if (x->n_added >= x->n_lines * LINE_LOAD)
-        grow(x, n_records);
-    if (x->n_lines == 0 || (uint64_t)(uintptr_t)at > ADDRESS_MASK)
+    if ((uint64_t)(uintptr_t)at > ADDRESS_MASK)
         return;
-    line = &x->lines[hash & (x->n_lines - 1)];
     if (line->edition != x->edition)
         *line = (struct read_index_line){.edition = x->edition};
     while (i < WAYS && line->way[i] && (line->way[i] ^ hash) > ADDRESS_MASK)
         i++;
     line->way[i < WAYS ? i : x->n_added % WAYS] = (hash & ~ADDRESS_MASK) | (uintptr_t)at;
+}
+
+void read_index_add(struct read_index *x, uint64_t hash, const void *at, uint64_t n_records)
+{
+    if (x->n_added >= x->n_lines * LINE_LOAD)
+        grow(x, n_records);
+    if (x->n_lines == 0)
+        return;
+    put(x, hash, at);
     x->n_added++;
+}
+
+bool read_index_wants_neighbours(const struct read_index *x, uint64_t n_records)
+{
+    return x->n_lines * LINE_LOAD >= n_records && x->n_neighbours < n_records &&
+           x->n_added > n_records / NEIGHBOURS_FROM_PART;
+}
+
+void read_index_add_neighbours(struct read_index *x, const uint64_t *hashes, const void *const *at,
+                               size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        __builtin_prefetch(&x->lines[hashes[i] & (x->n_lines - 1)], 1);
+    for (size_t i = 0; i < n; i++)
+        put(x, hashes[i], at[i]);
+    x->n_neighbours += n;
 }

@@ -14,6 +14,7 @@
 #ifndef QUOIT_STORAGE_READ_INDEX_H
 #define QUOIT_STORAGE_READ_INDEX_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,6 +27,7 @@ struct read_index {
     size_t n_lines; /* 0, or a power of two */
     uint64_t edition;
     size_t n_added; /* addresses added in this edition, since the index last grew */
+    size_t n_neighbours; /* the same for neighbours */
 };
 
 void read_index_deinit(struct read_index *x);
@@ -35,6 +37,12 @@ void read_index_turn(struct read_index *x, uint64_t edition);
 const void *read_index_find(const struct read_index *x, uint64_t hash);
 /* n_records: how many records there are to read; the index grows no larger than they need. */
 void read_index_add(struct read_index *x, uint64_t hash, const void *at, uint64_t n_records);
+/* True if the records beside one that was searched for should be added too: the reads go to many
+ * records, and there is room for all. It is true for about n_records neighbours in an edition. */
+bool read_index_wants_neighbours(const struct read_index *x, uint64_t n_records);
+/* Only if they are wanted. */
+void read_index_add_neighbours(struct read_index *x, const uint64_t *hashes, const void *const *at,
+                               size_t n);
 size_t read_index_bytes(const struct read_index *x);
 
 #endif

@@ -62,6 +62,10 @@ bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint
 /* For a value that LMDB has found under a key of key_len bytes: its entry in the leaf page, or NULL
  * if the value has pages of its own. The layout must be known. */
 const void *lmdb_entry_of(struct slice value, size_t key_len);
+/* Up to `max` entries of the leaf page that holds `entry`, with their keys; returns their number.
+ * Those whose values have pages of their own are left out, and those that leave a damaged page. */
+size_t lmdb_entries_beside(const void *entry, size_t page_bytes, size_t max, const void **ret,
+                           struct slice *ret_keys);
 /* True if the entry has this key, and its value behind the key; then sets *ret to the value. */
 bool lmdb_entry_value(const void *entry, struct slice key, struct slice *ret);
 

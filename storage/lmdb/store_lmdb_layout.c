@@ -11,6 +11,11 @@
  *   0                  4          6                8
  *   | length of value  | flags, 0 | length of key  | the key ... | the value ...
  *
+ * The leaf page begins with the offsets of its entries, 16 bits each:
+ *
+ *   0      12                   14   16
+ *   | ...  | end of the offsets | .. | the offsets ... | free | the entries ... |
+ *
  * A large value lies on pages of its own, behind one header in the machine's byte order:
  *
  *   0            8         10       12               16
@@ -23,6 +28,7 @@
 #define PREVIEW_PATCH 90
 #define PAGE_FLAGS_AT 10u
 #define PAGE_COUNT_AT 12u
+#define PAGE_OFFSETS_END_AT 12u
 #define PAGE_FLAG_OVERFLOW 0x04u
 #define PAGE_FLAG_DIRTY 0x10u
 #define PAGE_BYTES_MIN 4096u
@@ -74,6 +80,30 @@ const void *lmdb_entry_of(struct slice value, size_t key_len)
     if ((uintptr_t)value.data % PAGE_BYTES_MIN == LMDB_PAGE_HEADER_BYTES)
         return NULL;
     return value.data - key_len - LMDB_ENTRY_HEADER_BYTES;
+}
+
+size_t lmdb_entries_beside(const void *entry, size_t page_bytes, size_t max, const void **ret,
+                           struct slice *ret_keys)
+{
+    const uint8_t *page = (const uint8_t *)entry - (uintptr_t)entry % page_bytes;
+    struct entry_header h;
+    uint16_t end, at;
+    size_t n = 0;
+
+    memcpy(&end, page + PAGE_OFFSETS_END_AT, sizeof(end));
+    if (end > page_bytes)
+        return 0;
+    for (size_t i = LMDB_PAGE_HEADER_BYTES; i < end && n < max; i += sizeof(at)) {
+        memcpy(&at, page + i, sizeof(at));
+        if (at + sizeof(h) > page_bytes)
+            continue;
+        memcpy(&h, page + at, sizeof(h));
+        if (h.flags != 0 || at + sizeof(h) + h.key_len + h.value_len > page_bytes)
+            continue;
+        ret[n] = page + at;
+        ret_keys[n++] = slice_of(page + at + sizeof(h), h.key_len);
+    }
+    return n;
 }
 
 bool lmdb_entry_value(const void *entry, struct slice key, struct slice *ret)

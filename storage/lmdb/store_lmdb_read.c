@@ -38,6 +38,8 @@
 #define CACHE_LINE_BYTES 64u
 /* Bytes of an entry that are asked for at once: its key and a small value. */
 #define ENTRY_PREFETCH_BYTES (4 * CACHE_LINE_BYTES)
+/* Most neighbours that one search adds to the index: a page of 4 KiB has no more records. */
+#define NEIGHBOURS_MAX 96u
 
 /* True if the pages from `at` to `end` are in memory. Asking costs a tenth of a needless advice. */
 static bool is_in_memory(uintptr_t at, uintptr_t end, uintptr_t page)
@@ -97,8 +99,15 @@ void lmdb_readers_deinit(struct lmdb_env *e)
 
 void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes)
 {
+    MDB_stat st;
+
     assert(n <= e->n_queues);
-    e->n_indexes = lmdb_layout_is_known() ? n : 0;
+    /* Pages of LMDB that are larger than the system's do not begin at multiples of their size. */
+    if (!lmdb_layout_is_known() || mdb_env_stat(e->env, &st) != 0 ||
+        st.ms_psize > sysconf(_SC_PAGESIZE))
+        return;
+    e->n_indexes = n;
+    e->page_bytes = st.ms_psize;
     for (uint32_t q = 0; q < e->n_indexes; q++)
         e->readers[q].index.bytes_max = (size_t)(bytes / n);
 }
@@ -178,6 +187,19 @@ static int search(struct lmdb_env *e, uint32_t queue, struct slice store_key, st
     return rc;
 }
 
+/* The page is in memory, so a record of it is added in a small part of the time of a search. */
+static void index_neighbours(struct lmdb_env *e, struct read_index *index, const void *entry)
+{
+    const void *entries[NEIGHBOURS_MAX];
+    struct slice keys[NEIGHBOURS_MAX];
+    uint64_t hashes[NEIGHBOURS_MAX];
+    size_t n = lmdb_entries_beside(entry, e->page_bytes, NEIGHBOURS_MAX, entries, keys);
+
+    for (size_t i = 0; i < n; i++)
+        hashes[i] = XXH3_64bits(keys[i].data, keys[i].len);
+    read_index_add_neighbours(index, hashes, entries, n);
+}
+
 /* Like search, but asks the queue's index first, and adds what it had to search for. */
 static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key,
                         struct slice *ret)
@@ -185,6 +207,7 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
     struct read_index *index = &e->readers[queue].index;
     uint64_t hash = XXH3_64bits(store_key.data, store_key.len);
     const uint8_t *entry = read_index_find(index, hash);
+    uint64_t n_records;
     int rc;
 
     for (size_t at = CACHE_LINE_BYTES; entry && at < ENTRY_PREFETCH_BYTES; at += CACHE_LINE_BYTES)
@@ -193,10 +216,13 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
         return 0;
     rc = search(e, queue, store_key, ret);
     entry = rc == 0 ? lmdb_entry_of(*ret, store_key.len) : NULL;
-    if (entry)
-        read_index_add(index, hash, entry,
-                       atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes);
-    return rc;
+    if (!entry)
+        return rc;
+    n_records = atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes;
+    if (read_index_wants_neighbours(index, n_records))
+        index_neighbours(e, index, entry);
+    read_index_add(index, hash, entry, n_records);
+    return 0;
 }
 
 int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)

@@ -4,6 +4,7 @@
  * in the data file, and read again. The old page is intact then, so a stale address would show.
  */
 #include <fcntl.h>
+#include <stdalign.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -116,7 +117,7 @@ static void a_new_edition_forgets_all_addresses(void **state)
             read_index_add(&x, hash_of(i), address_of(i), 1u << 20);
         }
     }
-    assert_int_equal(read_index_bytes(&x), 4096);
+    assert_int_equal(read_index_bytes(&x), 16384);
     read_index_deinit(&x);
 }
 
@@ -316,6 +317,63 @@ static void keys_with_one_hash_are_kept_apart(void **state)
     rig_close(&rig);
 }
 
+/* Each is read once, so only a neighbour's search can have made its address known. */
+static void neighbours_are_known_and_forgotten(void **state)
+{
+    static const uint8_t large[5000];
+    static struct store_item items[2000];
+    static char sort[ARRAY_LEN(items)][8];
+    struct state got;
+    struct rig rig;
+    uint64_t lsn;
+
+    set_up(&rig, k_op(1));
+    for (uint64_t hlc = 1; hlc <= 3; hlc++) {
+        for (unsigned i = 0; i < ARRAY_LEN(items); i++) {
+            struct store_op op = k_op(hlc);
+
+            snprintf(sort[i], sizeof(sort[i]), "%04u", i);
+            op.key.sort = slice_str(sort[i]);
+            op.state.value = i % 100 ? op.key.sort : slice_of(large, sizeof(large));
+            items[i] = (struct store_item){.token = op.token, .key = op.key, .state = op.state};
+        }
+        assert_int_equal(rig_load(&rig, items, ARRAY_LEN(items)), 0);
+        n_searches = 0;
+        for (unsigned i = 0; i < ARRAY_LEN(items); i++) {
+            const struct store_item *it = &items[i * 7 % ARRAY_LEN(items)];
+
+            assert_int_equal(rig.s->ops->get(rig.s, 0, it->token, &it->key, &got, &lsn), 0);
+            assert_int_equal(got.version.hlc, hlc);
+            assert_true(slice_equal(got.value, it->state.value));
+        }
+        rig.s->ops->read_end(rig.s, 0);
+        assert_in_range(n_searches, 1, ARRAY_LEN(items) / 3);
+    }
+    rig_close(&rig);
+}
+
+static void the_neighbours_of_a_damaged_page_lie_within_it(void **state)
+{
+    static alignas(4096) uint8_t page[4096];
+    struct test_random random = {.s = 1};
+    const void *entries[64];
+    struct slice keys[ARRAY_LEN(entries)];
+    size_t n_all = 0;
+
+    for (unsigned round = 0; round < 1000; round++) {
+        size_t n;
+
+        for (size_t i = 0; i < sizeof(page); i++) /* mostly zeroes, so that some entries pass */
+            page[i] = test_random_u64(&random) % 3 ? 0 : (uint8_t)(test_random_u64(&random) % 20);
+        n = lmdb_entries_beside(page + 100, sizeof(page), ARRAY_LEN(entries), entries, keys);
+        assert_true(n <= ARRAY_LEN(entries));
+        for (size_t i = 0; i < n; i++)
+            assert_true(keys[i].data > page && keys[i].data + keys[i].len <= page + sizeof(page));
+        n_all += n;
+    }
+    assert_true(n_all > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +388,8 @@ int main(void)
         cmocka_unit_test(a_read_just_before_or_after_a_commit_sees_its_snapshot),
         cmocka_unit_test(damage_at_a_known_address_is_an_error),
         cmocka_unit_test(keys_with_one_hash_are_kept_apart),
+        cmocka_unit_test(neighbours_are_known_and_forgotten),
+        cmocka_unit_test(the_neighbours_of_a_damaged_page_lie_within_it),
     };
 
     rig_segment_bytes = 1u << 20;
