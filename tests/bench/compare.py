@@ -18,6 +18,7 @@ its disk; ratios are what to quote. The table of goals comes last, as Markdown.
     tests/bench/compare.py --from run.json --svg speed.svg
 """
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -50,7 +51,7 @@ CASES = [
     make_case("get", "get", CLIENTS),
     make_case("get-deep", "get", CLIENTS, 16),
     make_case("get-lone", "get", 1, blocking=True),
-    make_case("get-many-keys", "get", CLIENTS, 16),
+    make_case("get-many-keys", "get", CLIENTS, 16, warm_s=3),
     make_case("get-large", "get", 8, keys=100, value=1_000_000),
     make_case("get-hot", "get", CLIENTS, keys=1),
     make_case("set-deep", "set", CLIENTS, 16),
@@ -90,9 +91,9 @@ def arms_of(args, case):
 class Stage:
     """The arms that run. Those that the next case needs too stay."""
 
-    def __init__(self, build, directory):
+    def __init__(self, build, directory, read_directory):
         self.build = build
-        self.directory = directory
+        self.directories = {True: directory, False: read_directory}  # by whether a case writes
         self.running = {}
 
     def set_up(self, case, arms):
@@ -103,7 +104,7 @@ class Stage:
             shutil.rmtree(server.directory)
         missing = {key: arm for key, arm in wanted.items() if key not in self.running}
         for key, arm in missing.items():
-            arm.start(self.build, case, tempfile.mkdtemp(dir=self.directory))
+            arm.start(self.build, case, tempfile.mkdtemp(dir=self.directories[case["durable"]]))
             self.running[key] = arm
         if missing:
             self.settle()
@@ -125,7 +126,7 @@ def take_turns(args, case, arms):
     for arm in arms.values():
         arm.server.read_files()
         arm.aim(case)
-        arm.generate(args.seconds / 2)  # to warm up
+        arm.generate(case.get("warm_s", args.seconds / 2))  # to warm up
     turns = {name: [] for name in arms}
     since = {name: arm.cpu_of_each() for name, arm in arms.items()}
     for _ in range(args.rounds):
@@ -192,8 +193,10 @@ def print_case(case, result, file):
 
 def run_cases(args):
     """Yields each case with its result."""
-    with tempfile.TemporaryDirectory(prefix="quoit-compare-", dir=args.directory) as directory:
-        stage = Stage(args.build, directory)
+    with contextlib.ExitStack() as stack:
+        stage = Stage(args.build, *(
+            stack.enter_context(tempfile.TemporaryDirectory(prefix="quoit-compare-", dir=parent))
+            for parent in (args.directory, args.read_directory)))
         try:
             for case in CASES:
                 if (case["name"] not in (args.cases or [case["name"]]) or
@@ -225,6 +228,9 @@ def parse_args():
     parser.add_argument("--nodes", type=int, choices=[1, 3], help="only quoit with so many nodes")
     parser.add_argument("--quick", action="store_true", help="one round")
     parser.add_argument("--directory", help="where data lives [the build directory]")
+    parser.add_argument("--read-directory", type=os.path.abspath, metavar="DIRECTORY",
+                        help="the same for the cases that only read: /dev/shm, if the machine "
+                             "drops the pages of files while they are in use")
     parser.add_argument("-o", "--output", choices=["table", "json"], default="table")
     parser.add_argument("--svg", metavar="FILE", type=pathlib.Path, help="draw the goals")
     parser.add_argument("--from", dest="saved", metavar="FILE", type=pathlib.Path,
@@ -237,6 +243,7 @@ def parse_args():
     if not args.saved and not servers.RESP_PROGRAMS["redis"]:
         parser.error("Redis is missing: scripts/setup bench installs it")
     args.directory = os.path.abspath(args.directory or args.build)
+    args.read_directory = args.read_directory or args.directory
     if args.quick:
         args.rounds = 1
     return args
