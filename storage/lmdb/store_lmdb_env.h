@@ -61,7 +61,7 @@ struct lmdb_env {
     /* As of the last commit: the file's bytes on disk, up to its last page; that commit's
      * number. */
     _Atomic uint64_t file_bytes, newest;
-    /* Number of the last commit that changes records, set before that commit; 0: none since open. */
+    /* Number of the last commit that changes records, set before it; 0: none since open. */
     _Atomic uint64_t edition;
     uint32_t n_indexes;             /* the first queues, which have a read index */
     uint32_t page_bytes;            /* set with n_indexes */

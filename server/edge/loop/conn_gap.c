@@ -1,6 +1,6 @@
 /* conn_gap: large values that go out without a copy.
  *
- *     conn.out:  earlier frames, head | gap | tail          the value: in the store's map, or a blob
+ *     conn.out:  earlier frames, head | gap | tail        the value: in the store's map, or a blob
  *
  * The frame is encoded around its value (proto/wire_gap.h), and all is written at once instead of
  * in the flush. What the kernel does not take is copied into conn.out, and goes the usual way. So
@@ -8,7 +8,7 @@
  * unsent bytes count all that it holds.
  *
  * A failed write counts as one that took nothing, and the flush meets the error again. If a page of
- * the map has gone, the copy then faults as any other read of it would (storage/disk/fault_guard.c).
+ * the map has gone, the copy then faults like any other read of it (storage/disk/fault_guard.c).
  *
  * With TLS the value is encrypted from where it lies, a piece at a time.
  */
