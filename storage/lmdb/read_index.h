@@ -26,7 +26,7 @@ struct read_index {
     struct read_index_line *lines;
     size_t n_lines; /* 0, or a power of two */
     uint64_t edition;
-    size_t n_added; /* addresses added in this edition, since the index last grew */
+    size_t n_added;      /* addresses added in this edition, since the index last grew */
     size_t n_neighbours; /* the same for neighbours */
 };
 

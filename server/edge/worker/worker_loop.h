@@ -85,7 +85,7 @@ struct worker_loop {
     struct counts counts;
     struct meters meters;
     bool has_read_large; /* during this frame of a client, which is then not a quick one */
-    bool owes_step; /* the core has had events of a batch, and not its last step (event.h) */
+    bool owes_step;      /* the core has had events of a batch, and not its last step (event.h) */
     bool stepping, read, stopping, finishing, idle_told, closing;
     uv_thread_t thread;
 };
