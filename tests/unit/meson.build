@@ -87,7 +87,7 @@ unit_tests = {
     'scan_range': rigs['scan'],
     'scan_merge': rigs['scan'],
     'scan_every_replica': rigs['scan'],
-    'share': rigs['story'],
+    'shared_reads': rigs['story'],
     'stamped_delete': [rigs['story'], rigs['round']],
     'strong_leader': rigs['strong'],
     'strong_batch': [rigs['strong'],
