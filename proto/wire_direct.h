@@ -52,7 +52,7 @@ DIRECT_INLINE void direct_give_up(struct direct_in *in)
     in->at = in->end;
 }
 
-/* Gives up unless so many bytes are left. */
+/* Gives up if fewer bytes are left than the count that is given. */
 DIRECT_INLINE bool direct_has(struct direct_in *in, uint64_t len)
 {
     if (__builtin_expect(len <= (size_t)(in->end - in->at), 1))

@@ -22,7 +22,7 @@
 #define COLD_TRY_ONE_IN 64u
 #define COLD_TRIES 256u
 #define COLD_TRY_FAULTS 1u
-/* Reads that share one look at the faults while none was seen. So many may wait unnoticed. */
+/* Reads that share one look at the faults while none was seen. Each may wait unnoticed. */
 #define COLD_UNWATCHED_READS 16u
 
 struct cold {
