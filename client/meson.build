@@ -2,8 +2,8 @@
 install_headers('quoit.h', 'quoit_access.h')
 topic_headers = files(
   'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
-  'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/requests.h', 'quoit_api/scans.h',
-  'quoit_api/status.h', 'quoit_api/users.h')
+  'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/requests.h',
+  'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
 install_headers(topic_headers, subdir: 'quoit_api')
 
 # Programs outside the tree get the version from quoit.h; it must be the project's.
@@ -24,7 +24,8 @@ libquoit_sources = files(
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
-  'library/login.c', 'library/session_login.c', 'library/spares.c', 'library/users.c')
+  'library/login.c', 'library/session_login.c', 'library/spares.c', 'library/users.c',
+  'library/lease.c', 'library/lease_keep.c', 'library/stop.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)

@@ -46,7 +46,7 @@ verbs = {
 quoit_sources = files(
   'admin/endpoints.c', 'admin/job.c', 'admin/plan_view.c',
   'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
-  'lock/keeper.c', 'lock/lease.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
+  'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
   'verbs.c')
 

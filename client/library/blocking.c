@@ -111,8 +111,9 @@ static int wait_for(struct quoit *q, int queued, struct quoit_result *ret)
     if (q->in_turn || queued < 0)
         return handle_refuse(q, q->in_turn ? -ERR_BAD_REQUEST : queued, ret);
     q->is_waiting = true;
+    handle_begin_wait(q);
     while (q->is_waiting)
-        handle_turn(q, HANDLE_POLL_MS_MAX);
+        handle_wait(q, handle_on_waited);
     if (ret)
         *ret = q->waited;
     return q->waited.code;

@@ -240,6 +240,8 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
 {
     if (handle_is_forked(q))
         return "a forked process needs a handle of its own";
+    if (handle_is_away(q))
+        return "the handle renews a lease: use another one until that is released";
     if ((int)o->level < 0 || o->level > QUOIT_ALL)
         return WIRE_MALFORMED "options: no such consistency";
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)

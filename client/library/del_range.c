@@ -24,8 +24,7 @@ struct deletion {
     struct sweep sweep;
     struct gaps unprobed;
     uint32_t n_in_flight;
-    bool is_stopped; /* by the program */
-    int end_code;    /* why no more deletes are sent; 0: they are */
+    int end_code; /* why no more deletes are sent; 0: they are */
     char end_text[SWEEP_TEXT_BYTES];
     uint64_t last_ms; /* when to leave the deletes in flight; WALK_NEVER: they run to their end */
 };
@@ -105,16 +104,19 @@ static void end_soon(struct deletion *d, int code, const char *text)
 /* Looks at the deadline and tells the program, if either is due. True if deletes may go on. */
 static bool attend(struct deletion *d)
 {
+    struct reader *r = d->reader;
     struct quoit_progress progress;
 
-    if (client_uv_clock() >= d->reader->walk.config.deadline_ms)
+    if (client_uv_clock() >= r->walk.config.deadline_ms)
         end_soon(d, -ERR_DEADLINE, WALK_TOO_LATE);
-    if (d->tell && !d->is_stopped && reader_is_to_tell(d->reader)) {
+    if (handle_is_to_stop(r->q))
+        reader_stop(r);
+    if (d->tell && !r->is_stopped && reader_is_to_tell(r)) {
         fill_progress(d, &progress);
-        d->is_stopped = !reader_tell(d->reader, d->tell, d->ctx, &progress);
-        if (d->is_stopped)
-            end_soon(d, -ERR_CLOSED, READER_STOPPED);
+        reader_tell(r, d->tell, d->ctx, &progress);
     }
+    if (r->is_stopped)
+        end_soon(d, -ERR_CLOSED, READER_STOPPED);
     return d->end_code == 0;
 }
 
@@ -234,7 +236,7 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
         snprintf(r->text, sizeof(r->text), "%" PRIu64 " %s failed: %s", d->sweep.n_failed,
                  d->sweep.n_failed == 1 ? "delete" : "deletes", d->sweep.text);
         progress->text = r->text;
-    } else if (e == 0 && d->is_stopped) {
+    } else if (e == 0 && r->is_stopped) {
         progress->text = READER_STOPPED;
     } else if (e == 0 && r->unheard.len > 0) {
         e = QUOIT_UNHEARD_REPLICAS;
@@ -244,7 +246,7 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
                  progress->unheard);
         progress->text = r->text;
     }
-    return d->is_stopped ? -ERR_CLOSED : sweep_outcome(&d->sweep, e);
+    return r->is_stopped ? -ERR_CLOSED : sweep_outcome(&d->sweep, e);
 }
 
 int quoit_del_range(struct quoit *q, const struct quoit_query *query,
@@ -268,6 +270,7 @@ int quoit_del_range(struct quoit *q, const struct quoit_query *query,
     d.reader->ctx = &d;
     config = reader_config(d.reader);
     config.every_replica = true;
+    handle_begin_wait(q);
     e = probe(&d, config);
     if (e == 0)
         e = delete_all(&d, config);

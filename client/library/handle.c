@@ -190,11 +190,17 @@ bool handle_is_forked(const struct quoit *q)
     return q->is_parent ? !*q->is_parent : q->pid != getpid();
 }
 
+bool handle_is_away(const struct quoit *q)
+{
+    return q->is_lent && !pthread_equal(q->borrower, pthread_self());
+}
+
 void quoit_free(struct quoit *q)
 {
-    if (!q || (q->in_turn && handle_is_forked(q))) /* forked inside a turn, which never ends here */
+    /* forked inside a turn, or a call of a lease's thread, which never ends here */
+    if (!q || ((q->in_turn || q->is_lent) && handle_is_forked(q)))
         return;
-    assert(!q->in_turn);
+    assert(!q->in_turn && !q->is_lent);
     if (q->edge && handle_is_forked(q)) {
         if (client_uv_fork(q->edge) < 0)
             return; /* freed when the process ends */
@@ -263,7 +269,7 @@ int quoit_poll(struct quoit *q, int timeout_ms)
     uint64_t now, end;
     int n;
 
-    if (q->in_turn || handle_is_forked(q))
+    if (handle_is_away(q) || q->in_turn || handle_is_forked(q))
         return -ERR_BAD_REQUEST;
     if (timeout_ms == 0)
         return handle_turn(q, 0);

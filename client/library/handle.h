@@ -2,6 +2,7 @@
 #ifndef QUOIT_CLIENT_HANDLE_H
 #define QUOIT_CLIENT_HANDLE_H
 
+#include <pthread.h>
 #include <sys/types.h>
 
 #include "client/library/client_uv.h"
@@ -9,12 +10,21 @@
 #include "client/quoit_access.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
+#define HANDLE_ASK_MS 100u        /* between calls of a program's quoit_stop_callback */
 /* Limit of one result. It fits a status of 16384 partitions of 8 replicas, or a plan that moves all
  * their slots, and 1024 members with their texts. */
 #define HANDLE_RESULT_BYTES (16u << 20)
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
 struct reader;
+
+/* How the program stops a blocking call. */
+struct handle_stop {
+    quoit_stop_callback is_to_stop; /* may be NULL */
+    void *ctx;
+    uint64_t ask_ms; /* when the present call asks next */
+    bool has_said;   /* it has stopped the present call, or the last one */
+};
 
 struct quoit {
     struct session session;
@@ -26,6 +36,9 @@ struct quoit {
     bool *is_parent;
     pid_t pid;
     bool session_ready, in_turn;
+    bool is_lent; /* to the thread of a lease, which alone may use it */
+    pthread_t borrower;
+    struct handle_stop stop;
     const char *wrong;            /* why the library itself refused the last request; static */
     size_t actual;                /* bytes of that request's key or value, if it was too large */
     struct quoit_record *records; /* of the page handed to a callback */
@@ -54,12 +67,22 @@ struct quoit {
 };
 
 bool handle_is_forked(const struct quoit *q);
+/* True if another thread than the calling one has borrowed the handle. */
+bool handle_is_away(const struct quoit *q);
 /* The edge's client_uv_done: runs the request's callback. `ctx` is the handle. */
 void handle_on_done(void *ctx, const struct session_done *done);
 /* The callback of blocking calls. A request with it is refused inside a turn. */
 void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx);
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
 int handle_turn(struct quoit *q, uint64_t timeout_ms);
+/* A blocking call begins with handle_begin_wait. Before each turn it calls handle_is_to_stop, which
+ * asks the program if that is due and is true once at most, and it cuts the turn's wait with
+ * handle_wait_ms. */
+void handle_begin_wait(struct quoit *q);
+bool handle_is_to_stop(struct quoit *q);
+uint64_t handle_wait_ms(const struct quoit *q, uint64_t wait_ms);
+/* Such a turn, for a call whose requests have this callback: stops them if the program says so. */
+void handle_wait(struct quoit *q, quoit_callback callback);
 /* Returns why no request can be made with this handle and these options, or NULL. Static. */
 const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o);
 /* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */

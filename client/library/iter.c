@@ -20,6 +20,11 @@ static int start(struct reader *r, enum wire_gives gives)
     return reader_start(r, &config);
 }
 
+static int outcome(const struct reader *r)
+{
+    return r->is_stopped ? -ERR_CLOSED : reader_outcome(r);
+}
+
 int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
                    const struct quoit_options *options, struct quoit_iter **ret)
 {
@@ -50,10 +55,15 @@ int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret)
         return 0;
     if (handle_why_wrong(r->q, &r->options))
         return -ERR_BAD_REQUEST;
-    while ((step = reader_advance(r)) == WALK_WAIT)
-        reader_poll(r, r->options.timeout_ms);
+    handle_begin_wait(r->q);
+    while ((step = reader_advance(r)) == WALK_WAIT) {
+        if (handle_is_to_stop(r->q))
+            reader_stop(r);
+        else
+            reader_poll(r, r->options.timeout_ms);
+    }
     if (step == WALK_END)
-        return reader_outcome(r) < 0 ? reader_outcome(r) : QUOIT_END;
+        return outcome(r) < 0 ? outcome(r) : QUOIT_END;
     reader_poll(r, 0);
     walk_take(&r->walk, ret);
     return 0;
@@ -89,19 +99,21 @@ static int count(struct reader *r, quoit_progress_callback tell, void *ctx)
     struct quoit_progress progress;
     struct quoit_record record;
     enum walk_step step;
-    bool goes_on = true;
 
+    handle_begin_wait(r->q);
     while ((step = reader_advance(r)) != WALK_END) {
         if (step == WALK_RECORD) { /* no node sends records for a count, but they would count */
             walk_take(&r->walk, &record);
+        } else if (handle_is_to_stop(r->q)) {
+            reader_stop(r);
         } else if (tell && reader_is_to_tell(r)) {
             reader_progress(r, &progress);
-            goes_on = reader_tell(r, tell, ctx, &progress);
+            reader_tell(r, tell, ctx, &progress);
         } else {
             reader_poll(r, READER_TELL_MS);
         }
     }
-    return goes_on ? reader_outcome(r) : -ERR_CLOSED;
+    return outcome(r);
 }
 
 int quoit_count(struct quoit *q, const struct quoit_query *query,

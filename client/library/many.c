@@ -9,7 +9,8 @@
  *
  * A call *stops* when going on is useless: no node can be reached or lets the handle in, nothing
  * has succeeded for a whole time-out, or no more values fit into the results. Requests in flight
- * then run to their end, and the remaining keys fail without being sent.
+ * then run to their end, and the remaining keys fail without being sent. If the program stops the
+ * call, those in flight end at once.
  */
 #include <stdlib.h>
 
@@ -218,6 +219,8 @@ static bool begin(struct call *c, size_t i)
 
     if (c->parts[i].sent_as != i)
         return true;
+    if (c->q->stop.has_said)
+        stop(c, -ERR_CLOSED, SESSION_STOPPED);
     if (c->stop_code) {
         c->results[i] = failure(c->stop_code, c->stop_text);
         return true;
@@ -263,12 +266,13 @@ static int run(struct call *c)
     int n_failed = 0;
 
     c->success_ms = client_uv_clock();
+    handle_begin_wait(c->q);
     for (size_t i = 0; i < c->n_records; i++) {
         while (!begin(c, i))
-            handle_turn(c->q, HANDLE_POLL_MS_MAX);
+            handle_wait(c->q, on_part);
     }
     while (c->n_in_flight > 0)
-        handle_turn(c->q, HANDLE_POLL_MS_MAX);
+        handle_wait(c->q, on_part);
     for (size_t i = 0; i < c->n_records; i++) {
         if (c->parts[i].sent_as != i) {
             c->results[i] = c->results[c->parts[i].sent_as];

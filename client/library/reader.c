@@ -225,7 +225,7 @@ void reader_poll(struct reader *r, uint64_t wait_ms)
     if (now_ms >= r->walk.config.deadline_ms && !r->walk.stop_code)
         wait_ms = 0; /* it has passed since reader_advance */
     patience_poll(&r->walk.patience, now_ms, true);
-    handle_turn(r->q, wait_ms);
+    handle_turn(r->q, handle_wait_ms(r->q, wait_ms));
     patience_poll(&r->walk.patience, client_uv_clock(), false);
 }
 
@@ -295,7 +295,7 @@ bool reader_is_to_tell(const struct reader *r)
     return client_uv_clock() >= r->tell_ms;
 }
 
-bool reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
+void reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
                  const struct quoit_progress *progress)
 {
     bool goes_on;
@@ -305,8 +305,13 @@ bool reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
     r->q->in_turn = false;
     r->tell_ms = client_uv_clock() + READER_TELL_MS;
     if (!goes_on)
-        walk_abandon(&r->walk, -ERR_CLOSED, slice_str(READER_STOPPED));
-    return goes_on;
+        reader_stop(r);
+}
+
+void reader_stop(struct reader *r)
+{
+    r->is_stopped = true;
+    walk_abandon(&r->walk, -ERR_CLOSED, slice_str(READER_STOPPED));
 }
 
 void reader_conclude(struct reader *r, const struct quoit_progress *progress,

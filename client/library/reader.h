@@ -33,6 +33,7 @@ struct reader {
     const char *refusal; /* why the token does not fit the cluster; static, or NULL */
     uint64_t full_ms;    /* since when the handle has had no room; 0: it has */
     uint64_t tell_ms;    /* when the program is to be told next */
+    bool is_stopped;     /* by the program */
     /* Sees each page as it comes; may be NULL. */
     void (*on_page)(void *ctx, const struct session_done *done, uint64_t sent_ms);
     void *ctx;
@@ -66,9 +67,11 @@ void reader_progress(struct reader *r, struct quoit_progress *ret);
 int reader_token(struct reader *r, struct quoit_progress *ret);
 /* True every READER_TELL_MS. */
 bool reader_is_to_tell(const struct reader *r);
-/* Calls the program's callback. If that returns false, abandons the walk and returns false. */
-bool reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
+/* Calls the program's callback. If that returns false, stops the reader. */
+void reader_tell(struct reader *r, quoit_progress_callback tell, void *ctx,
                  const struct quoit_progress *progress);
+/* The program has stopped the query: abandons the walk. */
+void reader_stop(struct reader *r);
 
 /* Ends quoit_count or quoit_del_range: writes *ret (may be NULL), and leaves the reader with the
  * handle, since the progress points into it. */

@@ -641,6 +641,14 @@ static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot 
         session_mark(s, to);
 }
 
+static void suspect(struct pool_conn *c, uint64_t now_ms)
+{
+    if (c->suspect)
+        return;
+    c->suspect = true;
+    c->timeout_ms = now_ms + SESSION_SUSPECT_MS;
+}
+
 /* Handles a request in flight at the end of its share and at its deadline. A connection that has
  * been silent since the request was sent becomes suspect at the first and is closed at the second:
  * the node is stopped, or the network is cut. With other requests in flight it stays open for
@@ -665,10 +673,8 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
     }
     r->attempt_ms = r->deadline_ms;
     other = session_has_other(s, r, now_ms);
-    if (silent && !c->suspect) {
-        c->suspect = true;
-        c->timeout_ms = now_ms + SESSION_SUSPECT_MS;
-    }
+    if (silent)
+        suspect(c, now_ms);
     if (silent && other)
         session_route_queued(s, now_ms, c);
     if (slot_may_move(r) && other)
@@ -736,6 +742,24 @@ void session_tick(struct session *s, uint64_t now_ms)
         tick_slot(s, now_ms, &s->slots[i]);
     if (s->ring_wanted)
         slot_wake_at(s, s->ring_next_ms);
+}
+
+void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, const void *ctx)
+{
+    for (struct session_slot *r = s->slots; r < s->slots + s->n_used; r++) {
+        if (r->state == SLOT_FREE || r->state == SLOT_DONE || r->callback != callback ||
+            (ctx && r->ctx != ctx))
+            continue;
+        if (r->state == SLOT_FLIGHT) {
+            struct pool_conn *c = pool_conn(&s->pool, r->conn);
+
+            r->lost |= slot_is_write(r);
+            if (c->rx_ms <= r->sent_ms && now_ms >= r->sent_ms + SESSION_STOPPED_SILENT_MS)
+                suspect(c, now_ms);
+        }
+        r->above = r->limit = r->actual = 0; /* `above` may lie in the future, unlike s->hlc */
+        slot_fail(s, r, r->lost ? ERR_UNKNOWN_OUTCOME : ERR_CLOSED, SESSION_STOPPED);
+    }
 }
 
 void session_close(struct session *s)

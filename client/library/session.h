@@ -88,6 +88,9 @@
 #define SESSION_LOOK_AGAIN_MS 20u
 /* Minimum time that a suspect connection stays open while other requests are in flight on it. */
 #define SESSION_SUSPECT_MS 1000u
+/* A request that is stopped after this time of silence makes its connection suspect. Otherwise a
+ * program that stops each request before the end of its share would never leave a dead node. */
+#define SESSION_STOPPED_SILENT_MS 50u
 #define SESSION_CONN_FLIGHT_MAX 1024u /* requests in flight on one connection */
 #define SESSION_KEEP_BYTES 4096u      /* a larger buffer leaves its slot with the request */
 #define SESSION_ROUTE_AFTER 8u        /* requests before a handle finds the ring worth fetching */
@@ -104,6 +107,7 @@
     "the node runs an older quoitd, which has no strong buckets: upgrade every node, then run "    \
     "`quoit admin upgrade 3`"
 #define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
+#define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
 #define SESSION_HELLO_ID UINT64_MAX       /* no slot has it */
 #define SESSION_PROBE_ID (UINT64_MAX - 1) /* nor this */
@@ -233,6 +237,9 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
 /* Forgets the requests of this owner, which have a `take`. It is not called, and their replies are
  * ignored. */
 void session_withdraw(struct session *s, const void *owner);
+/* Ends the requests that have this callback, and this ctx unless it is NULL: as DONE, with CLOSED
+ * or UNKNOWN_OUTCOME. */
+void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, const void *ctx);
 /* Call when the socket is connected: appends the Hello to send. is_private: the connection has TLS,
  * or leads to a loopback address. */
 int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf *out);

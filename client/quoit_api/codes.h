@@ -38,7 +38,7 @@ enum quoit_error {
     QUOIT_ERR_NO_MEMORY = 23,
     QUOIT_ERR_IO = 24,
     QUOIT_ERR_UNREACHABLE = 25, /* no node could be reached; nothing was sent */
-    QUOIT_ERR_CLOSED = 26,      /* the handle was freed before the reply; nothing was sent */
+    QUOIT_ERR_CLOSED = 26,      /* the call was stopped, or its handle freed, before the reply */
     QUOIT_ERR_FORMAT = 27,
     QUOIT_ERR_IN_USE = 28,
     QUOIT_ERR_CONFIG = 29, /* quoit_new: the configuration is not valid */

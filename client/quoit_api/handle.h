@@ -120,3 +120,24 @@ struct quoit_result {
 
 /* Runs inside quoit_poll or a blocking call; may queue requests, must not poll, block or free. */
 typedef void (*quoit_callback)(struct quoit *q, const struct quoit_result *result, void *ctx);
+
+/* ---- stopping ------------------------------------------------------------------------------ */
+
+/* Runs in the thread of a blocking call, and must not use the handle. True stops the call. */
+typedef bool (*quoit_stop_callback)(void *ctx);
+
+/* Makes all blocking calls of the handle stoppable, for example by a flag that a signal handler or
+ * another thread sets. A call asks `is_to_stop` (NULL: nobody) after a tenth of a second, and then
+ * ten times a second; one that is answered sooner never asks. quoit_poll does not ask.
+ *
+ * A stopped call ends with -QUOIT_ERR_CLOSED, and the handle stays usable. A write that may have
+ * been sent ends with -QUOIT_ERR_UNKNOWN_OUTCOME instead: until its timeout it may still be done,
+ * even after later writes. With many keys, each unfinished key gets one of these two results. An
+ * iterator, a count or a range delete ends with -QUOIT_ERR_CLOSED, and its progress says how far it
+ * got; a range delete first gives its deletes in flight a fifth of a second. */
+QUOIT_API void quoit_stop_when(struct quoit *q, quoit_stop_callback is_to_stop, void *ctx);
+
+/* Stops the pending asynchronous requests that have this callback and this ctx; with a NULL ctx,
+ * all that have this callback. They are not sent any more. Their callbacks still run, in the next
+ * quoit_poll, with the codes of a stopped call. May be called from a callback. */
+QUOIT_API void quoit_cancel(struct quoit *q, quoit_callback callback, const void *ctx);

@@ -8,7 +8,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # Programs that use the shared library.
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
-      '../chaos/strong_client.c']
+      'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
     link = custom_target(input: exe, kwargs: as_link)
@@ -24,6 +24,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong']]],
+    'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
@@ -64,7 +65,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     }
   endif
   foreach name, t : e2e_tests
-    suites = name in ['chaos', 'jobs', 'daemon', 'status', 'client'] ? ['e2e', 'nodes'] : ['e2e']
+    suites = name in ['chaos', 'jobs', 'daemon', 'status', 'client', 'leases'] \
+      ? ['e2e', 'nodes'] : ['e2e']
     foreach part : ['1', '2', '3', '4']
       if part.to_int() <= t[0]
         test(t[0] > 1 ? name + ' ' + part : name, e2e_python, protocol: 'tap', timeout: 1200,

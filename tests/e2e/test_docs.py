@@ -147,6 +147,12 @@ def the_loop_of_the_library_loses_no_word(reader):
     reader.follow("docs/library.md", "Strong buckets")
 
 
+def the_lock_of_the_library_is_taken(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["Locks"]
+    (reader.root / "nightly.c").write_text(program)
+    reader.follow("docs/library.md", "Locks")
+
+
 def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
@@ -191,7 +197,8 @@ def main():
              records_are_scanned_listed_and_deleted_in_ranges,
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              the_iterator_of_the_library_goes_on_from_its_token,
-             the_loop_of_the_library_loses_no_word, a_snapshot_brings_back_its_moment,
+             the_loop_of_the_library_loses_no_word, the_lock_of_the_library_is_taken,
+             a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:

@@ -168,6 +168,7 @@ unit_tests = {
     'client_screen': cli_dep,
     'client_session': client_dep,
     'client_status': [client_dep, rigs['wire_sample']],
+    'client_stop': client_dep,
     'client_strong': client_dep,
     'client_sweep': client_dep,
     'client_text': import_dep,

@@ -15,21 +15,17 @@
 #include "client/command/text/text.h"
 
 #define TTL_MS_DEFAULT 15000u
-#define PAUSE_MS_FIRST 10u /* between two tries to take the lock; it doubles */
-#define PAUSE_MS_MAX 320u
-#define RENEW_PAUSE_MS 100u /* after a renewal that failed */
-#define NAP_MS_MAX 1000u    /* poll does not count the time for which the machine is suspended */
-#define FOR_EVER UINT64_MAX
+#define NAP_MS_MAX 1000u /* poll does not count the time for which the machine is suspended */
 
 struct lock {
     struct cli *cli;
     const char *name;
-    uint64_t wait_ms;
-    struct lease lease;
+    uint64_t ttl_ms, wait_ms;
+    struct quoit_lease *lease;
     struct keeper keeper;
     bool had_answer, had_failure; /* while waiting */
     bool is_lost;                 /* the cluster has said that the key is not ours */
-    struct text why;              /* that the lease was lost, or that the last renewal failed */
+    struct text why;              /* if so */
 };
 
 /* ---- signals ------------------------------------------------------------------------------- */
@@ -75,9 +71,19 @@ static bool nap(const struct lock *l, uint64_t until_ms)
 
 /* ---- taking the lock ----------------------------------------------------------------------- */
 
+static struct quoit_lease_state state_of(const struct lock *l)
+{
+    struct quoit_lease_state state = {.size = sizeof(state)};
+
+    quoit_lease_state(l->lease, &state);
+    return state;
+}
+
 static struct lease_moments moments_of(const struct lock *l)
 {
-    return lease_moments(l->lease.since_ms, l->lease.ttl_ms);
+    struct quoit_lease_state state = state_of(l);
+
+    return (struct lease_moments){.stop_ms = state.stop_ms, .kill_ms = state.end_ms};
 }
 
 /* Of a conflict: "ann@desk pid 4711 9f3c...", and a warning if that key is no lease. */
@@ -85,7 +91,7 @@ static struct text show_holder(const struct lock *l, const struct quoit_result *
 {
     struct quoit_expiry expiry = {.size = sizeof(expiry)};
 
-    quoit_expiry(l->lease.q, &expiry);
+    quoit_expiry(l->cli->q, &expiry);
     return text_format(
         "\"%s\"%s", text_shown(slice_of(r->value, r->value_len), 200).s,
         expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
@@ -110,7 +116,7 @@ static int give_up(const struct lock *l, const struct quoit_result *r)
         return CLI_UNKNOWN;
     }
     if (r->code != QUOIT_CONFLICT)
-        return report_result(l->cli, "lock", l->lease.key, r);
+        return report_result(l->cli, "lock", slice_str(l->name), r);
     if (!l->cli->quiet)
         report("lock %s: %sheld by %s%s%s. The command was not run.", l->name,
                l->wait_ms ? "still " : "", show_holder(l, r).s, l->wait_ms ? " after " : "",
@@ -118,53 +124,28 @@ static int give_up(const struct lock *l, const struct quoit_result *r)
     return CLI_CONFLICT;
 }
 
-/* Like lease_take, but 0 means that enough of the lease is left to start the command. */
-static int take_fresh(struct lock *l, struct quoit_result *r)
+static bool waits_on(const struct quoit_result *last, void *ctx)
 {
-    if (lease_take(&l->lease, r) != 0 || lease_now_ms() < moments_of(l).renew_ms)
-        return r->code;
-    if (lease_renew(&l->lease, FOR_EVER, r) == 0 && lease_now_ms() < moments_of(l).stop_ms)
-        return 0;
-    r->code = -QUOIT_ERR_UNKNOWN_OUTCOME;
-    r->text = "the cluster answers too slowly for this --ttl";
-    return r->code;
-}
+    struct lock *l = ctx;
 
-/* A cluster that has answered once is waited for like a holder. */
-static bool may_pass(const struct lock *l, int code)
-{
-    int exit_code = exit_of_code(code);
-
-    if (code == QUOIT_CONFLICT || code == -QUOIT_ERR_UNKNOWN_OUTCOME)
-        return true;
-    return l->had_answer && (exit_code == CLI_UNREACHABLE || exit_code == CLI_UNKNOWN ||
-                             exit_code == CLI_NO_QUORUM || code == -QUOIT_ERR_OVERLOADED ||
-                             code == -QUOIT_ERR_NOT_YET || code == -QUOIT_ERR_NOT_OWNER ||
-                             code == -QUOIT_ERR_TERM || code == -QUOIT_ERR_CLOCK);
+    if (early_signal)
+        return false;
+    say_waiting(l, last);
+    return !nap(l, 0);
 }
 
 /* CLI_OK with the lock or after a signal, or an exit code after a message. */
 static int take(struct lock *l)
 {
-    uint64_t end_ms = l->wait_ms == FOR_EVER ? FOR_EVER : lease_now_ms() + l->wait_ms;
-    uint64_t pause_ms = PAUSE_MS_FIRST;
     struct quoit_result r;
 
-    while (!early_signal && take_fresh(l, &r) != 0 && !early_signal) {
-        uint64_t now_ms = lease_now_ms();
-        uint64_t next_ms = now_ms + pause_ms / 2 + (l->lease.random ^ now_ms) % (pause_ms / 2);
-
-        if (!may_pass(l, r.code) || now_ms >= end_ms)
-            return give_up(l, &r);
-        say_waiting(l, &r);
-        if (nap(l, next_ms < end_ms ? next_ms : end_ms)) {
-            report("lock %s: its process lock-keeper was killed. The command was not run.",
-                   l->name);
-            return CLI_ERROR;
-        }
-        pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
-    }
-    return CLI_OK;
+    if (early_signal || quoit_lease_take(l->lease, l->wait_ms, waits_on, l, &r) == 0 ||
+        early_signal)
+        return CLI_OK;
+    if (!nap(l, 0))
+        return give_up(l, &r);
+    report("lock %s: its process lock-keeper was killed. The command was not run.", l->name);
+    return CLI_ERROR;
 }
 
 /* ---- holding it ---------------------------------------------------------------------------- */
@@ -172,45 +153,29 @@ static int take(struct lock *l)
 static void note_loss(struct lock *l, const struct quoit_result *r)
 {
     l->is_lost = true;
-    if (r->code != QUOIT_CONFLICT)
-        l->why = text_format("its bucket was dropped");
-    else if (quoit_existed(l->lease.q) == QUOIT_EXISTED_YES)
+    if (r->code == QUOIT_CONFLICT && quoit_existed(l->cli->q) == QUOIT_EXISTED_YES)
         l->why = text_format("it is held by %s now", show_holder(l, r).s);
     else
-        l->why = text_format("its key was deleted, or has expired");
+        l->why = text_format("%s", state_of(l).why);
 }
 
-/* Returns the moment for the next renewal. One whose outcome is unknown counts as not done. */
-static uint64_t renew(struct lock *l)
+static void renew(struct lock *l)
 {
-    struct lease_moments m = moments_of(l);
+    struct lease_moments m;
     struct quoit_result r;
 
-    if (lease_renew(&l->lease, m.stop_ms, &r) == 0) {
-        l->why.s[0] = '\0';
-        m = moments_of(l);
-        keeper_set(&l->keeper, &m);
-        return m.renew_ms;
-    }
-    if (r.code == QUOIT_CONFLICT || r.code == -QUOIT_ERR_UNKNOWN_BUCKET) {
-        uint64_t kill_ms = lease_now_ms() + (m.kill_ms - m.stop_ms);
-
-        keeper_set(&l->keeper,
-                   &(struct lease_moments){.kill_ms = kill_ms < m.kill_ms ? kill_ms : m.kill_ms});
+    quoit_lease_renew(l->lease, &r);
+    m = moments_of(l);
+    keeper_set(&l->keeper, &m);
+    if (r.code == QUOIT_CONFLICT || r.code == -QUOIT_ERR_UNKNOWN_BUCKET)
         note_loss(l, &r);
-    } else {
-        l->why = text_format("it could not be renewed in time (%s)", r.text);
-    }
-    return lease_now_ms() + RENEW_PAUSE_MS;
 }
 
 static struct keeper_end hold(struct lock *l)
 {
-    uint64_t next_ms = moments_of(l).renew_ms;
-
-    while (!l->is_lost && !nap(l, next_ms) && lease_now_ms() < moments_of(l).stop_ms) {
-        if (lease_now_ms() >= next_ms)
-            next_ms = renew(l);
+    while (!l->is_lost && !nap(l, state_of(l).renew_ms) && quoit_lease_is_held(l->lease)) {
+        if (lease_now_ms() >= state_of(l).renew_ms)
+            renew(l);
     }
     return keeper_wait(&l->keeper);
 }
@@ -218,15 +183,16 @@ static struct keeper_end hold(struct lock *l)
 /* Starts the command, unless a signal has come. */
 static bool start(struct lock *l)
 {
+    struct quoit_version version = state_of(l).version;
     struct lease_moments m = moments_of(l);
     sigset_t all, before;
 
     if (l->cli->verbose && !early_signal)
-        report("lock %s: taken; the fencing token is %" PRIu64, l->name, l->lease.version.hlc);
+        report("lock %s: taken; the fencing token is %" PRIu64, l->name, version.hlc);
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, &before);
     if (!early_signal) {
-        keeper_start(&l->keeper, &l->lease.version, &m);
+        keeper_start(&l->keeper, &version, &m);
         running = &l->keeper;
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
@@ -237,12 +203,14 @@ static int finish(struct lock *l, struct keeper_end end)
 {
     struct quoit_result r = {0};
 
-    if (!end.was_stopped && !l->is_lost && lease_release(&l->lease, &r) == QUOIT_CONFLICT &&
+    if (!end.was_stopped && !l->is_lost && quoit_lease_release(l->lease, &r) == QUOIT_CONFLICT &&
         lease_now_ms() < moments_of(l).kill_ms)
         note_loss(l, &r);
     if (end.was_stopped) {
+        if (!l->is_lost)
+            l->why = text_format("%s", state_of(l).why);
         report("lock %s: LOST: %s. The command was stopped; its work may be half done.", l->name,
-               *l->why.s ? l->why.s : "it was not renewed in time, as this process was held up");
+               *l->why.s ? l->why.s : "it was not renewed in time");
         return CLI_LOCK_LOST;
     }
     if (l->is_lost) {
@@ -260,9 +228,13 @@ static int finish(struct lock *l, struct keeper_end end)
 
 static int run(struct lock *l)
 {
-    struct quoit_result r;
-    int code;
+    struct quoit_options options = cli_key_options(l->cli);
+    int code = quoit_lease_new(l->cli->q, l->name, strlen(l->name), l->ttl_ms, &options, &l->lease);
 
+    if (code < 0) {
+        report("lock %s: %s. The command was not run.", l->name, quoit_error_text(code));
+        return CLI_ERROR;
+    }
     catch_signals();
     code = take(l);
     if (code == CLI_OK && start(l)) {
@@ -275,8 +247,7 @@ static int run(struct lock *l)
         code = 128 + early_signal;
         report("lock %s: interrupted. The command was not run.", l->name);
     }
-    if (l->lease.may_hold)
-        lease_release(&l->lease, &r);
+    quoit_lease_release(l->lease, NULL);
     return code;
 }
 
@@ -290,8 +261,8 @@ static int parse(struct lock *l)
 
     if (cli->opt.n_plain != 2)
         return report_usage(cli, "lock needs one NAME, then `--`, then the command");
-    l->lease.ttl_ms = cli->opt.of[OPT_TTL] ? cli->life.ttl_ms : TTL_MS_DEFAULT;
-    if (l->lease.ttl_ms < LEASE_TTL_MS_MIN)
+    l->ttl_ms = cli->opt.of[OPT_TTL] ? cli->life.ttl_ms : TTL_MS_DEFAULT;
+    if (l->ttl_ms < QUOIT_LEASE_TTL_MS_MIN)
         return report_usage(cli,
                             "--ttl %s: a lock needs a time of at least 3s. It is renewed while the "
                             "command runs, and frees the lock after a crash",
@@ -300,7 +271,7 @@ static int parse(struct lock *l)
         return report_usage(cli, "lock takes --wait or --no-wait, not both");
     if (cli_duration_us(cli, OPT_WAIT, &wait_us) != CLI_OK)
         return CLI_USAGE;
-    l->wait_ms = wait || cli->opt.of[OPT_NO_WAIT] ? wait_us / 1000 : FOR_EVER;
+    l->wait_ms = wait || cli->opt.of[OPT_NO_WAIT] ? wait_us / 1000 : QUOIT_LEASE_WAIT_FOREVER;
     return CLI_OK;
 }
 
@@ -308,9 +279,9 @@ static int prepare(struct lock *l)
 {
     size_t n_words = (size_t)l->cli->opt.n_args - 2;
     char **argv = (char **)calloc(n_words + 1, sizeof(*argv));
-    int r = argv ? lease_name_holder(&l->lease) : -ENOMEM;
+    int r = -ENOMEM;
 
-    if (argv && r == 0) {
+    if (argv) {
         memcpy((void *)argv, (const void *)(l->cli->opt.args + 2), n_words * sizeof(*argv));
         r = keeper_init(&l->keeper, l->name, argv);
     }
@@ -329,14 +300,9 @@ static int cmd_lock(struct cli *cli)
         code = prepare(&l);
     if (code == CLI_OK)
         code = cli_connect_bucket(cli);
-    if (code == CLI_OK) {
-        l.lease.q = cli->q;
-        l.lease.key = slice_str(l.name);
-        l.lease.options = cli_key_options(cli);
-        l.lease.options.level = QUOIT_QUORUM; /* a read at `one` may show a lock that is gone */
-        l.lease.options.timeout_ms = cli->config.timeout_ms;
+    if (code == CLI_OK)
         code = run(&l);
-    }
+    quoit_lease_free(l.lease);
     keeper_deinit(&l.keeper);
     return code;
 }

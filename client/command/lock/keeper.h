@@ -24,7 +24,18 @@
 #include <signal.h>
 #include <sys/types.h>
 
-#include "client/command/lock/lease.h"
+#include "client/quoit.h"
+#include "proto/os/clocks.h"
+
+/* When to send TERM and KILL, as in struct quoit_lease_state. */
+struct lease_moments {
+    uint64_t stop_ms, kill_ms;
+};
+
+static inline uint64_t lease_now_ms(void)
+{
+    return clock_read_ms(CLOCK_BOOTTIME);
+}
 
 struct keeper {
     pid_t pid, witness;

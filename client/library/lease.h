@@ -1,0 +1,57 @@
+/* lease: what a `struct quoit_lease` holds. quoit_api/leases.h tells what it is for.
+ *
+ *     NEW --take--> HELD --release--> RELEASED          NEW --release--> RELEASED
+ *
+ * A lease that is HELD can be lost, for good: by time, which whoever looks at it first notes, or
+ * because the cluster says that the key is not ours. The latter is called *broken*.
+ */
+#ifndef QUOIT_CLIENT_LEASE_H
+#define QUOIT_CLIENT_LEASE_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "client/library/handle.h"
+#include "proto/os/clocks.h"
+
+enum lease_phase {
+    LEASE_NEW,
+    LEASE_HELD,
+    LEASE_RELEASED
+};
+
+struct quoit_lease {
+    /* Used by the one thread that has the handle. */
+    struct quoit *q;
+    struct quoit_options options;
+    struct slice key;
+    uint64_t ttl_ms;
+    char holder[200]; /* the key's value: "ann@desk pid 4711 9f3c..." */
+    uint64_t random;
+    bool may_hold;     /* a request to take the key was done, or its outcome is unknown */
+    uint64_t since_ms; /* if so: the key's time to live began at this moment or later */
+    bool is_broken;
+
+    /* Read by any thread, under the mutex. */
+    pthread_mutex_t mutex;
+    enum lease_phase phase;
+    struct quoit_lease_state state;
+
+    /* The thread of quoit_lease_keep. */
+    bool has_thread;
+    pthread_cond_t wake;
+    atomic_bool is_ending;
+    struct handle_stop stop_before; /* the program's, which the thread's own replaces */
+
+    uint8_t bytes[]; /* of key and sort key */
+};
+
+static inline uint64_t lease_now_ms(void)
+{
+    return clock_read_ms(CLOCK_BOOTTIME);
+}
+
+/* Ends the thread if there is one, and gives the handle back to the program. Not in a child. */
+void lease_end_thread(struct quoit_lease *l);
+
+#endif
