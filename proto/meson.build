@@ -2,6 +2,9 @@
 protoc = find_program('protoc')
 find_program('protoc-gen-c')
 
+# For clients in other languages. The peer protocol is not for them.
+install_data('quoit.proto', 'ring.proto', install_dir: get_option('datadir') / 'quoit/proto')
+
 pb_generated = []
 foreach name : ['ring', 'quoit', 'peer']
   pb_generated += custom_target(name + '-pb',
