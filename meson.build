@@ -45,6 +45,7 @@ subdir('storage')
 subdir('client/json')  # before the server, which may link it
 subdir('server')
 subdir('client')
+subdir('client/python')
 # scripts/package builds a copy of the tree without tests.
 if fs.exists('tests/meson.build')
   subdir('tests')

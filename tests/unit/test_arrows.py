@@ -92,6 +92,7 @@ ROOMS = {
     "client/quoit_api": (),
     "client/library": ("client", "proto/tls"),
     "client/json": ("client",),
+    "client/python/native": ("client",),
     "client/command/text": ("client", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
@@ -140,6 +141,7 @@ THIRD_PARTY = {
     "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
+    "Python.h": r"client/python/native/native\.h",
     "cmocka.h": r"tests/.*",
 }
 GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_(descriptor|tables)\.c)")

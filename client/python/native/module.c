@@ -1,0 +1,98 @@
+/* module: the names of quoit._native. */
+#include "client/python/native/native.h"
+
+#define OP(name)                                                                                   \
+    {                                                                                              \
+#name, NATIVE_##name                                                                       \
+    }
+#define NUMBER(name)                                                                               \
+    {                                                                                              \
+#name, QUOIT_##name                                                                        \
+    }
+
+/* clang-format off */
+static const struct {
+    const char *name;
+    long long value;
+} numbers[] = {
+    OP(GET), OP(PUT), OP(DEL), OP(UPDATE), OP(PING), OP(STATUS), OP(BUCKETS),
+    NUMBER(NOT_FOUND), NUMBER(END), NUMBER(CONFLICT), NUMBER(ERR_CLOSED), NUMBER(ERR_CONFIG),
+    NUMBER(ERR_FULL), NUMBER(ERR_IO), NUMBER(ERR_UNKNOWN_BUCKET), NUMBER(ERR_UNKNOWN_OUTCOME),
+    NUMBER(ONE), NUMBER(QUORUM), NUMBER(ALL), NUMBER(REPEAT),
+    NUMBER(UPDATE_PUT), NUMBER(UPDATE_DEL), NUMBER(UPDATE_ADD), NUMBER(UPDATE_EXPIRE),
+    NUMBER(IF_ANY), NUMBER(IF_ABSENT), NUMBER(IF_PRESENT), NUMBER(IF_VERSION), NUMBER(IF_VALUE),
+    NUMBER(BUCKET_DEFAULT), NUMBER(BUCKET_LWW), NUMBER(BUCKET_STRONG), NUMBER(BUCKET_LIST),
+    NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
+    NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX),
+};
+/* clang-format on */
+
+static PyMethodDef handle_methods[] = {
+    {"open", native_open, METH_VARARGS},
+    {"close", native_close, METH_NOARGS},
+    {"call", native_call, METH_VARARGS},
+    {"many", native_many, METH_VARARGS},
+    {"sweep", native_sweep, METH_VARARGS},
+    {"scan_begin", native_scan_begin, METH_VARARGS},
+    {"scan_next", native_scan_next, METH_NOARGS},
+    {"scan_end", native_scan_end, METH_NOARGS},
+    {"submit", native_submit, METH_VARARGS},
+    {"cancel", native_cancel, METH_O},
+    {"poll", native_poll, METH_NOARGS},
+    {"fileno", native_fileno, METH_NOARGS},
+    {NULL},
+};
+
+static PyType_Slot handle_slots[] = {
+    {Py_tp_new, PyType_GenericNew},
+    {Py_tp_dealloc, native_dealloc},
+    {Py_tp_methods, handle_methods},
+    {0},
+};
+
+static PyType_Spec handle_spec = {.name = "quoit._native.Handle",
+                                  .basicsize = sizeof(struct native_handle),
+                                  .flags = Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,
+                                  .slots = handle_slots};
+
+static PyObject *error_name(PyObject *module, PyObject *args)
+{
+    int code;
+
+    return PyArg_ParseTuple(args, "i", &code) ? native_text(quoit_error_name(code)) : NULL;
+}
+
+/* Takes the reference to `value`, which may be NULL. */
+static int add(PyObject *module, const char *name, PyObject *value)
+{
+    int r = PyModule_AddObjectRef(module, name, value);
+
+    Py_XDECREF(value);
+    return r;
+}
+
+static int fill_module(PyObject *module)
+{
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (add(module, numbers[i].name, PyLong_FromLongLong(numbers[i].value)) < 0)
+            return -1;
+    }
+    if (add(module, "VERSION", native_text(quoit_version_string())) < 0)
+        return -1;
+    return add(module, "Handle", PyType_FromSpec(&handle_spec));
+}
+
+static PyMethodDef functions[] = {{"error_name", error_name, METH_VARARGS}, {NULL}};
+static PyModuleDef_Slot module_slots[] = {{Py_mod_exec, fill_module}, {0}};
+static PyModuleDef definition = {.m_base = PyModuleDef_HEAD_INIT,
+                                 .m_name = "quoit._native",
+                                 .m_methods = functions,
+                                 .m_slots = module_slots};
+
+/* Python looks for this name: NOLINTBEGIN(bugprone-reserved-identifier) */
+PyMODINIT_FUNC PyInit__native(void);
+PyMODINIT_FUNC PyInit__native(void)
+{
+    return PyModuleDef_Init(&definition);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */

@@ -1,0 +1,92 @@
+/* native: the extension quoit._native, a handle of libquoit for Python. ../quoit/_native.pyi
+ * describes its methods and their tuples.
+ *
+ * It converts between tuples and structs, and gives up the interpreter's lock while a call waits.
+ * It decides nothing: arguments come checked, as bytes and numbers, and failures go back as codes.
+ * Bytes objects cannot change, so the library reads them in place.
+ *
+ * Only the stable ABI is used, so one build serves Python 3.11 and all later versions.
+ */
+#ifndef QUOIT_CLIENT_PYTHON_NATIVE_H
+#define QUOIT_CLIENT_PYTHON_NATIVE_H
+
+#define Py_LIMITED_API 0x030B0000
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+#include <string.h>
+
+#include "client/quoit_access.h"
+
+/* Formats of PyArg_ParseTuple, and where their items go. */
+#define NATIVE_OPTIONS "(iII)"
+#define NATIVE_OPTIONS_INTO(o) &(o).level, &(o).timeout_ms, &(o).flags
+#define NATIVE_LIFE "O&"
+#define NATIVE_LIFE_INTO(life) native_read_life, &(life)
+
+enum native_op {
+    NATIVE_GET,
+    NATIVE_PUT,
+    NATIVE_DEL,
+    NATIVE_UPDATE,
+    NATIVE_PING,
+    NATIVE_STATUS,
+    NATIVE_BUCKETS
+};
+
+struct native_handle {
+    PyObject base;
+    struct quoit *q;           /* NULL: not open */
+    struct quoit_iter *it;     /* NULL: no scan is under way */
+    struct quoit_buckets told; /* its list is empty except while an answer is made of it */
+    PyObject *endpoints;       /* as text, for sentences */
+    PyObject *answers;         /* of asynchronous requests, until poll takes them */
+    bool is_busy;              /* inside the library */
+    PyThreadState *thread;     /* of the call that has given up the interpreter's lock */
+    bool has_raised;           /* that call was stopped by an exception, which is set */
+};
+
+/* ---- handle.c ---- */
+
+/* The handle whose callbacks this thread is running. */
+extern _Thread_local struct native_handle *native_answering;
+
+/* True if the handle is open and in no call; otherwise raises. */
+bool native_is_ready(const struct native_handle *h);
+/* A blocking call of the library stands between these two, and runs without the interpreter's lock.
+ * Each returns false with an exception set; that of native_leave has stopped the call. */
+bool native_enter(struct native_handle *h);
+bool native_leave(struct native_handle *h);
+void native_dealloc(PyObject *self);
+PyObject *native_open(PyObject *self, PyObject *args);
+PyObject *native_close(PyObject *self, PyObject *unused);
+PyObject *native_poll(PyObject *self, PyObject *unused);
+PyObject *native_fileno(PyObject *self, PyObject *unused);
+
+/* ---- requests.c, many.c, scans.c ---- */
+
+/* A converter for "O&" into a struct quoit_life. */
+int native_read_life(PyObject *tuple, void *ret);
+/* NULL if nothing is set, which the library tells apart from an empty life. */
+const struct quoit_life *native_life(const struct quoit_life *life);
+PyObject *native_call(PyObject *self, PyObject *args);
+PyObject *native_submit(PyObject *self, PyObject *args);
+PyObject *native_cancel(PyObject *self, PyObject *waiter);
+PyObject *native_many(PyObject *self, PyObject *args);
+PyObject *native_sweep(PyObject *self, PyObject *args);
+PyObject *native_scan_begin(PyObject *self, PyObject *args);
+PyObject *native_scan_next(PyObject *self, PyObject *unused);
+PyObject *native_scan_end(PyObject *self, PyObject *unused);
+
+/* ---- results.c: each returns a new reference, or NULL with an exception set ---- */
+
+/* Bytes that are no UTF-8 are replaced: a sentence may have been cut within a character. */
+PyObject *native_text(const char *text);
+PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,
+                        uint64_t expires_ms, uint64_t ttl_ms, enum quoit_existed existed);
+/* The answer for the result that the handle has given last. */
+PyObject *native_last_answer(struct native_handle *h, const struct quoit_result *r);
+/* Appends `item`, whose reference it takes, and returns the list. If either is NULL or memory
+ * lacks, it releases both and returns NULL. */
+PyObject *native_append(PyObject *list, PyObject *item);
+
+#endif

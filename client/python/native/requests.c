@@ -1,0 +1,193 @@
+/* requests: one request, as a blocking call or queued for poll. */
+#include "client/python/native/native.h"
+
+/* Its pointers lead into the tuple that it was read from. */
+struct request {
+    enum native_op op;
+    struct quoit_options options;
+    const char *key;
+    size_t key_len;
+    struct quoit_update update; /* a put has its value here too */
+    struct quoit_life life;
+    enum quoit_bucket_order order;
+    struct quoit_bucket bucket;
+};
+
+int native_read_life(PyObject *tuple, void *ret)
+{
+    unsigned long long ttl_ms, expires_ms;
+    int forever;
+
+    if (!PyArg_ParseTuple(tuple, "KKp", &ttl_ms, &expires_ms, &forever))
+        return 0;
+    *(struct quoit_life *)ret = (struct quoit_life){.size = sizeof(struct quoit_life),
+                                                    .ttl_ms = ttl_ms,
+                                                    .expires_ms = expires_ms,
+                                                    .forever = forever};
+    return 1;
+}
+
+const struct quoit_life *native_life(const struct quoit_life *life)
+{
+    return life->ttl_ms || life->expires_ms || life->forever ? life : NULL;
+}
+
+static bool read_update(PyObject *rest, struct request *r)
+{
+    struct quoit_update *u = &r->update;
+    int keeps_life, gives_old;
+
+    if (!PyArg_ParseTuple(rest, "i(iKKy#)y#L" NATIVE_LIFE "pp", &u->kind, &u->condition,
+                          &u->if_version.hlc, &u->if_version.actor, &u->if_value, &u->if_value_len,
+                          &u->value, &u->value_len, &u->amount, NATIVE_LIFE_INTO(r->life),
+                          &keeps_life, &gives_old))
+        return false;
+    u->size = sizeof(*u);
+    u->life = native_life(&r->life);
+    u->keeps_life = keeps_life;
+    u->gives_old = gives_old;
+    return true;
+}
+
+/* `ret_waiter` is set if the arguments have a third one. */
+static bool read_request(PyObject *args, struct request *r, PyObject **ret_waiter)
+{
+    PyObject *rest;
+
+    if (!PyArg_ParseTuple(args, "I(i" NATIVE_OPTIONS "y#y#O)|O", &r->options.bucket, &r->op,
+                          NATIVE_OPTIONS_INTO(r->options), &r->key, &r->key_len,
+                          &r->options.sort_key, &r->options.sort_key_len, &rest, ret_waiter))
+        return false;
+    switch (r->op) {
+    case NATIVE_PUT:
+        return PyArg_ParseTuple(rest, "y#" NATIVE_LIFE, &r->update.value, &r->update.value_len,
+                                NATIVE_LIFE_INTO(r->life));
+    case NATIVE_UPDATE:
+        return read_update(rest, r);
+    case NATIVE_BUCKETS:
+        return PyArg_ParseTuple(rest, "isIK:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
+                                &r->bucket.ttl_ms);
+    default:
+        return true;
+    }
+}
+
+/* ---- blocking ------------------------------------------------------------------------------ */
+
+static int call(struct native_handle *h, const struct request *r, struct quoit_result *ret)
+{
+    const struct quoit_options *o = &r->options;
+
+    switch (r->op) {
+    case NATIVE_GET:
+        return quoit_get(h->q, r->key, r->key_len, o, ret);
+    case NATIVE_PUT:
+        return quoit_put_timed(h->q, r->key, r->key_len, r->update.value, r->update.value_len,
+                               native_life(&r->life), o, ret);
+    case NATIVE_DEL:
+        return quoit_del(h->q, r->key, r->key_len, o, ret);
+    case NATIVE_UPDATE:
+        return quoit_update(h->q, r->key, r->key_len, &r->update, o, ret);
+    case NATIVE_STATUS:
+        return quoit_status(h->q, false, o, ret);
+    case NATIVE_BUCKETS:
+        return quoit_buckets(h->q, r->order, &r->bucket, &h->told, o, ret);
+    default:
+        return quoit_ping(h->q, o, ret);
+    }
+}
+
+static PyObject *call_and_answer(struct native_handle *h, const struct request *r)
+{
+    struct quoit_result result;
+
+    if (!native_enter(h))
+        return NULL;
+    call(h, r, &result);
+    if (native_leave(h))
+        return native_last_answer(h, &result);
+    h->told.n_buckets = 0;
+    return NULL;
+}
+
+PyObject *native_call(PyObject *self, PyObject *args)
+{
+    struct request r = {0};
+    PyObject *unused;
+
+    if (!read_request(args, &r, &unused))
+        return NULL;
+    return call_and_answer((struct native_handle *)self, &r);
+}
+
+/* ---- asynchronous -------------------------------------------------------------------------- */
+
+/* The context is the waiter, with a reference of its own. */
+static void on_answer(struct quoit *q, const struct quoit_result *result, void *ctx)
+{
+    PyObject *waiter = ctx, *answer = native_last_answer(native_answering, result), *pair;
+
+    if (!answer)
+        PyErr_Clear();
+    pair = PyTuple_Pack(2, waiter, answer ? answer : Py_None);
+    if (!pair || PyList_Append(native_answering->answers, pair) < 0)
+        PyErr_WriteUnraisable(waiter);
+    Py_XDECREF(pair);
+    Py_XDECREF(answer);
+    Py_DECREF(waiter);
+}
+
+static int queue(struct native_handle *h, const struct request *r, void *ctx)
+{
+    const struct quoit_options *o = &r->options;
+
+    switch (r->op) {
+    case NATIVE_GET:
+        return quoit_get_async(h->q, r->key, r->key_len, o, on_answer, ctx);
+    case NATIVE_PUT:
+        return quoit_put_timed_async(h->q, r->key, r->key_len, r->update.value, r->update.value_len,
+                                     native_life(&r->life), o, on_answer, ctx);
+    case NATIVE_DEL:
+        return quoit_del_async(h->q, r->key, r->key_len, o, on_answer, ctx);
+    case NATIVE_UPDATE:
+        return quoit_update_async(h->q, r->key, r->key_len, &r->update, o, on_answer, ctx);
+    case NATIVE_STATUS:
+        return quoit_status_async(h->q, false, o, on_answer, ctx);
+    case NATIVE_BUCKETS:
+        return quoit_buckets_async(h->q, r->order, &r->bucket, &h->told, o, on_answer, ctx);
+    default:
+        return quoit_ping_async(h->q, o, on_answer, ctx);
+    }
+}
+
+PyObject *native_submit(PyObject *self, PyObject *args)
+{
+    struct native_handle *h = (struct native_handle *)self;
+    struct quoit_result refusal = {.node = ""};
+    struct request r = {0};
+    PyObject *waiter = Py_None;
+
+    if (!read_request(args, &r, &waiter) || !native_is_ready(h))
+        return NULL;
+    refusal.code = queue(h, &r, waiter);
+    if (refusal.code == 0) {
+        Py_INCREF(waiter);
+        Py_RETURN_NONE;
+    }
+    /* Only the blocking form says what is wrong with an argument. It is refused at once too. */
+    if (refusal.code == -QUOIT_ERR_BAD_REQUEST || refusal.code == -QUOIT_ERR_KEY_TOO_LARGE ||
+        refusal.code == -QUOIT_ERR_VALUE_TOO_LARGE)
+        return call_and_answer(h, &r);
+    refusal.text = quoit_error_text(refusal.code);
+    return native_answer(h, &refusal, 0, 0, QUOIT_EXISTED_NOT_KNOWN);
+}
+
+PyObject *native_cancel(PyObject *self, PyObject *waiter)
+{
+    const struct native_handle *h = (struct native_handle *)self;
+
+    if (!native_is_ready(h))
+        return NULL;
+    quoit_cancel(h->q, on_answer, waiter);
+    Py_RETURN_NONE;
+}

@@ -1,0 +1,99 @@
+/* results: the library's results as tuples. */
+#include "client/python/native/native.h"
+
+#define WORD(words, i) ((size_t)(i) < sizeof(words) / sizeof((words)[0]) ? (words)[i] : "other")
+
+PyObject *native_text(const char *text)
+{
+    return PyUnicode_DecodeUTF8(text, (Py_ssize_t)strlen(text), "replace");
+}
+
+PyObject *native_append(PyObject *list, PyObject *item)
+{
+    if (list && (!item || PyList_Append(list, item) < 0))
+        Py_CLEAR(list);
+    Py_XDECREF(item);
+    return list;
+}
+
+static PyObject *sentence(const struct native_handle *h, const struct quoit_result *r)
+{
+    if (r->code == -QUOIT_ERR_UNREACHABLE)
+        return PyUnicode_FromFormat("cannot reach %U: %s", h->endpoints, r->text);
+    if (r->actual > r->limit && r->limit > 0)
+        return PyUnicode_FromFormat("%s: %llu bytes, and the limit is %llu", r->text,
+                                    (unsigned long long)r->actual, (unsigned long long)r->limit);
+    if (*r->node && !strstr(r->text, r->node))
+        return PyUnicode_FromFormat("%s (%s)", r->text, r->node);
+    return native_text(r->text);
+}
+
+static PyObject *status_tuple(const struct quoit_status *s)
+{
+    static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
+    static const char *const states[] = {"unheard", "up", "suspect", "down", "stopped"};
+    PyObject *nodes = PyList_New(0), *problems = PyList_New(0);
+
+    for (size_t i = 0; nodes && i < s->n_members; i++) {
+        const struct quoit_member *m = &s->members[i];
+
+        nodes = native_append(nodes, Py_BuildValue("sssss", m->name, WORD(states, m->state),
+                                                   m->zone, m->client, m->software));
+    }
+    for (size_t i = 0; nodes && problems && i < s->n_problems; i++) {
+        const struct quoit_problem *p = &s->problems[i];
+
+        problems =
+            native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
+                                                  native_text(p->text), native_text(p->advice)));
+    }
+    return Py_BuildValue("ssIINN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
+                         nodes, problems);
+}
+
+static PyObject *bucket_list(const struct quoit_bucket *buckets, size_t n)
+{
+    static const char *const kinds[] = {"lww", "strong"};
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; list && i < n; i++)
+        list = native_append(list, Py_BuildValue("sIsK", buckets[i].name, buckets[i].id,
+                                                 WORD(kinds, buckets[i].kind),
+                                                 (unsigned long long)buckets[i].ttl_ms));
+    return list;
+}
+
+/* Takes the reference to `value`, which may be NULL. */
+static PyObject *answer(const struct quoit_result *r, PyObject *value, uint64_t expires_ms,
+                        uint64_t ttl_ms, enum quoit_existed existed)
+{
+    PyObject *told = existed == QUOIT_EXISTED_YES  ? Py_True
+                     : existed == QUOIT_EXISTED_NO ? Py_False
+                                                   : Py_None;
+
+    return Py_BuildValue("iNKKKKO", r->code, value, (unsigned long long)r->version.hlc,
+                         (unsigned long long)r->version.actor, (unsigned long long)expires_ms,
+                         (unsigned long long)ttl_ms, told);
+}
+
+PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,
+                        uint64_t expires_ms, uint64_t ttl_ms, enum quoit_existed existed)
+{
+    PyObject *value = r->code < 0 ? sentence(h, r)
+                      : r->status ? status_tuple(r->status)
+                                  : PyBytes_FromStringAndSize(r->value, (Py_ssize_t)r->value_len);
+
+    return answer(r, value, expires_ms, ttl_ms, existed);
+}
+
+PyObject *native_last_answer(struct native_handle *h, const struct quoit_result *r)
+{
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    size_t n_buckets = h->told.n_buckets;
+
+    h->told.n_buckets = 0;
+    if (r->code == 0 && n_buckets > 0) /* there is always the bucket "default" */
+        return answer(r, bucket_list(h->told.buckets, n_buckets), 0, 0, QUOIT_EXISTED_NOT_KNOWN);
+    quoit_expiry(h->q, &expiry);
+    return native_answer(h, r, expiry.expires_ms, expiry.ttl_ms, quoit_existed(h->q));
+}

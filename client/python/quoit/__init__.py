@@ -1,0 +1,42 @@
+"""The client of quoit, a distributed key-value store.
+
+    import quoit
+
+    with quoit.connect("10.0.0.1:7400,10.0.0.2:7400") as db:
+        db.put("user:42", "Ada", ttl=3600)
+        print(db.get("user:42"))            # b'Ada'; None if there is no such key
+
+`quoit.aio` has the same client for asyncio.
+"""
+
+import importlib
+from typing import TYPE_CHECKING
+
+from . import _native
+from ._arguments import FOREVER, Data
+from ._blocking import Bucket, Client, Scan, connect
+from ._codecs import Codec
+from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, NoSuchBucket, OutcomeUnknown,
+                      Refused, Unavailable)
+from ._results import BucketInfo, Node, Problem, Record, Status
+
+__version__ = _native.VERSION
+__all__ = [
+    "FOREVER", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Data", "Denied", "Error",
+    "Incomplete", "Invalid", "NoSuchBucket", "Node", "OutcomeUnknown", "Problem", "Record",
+    "Refused", "Scan", "Status", "Unavailable", "connect",
+]
+
+# Tracebacks and pickles use the public names.
+for _name in __all__:
+    if isinstance(globals()[_name], type) and issubclass(globals()[_name], Error):
+        globals()[_name].__module__ = __name__
+
+if TYPE_CHECKING:
+    from . import aio as aio  # noqa: F401
+else:
+    def __getattr__(name: str) -> object:
+        """Imports quoit.aio at its first use: asyncio takes longer to import than all the rest."""
+        if name == "aio":
+            return importlib.import_module(".aio", __name__)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,0 +1,179 @@
+"""Checks the arguments of calls, and turns them into what the extension takes.
+
+The library reads 0 and "" as "not given": a time to live of 0 would keep a value for ever, and an
+empty key would make a range delete take the whole bucket. So such arguments are refused here.
+"""
+
+import enum
+import math
+import os
+import re
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Any, Final, Literal, NamedTuple, TypeAlias
+
+from . import _native
+from ._errors import invalid
+
+Data: TypeAlias = str | bytes | bytearray | memoryview
+Place: TypeAlias = Data | tuple[Data, Data]  # a key, or a key and a sort key
+Seconds: TypeAlias = float | timedelta
+Ttl: TypeAlias = float | timedelta | datetime
+Consistency: TypeAlias = Literal["one", "quorum", "all"]
+Kind: TypeAlias = Literal["lww", "strong"]
+Folder: TypeAlias = str | os.PathLike[str]
+
+FOREVER: Final = math.inf
+"""As a ttl: the value never expires, even if its bucket has a time to live."""
+
+
+class Unset(enum.Enum):
+    """The default of if_value and if_version, for which None means that the key is absent."""
+
+    UNSET = 0
+
+    def __repr__(self) -> str:
+        return "..."
+
+
+UNSET: Final = Unset.UNSET
+IfVersion: TypeAlias = str | int | None | Unset
+
+NO_OPTIONS: Final = (0, 0, 0)
+NO_LIFE: Final = (0, 0, False)
+NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"")
+
+_LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
+_KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
+_VERSION = re.compile(r"([0-9a-f]{16})-([0-9a-f]{16})")
+
+
+class Config(NamedTuple):
+    """What each handle of a client is opened with."""
+
+    endpoints: str
+    timeout_ms: int
+    level: int
+    direct: bool
+    tls: bytes | None
+    user: str | None
+    password: str | None
+
+    def __repr__(self) -> str:  # without the password: error reports show local variables
+        return f"Config({self.endpoints!r})"
+
+
+def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
+           password: str | None, consistency: Consistency, timeout: Seconds,
+           direct: bool) -> Config:
+    level, timeout_ms, _ = options(consistency, timeout)
+    if tls == "":
+        raise invalid("tls is empty: give the folder of the certificates, or None")
+    # Handles are opened later too, when the process may have another working directory.
+    folder = None if tls is None else os.fsencode(os.path.abspath(tls))
+    return Config(endpoints if isinstance(endpoints, str) else ",".join(endpoints), timeout_ms,
+                  level, direct, folder, user, password)
+
+
+def to_bytes(data: Any, what: str) -> bytes:
+    """Copies what could change while a call runs without the interpreter's lock."""
+    if isinstance(data, str):
+        return data.encode()
+    if type(data) is bytes:
+        return data
+    try:
+        with memoryview(data) as view:
+            if view.ndim > 0:  # a number of NumPy has a buffer too
+                return view.tobytes()
+    except TypeError:
+        pass
+    raise TypeError(f"{what} must be str or bytes-like, not {type(data).__name__}")
+
+
+def whole(number: int, what: str, low: int, high: int) -> int:
+    if isinstance(number, bool) or not isinstance(number, int):
+        raise TypeError(f"{what} must be an int, not {type(number).__name__}")
+    if not low <= number <= high:
+        raise invalid(f"{what} must be from {low} to {high}, not {number}")
+    return number
+
+
+def to_ms(time: Seconds, what: str, max_ms: int) -> int:
+    seconds = time.total_seconds() if isinstance(time, timedelta) else time
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
+        raise TypeError(f"{what} must be seconds or a timedelta, not {type(time).__name__}")
+    if not 0 < seconds <= max_ms / 1000:
+        raise invalid(f"{what} must be above 0 and at most {max_ms // 1000} seconds, not {seconds}")
+    return max(1, round(seconds * 1000))
+
+
+def options(consistency: Consistency | None, timeout: Seconds | None,
+            repeat: bool = False) -> "_native.Options":
+    if consistency is None and timeout is None and not repeat:
+        return NO_OPTIONS
+    if consistency is not None and consistency not in _LEVELS:
+        raise invalid(f"consistency is 'one', 'quorum' or 'all', not {consistency!r}")
+    return (0 if consistency is None else _LEVELS[consistency],
+            0 if timeout is None else to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX),
+            _native.REPEAT if repeat else 0)
+
+
+def life(ttl: Ttl | None) -> "_native.Life":
+    if ttl is None:
+        return NO_LIFE
+    if isinstance(ttl, datetime):
+        if ttl.utcoffset() is None:
+            raise invalid("ttl is a datetime without a time zone: give it one, such as UTC")
+        return 0, max(1, round(ttl.timestamp() * 1000)), False
+    return (0, 0, True) if ttl == FOREVER else (to_ms(ttl, "ttl", _native.TTL_MS_MAX), 0, False)
+
+
+def if_version(version: str | int) -> "_native.Condition":
+    if not isinstance(version, str):
+        return _native.IF_VERSION, whole(version, "if_version", 1, 2**64 - 1), 0, b""
+    halves = _VERSION.fullmatch(version)
+    if not halves:
+        raise invalid(f"if_version is not the version of a record: {version!r}")
+    return _native.IF_VERSION, int(halves[1], 16), int(halves[2], 16), b""
+
+
+def place(key: Place) -> tuple[bytes, bytes]:
+    if not isinstance(key, tuple):
+        return to_bytes(key, "a key"), b""
+    if len(key) != 2:
+        raise TypeError(f"a key with a sort key is a tuple of two, not of {len(key)}")
+    return to_bytes(key[0], "a key"), to_bytes(key[1], "a sort key")
+
+
+def places(keys: Iterable[Place]) -> "list[_native.Item]":
+    if isinstance(keys, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"keys must be a list of keys, not one {type(keys).__name__}")
+    return [(key.encode(), b"") if type(key) is str else place(key) for key in keys]
+
+
+def query(key: Data | None, prefix: Data | None, start: Data | None, stop: Data | None,
+          reverse: bool = False, keys_only: bool = False) -> "_native.Query":
+    parts = {"key": key, "prefix": prefix, "start": start, "stop": stop}
+    given = {name: to_bytes(part, name) for name, part in parts.items() if part is not None}
+    for name in ("key", "stop"):
+        if given.get(name) == b"":
+            raise invalid(f"{name} is empty")
+    return (given.get("key", b""), given.get("prefix", b""), given.get("start", b""),
+            given.get("stop", b""), bool(reverse), keys_only)
+
+
+def deadline_ms(deadline: Seconds | None) -> int:
+    return 0 if deadline is None else to_ms(deadline, "deadline", _native.TTL_MS_MAX)
+
+
+def plain(op: int, timeout: Seconds | None) -> "_native.Request":
+    """A request without a key."""
+    return op, options(None, timeout), b"", b"", ()
+
+
+def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",
+                 ttl: Seconds | None = None) -> "_native.Request":
+    if kind not in _KINDS:
+        raise invalid(f"kind is 'lww' or 'strong', not {kind!r}")
+    ttl_ms = 0 if ttl is None or ttl == FOREVER else to_ms(ttl, "ttl", _native.TTL_MS_MAX)
+    return _native.BUCKETS, options(None, timeout), b"", b"", (order, name, _KINDS[kind], ttl_ms)

@@ -1,0 +1,288 @@
+"""The blocking client. Its docstrings serve quoit.aio too."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Literal, TypeVar, overload
+
+from . import _arguments, _codecs, _handle, _native, _results
+from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
+                         Unset, bucket_order, options, query)
+from ._base import BaseBucket, In, Out
+from ._codecs import Codec
+from ._pool import SIZE_DEFAULT, Pool
+from ._results import BucketInfo, Record, Status
+from ._scan import BaseScan
+
+V = TypeVar("V")
+K = TypeVar("K", bound=Place)
+
+
+class Scan(BaseScan[Out]):
+    """An iterator over records, which fetches them as they are needed. It may be left at any point,
+    and needs no closing. If records are missing, it ends with an exception, never silently."""
+
+    def __iter__(self) -> "Scan[Out]":
+        return self
+
+    def __next__(self) -> Record[Out]:
+        if self._must_fetch():
+            try:
+                self._adopt(self._fetch())
+            finally:
+                self._is_fetching = False
+        record = self._take()
+        if record is None:
+            raise StopIteration
+        return record
+
+
+class Bucket(BaseBucket[Out, In]):
+    """The keys of one bucket. Client.bucket gives one. Bucket[Out, In] reads Out and writes In.
+
+    Keys, sort keys and values are str, taken as UTF-8, or bytes-like. Key and sort key together
+    have at most 400 bytes, a value at most 8 MiB. Arguments that many methods share:
+
+    sort: the sort key. A key has a record for each sort key, and `scan` reads them in order.
+    consistency: "one", "quorum" or "all" replicas must answer. None: that of the client.
+    timeout: seconds or a timedelta, at most a minute. None: that of the client.
+    ttl: seconds or a timedelta from now, a datetime with a time zone, or quoit.FOREVER. None: the
+        time to live of the bucket.
+    keep_ttl: a key that exists keeps its expiry time, and `ttl` is for a new one.
+    repeat: resend a write whose answer was lost, in place of raising OutcomeUnknown at once. It may
+        then be done twice. Strong buckets resend by themselves, and write once at most.
+    if_absent, if_present, if_version, if_value: write only if the key is so, else raise Conflict.
+        if_version takes a record's version or a fencing token. if_value compares the stored bytes.
+        For these two, None means that the key must be absent, as when a read has returned None.
+
+    Conditions, keep_ttl, swap, pop, add and expire need a strong bucket.
+
+    A write raises Refused if it was not done, and OutcomeUnknown if nobody can tell. A write that
+    is ended by KeyboardInterrupt or by cancelling its task has an unknown outcome too.
+    """
+
+    def _call(self, request: "_native.Request") -> "_native.Answer":
+        return self._written(request, self._pool.run(self._name, _handle.call, request))
+
+    def _call_many(self, task: _handle.Many) -> list[Any]:
+        return self._results(task, self._pool.run(self._name, _handle.many, task))
+
+    def get(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> Out | None:
+        """Returns the value, or None if the key is absent."""
+        request = self._get(key, sort, options(consistency, timeout))
+        return self._value(self._pool.run(self._name, _handle.call, request))
+
+    def get_record(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+                   timeout: Seconds | None = None) -> Record[Out] | None:
+        """Returns the value with its version and expiry time, or None if the key is absent."""
+        request = self._get(key, sort, options(consistency, timeout))
+        return self._record(request[2], request[3], self._call(request))
+
+    def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
+            keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+            if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+            repeat: bool = False, consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> str:
+        """Stores the value, on the disks of the replicas that must answer. Returns its version."""
+        request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
+                            self._condition(if_absent, if_present, if_version, if_value))
+        return _results.version(*self._call(request)[2:4])
+
+    def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
+               if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+               repeat: bool = False, consistency: Consistency | None = None,
+               timeout: Seconds | None = None) -> bool | None:
+        """Deletes one record, which need not exist. Returns whether it existed, or None if that is
+        not known: only a strong bucket tells."""
+        request = self._delete(key, sort, options(consistency, timeout, repeat),
+                               self._condition(False, if_present, if_version, if_value))
+        return self._call(request)[6]
+
+    def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
+             keep_ttl: bool = False, consistency: Consistency | None = None,
+             timeout: Seconds | None = None) -> Out | None:
+        """Stores the value and returns the one before it, or None, in one step."""
+        request = self._put(key, sort, options(consistency, timeout), value, ttl, keep_ttl,
+                            gives_old=True)
+        return self._old_value(self._call(request))
+
+    def pop(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> Out | None:
+        """Deletes a record and returns its value, or None, in one step."""
+        request = self._delete(key, sort, options(consistency, timeout), gives_old=True)
+        return self._old_value(self._call(request))
+
+    def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+            keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+            if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+        """Adds to a counter and returns the sum. A counter is stored as decimal text of 64 bits
+        with a sign; an absent one counts as 0. Without `ttl` it keeps its expiry time."""
+        request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
+                            self._condition(if_absent, if_present, if_version, if_value))
+        return int(self._call(request)[1])
+
+    def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
+               if_value: In | None | Unset = UNSET, consistency: Consistency | None = None,
+               timeout: Seconds | None = None) -> bool:
+        """Gives the value a new expiry time and version. Returns False if the key is absent."""
+        request = self._expire(key, sort, options(consistency, timeout), ttl,
+                               self._condition(False, False, if_version, if_value))
+        return self._call(request)[0] == 0
+
+    def get_many(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
+                 timeout: Seconds | None = None) -> list[Out | None]:
+        """Returns the values of up to 65,536 keys in their order, with None for absent ones. A key
+        may be a tuple of key and sort key.
+
+        The keys are read in parallel; this is no snapshot. If all fail for one cause, its exception
+        is raised. If some fail, Incomplete is raised, whose `results` tell each key's fate."""
+        return self._call_many(self._many(_native.GET, keys, options(consistency, timeout)))
+
+    def get_records(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> list[Record[Out] | None]:
+        """Like get_many, with versions and expiry times."""
+        return self._call_many(self._many(_native.GET, keys, options(consistency, timeout), False))
+
+    def put_many(self, items: Mapping[K, In] | Iterable[tuple[K, In]], *, ttl: Ttl | None = None,
+                 repeat: bool = False, consistency: Consistency | None = None,
+                 timeout: Seconds | None = None) -> None:
+        """Stores a mapping, or pairs of key and value; of equal keys the last counts. This is no
+        transaction. Keys and failures are as in get_many."""
+        self._call_many(self._put_many(items, options(consistency, timeout, repeat), ttl))
+
+    def delete_many(self, keys: Iterable[Place], *, repeat: bool = False,
+                    consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> None:
+        """Deletes one record for each key. This is no transaction. Keys and failures are as in
+        get_many."""
+        self._call_many(self._many(_native.DEL, keys, options(consistency, timeout, repeat)))
+
+    def scan(self, key: Data | None = None, *, prefix: Data | None = None,
+             start: Data | None = None, stop: Data | None = None, reverse: bool = False,
+             limit: int | None = None, page: str | None = None, deadline: Seconds | None = None,
+             consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
+        """Iterates over the records of a key, in the order of their sort keys. Without a key it
+        gives all records of the bucket, in no order, and reads all keys of the cluster for that.
+
+        prefix: of the sort keys; without a key, of the keys.
+        start, stop: only sort keys with start <= sort < stop, also in reverse.
+        reverse: the highest sort key first; needs a key.
+        limit: at most so many records.
+        page: go on from the `page` of an earlier scan with the same key, bounds and direction.
+        deadline: the time for the whole scan; `timeout` is that of each request.
+
+        A scan is no snapshot, but gives each record that is there throughout exactly once. If some
+        cannot be read, it gives the others and then raises Incomplete."""
+        return Scan(self._pool, self._scan(query(key, prefix, start, stop, reverse), limit, page,
+                                           deadline, options(consistency, timeout)))
+
+    def scan_keys(self, key: Data | None = None, *, prefix: Data | None = None,
+                  start: Data | None = None, stop: Data | None = None, reverse: bool = False,
+                  limit: int | None = None, page: str | None = None,
+                  deadline: Seconds | None = None, consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> Scan[None]:
+        """Like scan, but the values stay on the nodes, and each record has None for its value."""
+        return Scan(self._pool, self._scan(query(key, prefix, start, stop, reverse, True), limit,
+                                           page, deadline, options(consistency, timeout)))
+
+    def count(self, key: Data | None = None, *, prefix: Data | None = None,
+              start: Data | None = None, stop: Data | None = None, page: str | None = None,
+              deadline: Seconds | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> int:
+        """Returns the number of records that scan would give, or raises Incomplete."""
+        task = self._count(query(key, prefix, start, stop), page, deadline,
+                           options(consistency, timeout))
+        return self._pool.run(self._name, _handle.sweep, task)
+
+    def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
+                     start: Data | None = None, stop: Data | None = None,
+                     deadline: Seconds | None = None, consistency: Consistency | None = None,
+                     timeout: Seconds | None = None) -> int:
+        """Deletes the records that scan would give, and returns their number. Needs a key or a
+        prefix. This is no transaction: records go one by one, and those written meanwhile stay.
+
+        Raises Incomplete if some are left, or if a replica was away, with which some may come back.
+        It is safe to call it again."""
+        task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
+        return self._pool.run(self._name, _handle.sweep, task)
+
+
+class Client(Bucket[bytes, Data]):
+    """A cluster, and its bucket "default". `connect` gives one. Keep it for the life of the
+    program: threads may share it, and a forked child may go on using it."""
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the connections, for all bucket objects of this client. Calls that still run end
+        with Refused, or with OutcomeUnknown for a write that was sent."""
+        self._pool.close()
+
+    @overload
+    def bucket(self, name: str, *, codec: None = None) -> Bucket[bytes, Data]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["text"]) -> Bucket[str, str]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["json"]) -> Bucket[Any, Any]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Codec[V]) -> Bucket[V, V]: ...
+
+    def bucket(self, name: str, *, codec: str | Codec[Any] | None = None) -> Bucket[Any, Any]:
+        """Returns an object for the bucket of this name, and sends nothing. While there is no such
+        bucket, its calls raise NoSuchBucket. If the bucket is created anew, they use the new one.
+
+        codec: "json", "text", or an object with dumps and loads. None: values are read as bytes."""
+        return Bucket(self._pool, name, _codecs.find(codec))
+
+    def buckets(self, *, timeout: Seconds | None = None) -> list[BucketInfo]:
+        """Lists the buckets."""
+        return _results.buckets(self._call(bucket_order(_native.BUCKET_LIST, timeout))[1])
+
+    def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,
+                      timeout: Seconds | None = None) -> Bucket[bytes, Data]:
+        """Creates a bucket and returns it. Succeeds too if it exists with this kind and ttl.
+
+        kind: in "lww" the later of two writes wins; "strong" has conditions, counters and locks.
+        ttl: the time to live of puts that name none."""
+        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl))
+        self._pool.forget_buckets()
+        return self.bucket(name)
+
+    def set_bucket(self, name: str, *, ttl: Seconds | None, timeout: Seconds | None = None) -> None:
+        """Gives a bucket another time to live, or none, for later puts."""
+        self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
+
+    def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
+        """Drops a bucket with all its records, for good."""
+        self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
+        self._pool.forget_buckets()
+
+    def ping(self, *, timeout: Seconds | None = None) -> None:
+        """Returns when a node has answered."""
+        self._call(_arguments.plain(_native.PING, timeout))
+
+    def status(self, *, timeout: Seconds | None = None) -> Status:
+        """Returns the health of the cluster, its nodes and its problems."""
+        return _results.status(self._call(_arguments.plain(_native.STATUS, timeout))[1])
+
+
+def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
+            user: str | None = None, password: str | None = None,
+            consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
+            pool_size: int = SIZE_DEFAULT) -> Client:
+    """Returns a client. It connects with its first call, and again whenever that is needed.
+
+    endpoints: any nodes of the cluster, as "host:port,host:port" or as a list.
+    tls: a folder with ca.crt, and for a login by certificate with tls.crt and tls.key.
+    user, password: a login by password. Without `tls` it is sent to loopback addresses only.
+    consistency, timeout: for calls that name none.
+    direct: use only these endpoints, for example behind a proxy, and not the nodes that own a key.
+    pool_size: the most threads that are in a call at once, each with connections of its own. Others
+        wait for up to their timeout. In asyncio it limits only many keys, scans and ranges.
+    """
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct)
+    return Client(Pool(config, pool_size), _handle.DEFAULT, None)

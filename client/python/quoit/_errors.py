@@ -1,0 +1,114 @@
+"""The exceptions: one class for each thing that a caller would do differently.
+
+    Error
+      Refused             nothing was written
+        Unavailable       try again later
+        Conflict          the condition does not hold
+        NoSuchBucket      create the bucket
+        Denied            correct the certificate, the password or the rights
+        Invalid           correct the call
+      OutcomeUnknown      the write may have been done, or may still be
+      Incomplete          a part of a call with many records was done
+
+None is an OSError or a TimeoutError, which loops that retry commonly catch.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+from . import _native
+from ._results import Record
+
+
+class Error(Exception):
+    """The base of all exceptions of quoit. `code` is the library's name for the cause, such as
+    "NO_QUORUM"."""
+
+    def __init__(self, text: str, code: str = "") -> None:
+        super().__init__(text)
+        self.code = code
+
+
+class Refused(Error):
+    """The call has failed, and has certainly written nothing. Causes without a subclass need an
+    operator (a full disk, a cluster level that is too low), or the client is closed."""
+
+
+class Unavailable(Refused):
+    """No node, or too few, answered in time. Nothing was written, so it is safe to try again."""
+
+
+class Conflict(Refused):
+    """The condition of a write does not hold. `record` is what the key has, or None."""
+
+    record: Record[Any] | None = None
+
+
+class NoSuchBucket(Refused):
+    """No bucket has this name."""
+
+
+class Denied(Refused):
+    """A certificate or the password was refused, or the user lacks a right."""
+
+
+class Invalid(Refused, ValueError):
+    """The call cannot succeed as it is: an argument is beyond its limit, the bucket is not strong,
+    or the value is no counter."""
+
+
+class OutcomeUnknown(Error):
+    """The write may have been done, or may still be. Repeat it only if doing it twice does no harm.
+    This is no Refused."""
+
+
+class Incomplete(Error):
+    """A call with many records was done in part. This is no Refused.
+
+    Many keys: `results` has an entry for each key, in their order: its exception if it failed,
+    otherwise its value, its record, or None after a write.
+    Scans, counts and range deletes: `count` records were given, counted or deleted. For a scan or
+    a count, `page` is the token for the rest. A range delete may simply be repeated.
+    """
+
+    results: Sequence[Any] = ()
+    count: int = 0
+    page: str | None = None
+
+
+_CLASSES: dict[str, type[Error]] = {
+    "UNKNOWN_OUTCOME": OutcomeUnknown,
+    "UNKNOWN_BUCKET": NoSuchBucket,
+    **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),
+    **dict.fromkeys(("BAD_REQUEST", "CONFIG", "KEY_EMPTY", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
+                     "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW"), Invalid),
+    **dict.fromkeys(("UNREACHABLE", "DEADLINE", "NO_QUORUM", "OVERLOADED", "TOO_MANY_CONNECTIONS",
+                     "CLOCK", "NOT_OWNER", "NOT_YET", "NOT_READY", "SHUTTING_DOWN", "NO_MEMORY",
+                     "FULL", "SLOW"), Unavailable),
+}
+
+
+def failure(code: int, text: str) -> Error:
+    """The exception for a negative code of the library."""
+    name = _native.error_name(code)
+    return _CLASSES.get(name, Refused)(text, name)
+
+
+def invalid(text: str) -> Invalid:
+    return Invalid(text, "BAD_REQUEST")
+
+
+def closed() -> Refused:
+    return Refused("the client is closed", "CLOSED")
+
+
+def partial(progress: "_native.Progress", count: int) -> Error:
+    """The exception for a query that has not ended well, after `count` records in all."""
+    code, text, _, n_partitions_done, page, n_failed = progress
+    cause = failure(code, text)
+    has_begun = code > 0 or n_partitions_done > 0 or n_failed > 0
+    if count == 0 and (not has_begun or isinstance(cause, (Denied, NoSuchBucket))):
+        return cause
+    error = Incomplete(text, cause.code)
+    error.count, error.page = count, page
+    return error

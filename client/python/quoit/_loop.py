@@ -1,0 +1,196 @@
+"""How the asyncio client waits.
+
+Each event loop that uses a client has a *driver*: one handle, whose descriptor the loop watches.
+The requests that tasks make in one turn of the loop leave with one poll. When the handle is full,
+further requests wait in a backlog, and their timeouts begin when they leave it.
+
+Many keys, scans, counts and range deletes exist only as blocking calls. They run on the driver's
+threads, with handles of the pool.
+"""
+
+import asyncio
+import os
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from threading import Event
+from typing import Any, TypeAlias, TypeVar
+
+from . import _native
+from ._errors import Refused, closed
+from ._handle import Handle, checked, find_request
+from ._pool import Pool
+
+T = TypeVar("T")
+Waiter: TypeAlias = "asyncio.Future[_native.Answer]"
+
+_CLOSED = (-_native.ERR_CLOSED, "", 0, 0, 0, 0, None)
+_LOST = (-_native.ERR_UNKNOWN_OUTCOME, "out of memory for the answer", 0, 0, 0, 0, None)
+
+
+class Driver:
+    def __init__(self, loop: asyncio.AbstractEventLoop, pool: Pool) -> None:
+        self.loop, self.pid = loop, os.getpid()
+        self.handle = Handle()
+        self.handle.connect(pool.config)
+        self._threads = ThreadPoolExecutor(pool.size, "quoit")
+        self._backlog: deque[tuple[int, _native.Request, Waiter]] = deque()
+        self._finding: dict[tuple[str, int], Waiter] = {}  # by name and timeout
+        self._timer: asyncio.TimerHandle | None = None
+        self._is_due = False  # a poll is scheduled
+        loop.add_reader(self.handle.fileno(), self._on_readable)
+
+    def close(self) -> None:
+        """Runs in the loop, or after the loop was closed."""
+        if self.handle.is_closed:
+            return
+        self.handle.is_closed = True
+        self.loop.remove_reader(self.handle.fileno())
+        self.handle.close()
+        self._threads.shutdown(wait=False)
+        if self._timer:
+            self._timer.cancel()
+        answers = self.handle.poll()[0] + [(waiter, _CLOSED) for _, _, waiter in self._backlog]
+        self._backlog.clear()
+        if not self.loop.is_closed():
+            _deliver(answers)
+
+    async def call(self, name: str, request: "_native.Request") -> "_native.Answer":
+        """As Handle.in_bucket."""
+        known = self.handle.ids.get(name)
+        waiter = self._submit(known or await self._find(name, request[1]), request)
+        try:
+            return checked(await waiter)
+        except Refused as error:
+            if not known or not self.handle.drop_id(name, error):
+                raise
+            if await self._find(name, request[1]) == known:
+                raise
+        except asyncio.CancelledError:
+            if not self.handle.is_closed:
+                self.handle.cancel(waiter)
+                self._schedule()
+            raise
+        return await self.call(name, request)
+
+    async def _find(self, name: str, options: "_native.Options") -> int:
+        """Tasks that begin together share one question."""
+        key = name, options[1]
+        if key not in self._finding:
+            self._finding[key] = self._submit(0, find_request(name, options))
+            self._finding[key].add_done_callback(lambda _: self._finding.pop(key))
+        return self.handle.note_bucket(name, await asyncio.shield(self._finding[key]))
+
+    async def on_thread(self, work: Callable[..., T], *args: Any) -> T:
+        """Calls work(*args, stop), where the event `stop` is set when the task is cancelled."""
+        stop = Event()
+        try:
+            return await self.loop.run_in_executor(self._threads, work, *args, stop)
+        finally:
+            stop.set()
+
+    def _submit(self, bucket: int, request: "_native.Request") -> Waiter:
+        waiter = self.loop.create_future()
+        if self.handle.is_closed:
+            waiter.set_result(_CLOSED)
+        elif self._backlog or not self._try(bucket, request, waiter):
+            self._backlog.append((bucket, request, waiter))
+        return waiter
+
+    def _try(self, bucket: int, request: "_native.Request", waiter: Waiter) -> bool:
+        """False: the handle is full."""
+        refusal = self.handle.submit(bucket, request, waiter)
+        if not self._is_due:
+            self._schedule()
+        if refusal and refusal[0] == -_native.ERR_FULL:
+            return False
+        if refusal:
+            waiter.set_result(refusal)
+        return True
+
+    def _schedule(self) -> None:
+        if not self._is_due:
+            self._is_due = True
+            self.loop.call_soon(self._poll)
+
+    def _on_readable(self) -> None:
+        if not self._is_due:
+            self._poll()
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        self._on_readable()
+
+    def _poll(self) -> None:
+        self._is_due = False
+        answers, wait_ms = self.handle.poll()
+        _deliver(answers)
+        if wait_ms == 0:
+            self._schedule()
+        elif wait_ms > 0:
+            self._wake_at(self.loop.time() + wait_ms / 1000)
+        while answers and self._backlog:
+            if not self._backlog[0][2].done() and not self._try(*self._backlog[0]):
+                break
+            self._backlog.popleft()
+
+    def _wake_at(self, when: float) -> None:
+        """An earlier timer stays: it costs one poll, while moving it would cost in each."""
+        if self._timer:
+            if self._timer.when() <= when:
+                return
+            self._timer.cancel()
+        self._timer = self.loop.call_at(when, self._on_timer)
+
+
+def _deliver(answers: "list[tuple[Any, _native.Answer | None]]") -> None:
+    for waiter, answer in answers:
+        if not waiter.done():
+            waiter.set_result(answer or _LOST)
+
+
+class Drivers:
+    """The drivers of one client. A loop refers to its driver but not to this object, so a client
+    that is dropped without close() gives its descriptors back."""
+
+    def __init__(self, pool: Pool) -> None:
+        self.pool = pool
+        self._by_loop: dict[asyncio.AbstractEventLoop, Driver] = {}
+
+    def __del__(self) -> None:
+        self._close(lambda _: True)
+
+    def get(self) -> Driver:
+        """The driver of the running loop."""
+        if self.pool.is_closed:
+            raise closed()
+        loop = asyncio.get_running_loop()
+        driver = self._by_loop.get(loop)
+        if driver is None or driver.pid != os.getpid():
+            self._close(lambda other: other.is_closed())
+            driver = self._by_loop[loop] = Driver(loop, self.pool)
+        return driver
+
+    def forget_buckets(self) -> None:
+        self.pool.forget_buckets()
+        for driver in self._by_loop.copy().values():
+            driver.handle.forget_buckets()
+
+    def close(self) -> None:
+        self.pool.close()
+        own = self._by_loop.get(asyncio.get_running_loop())
+        if own and own.pid == os.getpid():
+            own.close()
+        self._close(lambda _: True)
+
+    def _close(self, is_meant: Callable[[asyncio.AbstractEventLoop], bool]) -> None:
+        for loop in filter(is_meant, self._by_loop.copy()):
+            driver = self._by_loop.pop(loop, None)
+            if driver is None or driver.pid != os.getpid():  # a child shares the loop's epoll
+                continue
+            if loop.is_closed():
+                driver.close()
+            else:
+                with suppress(RuntimeError):  # closed just now
+                    loop.call_soon_threadsafe(driver.close)

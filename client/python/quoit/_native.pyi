@@ -1,0 +1,112 @@
+"""The extension: a handle of libquoit, with tuples in place of its structs. Not public.
+
+Codes are those of the library. A failure is returned, not raised.
+"""
+
+from collections.abc import Sequence
+from typing import Any, TypeAlias
+
+Options: TypeAlias = tuple[int, int, int]  # level, timeout_ms, flags
+Life: TypeAlias = tuple[int, int, bool]  # ttl_ms, expires_ms, forever
+Condition: TypeAlias = tuple[int, int, int, bytes]  # IF_x, hlc, actor, value
+# Operation, options, key, sort key, and what the operation needs besides:
+#   PUT      value, life
+#   UPDATE   UPDATE_x, condition, value, amount, life, keeps_life, gives_old
+#   BUCKETS  BUCKET_x, name, kind, ttl_ms
+Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
+# Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
+# failure has its sentence, STATUS the status, and BUCKETS a list of (name, id, kind, ttl_ms).
+Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
+Item: TypeAlias = tuple[bytes, ...]  # key, sort key, and for a put the value
+Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bool, bool]  # as struct quoit_query begins
+# Code, sentence, records, partitions that are finished, page token, deletes that failed.
+Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
+# Key, sort key, value, hlc, actor, expires_ms, the page token for all after this record.
+Row: TypeAlias = tuple[bytes, bytes, bytes, int, int, int, str | None]
+
+VERSION: str
+GET: int
+PUT: int
+DEL: int
+UPDATE: int
+PING: int
+STATUS: int
+BUCKETS: int
+NOT_FOUND: int
+END: int
+CONFLICT: int
+ERR_CLOSED: int
+ERR_CONFIG: int
+ERR_FULL: int
+ERR_IO: int
+ERR_UNKNOWN_BUCKET: int
+ERR_UNKNOWN_OUTCOME: int
+ONE: int
+QUORUM: int
+ALL: int
+REPEAT: int
+UPDATE_PUT: int
+UPDATE_DEL: int
+UPDATE_ADD: int
+UPDATE_EXPIRE: int
+IF_ANY: int
+IF_ABSENT: int
+IF_PRESENT: int
+IF_VERSION: int
+IF_VALUE: int
+BUCKET_DEFAULT: int
+BUCKET_LWW: int
+BUCKET_STRONG: int
+BUCKET_LIST: int
+BUCKET_FIND: int
+BUCKET_CREATE: int
+BUCKET_SET: int
+BUCKET_DROP: int
+MANY_MAX: int
+TIMEOUT_MS_MAX: int
+TTL_MS_MAX: int
+
+
+def error_name(code: int, /) -> str: ...
+
+
+class Handle:
+    """For one call at a time. A subclass has is_to_stop(), which a call that waits asks ten times a
+    second; an exception of it, or of a signal handler, stops the call and is raised by it."""
+
+    def open(self, endpoints: str, timeout_ms: int, level: int, direct: bool, tls: bytes | None,
+             user: str | None, password: str | None, /) -> tuple[int, str]: ...
+
+    def close(self) -> None:
+        """Ends the pending requests; poll then gives their answers."""
+
+    def call(self, bucket: int, request: Request, /) -> Answer: ...
+
+    def many(self, bucket: int, op: int, options: Options, items: Sequence[Item], life: Life,
+             is_brief: bool, /) -> tuple[int, list[Any]]:
+        """Returns the number of keys that failed, and the Answer of each. If brief, a key that has
+        not failed has only its value, or None."""
+
+    def sweep(self, bucket: int, options: Options, query: Query, limit: int, deadline_ms: int,
+              page: str | None, deletes: bool, /) -> Progress:
+        """Counts or deletes."""
+
+    def scan_begin(self, bucket: int, options: Options, query: Query, limit: int, deadline_ms: int,
+                   page: str | None, /) -> Progress | None:
+        """Replaces the handle's one iterator. Returns why not, or None."""
+
+    def scan_next(self) -> tuple[list[Row], Progress]:
+        """Gives some records. The code is 0 while more may follow."""
+
+    def scan_end(self) -> None: ...
+
+    def submit(self, bucket: int, request: Request, waiter: object, /) -> Answer | None:
+        """Queues the request, or returns its refusal."""
+
+    def cancel(self, waiter: object, /) -> None: ...
+
+    def poll(self) -> tuple[list[tuple[Any, Answer | None]], int]:
+        """Does not wait. Returns waiters with their answers (None: no memory for it), and the
+        milliseconds after which to poll again (negative: no limit)."""
+
+    def fileno(self) -> int: ...

@@ -1,0 +1,96 @@
+"""What calls return besides plain values."""
+
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+from typing import Any, Generic, TypeVar
+
+V = TypeVar("V", covariant=True)
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_MS = timedelta(milliseconds=1)
+# An expiry time of the library may lie after the year 9999, which a datetime cannot.
+_LAST_MS = (datetime.max.replace(tzinfo=timezone.utc) - _EPOCH) // _MS
+
+
+@dataclass(slots=True)
+class Record(Generic[V]):
+    """A value with all that is known about it.
+
+    key, sort: as bytes; `sort` is empty if the record has no sort key.
+    version: for `if_version`; the same text that the command shows. A later one compares higher.
+    expires, ttl: when the value expires, in UTC, and the time that was left; None: never. The
+        node's clock tells the time left, but in a scan that of this machine does.
+    """
+
+    key: bytes
+    sort: bytes
+    value: V
+    version: str
+    expires: datetime | None = None
+    ttl: timedelta | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True)
+class BucketInfo:
+    """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none."""
+
+    name: str
+    kind: str
+    ttl: timedelta | None
+
+
+@dataclass(frozen=True)
+class Node:
+    """A member of the cluster. `state` is "up", "suspect", "down", "stopped" or "unheard"."""
+
+    name: str
+    state: str
+    zone: str
+    address: str
+    software: str
+
+
+@dataclass(frozen=True)
+class Problem:
+    """What is wrong, and what to do. `node` is None if the problem is not one node's."""
+
+    node: str | None
+    text: str
+    advice: str
+
+
+@dataclass(frozen=True)
+class Status:
+    """The cluster as the answering node sees it.
+
+    verdict: "HEALTHY"; "DEGRADED" if something is wrong, but all can be read and written at quorum;
+        otherwise "UNAVAILABLE". `text` says it in a sentence.
+    """
+
+    verdict: str
+    text: str
+    level: int
+    replicas: int
+    nodes: tuple[Node, ...]
+    problems: tuple[Problem, ...]
+
+
+def version(hlc: int, actor: int) -> str:
+    return "%016x-%016x" % (hlc, actor)
+
+
+def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms: int,
+           ttl_ms: int) -> Record[Any]:
+    if not expires_ms:
+        return Record(key, sort, value, version(hlc, actor))
+    expires = _EPOCH + min(expires_ms, _LAST_MS) * _MS
+    ttl = ttl_ms * _MS if ttl_ms else max(expires - datetime.now(timezone.utc), _MS)
+    return Record(key, sort, value, version(hlc, actor), expires, ttl)
+
+
+def buckets(told: list[tuple[str, int, str, int]]) -> list[BucketInfo]:
+    return [BucketInfo(name, kind, ttl_ms * _MS or None) for name, _, kind, ttl_ms in told]
+
+
+def status(told: tuple[str, str, int, int, list[Any], list[Any]]) -> Status:
+    return Status(*told[:4], tuple(Node(*n) for n in told[4]), tuple(Problem(*p) for p in told[5]))

@@ -1,0 +1,234 @@
+"""The client of quoit for asyncio. It has the methods of the blocking one.
+
+    async with quoit.aio.connect("10.0.0.1:7400,10.0.0.2:7400") as db:
+        await db.put("user:42", "Ada")
+        async for record in db.scan("room:7", reverse=True, limit=20):
+            print(record.value)
+
+Any number of tasks may share a client, in any number of event loops. Cancelling a task stops its
+call: a write that has not left is not sent any more, and one that has may still be done.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Literal, TypeVar, overload
+
+from . import _arguments, _blocking, _codecs, _handle, _native, _results
+from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
+                         Unset, bucket_order, options, query)
+from ._base import BaseBucket, In, Out
+from ._codecs import Codec
+from ._loop import Drivers
+from ._pool import SIZE_DEFAULT, Pool
+from ._results import BucketInfo, Record, Status
+from ._scan import BaseScan, Task
+
+__all__ = ["Bucket", "Client", "Scan", "connect"]
+
+V = TypeVar("V")
+K = TypeVar("K", bound=Place)
+
+
+class Scan(BaseScan[Out]):
+    def __init__(self, drivers: Drivers, task: Task) -> None:
+        super().__init__(drivers.pool, task)
+        self._drivers = drivers
+
+    def __aiter__(self) -> "Scan[Out]":
+        return self
+
+    async def __anext__(self) -> Record[Out]:
+        if self._must_fetch():
+            try:
+                self._adopt(await self._drivers.get().on_thread(self._fetch))
+            finally:
+                self._is_fetching = False
+        record = self._take()
+        if record is None:
+            raise StopAsyncIteration
+        return record
+
+
+class Bucket(BaseBucket[Out, In]):
+    def __init__(self, drivers: Drivers, name: str, codec: Codec[Any] | None) -> None:
+        super().__init__(drivers.pool, name, codec)
+        self._drivers = drivers
+
+    async def _run(self, work: _handle.Work[V], task: Any) -> V:
+        return await self._drivers.get().on_thread(self._pool.run, self._name, work, task)
+
+    async def _call(self, request: "_native.Request") -> "_native.Answer":
+        return self._written(request, await self._drivers.get().call(self._name, request))
+
+    async def _call_many(self, task: _handle.Many) -> list[Any]:
+        return self._results(task, await self._run(_handle.many, task))
+
+    async def get(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> Out | None:
+        request = self._get(key, sort, options(consistency, timeout))
+        return self._value(await self._drivers.get().call(self._name, request))
+
+    async def get_record(self, key: Data, *, sort: Data = b"",
+                         consistency: Consistency | None = None,
+                         timeout: Seconds | None = None) -> Record[Out] | None:
+        request = self._get(key, sort, options(consistency, timeout))
+        return self._record(request[2], request[3], await self._call(request))
+
+    async def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
+                  keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+                  if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+                  repeat: bool = False, consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> str:
+        request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
+                            self._condition(if_absent, if_present, if_version, if_value))
+        return _results.version(*(await self._call(request))[2:4])
+
+    async def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
+                     if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+                     repeat: bool = False, consistency: Consistency | None = None,
+                     timeout: Seconds | None = None) -> bool | None:
+        request = self._delete(key, sort, options(consistency, timeout, repeat),
+                               self._condition(False, if_present, if_version, if_value))
+        return (await self._call(request))[6]
+
+    async def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
+                   keep_ttl: bool = False, consistency: Consistency | None = None,
+                   timeout: Seconds | None = None) -> Out | None:
+        request = self._put(key, sort, options(consistency, timeout), value, ttl, keep_ttl,
+                            gives_old=True)
+        return self._old_value(await self._call(request))
+
+    async def pop(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> Out | None:
+        request = self._delete(key, sort, options(consistency, timeout), gives_old=True)
+        return self._old_value(await self._call(request))
+
+    async def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+                  keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+                  if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+                  consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+        request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
+                            self._condition(if_absent, if_present, if_version, if_value))
+        return int((await self._call(request))[1])
+
+    async def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
+                     if_value: In | None | Unset = UNSET, consistency: Consistency | None = None,
+                     timeout: Seconds | None = None) -> bool:
+        request = self._expire(key, sort, options(consistency, timeout), ttl,
+                               self._condition(False, False, if_version, if_value))
+        return (await self._call(request))[0] == 0
+
+    async def get_many(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
+                       timeout: Seconds | None = None) -> list[Out | None]:
+        return await self._call_many(self._many(_native.GET, keys, options(consistency, timeout)))
+
+    async def get_records(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
+                          timeout: Seconds | None = None) -> list[Record[Out] | None]:
+        task = self._many(_native.GET, keys, options(consistency, timeout), False)
+        return await self._call_many(task)
+
+    async def put_many(self, items: Mapping[K, In] | Iterable[tuple[K, In]], *,
+                       ttl: Ttl | None = None, repeat: bool = False,
+                       consistency: Consistency | None = None,
+                       timeout: Seconds | None = None) -> None:
+        await self._call_many(self._put_many(items, options(consistency, timeout, repeat), ttl))
+
+    async def delete_many(self, keys: Iterable[Place], *, repeat: bool = False,
+                          consistency: Consistency | None = None,
+                          timeout: Seconds | None = None) -> None:
+        await self._call_many(self._many(_native.DEL, keys, options(consistency, timeout, repeat)))
+
+    def scan(self, key: Data | None = None, *, prefix: Data | None = None,
+             start: Data | None = None, stop: Data | None = None, reverse: bool = False,
+             limit: int | None = None, page: str | None = None, deadline: Seconds | None = None,
+             consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
+        return Scan(self._drivers, self._scan(query(key, prefix, start, stop, reverse), limit, page,
+                                              deadline, options(consistency, timeout)))
+
+    def scan_keys(self, key: Data | None = None, *, prefix: Data | None = None,
+                  start: Data | None = None, stop: Data | None = None, reverse: bool = False,
+                  limit: int | None = None, page: str | None = None,
+                  deadline: Seconds | None = None, consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> Scan[None]:
+        return Scan(self._drivers, self._scan(query(key, prefix, start, stop, reverse, True), limit,
+                                              page, deadline, options(consistency, timeout)))
+
+    async def count(self, key: Data | None = None, *, prefix: Data | None = None,
+                    start: Data | None = None, stop: Data | None = None, page: str | None = None,
+                    deadline: Seconds | None = None, consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> int:
+        task = self._count(query(key, prefix, start, stop), page, deadline,
+                           options(consistency, timeout))
+        return await self._run(_handle.sweep, task)
+
+    async def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
+                           start: Data | None = None, stop: Data | None = None,
+                           deadline: Seconds | None = None, consistency: Consistency | None = None,
+                           timeout: Seconds | None = None) -> int:
+        task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
+        return await self._run(_handle.sweep, task)
+
+
+class Client(Bucket[bytes, Data]):
+    async def __aenter__(self) -> "Client":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        self._drivers.close()
+
+    @overload
+    def bucket(self, name: str, *, codec: None = None) -> Bucket[bytes, Data]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["text"]) -> Bucket[str, str]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["json"]) -> Bucket[Any, Any]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Codec[V]) -> Bucket[V, V]: ...
+
+    def bucket(self, name: str, *, codec: str | Codec[Any] | None = None) -> Bucket[Any, Any]:
+        return Bucket(self._drivers, name, _codecs.find(codec))
+
+    async def buckets(self, *, timeout: Seconds | None = None) -> list[BucketInfo]:
+        return _results.buckets((await self._call(bucket_order(_native.BUCKET_LIST, timeout)))[1])
+
+    async def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,
+                            timeout: Seconds | None = None) -> Bucket[bytes, Data]:
+        await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl))
+        self._drivers.forget_buckets()
+        return self.bucket(name)
+
+    async def set_bucket(self, name: str, *, ttl: Seconds | None,
+                         timeout: Seconds | None = None) -> None:
+        await self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
+
+    async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
+        await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
+        self._drivers.forget_buckets()
+
+    async def ping(self, *, timeout: Seconds | None = None) -> None:
+        await self._call(_arguments.plain(_native.PING, timeout))
+
+    async def status(self, *, timeout: Seconds | None = None) -> Status:
+        return _results.status((await self._call(_arguments.plain(_native.STATUS, timeout)))[1])
+
+
+def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
+            user: str | None = None, password: str | None = None,
+            consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
+            pool_size: int = SIZE_DEFAULT) -> Client:
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct)
+    return Client(Drivers(Pool(config, pool_size)), _handle.DEFAULT, None)
+
+
+def _copy_docstrings() -> None:
+    for name in __all__:
+        ours, theirs = globals()[name], getattr(_blocking, name)
+        ours.__doc__ = theirs.__doc__
+        for method in vars(ours).keys() & vars(theirs).keys():
+            if not method.startswith("_"):
+                getattr(ours, method).__doc__ = getattr(theirs, method).__doc__
+
+
+_copy_docstrings()

@@ -1,0 +1,27 @@
+# The package's folder in the build directory. The extension has libquoit in it, and exports none of
+# its names: a process may load another version of the library too.
+python_native = shared_module('_native', native_sources, name_prefix: '', name_suffix: 'abi3.so',
+  link_args: ['-Wl,--exclude-libs,ALL', '-Wl,-z,nodelete'],
+  dependencies: [client_dep, threads_dep, python_dep.partial_dependency(compile_args: true)])
+python_package = [python_native]
+foreach name : [
+  '__init__.py',
+  '_arguments.py',
+  '_base.py',
+  '_blocking.py',
+  '_codecs.py',
+  '_errors.py',
+  '_fixture.py',
+  '_handle.py',
+  '_loop.py',
+  '_native.pyi',
+  '_pool.py',
+  '_results.py',
+  '_scan.py',
+  'aio.py',
+  'py.typed',
+  'testing.py',
+]
+  python_package += fs.copyfile(name)
+endforeach
+alias_target('python', python_package)
