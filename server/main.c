@@ -56,6 +56,7 @@ int main(int argc, char **argv)
     char why[CONFIG_WHY_BYTES];
 
     file_fill_standard(O_RDWR);
+    signals_end_start();
     signals_block();
     if (argc > 1 && strcmp(argv[1], "recover") == 0)
         return recover_run(argc, argv);

@@ -16,6 +16,20 @@ static sigset_t harmless(void)
     return set;
 }
 
+/* The status is the one that a shell reports for a process that the signal has ended. */
+static void end_by(int number)
+{
+    _exit(128 + number);
+}
+
+void signals_end_start(void)
+{
+    if (getpid() != 1)
+        return;
+    signal(SIGTERM, end_by);
+    signal(SIGINT, end_by);
+}
+
 void signals_block(void)
 {
     sigset_t set = harmless();

@@ -1,4 +1,4 @@
-/* signals: SIGHUP, SIGUSR1 and SIGUSR2, which end no node.
+/* signals: SIGHUP, SIGUSR1 and SIGUSR2, which end no node; SIGTERM and SIGINT during the start.
  *
  * People and logrotate send them to make a daemon reopen its files, and by default they end a
  * process. A node has nothing to do for them: it notices changed certificates and a rotated audit
@@ -12,6 +12,9 @@
 
 #include "server/edge/process/log.h"
 
+/* Lets SIGTERM and SIGINT end a container's first process, until control takes them over. They end
+ * any other process by default, but the kernel drops them for PID 1 while it has no handler. */
+void signals_end_start(void);
 /* Call before any thread is started. */
 void signals_block(void);
 /* A descriptor that is readable while such a signal is pending; -1: there is none to be had. */
