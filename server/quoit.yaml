@@ -62,7 +62,7 @@ data: /var/lib/quoit
 
 # Peer addresses of the nodes that form a new cluster together, this node's included. Give each of
 # them the same list. Not together with join. With neither, the node forms a cluster of its own.
-# Example:
+# A node that the list does not name joins the cluster of those in it, if they have one. Example:
 #cluster: [10.0.0.1:7401, 10.0.0.2:7401, 10.0.0.3:7401]
 
 # Peer addresses of some nodes of an existing cluster. This node waits there until

@@ -646,6 +646,21 @@ def a_list_without_the_node_itself_forms_nothing():
     has(err, f"--cluster must list this node's own peer address, 127.0.0.1:{own}")
 
 
+def a_list_that_spells_the_node_otherwise_forms_nothing():
+    own = free_ports(1)[0]
+    status, _, err = run("--data", fresh_dir(), "--cluster", f"localhost:{own}", "--listen",
+                         "127.0.0.1:0", "--peer-listen", f"127.0.0.1:{own}")
+    equal(status, 1)
+    has(err, f"--cluster must list this node's own peer address, 127.0.0.1:{own}")
+
+
+def a_list_without_the_node_itself_is_joined():
+    with Node() as first:
+        listed = f"127.0.0.1:{first.port('peers')},127.0.0.1:{free_ports(1)[0]}"
+        with Node("--cluster", listed, wait="waiting to be added to the cluster") as later:
+            later.stop()
+
+
 def clusters_are_not_mixed():
     with Node() as one, Node() as two:
         theirs = json.loads((one.data / "quoit.json").read_text())["cluster_id"]
@@ -1322,6 +1337,8 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          a_node_that_hangs_is_taken_for_down_and_not_waited_for, addresses_may_be_names,
          used_directories_form_nothing,
          joining_oneself_is_refused, a_list_without_the_node_itself_forms_nothing,
+         a_list_that_spells_the_node_otherwise_forms_nothing,
+         a_list_without_the_node_itself_is_joined,
          clusters_are_not_mixed,
          a_stray_at_a_members_address_ends_nobody,
          a_machine_that_has_moved_may_find_another_cluster_where_it_was,

@@ -182,6 +182,8 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     }
     bool self = wire_id_equal(&hello->node_id, &f->control->node->disk.node_id);
     if (self)
+        join_refuse_unlisted(f);
+    if (self)
         log_die("%s is this node itself, or a copy of its data directory: list every node "
                 "once, and give each node its own directory.",
                 p->text);
@@ -451,6 +453,29 @@ static int load_proposal(struct form_driver *f, struct wire_ring *ret)
     return rc;
 }
 
+static int begin_joining(struct form_driver *f)
+{
+    struct node *n = f->control->node;
+    struct wire_ring proposal;
+    int rc = load_proposal(f, &proposal);
+
+    if (rc < 0)
+        return rc;
+    if (rc == 0) {
+        join_refuse_unlisted(f);
+        log_die("%s has begun to form a cluster, and others may count on it: start it with "
+                "--cluster as before; or remove the directory, to join with an empty one.",
+                n->disk.dir);
+    }
+    if (f->n == 1 && f->self_index == 0)
+        log_die("--join lists only this node: give the peer addresses of cluster members.");
+    f->joining = true;
+    f->look_until_ms = UINT64_MAX;
+    log_info(&n->log, "looking for a cluster to join", "peers=%zu", f->n);
+    set_timer(f);
+    return 0;
+}
+
 int form_driver_start(struct form_driver *f, struct control *c)
 {
     const struct config *config = &c->node->config;
@@ -462,8 +487,7 @@ int form_driver_start(struct form_driver *f, struct control *c)
     if (rc < 0)
         return rc;
     if (f->self_index == f->n)
-        log_die("--cluster must list this node's own peer address, %s, written the same way.",
-                c->node->peer_text);
+        return begin_joining(f);
     for (size_t i = 0; i < f->n; i++)
         list[i] = f->peers[i].text;
     control_self(c, &fc.self);
@@ -492,24 +516,9 @@ int form_driver_start(struct form_driver *f, struct control *c)
 
 int form_driver_join(struct form_driver *f, struct control *c)
 {
-    struct wire_ring proposal;
     int rc = begin(f, c, &c->node->config.join);
 
-    if (rc == 0)
-        rc = load_proposal(f, &proposal);
-    if (rc < 0)
-        return rc;
-    if (rc == 0)
-        log_die("%s has begun to form a cluster, and others may count on it: start it with "
-                "--cluster as before; or remove the directory, to join with an empty one.",
-                c->node->disk.dir);
-    if (f->n == 1 && f->self_index == 0)
-        log_die("--join lists only this node: give the peer addresses of cluster members.");
-    f->joining = true;
-    f->look_until_ms = UINT64_MAX;
-    log_info(&c->node->log, "looking for a cluster to join", "peers=%zu", f->n);
-    set_timer(f);
-    return 0;
+    return rc < 0 ? rc : begin_joining(f);
 }
 
 int form_driver_look(struct form_driver *f, struct control *c)

@@ -56,7 +56,8 @@ struct form_driver {
     uint64_t look_until_ms;           /* end of the present round */
 };
 
-/* Forms a cluster of the listed peers, or of this node alone. 0 or negative. */
+/* Forms a cluster of the listed peers, or of this node alone; joins theirs if the list does not
+ * name this node. 0 or negative. */
 int form_driver_start(struct form_driver *f, struct control *c);
 /* Makes this node a candidate of the cluster of the peers in --join. 0 or negative. */
 int form_driver_join(struct form_driver *f, struct control *c);

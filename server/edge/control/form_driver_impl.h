@@ -61,6 +61,8 @@ bool proof_check_form(struct form_driver *f, const struct conn *conn, const stru
 
 void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg);
 void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg);
+/* Ends the process if it has a --cluster list that does not name it. */
+void join_refuse_unlisted(const struct form_driver *f);
 /* Asks one peer for its ring, once every peer has answered or failed. Only while joining. */
 void join_ask_for_ring(struct form_driver *f);
 /* Logs, once for each peer, that it does not answer. Only while joining. */

@@ -3,7 +3,8 @@
  * Every listed peer gets a hello. When all have answered or failed, one that belongs to a cluster
  * is asked for its ring. Once that ring is durable (ring_keeper.c), this node is a candidate and
  * gossips with the members. A node started with --cluster joins in the same way if a listed node
- * already has a cluster and this node has synced no proposal.
+ * already has a cluster and this node has synced no proposal. That includes a node which its list
+ * does not name, so that the later pods of a StatefulSet can have the options of the first ones.
  *
  * The rules for replies and rings are in server/core/membership/belonging.c.
  */
@@ -51,8 +52,20 @@ static void check_clusters(struct form_driver *f, const struct listed_peer *p)
                     f->peers[i].text, p->text);
 }
 
+void join_refuse_unlisted(const struct form_driver *f)
+{
+    const struct node *n = f->control->node;
+
+    if (n->config.cluster.n > 0 && f->self_index == f->n)
+        log_die("--cluster must list this node's own peer address, %s, written the same way. A "
+                "node that is not listed can only join, once a listed node has a cluster.",
+                n->peer_text);
+}
+
 void join_ask_for_ring(struct form_driver *f)
 {
+    bool has_cluster = false;
+
     if (!f->joining || f->asked || f->taking)
         return;
     for (size_t i = 0; i < f->n; i++) {
@@ -60,7 +73,10 @@ void join_ask_for_ring(struct form_driver *f)
             return;
         if (f->peers[i].phase == LISTED_UP)
             f->asked = &f->peers[i];
+        has_cluster |= !wire_id_is_zero(&f->peers[i].cluster_id);
     }
+    if (!has_cluster)
+        join_refuse_unlisted(f);
     if (f->asked)
         control_ask_ring(f->control, &f->asked->link->conn);
 }
