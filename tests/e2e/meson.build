@@ -61,6 +61,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     e2e_tests += {
       'levels': [2, [quoitd, quoitd_next[0], quoit_exe, meson.project_source_root()]],
       'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+      'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
   endif

@@ -1,0 +1,50 @@
+# Three nodes on one machine, for development and tests (docs/containers.md).
+#
+# INSECURE: no encryption, no passwords. Every program on this machine and every container in this
+# network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
+name: quoit
+
+x-node: &node
+  image: quoit
+  pull_policy: never  # it is built from the Containerfile
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  mem_limit: 1g  # the node sizes its buffers by this
+  stop_grace_period: 2m  # a node that stops writes its recent records to the data file
+  healthcheck:
+    test: [CMD, quoit, ping]
+    interval: 5s
+    start_period: 5m  # after a crash the node first replays its log
+
+services:
+  quoit-0:
+    <<: *node
+    command: >-
+      --name=quoit-0 --advertise=quoit-0:7400 --peer-advertise=quoit-0:7401
+      --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
+    ports: ["127.0.0.1:7400:7400"]
+    volumes: ["data-0:/var/lib/quoit"]
+  quoit-1:
+    <<: *node
+    command: >-
+      --name=quoit-1 --advertise=quoit-1:7400 --peer-advertise=quoit-1:7401
+      --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
+    ports: ["127.0.0.1:7410:7400"]
+    volumes: ["data-1:/var/lib/quoit"]
+  quoit-2:
+    <<: *node
+    command: >-
+      --name=quoit-2 --advertise=quoit-2:7400 --peer-advertise=quoit-2:7401
+      --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
+    ports: ["127.0.0.1:7420:7400"]
+    volumes: ["data-2:/var/lib/quoit"]
+
+volumes:
+  data-0:
+  data-1:
+  data-2:
