@@ -309,6 +309,8 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
 
     if (why || l->phase != LEASE_NEW)
         return conclude(-ERR_BAD_REQUEST, why ? why : "a lease is taken once: make another", ret);
+    if (!l->q->session.route) /* the lease is to outlast the endpoint that it was taken through */
+        session_ring_want(&l->q->session, client_uv_clock());
     handle_begin_wait(l->q);
     while (try_to_take(l, r) != 0) {
         now_ms = lease_now_ms();

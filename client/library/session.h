@@ -237,6 +237,8 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
 /* Forgets the requests of this owner, which have a `take`. It is not called, and their replies are
  * ignored. */
 void session_withdraw(struct session *s, const void *owner);
+/* Fetches the ring soon, unless the session is direct. */
+void session_ring_want(struct session *s, uint64_t now_ms);
 /* Ends the requests that have this callback, and this ctx unless it is NULL: as DONE, with CLOSED
  * or UNKNOWN_OUTCOME. */
 void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, const void *ctx);

@@ -126,7 +126,6 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms);
 void session_route_waiting(struct session *s, uint64_t now_ms);
 /* Chooses a connection anew for each request queued on a silent one: none of them was sent. */
 void session_route_queued(struct session *s, uint64_t now_ms, struct pool_conn *c);
-void session_ring_want(struct session *s, uint64_t now_ms);
 
 /* session_answer.c: closes a connection from our side, because it is silent or unusable. */
 void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
