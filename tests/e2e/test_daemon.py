@@ -1086,6 +1086,26 @@ def candidates_come_and_go():
         node.stop()
 
 
+def a_ping_is_answered_after_a_later_link_has_closed():
+    """The node cannot dial the sender, as when that one's name has an outdated address."""
+    with Node() as node, node.peer() as kept, node.peer() as later:
+        ours = bytes.fromhex(json.loads((node.data / "quoit.json").read_text())["cluster_id"])
+        greeting = PEER.Message(hello=PEER.Hello(
+            protocol=2, link=PEER.LINK_CONTROL, node_id=os.urandom(16), boot=1, start=1, name=b"x",
+            n_workers=1, level_least=1, level_most=4, cluster_id=ours, candidate=True))
+        for sock in kept, later:
+            sock.sendall(frame(greeting.SerializeToString()))
+            equal(peer_frame(sock).error, 0)
+        later.shutdown(socket.SHUT_WR)
+        while later.recv(4096):
+            pass
+        ping = PEER.Message(gossip=PEER.Gossip(kind=PEER.GOSSIP_PING, number=77))
+        kept.sendall(frame(ping.SerializeToString()))
+        while peer_frame(kept).gossip.kind != PEER.GOSSIP_ACK:
+            pass
+        node.stop()
+
+
 def peer_frame(sock):
     sock.settimeout(START_S)
     head = sock.recv(4, socket.MSG_WAITALL)
@@ -1338,7 +1358,7 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          used_directories_form_nothing,
          joining_oneself_is_refused, a_list_without_the_node_itself_forms_nothing,
          a_list_that_spells_the_node_otherwise_forms_nothing,
-         a_list_without_the_node_itself_is_joined,
+         a_list_without_the_node_itself_is_joined, a_ping_is_answered_after_a_later_link_has_closed,
          clusters_are_not_mixed,
          a_stray_at_a_members_address_ends_nobody,
          a_machine_that_has_moved_may_find_another_cluster_where_it_was,

@@ -155,6 +155,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     }
     move(caller, role);
     caller->node_id = hello->node_id;
+    caller->boot = hello->boot;
     if (role == BELONGING_WORKER) {
         form_driver_confirm(&c->form); /* the sender is a member */
         caller->worker_from = hello->worker_from;
@@ -212,8 +213,10 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
         conn->must_ms = loop_now_ms(conn->loop) + CALLER_IDLE_MS;
     if (msg.type == PEER_FORM && msg.u.form)
         form_driver_recv(&caller->control->form, caller, msg.u.form);
-    if (msg.type == PEER_GOSSIP && caller->state == CALLER_GOSSIP)
+    if (msg.type == PEER_GOSSIP && caller->state == CALLER_GOSSIP) {
         conn->must_ms = 0; /* no idle time-out: a break must mean that the node is gone */
+        control_links_heard(&caller->control->links, conn, caller->node, caller->boot);
+    }
     if (caller->state == CALLER_GOSSIP)
         dispatch_message(caller->control, conn, caller->node, &msg);
     else if (msg.type == PEER_RING_ASK) /* perhaps a removed member that does not know yet */

@@ -31,6 +31,7 @@ struct caller {
     enum caller_state state;
     struct wire_id node_id;
     uint32_t node;                   /* WORKER, GOSSIP: its handle */
+    uint64_t boot;                   /* in its hello */
     uint32_t worker_from, worker_to; /* WORKER */
     bool told_refused;               /* a refusal for TLS has been logged */
 };

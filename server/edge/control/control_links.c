@@ -344,6 +344,17 @@ void control_links_accepted(struct control_links *l, struct conn *conn, uint32_t
     report_up(l, p, hello);
 }
 
+/* A node that starts also looks at its listed peers, on links that it closes at once. If such a
+ * link came last, this node would have none left to answer on, and the other's name may still lead
+ * to its old address. */
+void control_links_heard(struct control_links *l, struct conn *conn, uint32_t node, uint64_t boot)
+{
+    struct control_peer *p = node < LIMIT_NODES_MAX ? l->peers[node] : NULL;
+
+    if (p && !p->accepted && p->boot == boot && !l->stopped)
+        p->accepted = conn;
+}
+
 void control_links_closed(struct control_links *l, const struct conn *conn, uint32_t node)
 {
     struct control_peer *p = node < LIMIT_NODES_MAX ? l->peers[node] : NULL;

@@ -92,9 +92,11 @@ void control_links_broadcast(struct control_links *l, const struct wire_peer *ms
 /* Sends a message, unchanged, on the link that a request came from. */
 void control_links_reply(struct conn *conn, const struct wire_peer *msg);
 
-/* For caller.c: a link from a member or candidate has been accepted; or has closed. */
+/* For caller.c: a link from a member or candidate has been accepted; has carried gossip; or has
+ * closed. `boot` is that of the link's hello. */
 void control_links_accepted(struct control_links *l, struct conn *conn, uint32_t node,
                             const struct wire_hello *hello);
+void control_links_heard(struct control_links *l, struct conn *conn, uint32_t node, uint64_t boot);
 void control_links_closed(struct control_links *l, const struct conn *conn, uint32_t node);
 
 /* True if another cluster answered when the node was dialled last. */
