@@ -82,6 +82,7 @@ def wrong_arguments_are_refused_in_a_sentence(c, db, k):
     raises(quoit.Invalid, "limit", db.scan, k, limit=0)
     raises(quoit.Invalid, "reverse needs a key", list, db.scan(reverse=True))
     raises(quoit.Invalid, "name", db.bucket("no good").get, k)
+    raises(quoit.Invalid, "name", db.drop_bucket, "bank\0")
     equal(db.get(k), None)
 
 
@@ -170,7 +171,7 @@ def each_of_many_keys_has_its_own_fate(c, db, k):
     error = raises(quoit.Incomplete, "1 of 3", db.get_many, [k, "x" * 401, keys[1]])
     equal((error.results[0], error.results[1].code, error.results[2]),
           (b"b", "KEY_TOO_LARGE", None))
-    raises(quoit.Invalid, "empty", db.delete_many, ["", ""])
+    raises(quoit.Invalid, "empty", db.delete_many, ["", "x" * 401])
     db.put(k, bytes(5 << 20))  # the library holds 32 MiB of values in one call
     equal([len(value) for value in db.get_many([k] * 8, consistency="one")], [5 << 20] * 8)
 
@@ -242,6 +243,7 @@ def without_a_node_calls_are_refused(c):
     address = f"127.0.0.1:{free_port()}"
     for connect in CONNECTS:
         raises(quoit.Invalid, "host:port", connect, "redis://localhost:6379/0")
+        raises(TypeError, "timeout must be seconds", connect, timeout=None)
         with connect([address], timeout=0.05) as db:
             for call in (db.ping, lambda: db.put("k", "v"), lambda: db.get_many(["a", "b"]),
                          db.count, lambda: list(db.scan("k")), lambda: db.bucket("b").add("k")):

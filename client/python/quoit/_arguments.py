@@ -66,7 +66,8 @@ class Config(NamedTuple):
 def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
            password: str | None, consistency: Consistency, timeout: Seconds,
            direct: bool) -> Config:
-    level, timeout_ms, _ = options(consistency, timeout)
+    level = options(consistency, None)[0]
+    timeout_ms = to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX)
     if tls == "":
         raise invalid("tls is empty: give the folder of the certificates, or None")
     # Handles are opened later too, when the process may have another working directory.
@@ -171,9 +172,19 @@ def plain(op: int, timeout: Seconds | None) -> "_native.Request":
     return op, options(None, timeout), b"", b"", ()
 
 
+def bucket_name(name: str) -> str:
+    """Refuses what cannot be handed to the library, which checks the rest."""
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a bucket must be str, not {type(name).__name__}")
+    if not name.isprintable():
+        raise invalid(f"the name of a bucket must be printable: {name!r}")
+    return name
+
+
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",
                  ttl: Seconds | None = None) -> "_native.Request":
     if kind not in _KINDS:
         raise invalid(f"kind is 'lww' or 'strong', not {kind!r}")
     ttl_ms = 0 if ttl is None or ttl == FOREVER else to_ms(ttl, "ttl", _native.TTL_MS_MAX)
-    return _native.BUCKETS, options(None, timeout), b"", b"", (order, name, _KINDS[kind], ttl_ms)
+    rest = order, bucket_name(name), _KINDS[kind], ttl_ms
+    return _native.BUCKETS, options(None, timeout), b"", b"", rest

@@ -22,9 +22,7 @@ In = TypeVar("In", contravariant=True)  # what writes take
 
 class BaseBucket(Generic[Out, In]):
     def __init__(self, pool: Pool, name: str, codec: Codec[Any] | None) -> None:
-        if not isinstance(name, str):
-            raise TypeError(f"the name of a bucket must be str, not {type(name).__name__}")
-        self._pool, self._name, self._codec = pool, name, codec
+        self._pool, self._name, self._codec = pool, _arguments.bucket_name(name), codec
         self._decode: Callable[[bytes], Any] = bytes if codec is None else codec.loads
 
     @property
@@ -57,7 +55,9 @@ class BaseBucket(Generic[Out, In]):
         return _native.IF_VALUE, 0, 0, encode(self._codec, if_value)
 
     def _get(self, key: Data, sort: Data, how: "_native.Options") -> "_native.Request":
-        return _native.GET, how, to_bytes(key, "a key"), to_bytes(sort, "a sort key"), ()
+        """As _request, without a further call for the usual types: gets are the most frequent."""
+        return (_native.GET, how, key.encode() if type(key) is str else to_bytes(key, "a key"),
+                sort if type(sort) is bytes else to_bytes(sort, "a sort key"), ())
 
     def _put(self, key: Data, sort: Data, how: "_native.Options", value: Any, ttl: Ttl | None,
              keep_ttl: bool, condition: "_native.Condition" = NO_CONDITION,
@@ -122,7 +122,10 @@ class BaseBucket(Generic[Out, In]):
     # ---- answers ----
 
     def _value(self, answer: "_native.Answer") -> Out | None:
-        return None if answer[0] else self._decode(answer[1])
+        if answer[0]:
+            return None
+        value: Out = answer[1] if self._codec is None else self._decode(answer[1])
+        return value
 
     def _old_value(self, answer: "_native.Answer") -> Out | None:
         return self._value(answer) if answer[6] else None

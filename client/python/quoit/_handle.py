@@ -117,7 +117,7 @@ def many(handle: Handle, bucket: int, task: Many) -> tuple[bool, list[Any]]:
         for i, result in zip(again, more):
             results[i] = result
     codes = set(map(code_of, results))
-    if len(codes) == 1 and min(codes) < 0:
+    if max(codes) < 0 and len({type(failure(code, "")) for code in codes}) == 1:
         checked(results[0])
     return min(codes) < 0, results
 
