@@ -304,7 +304,7 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
     uint64_t now_ms = lease_now_ms(), pause_ms = PAUSE_MS_FIRST, next_ms;
     uint64_t last_ms = wait_ms < NEVER - now_ms ? now_ms + wait_ms : NEVER;
     const char *why = why_wrong(l);
-    struct quoit_result own, *r = ret ? ret : &own;
+    struct quoit_result own = {0}, *r = ret ? ret : &own;
     bool had_answer = false;
 
     if (why || l->phase != LEASE_NEW)
@@ -339,7 +339,7 @@ static int conclude_lost(const struct quoit_lease *l, struct quoit_result *ret)
 int quoit_lease_renew(struct quoit_lease *l, struct quoit_result *ret)
 {
     const char *why = why_wrong(l);
-    struct quoit_result own, *r = ret ? ret : &own;
+    struct quoit_result own = {0}, *r = ret ? ret : &own;
 
     if (why || l->phase != LEASE_HELD)
         return conclude(-ERR_BAD_REQUEST, why ? why : "the lease is not taken", ret);
@@ -379,7 +379,7 @@ static int delete_key(struct quoit_lease *l, struct quoit_result *ret)
 
 int quoit_lease_release(struct quoit_lease *l, struct quoit_result *ret)
 {
-    struct quoit_result own, *r = ret ? ret : &own;
+    struct quoit_result own = {0}, *r = ret ? ret : &own;
     const char *why;
     bool was_held;
 
