@@ -30,17 +30,27 @@ add_project_arguments(cc.get_supported_arguments(
 # (tests/unit/test_arrows.py).
 root_inc = include_directories('.')
 
+# pip builds only the Python package, which then brings its libraries along: client/python/backend.
+for_wheel = meson.get_external_property('wheel', false)
+
 threads_dep = dependency('threads')
-lmdb_dep = dependency('lmdb')
-uv_dep = dependency('libuv', version: '>= 1.44')
-murmur_dep = dependency('libmurmurhash')
-pbc_dep = dependency('libprotobuf-c', version: '>= 1.4.1')
-isal_dep = dependency('libisal')
-xxhash_dep = dependency('libxxhash')
+uv_dep = dependency(for_wheel ? 'libuv-static' : 'libuv', version: '>= 1.44')
+murmur_dep = dependency('libmurmurhash', static: for_wheel)
+pbc_dep = dependency('libprotobuf-c', version: '>= 1.4.1', static: for_wheel)
 openssl_dep = dependency('openssl', version: '>= 3.0')
-zstd_dep = dependency('libzstd', version: '>= 1.4')
 
 subdir('proto')
+if for_wheel
+  subdir('client')
+  subdir('client/python')
+  subdir_done()
+endif
+
+lmdb_dep = dependency('lmdb')
+isal_dep = dependency('libisal')
+xxhash_dep = dependency('libxxhash')
+zstd_dep = dependency('libzstd', version: '>= 1.4')
+
 subdir('storage')
 subdir('client/json')  # before the server, which may link it
 subdir('server')

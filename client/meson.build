@@ -31,6 +31,9 @@ client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
 client_dep = declare_dependency(link_with: client_lib,
   dependencies: [proto_dep, tls_dep, uv_dep], include_directories: root_inc)
+if for_wheel
+  subdir_done()
+endif
 
 # The command is the target named quoit; a library of that name in this folder would clash with it.
 # It stays loaded after dlclose: a thread that asks the resolver may return into it at any time.

@@ -64,6 +64,15 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
+    if python_dep.found()
+      python_folder = meson.project_build_root() / 'client/python'
+      e2e_tests += {
+        'python': [1, [quoitd, quoit_exe, python_folder]],
+        'python_process': [1, [quoitd, quoit_exe, python_folder]],
+        'python_testing': [1, [quoitd, quoit_exe]],
+        'python_wheel': [1, [quoitd]],
+      }
+    endif
   endif
   foreach name, t : e2e_tests
     suites = name in ['chaos', 'jobs', 'daemon', 'status', 'client', 'leases'] \

@@ -92,6 +92,7 @@ ROOMS = {
     "client/quoit_api": (),
     "client/library": ("client", "proto/tls"),
     "client/json": ("client",),
+    "client/python/backend": (),
     "client/python/native": ("client",),
     "client/command/text": ("client", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.

@@ -1,8 +1,7 @@
-# The package's folder in the build directory. The extension has libquoit in it, and exports none of
-# its names: a process may load another version of the library too.
+# The package's folder in the build directory.
 python_native = shared_module('_native', native_sources, name_prefix: '', name_suffix: 'abi3.so',
-  link_args: ['-Wl,--exclude-libs,ALL', '-Wl,-z,nodelete'],
-  dependencies: [client_dep, threads_dep, python_dep.partial_dependency(compile_args: true)])
+  dependencies: [python_link, threads_dep, python_dep.partial_dependency(compile_args: true)],
+  install_rpath: python_rpath, kwargs: python_install)
 python_package = [python_native]
 foreach name : [
   '__init__.py',
@@ -22,6 +21,6 @@ foreach name : [
   'py.typed',
   'testing.py',
 ]
-  python_package += fs.copyfile(name)
+  python_package += fs.copyfile(name, kwargs: python_install)
 endforeach
 alias_target('python', python_package)
