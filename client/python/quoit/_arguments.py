@@ -68,11 +68,16 @@ def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
            direct: bool) -> Config:
     level = options(consistency, None)[0]
     timeout_ms = to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX)
+    parts: list[Any] = list(endpoints) if isinstance(endpoints, Iterable) else [endpoints]
+    if not all(isinstance(part, str) for part in parts):
+        raise TypeError(f"endpoints must be 'host:port', or a list of such, not {endpoints!r}")
+    if isinstance(tls, bool):
+        raise TypeError("tls must be the folder of the certificates, or None, not bool")
     if tls == "":
         raise invalid("tls is empty: give the folder of the certificates, or None")
     # Handles are opened later too, when the process may have another working directory.
     folder = None if tls is None else os.fsencode(os.path.abspath(tls))
-    return Config(endpoints if isinstance(endpoints, str) else ",".join(endpoints), timeout_ms,
+    return Config(endpoints if isinstance(endpoints, str) else ",".join(parts), timeout_ms,
                   level, direct, folder, user, password)
 
 
