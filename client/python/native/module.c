@@ -23,7 +23,7 @@ static const struct {
     NUMBER(IF_ANY), NUMBER(IF_ABSENT), NUMBER(IF_PRESENT), NUMBER(IF_VERSION), NUMBER(IF_VALUE),
     NUMBER(BUCKET_DEFAULT), NUMBER(BUCKET_LWW), NUMBER(BUCKET_STRONG), NUMBER(BUCKET_LIST),
     NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
-    NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX),
+    NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
 };
 /* clang-format on */
 
@@ -36,6 +36,9 @@ static PyMethodDef handle_methods[] = {
     {"scan_begin", native_scan_begin, METH_VARARGS},
     {"scan_next", native_scan_next, METH_NOARGS},
     {"scan_end", native_scan_end, METH_NOARGS},
+    {"lease_take", native_lease_take, METH_VARARGS},
+    {"lease_is_held", native_lease_is_held, METH_NOARGS},
+    {"lease_release", native_lease_release, METH_NOARGS},
     {"submit", native_submit, METH_VARARGS},
     {"cancel", native_cancel, METH_O},
     {"poll", native_poll, METH_NOARGS},

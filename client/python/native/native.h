@@ -37,6 +37,7 @@ struct native_handle {
     PyObject base;
     struct quoit *q;           /* NULL: not open */
     struct quoit_iter *it;     /* NULL: no scan is under way */
+    struct quoit_lease *lease; /* NULL: none; while it is held, its thread has `q` */
     struct quoit_buckets told; /* its list is empty except while an answer is made of it */
     PyObject *endpoints;       /* as text, for sentences */
     PyObject *answers;         /* of asynchronous requests, until poll takes them */
@@ -76,6 +77,12 @@ PyObject *native_sweep(PyObject *self, PyObject *args);
 PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
+
+/* ---- lease.c ---- */
+
+PyObject *native_lease_take(PyObject *self, PyObject *args);
+PyObject *native_lease_is_held(PyObject *self, PyObject *unused);
+PyObject *native_lease_release(PyObject *self, PyObject *unused);
 
 /* ---- results.c: each returns a new reference, or NULL with an exception set ---- */
 

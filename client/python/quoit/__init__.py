@@ -14,17 +14,17 @@ from typing import TYPE_CHECKING
 
 from . import _native
 from ._arguments import FOREVER, Data
-from ._blocking import Bucket, Client, Scan, connect
+from ._blocking import Bucket, Client, Lease, Scan, connect
 from ._codecs import Codec
-from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, NoSuchBucket, OutcomeUnknown,
-                      Refused, Unavailable)
+from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
+                      NoSuchBucket, OutcomeUnknown, Refused, Unavailable)
 from ._results import BucketInfo, Node, Problem, Record, Status
 
 __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Data", "Denied", "Error",
-    "Incomplete", "Invalid", "NoSuchBucket", "Node", "OutcomeUnknown", "Problem", "Record",
-    "Refused", "Scan", "Status", "Unavailable", "connect",
+    "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
+    "OutcomeUnknown", "Problem", "Record", "Refused", "Scan", "Status", "Unavailable", "connect",
 ]
 
 # Tracebacks and pickles use the public names.

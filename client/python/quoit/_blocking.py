@@ -1,6 +1,8 @@
 """The blocking client. Its docstrings serve quoit.aio too."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from threading import RLock
 from typing import Any, Literal, TypeVar, overload
 
 from . import _arguments, _codecs, _handle, _native, _results
@@ -8,6 +10,7 @@ from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Plac
                          Unset, bucket_order, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
+from ._lease import BaseLease
 from ._pool import SIZE_DEFAULT, Pool
 from ._results import BucketInfo, Record, Status
 from ._scan import BaseScan
@@ -33,6 +36,28 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopIteration
         return record
+
+
+class Lease(BaseLease):
+    """A lock for the time of one `with` block. Bucket.lock gives one."""
+
+    def __enter__(self) -> "Lease":
+        gate = self._begin(RLock())  # which knows its owner, wherever Ctrl-C strikes
+        try:
+            try:
+                if not gate.acquire(timeout=-1 if self._wait_s is None else self._wait_s):
+                    raise self._timed_out()
+                self._take()
+            finally:
+                with suppress(RuntimeError):
+                    gate.release()
+            return self
+        except BaseException:
+            self._abandon()
+            raise
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._leave(error)
 
 
 class Bucket(BaseBucket[Out, In]):
@@ -205,6 +230,23 @@ class Bucket(BaseBucket[Out, In]):
         It is safe to call it again."""
         task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
         return self._pool.run(self._name, _handle.sweep, task)
+
+    def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
+             timeout: Seconds | None = None) -> Lease:
+        """Holds the lock of this name for a `with` block; needs a strong bucket. The lock is the
+        key `name`, as for `quoit lock`. It is not reentrant, and a forked child does not hold it.
+
+        ttl: frees the lock after a crash; at least 3 seconds. A thread of the library renews it,
+            also while Python is busy.
+        wait: raise LockTimeout if the lock is not free in this time. 0: one try. None: no limit.
+
+        Nothing stops the block when the lock is lost: look at `is_held` between steps, and guard
+        writes with `token`. Leaving the block then raises LockLost, or adds a note to the block's
+        own exception. A lock that cannot be released expires by itself; a warning is logged.
+
+        A client holds or waits for up to 64 different locks at once, or pool_size if that is more.
+        Beyond that, a call waits for up to its timeout, and raises Unavailable."""
+        return Lease(self._pool, self._name, name, ttl, wait, timeout)
 
 
 class Client(Bucket[bytes, Data]):

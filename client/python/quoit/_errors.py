@@ -57,6 +57,15 @@ class Invalid(Refused, ValueError):
     or the value is no counter."""
 
 
+class LockTimeout(Refused):
+    """The lock was not free within `wait`. The block has not run."""
+
+
+class LockLost(Error):
+    """The lock was lost while its block ran, so another holder may have worked beside it. This is
+    no Refused."""
+
+
 class OutcomeUnknown(Error):
     """The write may have been done, or may still be. Repeat it only if doing it twice does no harm.
     This is no Refused."""

@@ -12,9 +12,9 @@ import asyncio
 import os
 from collections import deque
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
-from threading import Event
+from threading import Event, Thread
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
@@ -148,6 +148,30 @@ def _deliver(answers: "list[tuple[Any, _native.Answer | None]]") -> None:
     for waiter, answer in answers:
         if not waiter.done():
             waiter.set_result(answer or _LOST)
+
+
+async def to_its_end(work: Callable[[], None], hurry: Callable[[], None]) -> None:
+    """Runs the work of a lock on a thread of its own, as it may wait without limit. Cancelling the
+    task calls `hurry`, and takes effect when the work has ended."""
+    def run() -> None:
+        try:
+            outcome.set_result(work())
+        except BaseException as error:
+            outcome.set_exception(error)
+
+    outcome: Future[None] = Future()
+    ended, cancelled = asyncio.wrap_future(outcome), None
+    Thread(target=run, name="quoit lock", daemon=True).start()
+    while not ended.done():
+        try:
+            await asyncio.wait([ended])
+        except asyncio.CancelledError as error:
+            cancelled = error
+        finally:
+            if not ended.done():
+                hurry()
+    if failed := ended.exception() or cancelled:
+        raise cancelled or failed
 
 
 class Drivers:

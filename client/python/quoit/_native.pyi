@@ -65,6 +65,7 @@ BUCKET_DROP: int
 MANY_MAX: int
 TIMEOUT_MS_MAX: int
 TTL_MS_MAX: int
+LEASE_TTL_MS_MIN: int
 
 
 def error_name(code: int, /) -> str: ...
@@ -99,6 +100,16 @@ class Handle:
         """Gives some records. The code is 0 while more may follow."""
 
     def scan_end(self) -> None: ...
+
+    def lease_take(self, bucket: int, options: Options, key: bytes, ttl_ms: int, wait_ms: int,
+                   /) -> Answer:
+        """On success a thread renews the lease, and has the handle until lease_release."""
+
+    def lease_is_held(self) -> bool:
+        """May be called beside another call."""
+
+    def lease_release(self) -> tuple[str, str]:
+        """Returns why the lease was lost, and why its key was not deleted; each may be empty."""
 
     def submit(self, bucket: int, request: Request, waiter: object, /) -> Answer | None:
         """Queues the request, or returns its refusal."""

@@ -29,6 +29,7 @@ T = TypeVar("T")
 
 SIZE_DEFAULT = 16  # a handle has five descriptors, and one for each node
 SIZE_MAX = 4096  # the connections that a node takes by default are of this order
+LOCKS_MIN = 64  # locks that a client can hold or wait for: half of the usual 1024 descriptors
 LOOK_S = 0.05  # a call that waits for a handle looks this often for one that nobody has handed over
 
 _POOLS: "set[weakref.ref[Pool]]" = set()
@@ -39,6 +40,7 @@ class Pool:
         self.config = config
         self.size = whole(size, "pool_size", 1, SIZE_MAX)
         self.is_closed = False
+        self._locks: dict[None, Pool] = {}  # for setdefault, on which threads agree
         self._all: set[weakref.ref[Handle]] = set()
         self._restart()
         self.give(self.take(0))  # a wrong configuration shows at once
@@ -60,6 +62,8 @@ class Pool:
     def close(self) -> None:
         """Calls that run stop, and free their handles as they end."""
         self.is_closed = True
+        if self._locks:
+            self._locks[None].close()
         for handle in self.handles():
             handle.is_closed = True
         with suppress(IndexError):
@@ -68,6 +72,14 @@ class Pool:
         with suppress(KeyError):
             while True:
                 self._parked.popitem()[1][0].close()
+
+    def for_locks(self) -> "Pool":
+        """The pool whose handles hold leases."""
+        if not self._locks:
+            self._locks.setdefault(None, Pool(self.config, max(self.size, LOCKS_MIN)))
+        if self.is_closed:
+            self._locks[None].close()
+        return self._locks[None]
 
     def forget_buckets(self) -> None:
         for handle in self.handles():

@@ -9,7 +9,9 @@ Any number of tasks may share a client, in any number of event loops. Cancelling
 call: a write that has not left is not sent any more, and one that has may still be done.
 """
 
+import asyncio
 from collections.abc import Iterable, Mapping
+from threading import Event
 from typing import Any, Literal, TypeVar, overload
 
 from . import _arguments, _blocking, _codecs, _handle, _native, _results
@@ -17,12 +19,13 @@ from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Plac
                          Unset, bucket_order, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
-from ._loop import Drivers
+from ._lease import BaseLease
+from ._loop import Drivers, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
 from ._results import BucketInfo, Record, Status
 from ._scan import BaseScan, Task
 
-__all__ = ["Bucket", "Client", "Scan", "connect"]
+__all__ = ["Bucket", "Client", "Lease", "Scan", "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
@@ -46,6 +49,27 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopAsyncIteration
         return record
+
+
+class Lease(BaseLease):
+    async def __aenter__(self) -> "Lease":
+        gate, stop = self._begin(asyncio.Lock(), asyncio.get_running_loop()), Event()
+        try:
+            async with asyncio.timeout(self._wait_s):
+                await gate.acquire()
+        except TimeoutError:
+            raise self._timed_out() from None
+        try:
+            await to_its_end(lambda: self._take(stop), stop.set)
+        except asyncio.CancelledError:  # the lock may have come just then
+            await to_its_end(self._abandon, self._patience.hurry)
+            raise
+        finally:
+            gate.release()
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await to_its_end(lambda: self._leave(error), self._patience.hurry)
 
 
 class Bucket(BaseBucket[Out, In]):
@@ -166,6 +190,10 @@ class Bucket(BaseBucket[Out, In]):
                            timeout: Seconds | None = None) -> int:
         task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
         return await self._run(_handle.sweep, task)
+
+    def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
+             timeout: Seconds | None = None) -> Lease:
+        return Lease(self._pool, self._name, name, ttl, wait, timeout)
 
 
 class Client(Bucket[bytes, Data]):

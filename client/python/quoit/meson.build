@@ -12,6 +12,7 @@ foreach name : [
   '_errors.py',
   '_fixture.py',
   '_handle.py',
+  '_lease.py',
   '_loop.py',
   '_native.pyi',
   '_pool.py',
