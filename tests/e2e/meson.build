@@ -68,6 +68,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       python_folder = meson.project_build_root() / 'client/python'
       e2e_tests += {
         'python': [1, [quoitd, quoit_exe, python_folder]],
+        'python_examples': [1, [quoitd, quoit_exe, python_folder]],
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],
         'python_process': [1, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The programs of client/python/examples, and the Python of the pages.
 
-    test_python_examples.py QUOITD QUOIT [NAME...]        prints TAP
+    test_python_examples.py QUOITD QUOIT PYTHONPATH [NAME...]        prints TAP
 """
 
 import array
@@ -24,7 +24,7 @@ QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SOURCE = Path(__file__).resolve().parents[2]
 TEMPORARY = tempfile.TemporaryDirectory(prefix="quoit-examples-")
 SCRATCH = Path(TEMPORARY.name)
-PACKAGE = str(QUOIT.parent / "python")
+PACKAGE = str(Path(sys.argv[3]).resolve())
 ROUNDS = 30
 ROOM_BYTES = 600  # for the lines of about half of the rounds
 
@@ -125,4 +125,4 @@ def each_call_in_the_tables_for_other_stores_works():
 
 if __name__ == "__main__":
     main([the_examples_survive_the_death_of_a_node, the_manual_prints_what_it_says,
-          each_call_in_the_tables_for_other_stores_works], sys.argv[3:])
+          each_call_in_the_tables_for_other_stores_works], sys.argv[4:])
