@@ -214,6 +214,9 @@ def more_scans_than_handles_repeat_and_skip_nothing(c):
 
 @both
 def a_bucket_object_follows_its_name(c, db, k):
+    def spread():
+        c.all_have(max(map(c.epoch, range(3))))
+
     bucket = db.bucket(k)
     calls = [lambda: bucket.get("a"), lambda: bucket.get_many("a b".split()), bucket.count,
              lambda: list(bucket.scan("a")), lambda: list(bucket.scan()),
@@ -222,19 +225,21 @@ def a_bucket_object_follows_its_name(c, db, k):
         raises(quoit.NoSuchBucket, f"no bucket '{k}'", call)
     raises(quoit.NoSuchBucket, "bucket", db.drop_bucket, k)
     db.create_bucket(k, ttl=HOUR).put("a", "1")
+    spread()
     check(quoit.BucketInfo(k, "lww", HOUR) in db.buckets(), "listed")
     check(bucket.get_record("a").ttl, "the bucket's time to live")
     raises(quoit.Refused, "is not strong", db.create_bucket, k, kind="strong")
     db.set_bucket(k, ttl=None)
+    spread()
     check(quoit.BucketInfo(k, "lww", None) in db.buckets(), "changed")
     for call, result in zip(calls, [None, [None, None], 0, [], [], 0]):
         call()
         c.run("admin", "bucket", "drop", k, "--yes")
         c.run("admin", "bucket", "create", k)
-        c.all_have(c.epoch(0))
+        spread()
         equal(call(), result)
     db.drop_bucket(k)
-    c.all_have(max(map(c.epoch, range(3))))
+    spread()
     raises(quoit.NoSuchBucket, k, bucket.put, "a", "1")
 
 
@@ -247,8 +252,7 @@ def without_a_node_calls_are_refused(c):
         with connect([address], timeout=0.05) as db:
             for call in (db.ping, lambda: db.put("k", "v"), lambda: db.get_many(["a", "b"]),
                          db.count, lambda: list(db.scan("k")), lambda: db.bucket("b").add("k")):
-                equal(raises(quoit.Unavailable, "", call).code, "UNREACHABLE")
-            raises(quoit.Unavailable, address, db.get, "k")
+                equal(raises(quoit.Unavailable, address, call).code, "UNREACHABLE")
             db.close()
             for call in (db.ping, db.count, lambda: list(db.scan("k"))):
                 raises(quoit.Refused, "closed", call)

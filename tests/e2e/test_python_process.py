@@ -3,7 +3,8 @@
 
     test_python_process.py QUOITD QUOIT FOLDER_OF_THE_PACKAGE        prints TAP
 
-CALLS=1000000 in the environment makes so many calls with each client in the test of memory.
+CALLS=1000000 in the environment makes so many calls with each client in the tests of memory, and
+EXITS=200 ends so many programs in the middle of calls.
 """
 
 import asyncio
@@ -31,6 +32,7 @@ load(sys.argv[3])
 import quoit  # noqa: E402
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-process-")
+EXITS = int(os.environ.get("EXITS", "2"))
 CALLS = int(os.environ.get("CALLS", "15000"))
 LONG_S = 60  # the timeout of calls that a test stops; a call that lasts to its end is Unavailable
 HANDLE_DESCRIPTORS = 6  # with one node
@@ -222,7 +224,7 @@ def a_program_may_end_in_the_middle_of_calls(_):
         atexit.register(lambda: print(db.count("k")))
     """
     with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
-        for _ in range(int(os.environ.get("EXITS", "2"))):
+        for _ in range(EXITS):
             done = subprocess.run([sys.executable, "-X", "dev", "-c", program,
                                    f"{c.host}:{c.clients[0]}", c.folder_of("root")],
                                   capture_output=True, text=True, timeout=START_S)
@@ -350,7 +352,7 @@ def memory_in_use():
             sys.getrefcount(True))
 
 
-async def no_memory_grows_in_many_calls(c):
+async def no_memory_grows(c, module):
     async def done(result):
         return await result if hasattr(result, "__await__") else result
 
@@ -373,16 +375,23 @@ async def no_memory_grows_in_many_calls(c):
                     await done(call())
         return len(calls) * n_rounds
 
-    for module in (quoit, quoit.aio):
-        db = connect(c, module, pool_size=1)
-        n_rounds = CALLS // (await run(db, 100) // 100)
-        before = memory_in_use()
-        n_calls = await run(db, n_rounds)
-        grown = [now - then for now, then in zip(memory_in_use(), before)]
-        print(f"# {module.__name__}, {n_calls} calls: {grown[0]} objects, {grown[1]} bytes more")
-        # One kind of call that leaks one object or reference, or 64 bytes, is beyond these.
-        check(max(abs(grown[0]), abs(grown[2]), abs(grown[3])) < 400 and grown[1] < 50_000, grown)
-        await done(db.close())
+    db = connect(c, module, pool_size=1)
+    n_rounds = CALLS // (await run(db, 100) // 100)
+    before = memory_in_use()
+    n_calls = await run(db, n_rounds)
+    grown = [now - then for now, then in zip(memory_in_use(), before)]
+    print(f"# {module.__name__}, {n_calls} calls: {grown[0]} objects, {grown[1]} bytes more")
+    # One kind of call that leaks one object or reference, or 64 bytes, is beyond these.
+    check(max(abs(grown[0]), abs(grown[2]), abs(grown[3])) < 400 and grown[1] < 50_000, grown)
+    await done(db.close())
+
+
+async def no_memory_grows_in_many_blocking_calls(c):
+    await no_memory_grows(c, quoit)
+
+
+async def no_memory_grows_in_many_awaited_calls(c):
+    await no_memory_grows(c, quoit.aio)
 
 
 def in_loop(test):
@@ -410,7 +419,8 @@ TESTS = [threads_share_a_few_handles_and_get_their_own_answers,
                         a_scan_goes_on_after_its_task_was_cancelled,
                         close_ends_the_calls_of_other_tasks,
                         a_client_that_is_dropped_gives_its_descriptors_back,
-                        no_memory_grows_in_many_calls])]
+                        no_memory_grows_in_many_blocking_calls,
+                        no_memory_grows_in_many_awaited_calls])]
 
 if __name__ == "__main__":
     with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as shared:

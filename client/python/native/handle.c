@@ -17,13 +17,13 @@ bool native_enter(struct native_handle *h)
         return false;
     h->is_busy = true;
     h->has_raised = false;
-    h->thread = PyEval_SaveThread();
+    h->thread = native_unlock();
     return true;
 }
 
 bool native_leave(struct native_handle *h)
 {
-    PyEval_RestoreThread(h->thread);
+    native_lock(h->thread);
     h->is_busy = false;
     return !h->has_raised;
 }
@@ -37,13 +37,13 @@ static bool is_to_stop(void *ctx)
 
     if (h->has_raised)
         return true;
-    PyEval_RestoreThread(h->thread);
+    native_lock(h->thread);
     if (PyErr_CheckSignals() == 0)
         answer = PyObject_CallMethod(&h->base, "is_to_stop", NULL);
     h->has_raised = !answer;
     stops = answer != Py_False;
     Py_XDECREF(answer);
-    h->thread = PyEval_SaveThread();
+    h->thread = native_unlock();
     return stops;
 }
 
@@ -100,7 +100,7 @@ static void release(struct native_handle *h)
 PyObject *native_close(PyObject *self, PyObject *unused)
 {
     release((struct native_handle *)self);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }
 
 void native_dealloc(PyObject *self)

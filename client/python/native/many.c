@@ -37,7 +37,7 @@ static PyObject *result_at(const struct native_handle *h, const struct quoit_man
         return native_answer(h, r, many->expires_ms[i], many->ttl_ms[i], many->existed[i]);
     if (r->code == 0 && is_get)
         return PyBytes_FromStringAndSize(r->value, (Py_ssize_t)r->value_len);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }
 
 /* If the call was refused as a whole, that is the failure of each of its n keys. */

@@ -80,12 +80,17 @@ static int fill_module(PyObject *module)
         if (add(module, numbers[i].name, PyLong_FromLongLong(numbers[i].value)) < 0)
             return -1;
     }
-    if (add(module, "VERSION", native_text(quoit_version_string())) < 0)
+    if (native_watch_process() < 0 ||
+        add(module, "VERSION", native_text(quoit_version_string())) < 0)
         return -1;
     return add(module, "Handle", PyType_FromSpec(&handle_spec));
 }
 
-static PyMethodDef functions[] = {{"error_name", error_name, METH_VARARGS}, {NULL}};
+static PyMethodDef functions[] = {
+    {"error_name", error_name, METH_VARARGS},
+    {"pid", native_pid, METH_NOARGS},
+    {NULL},
+};
 static PyModuleDef_Slot module_slots[] = {{Py_mod_exec, fill_module}, {0}};
 static PyModuleDef definition = {.m_base = PyModuleDef_HEAD_INIT,
                                  .m_name = "quoit._native",

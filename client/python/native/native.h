@@ -46,6 +46,15 @@ struct native_handle {
     bool has_raised;           /* that call was stopped by an exception, which is set */
 };
 
+/* ---- process.c ---- */
+
+/* Give up the interpreter's lock for work in the library, and take it back. */
+PyThreadState *native_unlock(void);
+void native_lock(PyThreadState *thread);
+/* Sets the hooks for fork and exit. 0, or -1 with an exception set. */
+int native_watch_process(void);
+PyObject *native_pid(PyObject *module, PyObject *unused);
+
 /* ---- handle.c ---- */
 
 /* The handle whose callbacks this thread is running. */
@@ -88,6 +97,8 @@ PyObject *native_lease_release(PyObject *self, PyObject *unused);
 
 /* Bytes that are no UTF-8 are replaced: a sentence may have been cut within a character. */
 PyObject *native_text(const char *text);
+/* The text of a failure, with the endpoints, the node or the limit that it is about. */
+PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r);
 PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,
                         uint64_t expires_ms, uint64_t ttl_ms, enum quoit_existed existed);
 /* The answer for the result that the handle has given last. */

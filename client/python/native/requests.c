@@ -172,7 +172,7 @@ PyObject *native_submit(PyObject *self, PyObject *args)
     refusal.code = queue(h, &r, waiter);
     if (refusal.code == 0) {
         Py_INCREF(waiter);
-        Py_RETURN_NONE;
+        return Py_NewRef(Py_None);
     }
     /* Only the blocking form says what is wrong with an argument. It is refused at once too. */
     if (refusal.code == -QUOIT_ERR_BAD_REQUEST || refusal.code == -QUOIT_ERR_KEY_TOO_LARGE ||
@@ -189,5 +189,5 @@ PyObject *native_cancel(PyObject *self, PyObject *waiter)
     if (!native_is_ready(h))
         return NULL;
     quoit_cancel(h->q, on_answer, waiter);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }

@@ -16,7 +16,7 @@ PyObject *native_append(PyObject *list, PyObject *item)
     return list;
 }
 
-static PyObject *sentence(const struct native_handle *h, const struct quoit_result *r)
+PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r)
 {
     if (r->code == -QUOIT_ERR_UNREACHABLE)
         return PyUnicode_FromFormat("cannot reach %U: %s", h->endpoints, r->text);
@@ -79,7 +79,7 @@ static PyObject *answer(const struct quoit_result *r, PyObject *value, uint64_t 
 PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,
                         uint64_t expires_ms, uint64_t ttl_ms, enum quoit_existed existed)
 {
-    PyObject *value = r->code < 0 ? sentence(h, r)
+    PyObject *value = r->code < 0 ? native_sentence(h, r)
                       : r->status ? status_tuple(r->status)
                                   : PyBytes_FromStringAndSize(r->value, (Py_ssize_t)r->value_len);
 

@@ -44,11 +44,14 @@ static bool read_query(PyObject *args, struct quoit_options *o, struct quoit_que
     return true;
 }
 
-static PyObject *progress_tuple(int code, const struct quoit_progress *p)
+static PyObject *progress_tuple(const struct native_handle *h, int code,
+                                const struct quoit_progress *p)
 {
-    return Py_BuildValue(
-        "iNKIzK", code, native_text(p->text && *p->text ? p->text : quoit_error_text(code)),
-        (unsigned long long)p->n_records, p->n_done, p->page, (unsigned long long)p->n_failed);
+    const struct quoit_result r = {
+        .code = code, .text = p->text && *p->text ? p->text : quoit_error_text(code), .node = ""};
+
+    return Py_BuildValue("iNKIzK", code, native_sentence(h, &r), (unsigned long long)p->n_records,
+                         p->n_done, p->page, (unsigned long long)p->n_failed);
 }
 
 PyObject *native_sweep(PyObject *self, PyObject *args)
@@ -62,7 +65,7 @@ PyObject *native_sweep(PyObject *self, PyObject *args)
     if (!read_query(args, &o, &query, &deletes) || !native_enter(h))
         return NULL;
     r = (deletes ? quoit_del_range : quoit_count)(h->q, &query, &o, NULL, NULL, &progress);
-    return native_leave(h) ? progress_tuple(r, &progress) : NULL;
+    return native_leave(h) ? progress_tuple(h, r, &progress) : NULL;
 }
 
 PyObject *native_scan_end(PyObject *self, PyObject *unused)
@@ -73,7 +76,7 @@ PyObject *native_scan_end(PyObject *self, PyObject *unused)
         quoit_iter_free(h->it);
         h->it = NULL;
     }
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }
 
 PyObject *native_scan_begin(PyObject *self, PyObject *args)
@@ -90,12 +93,12 @@ PyObject *native_scan_begin(PyObject *self, PyObject *args)
     h->it = NULL;
     r = quoit_iter_new(h->q, &query, &o, &h->it);
     if (r == 0)
-        Py_RETURN_NONE;
+        return Py_NewRef(Py_None);
     /* Only a count says what is wrong with a query. With a limit it is refused in any case. */
     query.limit = 1;
     if (r == -QUOIT_ERR_BAD_REQUEST)
         quoit_count(h->q, &query, &o, NULL, NULL, &progress);
-    return progress_tuple(r, &progress);
+    return progress_tuple(h, r, &progress);
 }
 
 /* ---- batches ------------------------------------------------------------------------------- */
@@ -171,12 +174,12 @@ static PyObject *row_list(const struct row *rows, size_t n)
     return list;
 }
 
-static PyObject *batch_tuple(const struct row *rows, size_t n, int code,
-                             const struct quoit_progress *progress)
+static PyObject *batch_tuple(const struct native_handle *h, const struct row *rows, size_t n,
+                             int code, const struct quoit_progress *progress)
 {
     PyObject *list = row_list(rows, n);
 
-    return list ? Py_BuildValue("NN", list, progress_tuple(code, progress)) : NULL;
+    return list ? Py_BuildValue("NN", list, progress_tuple(h, code, progress)) : NULL;
 }
 
 PyObject *native_scan_next(PyObject *self, PyObject *unused)
@@ -197,7 +200,7 @@ PyObject *native_scan_next(PyObject *self, PyObject *unused)
     if (native_enter(h)) {
         has_memory = fill(h->it, rows, &n, &code) && quoit_iter_progress(h->it, &progress) == 0;
         if (native_leave(h))
-            ret = has_memory ? batch_tuple(rows, n, code, &progress) : PyErr_NoMemory();
+            ret = has_memory ? batch_tuple(h, rows, n, code, &progress) : PyErr_NoMemory();
     }
     while (n > 0)
         free(rows[--n].bytes);

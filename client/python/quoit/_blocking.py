@@ -159,8 +159,9 @@ class Bucket(BaseBucket[Out, In]):
         """Returns the values of up to 65,536 keys in their order, with None for absent ones. A key
         may be a tuple of key and sort key.
 
-        The keys are read in parallel; this is no snapshot. If all fail for one cause, its exception
-        is raised. If some fail, Incomplete is raised, whose `results` tell each key's fate."""
+        The keys are read in parallel; this is no snapshot. If all fail with one class of exception,
+        that is raised. Otherwise a failure raises Incomplete, whose `results` tell each key's fate.
+        """
         return self._call_many(self._many(_native.GET, keys, options(consistency, timeout)))
 
     def get_records(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
@@ -168,9 +169,9 @@ class Bucket(BaseBucket[Out, In]):
         """Like get_many, with versions and expiry times."""
         return self._call_many(self._many(_native.GET, keys, options(consistency, timeout), False))
 
-    def put_many(self, items: Mapping[K, In] | Iterable[tuple[K, In]], *, ttl: Ttl | None = None,
-                 repeat: bool = False, consistency: Consistency | None = None,
-                 timeout: Seconds | None = None) -> None:
+    def put_many(self, items: Mapping[K, In] | Iterable[tuple[Place, In]], *,
+                 ttl: Ttl | None = None, repeat: bool = False,
+                 consistency: Consistency | None = None, timeout: Seconds | None = None) -> None:
         """Stores a mapping, or pairs of key and value; of equal keys the last counts. This is no
         transaction. Keys and failures are as in get_many."""
         self._call_many(self._put_many(items, options(consistency, timeout, repeat), ttl))
@@ -281,7 +282,7 @@ class Client(Bucket[bytes, Data]):
         return Bucket(self._pool, name, _codecs.find(codec))
 
     def buckets(self, *, timeout: Seconds | None = None) -> list[BucketInfo]:
-        """Lists the buckets."""
+        """Lists the buckets, as the answering node knows them: a change takes a moment."""
         return _results.buckets(self._call(bucket_order(_native.BUCKET_LIST, timeout))[1])
 
     def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,

@@ -9,7 +9,6 @@ threads, with handles of the pool.
 """
 
 import asyncio
-import os
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -31,7 +30,7 @@ _LOST = (-_native.ERR_UNKNOWN_OUTCOME, "out of memory for the answer", 0, 0, 0, 
 
 class Driver:
     def __init__(self, loop: asyncio.AbstractEventLoop, pool: Pool) -> None:
-        self.loop, self.pid = loop, os.getpid()
+        self.loop, self.pid = loop, _native.pid()
         self.handle = Handle()
         self.handle.connect(pool.config)
         self._threads = ThreadPoolExecutor(pool.size, "quoit")
@@ -191,7 +190,7 @@ class Drivers:
             raise closed()
         loop = asyncio.get_running_loop()
         driver = self._by_loop.get(loop)
-        if driver is None or driver.pid != os.getpid():
+        if driver is None or driver.pid != _native.pid():
             self._close(lambda other: other.is_closed())
             driver = self._by_loop[loop] = Driver(loop, self.pool)
         return driver
@@ -204,14 +203,14 @@ class Drivers:
     def close(self) -> None:
         self.pool.close()
         own = self._by_loop.get(asyncio.get_running_loop())
-        if own and own.pid == os.getpid():
+        if own and own.pid == _native.pid():
             own.close()
         self._close(lambda _: True)
 
     def _close(self, is_meant: Callable[[asyncio.AbstractEventLoop], bool]) -> None:
         for loop in filter(is_meant, self._by_loop.copy()):
             driver = self._by_loop.pop(loop, None)
-            if driver is None or driver.pid != os.getpid():  # a child shares the loop's epoll
+            if driver is None or driver.pid != _native.pid():  # a child shares the loop's epoll
                 continue
             if loop.is_closed():
                 driver.close()

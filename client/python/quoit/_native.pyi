@@ -71,6 +71,10 @@ LEASE_TTL_MS_MIN: int
 def error_name(code: int, /) -> str: ...
 
 
+def pid() -> int:
+    """As os.getpid, without a system call."""
+
+
 class Handle:
     """For one call at a time. A subclass has is_to_stop(), which a call that waits asks ten times a
     second; an exception of it, or of a signal handler, stops the call and is raised by it."""

@@ -21,6 +21,7 @@ from queue import Empty, SimpleQueue
 from threading import Event
 from typing import Any, TypeVar
 
+from . import _native
 from ._arguments import Config, whole
 from ._errors import Unavailable, closed
 from ._handle import Handle, Work
@@ -51,7 +52,7 @@ class Pool:
 
     def _restart(self) -> None:
         """Begins without handles. In a forked child, freeing them does not affect the parent."""
-        self._pid = os.getpid()
+        self._pid = _native.pid()
         for handle in self.handles():
             handle.is_closed = True
         self._all = set()
@@ -94,7 +95,7 @@ class Pool:
             self.give(handle)
 
     def take(self, timeout_ms: int, stop: Event | None = None) -> Handle:
-        if self._pid != os.getpid():  # forked by C code that runs no hooks of Python
+        if self._pid != _native.pid():  # forked by C code that runs no hooks of Python
             self._restart()
         try:
             handle = self._idle.pop()
@@ -168,7 +169,7 @@ class Pool:
         parked = self._parked.pop(scan, None)
         if parked is None:
             return None
-        if page and page == parked[1] and self._pid == os.getpid() and not parked[0].is_closed:
+        if page and page == parked[1] and self._pid == _native.pid() and not parked[0].is_closed:
             return parked[0]
         parked[0].scan_end()
         self.give(parked[0])

@@ -150,7 +150,7 @@ class Bucket(BaseBucket[Out, In]):
         task = self._many(_native.GET, keys, options(consistency, timeout), False)
         return await self._call_many(task)
 
-    async def put_many(self, items: Mapping[K, In] | Iterable[tuple[K, In]], *,
+    async def put_many(self, items: Mapping[K, In] | Iterable[tuple[Place, In]], *,
                        ttl: Ttl | None = None, repeat: bool = False,
                        consistency: Consistency | None = None,
                        timeout: Seconds | None = None) -> None:
