@@ -59,6 +59,7 @@ struct client_uv {
     uint64_t armed_ms;      /* when the timer fires; 0: not armed */
     uint64_t next_ms;       /* the earliest next_ms of a link, or before it */
     uint64_t looked_ns;     /* when the sockets were last polled */
+    uint32_t n_quick;       /* waits in a row that ended within QUICK_NS, up to QUICK_IN_A_ROW */
     bool unseen;            /* the kernel does not know yet what we wait for */
     struct arena arena;
     int n_done;

@@ -7,6 +7,10 @@
  * libuv registers a new interest (a connect, an unfinished write) with the kernel only inside
  * uv_run. Until then `unseen` is set, and a program's own loop must not sleep on the descriptor;
  * client_uv_pending tells it so.
+ *
+ * A node on the same machine answers a get in less time than a thread needs to sleep and wake. So
+ * while replies come that quickly, a lone request polls for its reply. Over a network, with a disk
+ * or on a busy machine they do not, and the thread sleeps.
  */
 #include "client/library/client_uv.h"
 
@@ -26,6 +30,8 @@
 #define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */
 #define PAUSE_NS 1000000u            /* after this time without a poll, poll before sending */
 #define LOOKS_MAX 4                  /* polls to read the last replies and the end of the stream */
+#define QUICK_NS 50000u              /* the longest time of polling for a reply */
+#define QUICK_IN_A_ROW 16u           /* quick replies before that: a poll in vain costs 3 us each */
 
 /* ---- replies ----------------------------------------------------------------------------- */
 
@@ -226,6 +232,26 @@ static void look(struct client_uv *e)
     }
 }
 
+/* May return before `deadline_ms` although nothing has come. */
+static void await(struct client_uv *e, uint64_t deadline_ms)
+{
+    bool is_lone = e->session->n_pending == 1;
+    uint64_t quick_ns = is_lone ? uv_hrtime() + QUICK_NS : 0;
+
+    if (is_lone && e->n_quick == QUICK_IN_A_ROW) {
+        do
+            run(e, UV_RUN_NOWAIT);
+        while (!e->ready && e->looked_ns < quick_ns);
+    } else {
+        arm(e, deadline_ms);
+        run(e, UV_RUN_ONCE);
+    }
+    if (e->looked_ns >= quick_ns)
+        e->n_quick = 0;
+    else if (e->n_quick < QUICK_IN_A_ROW)
+        e->n_quick++;
+}
+
 int client_uv_turn(struct client_uv *e, uint64_t timeout_ms)
 {
     uint64_t now, deadline;
@@ -235,14 +261,10 @@ int client_uv_turn(struct client_uv *e, uint64_t timeout_ms)
     act(e);
     now = uv_now(&e->loop);
     deadline = client_uv_deadline(e);
-    if (e->n_done > 0 || e->ready || timeout_ms == 0 || deadline <= now) {
+    if (e->n_done > 0 || e->ready || timeout_ms == 0 || deadline <= now)
         run(e, UV_RUN_NOWAIT);
-    } else {
-        if (deadline > now + timeout_ms)
-            deadline = now + timeout_ms;
-        arm(e, deadline);
-        run(e, UV_RUN_ONCE);
-    }
+    else
+        await(e, deadline < now + timeout_ms ? deadline : now + timeout_ms);
     collect(e);
     client_dial_leave_silent(e);
     session_tick(e->session, uv_now(&e->loop));

@@ -63,6 +63,7 @@ struct quoit {
     enum wire_op op;            /* of the result handed to a callback */
     enum wire_result filled;    /* the arena that this result uses, or RESULT_NONE */
     struct arena kept_many;     /* results of the last call with many keys */
+    uint32_t small_bucket;      /* where the last gets of many keys found small values; 0: none */
     struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
 };
 

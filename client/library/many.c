@@ -5,7 +5,8 @@
  *
  * A *window* limits the requests in flight, in number and in bytes, because each request's time-out
  * runs from the moment at which it is queued. The size of values is not known before the first
- * reply, so gets begin with a small window.
+ * reply, so gets begin with a small window. That costs a second round trip, which is saved if the
+ * handle's last gets of many keys, in the same bucket, found small values on a node nearby.
  *
  * A call *stops* when going on is useless: no node can be reached or lets the handle in, nothing
  * has succeeded for a whole time-out, or no more values fit into the results. Requests in flight
@@ -22,6 +23,7 @@
 #define MANY_WINDOW_FIRST 32u /* gets, until a value has come */
 /* Bytes of values in the window: a link of 1 MB/s carries them within the default time-out. */
 #define MANY_WINDOW_BYTES ((size_t)4 << 20)
+#define MANY_NEAR_MS 2u /* a call that ends within this time had a fast link */
 
 struct call;
 
@@ -172,7 +174,7 @@ static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
         note_failure(c, part, result);
         return;
     }
-    c->success_ms = client_uv_clock();
+    c->success_ms = client_uv_now(q->edge);
     if (r->code == QUOIT_NOT_FOUND)
         return;
     c->has_value = true;
@@ -190,9 +192,23 @@ static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
+static uint32_t bucket_of(const struct call *c)
+{
+    return c->options.bucket ? c->options.bucket : BUCKET_DEFAULT;
+}
+
+/* Notes whether the next gets may begin with the whole window. */
+static void note_sizes(const struct call *c, uint64_t took_ms)
+{
+    bool is_small = c->has_value && c->expected_bytes <= MANY_WINDOW_BYTES / MANY_WINDOW;
+
+    c->q->small_bucket = is_small && took_ms <= MANY_NEAR_MS ? bucket_of(c) : 0;
+}
+
 static bool window_has_room(const struct call *c)
 {
-    size_t window = c->op == OP_GET && !c->has_value ? MANY_WINDOW_FIRST : MANY_WINDOW;
+    bool is_known = c->has_value || c->q->small_bucket == bucket_of(c);
+    size_t window = c->op == OP_GET && !is_known ? MANY_WINDOW_FIRST : MANY_WINDOW;
 
     return c->n_in_flight < window && c->in_flight_bytes < MANY_WINDOW_BYTES;
 }
@@ -263,9 +279,10 @@ static int prepare(struct call *c)
 /* Returns the number of keys that failed. */
 static int run(struct call *c)
 {
+    uint64_t began_ms = client_uv_clock();
     int n_failed = 0;
 
-    c->success_ms = client_uv_clock();
+    c->success_ms = began_ms;
     handle_begin_wait(c->q);
     for (size_t i = 0; i < c->n_records; i++) {
         while (!begin(c, i))
@@ -273,6 +290,8 @@ static int run(struct call *c)
     }
     while (c->n_in_flight > 0)
         handle_wait(c->q, on_part);
+    if (c->op == OP_GET)
+        note_sizes(c, client_uv_clock() - began_ms);
     for (size_t i = 0; i < c->n_records; i++) {
         if (c->parts[i].sent_as != i) {
             c->results[i] = c->results[c->parts[i].sent_as];

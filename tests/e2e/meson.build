@@ -72,6 +72,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],
         'python_process': [1, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
+        'python_waits': [1, [quoitd, quoit_exe, python_folder]],
         'python_wheel': [1, [quoitd]],
       }
     endif

@@ -14,15 +14,23 @@ static bool read_part(PyObject *item, Py_ssize_t at, const void **ret, size_t *r
     return true;
 }
 
+static bool read_record(PyObject *item, struct quoit_record *r)
+{
+    Py_ssize_t len;
+
+    if (!PyUnicode_CheckExact(item))
+        return read_part(item, 0, &r->key, &r->key_len) &&
+               read_part(item, 1, &r->sort_key, &r->sort_key_len) &&
+               read_part(item, 2, &r->value, &r->value_len);
+    r->key = PyUnicode_AsUTF8AndSize(item, &len);
+    r->key_len = r->key ? (size_t)len : 0;
+    return r->key != NULL;
+}
+
 static bool read_records(PyObject *items, struct quoit_record *records, Py_ssize_t n)
 {
     for (Py_ssize_t i = 0; i < n; i++) {
-        PyObject *item = PyList_GetItem(items, i);
-        struct quoit_record *r = &records[i];
-
-        if (!read_part(item, 0, &r->key, &r->key_len) ||
-            !read_part(item, 1, &r->sort_key, &r->sort_key_len) ||
-            !read_part(item, 2, &r->value, &r->value_len))
+        if (!read_record(PyList_GetItem(items, i), &records[i]))
             return false;
     }
     return true;

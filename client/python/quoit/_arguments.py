@@ -154,7 +154,7 @@ def place(key: Place) -> tuple[bytes, bytes]:
 def places(keys: Iterable[Place]) -> "list[_native.Item]":
     if isinstance(keys, (str, bytes, bytearray, memoryview)):
         raise TypeError(f"keys must be a list of keys, not one {type(keys).__name__}")
-    return [(key.encode(), b"") if type(key) is str else place(key) for key in keys]
+    return [key if type(key) is str else place(key) for key in keys]
 
 
 def query(key: Data | None, prefix: Data | None, start: Data | None, stop: Data | None,

@@ -154,7 +154,8 @@ class BaseBucket(Generic[Out, In]):
             return failure(result[0], result[1])
         if type(result) is bytes:
             return self._decode(result)
-        return None if result is None else self._record(item[0], item[1], result)
+        key, sort = (item.encode(), b"") if isinstance(item, str) else item[:2]
+        return None if result is None else self._record(key, sort, result)
 
 
 def _request(op: int, key: Data, sort: Data, how: "_native.Options",

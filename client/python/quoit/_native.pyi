@@ -17,7 +17,7 @@ Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of (name, id, kind, ttl_ms).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
-Item: TypeAlias = tuple[bytes, ...]  # key, sort key, and for a put the value
+Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a put the value
 Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bool, bool]  # as struct quoit_query begins
 # Code, sentence, records, partitions that are finished, page token, deletes that failed.
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
