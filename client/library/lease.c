@@ -111,7 +111,13 @@ static void leave(struct quoit_lease *l)
     pthread_mutex_unlock(&l->mutex);
 }
 
-/* Under the mutex. `code`: QUOIT_CONFLICT or -ERR_UNKNOWN_BUCKET, of the handle's last result. */
+/* True if a request that is conditional on the holder was told that the key is not ours. */
+static bool says_broken(int code)
+{
+    return code == QUOIT_CONFLICT || code == -ERR_UNKNOWN_BUCKET;
+}
+
+/* Under the mutex. `code` is such an answer, and the handle's last result. */
 static void note_broken(struct quoit_lease *l, int code)
 {
     uint64_t now_ms = lease_now_ms();
@@ -347,7 +353,7 @@ int quoit_lease_renew(struct quoit_lease *l, struct quoit_result *ret)
         return conclude_lost(l, ret);
     extend(l, l->state.stop_ms, r);
     enter(l);
-    if (r->code == QUOIT_CONFLICT || r->code == -ERR_UNKNOWN_BUCKET) {
+    if (says_broken(r->code)) {
         note_broken(l, r->code);
     } else if (r->code == 0 && l->state.is_lost) {
         conclude_lost(l, r);
@@ -397,7 +403,7 @@ int quoit_lease_release(struct quoit_lease *l, struct quoit_result *ret)
     l->may_hold = delete_key(l, r) < 0;
     enter(l);
     /* After end_ms the key may have expired while this call was waiting. */
-    if (r->code == QUOIT_CONFLICT && was_held && lease_now_ms() < l->state.end_ms)
+    if (says_broken(r->code) && was_held && lease_now_ms() < l->state.end_ms)
         note_broken(l, r->code);
     leave(l);
     return r->code;

@@ -2,26 +2,55 @@
  *
  * It borrows the lease's handle, which knows the ring and has connections that are logged in. A
  * handle of its own would have to find the cluster anew, perhaps during an outage.
+ *
+ * exit() cleans up OpenSSL while other threads still run, and a renewal with TLS would crash then.
+ * So an exit handler first ends the renewals of the whole process. It is set after a handle has
+ * set up OpenSSL, and therefore runs before OpenSSL's own.
  */
+#include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 
 #include "client/library/lease.h"
 
-#define NAP_MS_MAX 1000u /* a wait does not count the time for which the machine is suspended */
+#define NAP_MS_MAX 1000u  /* a wait does not count the time for which the machine is suspended */
+#define EXIT_WAIT_MS 2000 /* a renewal that hangs does not keep the process from ending */
+
+static atomic_bool is_exiting;
+static atomic_int n_renewing; /* threads */
+
+static void end_renewals(void)
+{
+    is_exiting = true;
+    for (int ms = 0; n_renewing > 0 && ms < EXIT_WAIT_MS; ms++)
+        poll(NULL, 0, 1);
+}
+
+static void on_forked(void)
+{
+    n_renewing = 0;
+}
+
+static void watch_exit(void)
+{
+    pthread_atfork(NULL, NULL, on_forked);
+    atexit(end_renewals);
+}
 
 static bool is_ending(void *ctx)
 {
-    return ((struct quoit_lease *)ctx)->is_ending;
+    return is_exiting || ((struct quoit_lease *)ctx)->is_ending;
 }
 
-/* Sleeps until the next renewal is due. False: the thread is to end. */
+/* Sleeps until the next renewal is due. False: the thread is to end. During the exit it sleeps on,
+ * because the end of a thread calls OpenSSL too. */
 static bool await_renewal(struct quoit_lease *l)
 {
     uint64_t now_ms;
 
     pthread_mutex_lock(&l->mutex);
-    while (!l->is_ending && (now_ms = lease_now_ms()) < l->state.renew_ms) {
-        uint64_t left_ms = l->state.renew_ms - now_ms;
+    while (!l->is_ending && ((now_ms = lease_now_ms()) < l->state.renew_ms || is_exiting)) {
+        uint64_t left_ms = is_exiting ? NAP_MS_MAX : l->state.renew_ms - now_ms;
         uint64_t at_ms = clock_ms() + (left_ms < NAP_MS_MAX ? left_ms : NAP_MS_MAX);
         struct timespec at = {.tv_sec = (time_t)(at_ms / 1000),
                               .tv_nsec = (long)(at_ms % 1000 * 1000000)};
@@ -36,8 +65,12 @@ static void *keep(void *ctx)
 {
     struct quoit_lease *l = ctx;
 
-    while (quoit_lease_is_held(l) && await_renewal(l))
-        quoit_lease_renew(l, NULL);
+    while (quoit_lease_is_held(l) && await_renewal(l)) {
+        n_renewing++;
+        if (!is_exiting)
+            quoit_lease_renew(l, NULL);
+        n_renewing--;
+    }
     return NULL;
 }
 
@@ -50,6 +83,7 @@ static void take_back(struct quoit_lease *l)
 
 int quoit_lease_keep(struct quoit_lease *l)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct quoit *q = l->q;
     pthread_condattr_t attributes;
     sigset_t all, before;
@@ -58,6 +92,8 @@ int quoit_lease_keep(struct quoit_lease *l)
     if (handle_is_forked(q) || q->is_lent || q->in_turn || quoit_pending(q) > 0 ||
         l->phase != LEASE_HELD)
         return -ERR_BAD_REQUEST;
+    if (q->session.pool.has_tls)
+        pthread_once(&once, watch_exit);
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_cond_init(&l->wake, &attributes);

@@ -46,9 +46,9 @@ QUOIT_API int quoit_lease_take(struct quoit_lease *lease, uint64_t wait_ms,
 
 /* Starts a thread that renews a lease that was taken, until it is lost, released or freed. The
  * thread takes no signals. It has the lease's handle until quoit_lease_release or quoit_lease_free:
- * do your work with another handle, as this one refuses it. Returns 0, -QUOIT_ERR_NO_MEMORY, or
- * -QUOIT_ERR_BAD_REQUEST: the lease was not taken, or the handle has pending requests or such a
- * thread. */
+ * do your work with another handle, as this one refuses it. The program may exit meanwhile; the key
+ * then expires. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST: the lease was not
+ * taken, or the handle has pending requests or such a thread. */
 QUOIT_API int quoit_lease_keep(struct quoit_lease *lease);
 
 /* In place of that thread: call this at each renew_ms. Blocks until stop_ms at most. Returns 0,

@@ -10,12 +10,14 @@ import ctypes
 import os
 import shlex
 import signal
+import subprocess
 import sys
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from doors import TlsNodes
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, load, n_descriptors, raises
 
@@ -138,6 +140,40 @@ def a_deleted_key_is_a_loss_that_hides_no_other_exception(c):
         equal(bank.get("gone"), b"another")
 
 
+def a_dropped_bucket_is_a_loss(c):
+    def drop(_):
+        c.run("admin", "bucket", "drop", "brief", "--yes")
+        c.all_have(max(map(c.epoch, range(3))))
+
+    with quoit.connect(c.endpoints, timeout=LONG_S) as db:
+        lease = db.create_bucket("brief", kind="strong").lock("x", ttl=LONG_S)
+        c.all_have(max(map(c.epoch, range(3))))
+        raises(quoit.LockLost, "its bucket was dropped", enter, lease, drop)
+
+
+def renewals_end_before_the_exit_cleans_up_openssl(_):
+    program = """if True:
+        import ctypes, sys, threading
+        libc = ctypes.CDLL(None)
+        libc.__cxa_atexit(libc.getchar, None, None)  # the exit's last step waits for the test
+        import quoit
+        lease = quoit.connect(sys.argv[1], tls=sys.argv[2]).bucket("bank").lock("exit", ttl=3)
+        threading.Thread(target=lambda kept: threading.Event().wait(), daemon=True,
+                         args=[lease.__enter__()]).start()
+        print("held", flush=True)
+    """
+    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+        where = f"{c.host}:{c.clients[0]}", c.folder_of("root")
+        with quoit.connect(where[0], tls=where[1], timeout=LONG_S) as db:
+            bank = db.create_bucket("bank", kind="strong")
+            with subprocess.Popen([sys.executable, "-c", program, *where], text=True,
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
+                equal(p.stdout.readline(), "held\n")
+                wait_until("the key has expired", lambda: bank.get("exit") is None)
+                equal(p.poll(), None, "exit code before the last step")
+    equal(p.returncode, 0, "exit code")
+
+
 def a_lock_is_lost_when_no_node_answers(c):
     def await_loss(lease):
         stack.enter_context(c.frozen())
@@ -246,6 +282,7 @@ TESTS = [threads_and_tasks_take_turns_with_growing_tokens,
          a_lock_is_renewed_while_python_cannot_run_and_a_child_leaves_it_alone,
          ctrl_c_leaves_no_lock_behind, a_task_that_is_cancelled_at_any_point_leaves_no_lock_behind,
          a_lock_beyond_the_limit_is_refused, a_lock_outlives_the_only_endpoint,
+         a_dropped_bucket_is_a_loss, renewals_end_before_the_exit_cleans_up_openssl,
          a_lock_is_lost_when_no_node_answers]
 
 if __name__ == "__main__":
