@@ -658,6 +658,7 @@ def a_list_without_the_node_itself_is_joined():
     with Node() as first:
         listed = f"127.0.0.1:{first.port('peers')},127.0.0.1:{free_ports(1)[0]}"
         with Node("--cluster", listed, wait="waiting to be added to the cluster") as later:
+            has(later.log(), "--cluster does not list this node")
             later.stop()
 
 

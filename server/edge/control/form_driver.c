@@ -486,8 +486,11 @@ int form_driver_start(struct form_driver *f, struct control *c)
     int rc = begin(f, c, &config->cluster);
     if (rc < 0)
         return rc;
-    if (f->self_index == f->n)
+    if (f->self_index == f->n) {
+        log_warn(&c->node->log, "--cluster does not list this node, so it can only join", "own=%s",
+                 LOG_STR(c->node->peer_text));
         return begin_joining(f);
+    }
     for (size_t i = 0; i < f->n; i++)
         list[i] = f->peers[i].text;
     control_self(c, &fc.self);
