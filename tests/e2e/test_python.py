@@ -65,7 +65,7 @@ def wrong_arguments_are_refused_in_a_sentence(c, db, k):
     for wrong in (5, None, 1.5, ["a"], {"a": 1}, True):
         raises(TypeError, "a key must be str or bytes-like", db.get, wrong)
         raises(TypeError, "without a codec, a value", db.put, k, wrong)
-    raises(quoit.Invalid, "empty", db.get, "")
+    raises(quoit.Invalid, "the key is empty", db.get, "")
     raises(quoit.Invalid, "401 bytes, and the limit is 400", db.put, "k" * 400, "v", sort="s")
     raises(quoit.Invalid, "the limit is 8388608", db.put, k, bytes((8 << 20) + 1))
     raises(quoit.Invalid, "'most'", db.get, k, consistency="most")
@@ -75,7 +75,8 @@ def wrong_arguments_are_refused_in_a_sentence(c, db, k):
         raises(quoit.Invalid, "ttl must be above 0", db.put, k, "v", ttl=wrong)
     raises(TypeError, "seconds or a timedelta", db.put, k, "v", ttl="10m")
     raises(quoit.Invalid, "time zone", db.put, k, "v", ttl=datetime.now())
-    raises(quoit.Invalid, "strong", db.add, k)
+    has(str(raises(quoit.Invalid, "'default' is of the kind lww", db.add, k)), "create_bucket")
+    raises(quoit.Invalid, "cannot be dropped", db.drop_bucket, "default")
     raises(TypeError, "list of keys", db.get_many, k)
     raises(TypeError, "pairs", db.put_many, ["ab"])
     raises(quoit.Invalid, "at most 65536 keys", db.get_many, [k] * 65537)
@@ -192,7 +193,9 @@ def scans_go_on_from_any_record(c, db, k):
         for scan, taken in ((db.scan(k), n), (db.scan(k, limit=n), None)):
             equal(read(scan, taken) + read(db.scan(k, page=scan.page)), sorts, f"cut at {n}")
     raises(quoit.Invalid, "another query", list, db.scan(k, reverse=True, page=scan.page))
-    raises(quoit.Invalid, "damaged", list, db.scan(k, page="x"))
+    for page in ("x", "a\0b", "\udc80"):
+        raises(quoit.Invalid, "damaged", lambda: list(db.scan(k, page=page)))
+        raises(quoit.Invalid, "damaged", db.count, k, page=page)
     equal((db.count(k), db.count(k, page=scan.page), db.count(prefix=k)), (1300, 276, 1300))
     equal(read(db.scan(prefix=k)), sorts)
     for nothing in ({}, {"key": ""}, {"key": k, "stop": ""}, {"start": "0"}):
@@ -228,7 +231,7 @@ def a_bucket_object_follows_its_name(c, db, k):
     spread()
     check(quoit.BucketInfo(k, "lww", HOUR) in db.buckets(), "listed")
     check(bucket.get_record("a").ttl, "the bucket's time to live")
-    raises(quoit.Refused, "is not strong", db.create_bucket, k, kind="strong")
+    raises(quoit.Invalid, "is not strong", db.create_bucket, k, kind="strong")
     db.set_bucket(k, ttl=None)
     spread()
     check(quoit.BucketInfo(k, "lww", None) in db.buckets(), "changed")
@@ -248,7 +251,9 @@ def without_a_node_calls_are_refused(c):
     address = f"127.0.0.1:{free_port()}"
     for connect in CONNECTS:
         raises(quoit.Invalid, "host:port", connect, "redis://localhost:6379/0")
-        raises(TypeError, "timeout must be seconds", connect, timeout=None)
+        raises(TypeError, "endpoints must be", connect, None)
+        raises(TypeError, "timeout must be seconds", connect, address, timeout=None)
+        raises(TypeError, "password must be str", connect, address, user="shop", password=b"x")
         with connect([address], timeout=0.05) as db:
             for call in (db.ping, lambda: db.put("k", "v"), lambda: db.get_many(["a", "b"]),
                          db.count, lambda: list(db.scan("k")), lambda: db.bucket("b").add("k")):

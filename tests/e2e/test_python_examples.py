@@ -7,18 +7,22 @@
 import array
 import doctest
 import fcntl
+import inspect
+import io
 import os
 import re
+import runpy
 import signal
 import subprocess
 import sys
 import tempfile
 import termios
-from contextlib import ExitStack, chdir, suppress
+from contextlib import ExitStack, chdir, redirect_stdout, suppress
 from pathlib import Path
+from unittest import mock
 
 from doors import TlsNodes
-from harness import START_S, check, equal, main, wait_until
+from harness import START_S, check, equal, has, main, wait_until
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SOURCE = Path(__file__).resolve().parents[2]
@@ -77,6 +81,43 @@ def the_examples_survive_the_death_of_a_node():
             run.finish()
 
 
+def doubtful(write):
+    """The first two calls end with an unknown outcome: the first is done, the second is not."""
+    fates = iter(("done", "not done"))
+
+    def blocking(*args, **options):
+        fate = next(fates, None)
+        result = fate != "not done" and write(*args, **options)
+        if fate:
+            raise quoit.OutcomeUnknown("test")
+        return result
+
+    async def awaited(*args, **options):
+        fate = next(fates, None)
+        result = fate != "not done" and await write(*args, **options)
+        if fate:
+            raise quoit.OutcomeUnknown("test")
+        return result
+
+    return awaited if inspect.iscoroutinefunction(write) else blocking
+
+
+def the_examples_stay_right_after_unknown_outcomes():
+    with quoit.testing.TemporaryNode() as node:
+        for name, module, told in (("sessions", quoit, "has ended the session"),
+                                   ("chat", quoit.aio, "each message is there once"),
+                                   ("rate_limit", quoit, "2 unknown, 15 counted")):
+            with ExitStack() as stack, redirect_stdout(io.StringIO()) as output:
+                for kind, write in [(module.Client, "create_bucket"),
+                                    *((module.Bucket, w) for w in "put delete expire add".split())]:
+                    stack.enter_context(mock.patch.object(kind, write,
+                                                          doubtful(getattr(kind, write))))
+                stack.enter_context(mock.patch("time.sleep"))
+                stack.enter_context(mock.patch("sys.argv", ["", node.endpoints, "", "--rounds=1"]))
+                runpy.run_path(SOURCE / f"client/python/examples/{name}.py", run_name="__main__")
+            has(output.getvalue(), told)
+
+
 def follow(page, addresses):
     """Runs the blocks fenced as `python` and `pycon` in their order, with other addresses than
     those of the page. Returns the names that they have defined, and the page."""
@@ -124,5 +165,6 @@ def each_call_in_the_tables_for_other_stores_works():
 
 
 if __name__ == "__main__":
-    main([the_examples_survive_the_death_of_a_node, the_manual_prints_what_it_says,
+    main([the_examples_survive_the_death_of_a_node,
+          the_examples_stay_right_after_unknown_outcomes, the_manual_prints_what_it_says,
           each_call_in_the_tables_for_other_stores_works], sys.argv[4:])

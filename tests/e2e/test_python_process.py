@@ -222,13 +222,17 @@ def a_program_may_end_in_the_middle_of_calls(_):
         aio = quoit.aio.connect(sys.argv[1], tls=sys.argv[2])
         asyncio.run(aio.get_many(["k"]))
         atexit.register(lambda: print(db.count("k")))
+        def outlive():
+            threading.main_thread().join()
+            print(asyncio.run(aio.count("k")))
+        threading.Thread(target=outlive).start()
     """
     with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
         for _ in range(EXITS):
             done = subprocess.run([sys.executable, "-X", "dev", "-c", program,
                                    f"{c.host}:{c.clients[0]}", c.folder_of("root")],
                                   capture_output=True, text=True, timeout=START_S)
-            equal((done.returncode, done.stdout, done.stderr), (0, "600\n", ""))
+            equal((done.returncode, done.stdout, done.stderr), (0, "600\n600\n", ""))
 
 
 def a_lack_of_descriptors_is_named(c):
@@ -248,6 +252,35 @@ async def tasks_wait_when_the_handle_is_full(c):
         await asyncio.gather(*(db.put("large", bytes(6 << 20)) for _ in range(7)))  # and 32 MiB
         sums = await asyncio.gather(*(db.bucket("bank").add("tasks") for _ in range(200)))
         equal(sorted(sums), list(range(1, 201)))
+
+
+async def a_task_that_gets_no_turn_in_time_is_refused(c):
+    async with connect(c, quoit.aio, pool_size=1) as db:
+        await db.ping()
+        await db.count("rows")
+        with c.frozen():
+            busy = asyncio.gather(db.count("rows"), *(db.get("absent") for _ in range(4096)))
+            await asyncio.sleep(0)
+            async with asyncio.timeout(LONG_S / 2):
+                errors = await asyncio.gather(db.put("no turn", "v", timeout=0.05),
+                                              db.put_many({"no turn": "v"}, timeout=0.05),
+                                              return_exceptions=True)
+        equal([(type(e), e.code) for e in errors], [(quoit.Unavailable, "FULL")] * 2)
+        await busy
+        equal((await db.get_many(["no turn"]), await db.get("no turn")), ([None], None))
+
+
+async def a_write_that_has_left_the_backlog_is_not_refused(c):
+    async with connect(c, quoit.aio) as db:
+        await db.ping()
+        with c.frozen():
+            busy = [asyncio.ensure_future(db.get("absent")) for _ in range(4096)]
+            write = asyncio.ensure_future(db.put("k", "v", timeout=1))
+            await asyncio.sleep(0)
+            for task in busy:
+                task.cancel()
+            await asyncio.wait([write])
+        equal(type(write.exception()), quoit.OutcomeUnknown)
 
 
 async def a_cancelled_call_stops_and_its_answer_reaches_nobody(c):
@@ -337,6 +370,30 @@ def one_client_serves_several_loops_and_a_forked_child(c):
     asyncio.run(db.close())
 
 
+def a_child_may_close_all_descriptors_and_use_their_numbers(c):
+    db, aio = connect(c), connect(c, quoit.aio)
+
+    def as_a_daemon():
+        os.closerange(3, 200)
+        files = [os.open(os.devnull, os.O_RDONLY) for _ in range(200)]
+        equal((db.get("absent"), asyncio.run(aio.get("absent"))), (None, None))
+        gc.collect()
+        check(all(os.path.samestat(os.fstat(file), os.stat(os.devnull)) for file in files), "files")
+
+    db.ping()
+    asyncio.run(aio.ping())
+    gc.collect()  # what other tests have left must not close its files in the child
+    if (pid := os.fork()) == 0:
+        try:
+            as_a_daemon()
+            os._exit(0)
+        finally:
+            os._exit(1)
+    equal(exit_code(pid), 0)
+    db.close()
+    asyncio.run(aio.close())
+
+
 class Mallinfo(ctypes.Structure):
     _fields_ = [(name, ctypes.c_size_t) for name in
                 "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks last".split()]
@@ -413,7 +470,10 @@ TESTS = [threads_share_a_few_handles_and_get_their_own_answers,
          a_forked_child_goes_on_with_the_client_and_its_scans,
          a_program_may_end_in_the_middle_of_calls, a_lack_of_descriptors_is_named,
          one_client_serves_several_loops_and_a_forked_child,
+         a_child_may_close_all_descriptors_and_use_their_numbers,
          *map(in_loop, [tasks_wait_when_the_handle_is_full,
+                        a_task_that_gets_no_turn_in_time_is_refused,
+                        a_write_that_has_left_the_backlog_is_not_refused,
                         a_cancelled_call_stops_and_its_answer_reaches_nobody,
                         a_cancelled_write_that_has_not_left_is_never_sent,
                         a_scan_goes_on_after_its_task_was_cancelled,

@@ -73,6 +73,8 @@ def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
         raise TypeError(f"endpoints must be 'host:port', or a list of such, not {endpoints!r}")
     if isinstance(tls, bool):
         raise TypeError("tls must be the folder of the certificates, or None, not bool")
+    if not isinstance(user, str | None) or not isinstance(password, str | None):
+        raise TypeError("user and password must be str or None")
     if tls == "":
         raise invalid("tls is empty: give the folder of the certificates, or None")
     # Handles are opened later too, when the process may have another working directory.
@@ -166,6 +168,13 @@ def query(key: Data | None, prefix: Data | None, start: Data | None, stop: Data 
             raise invalid(f"{name} is empty")
     return (given.get("key", b""), given.get("prefix", b""), given.get("start", b""),
             given.get("stop", b""), bool(reverse), keys_only)
+
+
+def page_token(page: str | None) -> str | None:
+    """Refuses what cannot be handed to the library, which checks the rest."""
+    if isinstance(page, str) and not page.isprintable():
+        raise invalid("the page token is damaged")
+    return page or None
 
 
 def deadline_ms(deadline: Seconds | None) -> int:

@@ -105,11 +105,12 @@ class BaseBucket(Generic[Out, In]):
               deadline: Seconds | None, how: "_native.Options") -> Task:
         return (self._name, how, query,
                 0 if limit is None else _arguments.whole(limit, "limit", 1, 2**63 - 1),
-                _arguments.deadline_ms(deadline), page, _nothing if query[5] else self._decode)
+                _arguments.deadline_ms(deadline), _arguments.page_token(page),
+                _nothing if query[5] else self._decode)
 
     def _count(self, query: "_native.Query", page: str | None, deadline: Seconds | None,
                how: "_native.Options") -> Sweep:
-        return False, how, query, _arguments.deadline_ms(deadline), page or None
+        return False, how, query, _arguments.deadline_ms(deadline), _arguments.page_token(page)
 
     def _delete_range(self, key: Data | None, prefix: Data | None, start: Data | None,
                       stop: Data | None, deadline: Seconds | None,

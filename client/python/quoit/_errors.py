@@ -53,8 +53,8 @@ class Denied(Refused):
 
 
 class Invalid(Refused, ValueError):
-    """The call cannot succeed as it is: an argument is beyond its limit, the bucket is not strong,
-    or the value is no counter."""
+    """The call cannot succeed as it is: an argument is beyond its limit, the bucket is not strong
+    or exists with another definition, or the value is no counter."""
 
 
 class LockTimeout(Refused):
@@ -90,7 +90,8 @@ _CLASSES: dict[str, type[Error]] = {
     "UNKNOWN_BUCKET": NoSuchBucket,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),
     **dict.fromkeys(("BAD_REQUEST", "CONFIG", "KEY_EMPTY", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
-                     "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW"), Invalid),
+                     "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW", "REFUSED"),
+                    Invalid),
     **dict.fromkeys(("UNREACHABLE", "DEADLINE", "NO_QUORUM", "OVERLOADED", "TOO_MANY_CONNECTIONS",
                      "CLOCK", "NOT_OWNER", "NOT_YET", "NOT_READY", "SHUTTING_DOWN", "NO_MEMORY",
                      "FULL", "SLOW"), Unavailable),
@@ -100,7 +101,14 @@ _CLASSES: dict[str, type[Error]] = {
 def failure(code: int, text: str) -> Error:
     """The exception for a negative code of the library."""
     name = _native.error_name(code)
-    return _CLASSES.get(name, Refused)(text, name)
+    return _CLASSES.get(name, Refused)("the key is empty" if name == "KEY_EMPTY" else text, name)
+
+
+def name_bucket(error: Error, name: str) -> None:
+    """Completes a sentence of the library, which knows a bucket only by its id."""
+    if error.code == "NOT_STRONG":
+        error.args = (f"this needs a strong bucket, and {name!r} is of the kind lww; nothing was "
+                      "written. Use one that create_bucket(name, kind='strong') has made",)
 
 
 def invalid(text: str) -> Invalid:
@@ -109,6 +117,11 @@ def invalid(text: str) -> Invalid:
 
 def closed() -> Refused:
     return Refused("the client is closed", "CLOSED")
+
+
+def no_turn(pool_size: int) -> Unavailable:
+    return Unavailable(f"other calls have used all of pool_size={pool_size} for the whole timeout; "
+                       "nothing was sent", "FULL")
 
 
 def partial(progress: "_native.Progress", count: int) -> Error:

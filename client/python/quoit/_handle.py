@@ -11,7 +11,8 @@ from typing import Any, TypeAlias, TypeVar
 
 from . import _native
 from ._arguments import Config, bucket_order
-from ._errors import Invalid, NoSuchBucket, Refused, Unavailable, closed, failure, invalid, partial
+from ._errors import (Invalid, NoSuchBucket, Refused, Unavailable, closed, failure, invalid,
+                      name_bucket, partial)
 
 T = TypeVar("T")
 # Takes a handle, the id of a bucket and a task. A task is a tuple whose second item is the options.
@@ -69,11 +70,12 @@ class Handle(_native.Handle):
         try:
             return work(self, known or self._find(name, task[1]), task)
         except Refused as error:
+            name_bucket(error, name)
             if not known or not self.drop_id(name, error):
                 raise
-            if (found := self._find(name, task[1])) == known:
+            if self._find(name, task[1]) == known:
                 raise
-        return work(self, found, task)
+        return self.in_bucket(name, work, task)
 
     def _find(self, name: str, options: "_native.Options") -> int:
         return self.note_bucket(name, self.call(0, find_request(name, options)))

@@ -2,13 +2,18 @@
 
 Each event loop that uses a client has a *driver*: one handle, whose descriptor the loop watches.
 The requests that tasks make in one turn of the loop leave with one poll. When the handle is full,
-further requests wait in a backlog, and their timeouts begin when they leave it.
+further requests wait in a backlog.
 
 Many keys, scans, counts and range deletes exist only as blocking calls. They run on the driver's
 threads, with handles of the pool.
+
+As in the pool, a call waits for its turn for up to its timeout, and is then refused. Otherwise a
+cluster that does not answer would let the waiting calls grow without limit.
 """
 
 import asyncio
+import os
+import weakref
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -17,7 +22,7 @@ from threading import Event, Thread
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
-from ._errors import Refused, closed
+from ._errors import Refused, closed, name_bucket, no_turn
 from ._handle import Handle, checked, find_request
 from ._pool import Pool
 
@@ -25,20 +30,34 @@ T = TypeVar("T")
 Waiter: TypeAlias = "asyncio.Future[_native.Answer]"
 
 _CLOSED = (-_native.ERR_CLOSED, "", 0, 0, 0, 0, None)
+_FULL = (-_native.ERR_FULL, "other tasks have had too many requests in flight for the whole "
+         "timeout; nothing was sent", 0, 0, 0, 0, None)
 _LOST = (-_native.ERR_UNKNOWN_OUTCOME, "out of memory for the answer", 0, 0, 0, 0, None)
+
+_DRIVERS: "set[weakref.ref[Driver]]" = set()
 
 
 class Driver:
     def __init__(self, loop: asyncio.AbstractEventLoop, pool: Pool) -> None:
-        self.loop, self.pid = loop, _native.pid()
+        self.loop, self.pid, self._pool = loop, _native.pid(), pool
         self.handle = Handle()
         self.handle.connect(pool.config)
         self._threads = ThreadPoolExecutor(pool.size, "quoit")
-        self._backlog: deque[tuple[int, _native.Request, Waiter]] = deque()
+        self._backlog: deque[tuple[int, _native.Request, Waiter, asyncio.TimerHandle]] = deque()
         self._finding: dict[tuple[str, int], Waiter] = {}  # by name and timeout
         self._timer: asyncio.TimerHandle | None = None
         self._is_due = False  # a poll is scheduled
         loop.add_reader(self.handle.fileno(), self._on_readable)
+        _DRIVERS.add(weakref.ref(self, _DRIVERS.discard))
+
+    def leave_to_parent(self) -> None:
+        """In a forked child, which shares the loop's epoll. The descriptor is closed before the
+        loop forgets it, so that the parent's loop goes on watching it."""
+        with suppress(RuntimeError):  # closed already, or in a call of another thread
+            descriptor = self.handle.fileno()
+            self.handle.is_closed = True
+            self.handle.close()
+            self.loop.remove_reader(descriptor)
 
     def close(self) -> None:
         """Runs in the loop, or after the loop was closed."""
@@ -50,7 +69,7 @@ class Driver:
         self._threads.shutdown(wait=False)
         if self._timer:
             self._timer.cancel()
-        answers = self.handle.poll()[0] + [(waiter, _CLOSED) for _, _, waiter in self._backlog]
+        answers = self.handle.poll()[0] + [(waiter, _CLOSED) for _, _, waiter, _ in self._backlog]
         self._backlog.clear()
         if not self.loop.is_closed():
             _deliver(answers)
@@ -62,6 +81,7 @@ class Driver:
         try:
             return checked(await waiter)
         except Refused as error:
+            name_bucket(error, name)
             if not known or not self.handle.drop_id(name, error):
                 raise
             if await self._find(name, request[1]) == known:
@@ -81,20 +101,35 @@ class Driver:
             self._finding[key].add_done_callback(lambda _: self._finding.pop(key))
         return self.handle.note_bucket(name, await asyncio.shield(self._finding[key]))
 
-    async def on_thread(self, work: Callable[..., T], *args: Any) -> T:
+    async def on_thread(self, options: "_native.Options", work: Callable[..., T], *args: Any) -> T:
         """Calls work(*args, stop), where the event `stop` is set when the task is cancelled."""
         stop = Event()
         try:
-            return await self.loop.run_in_executor(self._threads, work, *args, stop)
+            job = self._threads.submit(work, *args, stop)
+        except RuntimeError as error:  # once the main thread has ended, no executor takes work
+            if "interpreter shutdown" not in str(error):
+                raise
+            return await to_its_end(lambda: work(*args, stop), stop.set)
+        ended = asyncio.wrap_future(job)
+        try:
+            await asyncio.wait([ended], timeout=self._timeout_s(options))
+            if job.cancel():  # only one that has not begun
+                raise no_turn(self._pool.size)
+            return await ended
         finally:
             stop.set()
+            ended.cancel()
+
+    def _timeout_s(self, options: "_native.Options") -> float:
+        return (options[1] or self._pool.config.timeout_ms) / 1000
 
     def _submit(self, bucket: int, request: "_native.Request") -> Waiter:
         waiter = self.loop.create_future()
         if self.handle.is_closed:
             waiter.set_result(_CLOSED)
         elif self._backlog or not self._try(bucket, request, waiter):
-            self._backlog.append((bucket, request, waiter))
+            timer = self.loop.call_later(self._timeout_s(request[1]), _deliver, [(waiter, _FULL)])
+            self._backlog.append((bucket, request, waiter, timer))
         return waiter
 
     def _try(self, bucket: int, request: "_native.Request", waiter: Waiter) -> bool:
@@ -130,8 +165,10 @@ class Driver:
         elif wait_ms > 0:
             self._wake_at(self.loop.time() + wait_ms / 1000)
         while answers and self._backlog:
-            if not self._backlog[0][2].done() and not self._try(*self._backlog[0]):
+            bucket, request, waiter, timer = self._backlog[0]
+            if not waiter.done() and not self._try(bucket, request, waiter):
                 break
+            timer.cancel()  # it would tell of a write that has left that nothing was sent
             self._backlog.popleft()
 
     def _wake_at(self, when: float) -> None:
@@ -149,8 +186,8 @@ def _deliver(answers: "list[tuple[Any, _native.Answer | None]]") -> None:
             waiter.set_result(answer or _LOST)
 
 
-async def to_its_end(work: Callable[[], None], hurry: Callable[[], None]) -> None:
-    """Runs the work of a lock on a thread of its own, as it may wait without limit. Cancelling the
+async def to_its_end(work: Callable[[], T], hurry: Callable[[], None]) -> T:
+    """Runs the work on a thread of its own: that of a lock may wait without limit. Cancelling the
     task calls `hurry`, and takes effect when the work has ended."""
     def run() -> None:
         try:
@@ -158,9 +195,9 @@ async def to_its_end(work: Callable[[], None], hurry: Callable[[], None]) -> Non
         except BaseException as error:
             outcome.set_exception(error)
 
-    outcome: Future[None] = Future()
+    outcome: Future[T] = Future()
     ended, cancelled = asyncio.wrap_future(outcome), None
-    Thread(target=run, name="quoit lock", daemon=True).start()
+    Thread(target=run, name="quoit", daemon=True).start()
     while not ended.done():
         try:
             await asyncio.wait([ended])
@@ -171,6 +208,7 @@ async def to_its_end(work: Callable[[], None], hurry: Callable[[], None]) -> Non
                 hurry()
     if failed := ended.exception() or cancelled:
         raise cancelled or failed
+    return ended.result()
 
 
 class Drivers:
@@ -217,3 +255,12 @@ class Drivers:
             else:
                 with suppress(RuntimeError):  # closed just now
                     loop.call_soon_threadsafe(driver.close)
+
+
+def _leave_all() -> None:
+    for ref in _DRIVERS.copy():
+        if driver := ref():
+            driver.leave_to_parent()
+
+
+os.register_at_fork(after_in_child=_leave_all)  # at once, for the same reason as in _pool.py

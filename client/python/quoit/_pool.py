@@ -23,7 +23,7 @@ from typing import Any, TypeVar
 
 from . import _native
 from ._arguments import Config, whole
-from ._errors import Unavailable, closed
+from ._errors import closed, no_turn
 from ._handle import Handle, Work
 
 T = TypeVar("T")
@@ -147,8 +147,7 @@ class Pool:
             while (handle := self._find() if box.empty() else box.get()) is None:
                 left_s = end - time.monotonic()
                 if left_s <= 0 or (stop and stop.is_set()):
-                    raise Unavailable(f"other calls have used all of pool_size={self.size} for "
-                                      "the whole timeout; nothing was sent", "FULL")
+                    raise no_turn(self.size)
                 with suppress(Empty):
                     return box.get(timeout=min(left_s, LOOK_S))
             return handle

@@ -42,7 +42,7 @@ class Scan(BaseScan[Out]):
     async def __anext__(self) -> Record[Out]:
         if self._must_fetch():
             try:
-                self._adopt(await self._drivers.get().on_thread(self._fetch))
+                self._adopt(await self._drivers.get().on_thread(self._options, self._fetch))
             finally:
                 self._is_fetching = False
         record = self._take()
@@ -78,7 +78,7 @@ class Bucket(BaseBucket[Out, In]):
         self._drivers = drivers
 
     async def _run(self, work: _handle.Work[V], task: Any) -> V:
-        return await self._drivers.get().on_thread(self._pool.run, self._name, work, task)
+        return await self._drivers.get().on_thread(task[1], self._pool.run, self._name, work, task)
 
     async def _call(self, request: "_native.Request") -> "_native.Answer":
         return self._written(request, await self._drivers.get().call(self._name, request))
