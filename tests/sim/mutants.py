@@ -156,6 +156,9 @@ PURGE_MUTANTS = [
 # among UNIT_TESTS that fails.
 UNIT_MUTANTS = [
     # found by the simulator
+    ("a refused seal ends the time limit of an earlier one", "server/core",
+     "f->damaged || !f->repeats_seal", "true"),
+    # found by the simulator
     ("a slot forgets a write that repair had brought and a get has counted", "server/core",
      " || done->outcome == OUTCOME_DUPLICATE) && p->counts", ") && p->counts"),
     # found by the simulator
@@ -264,7 +267,7 @@ UNIT_MUTANTS = [
 
 UNIT_TESTS = ["test_coordinator", "test_replica", "test_core_values", "test_purge", "test_floor",
               "test_register", "test_register_voters", "test_fill", "test_antientropy",
-              "test_coordinator_ring"]
+              "test_coordinator_ring", "test_fill_faults"]
 
 # Slots that change hands: caught with --moves.
 MOVE_MUTANTS = [

@@ -61,6 +61,8 @@ static void note(struct world *w, uint8_t from, uint8_t to)
         note(w, from, FILL_STAGE_WAIT);
         from = FILL_STAGE_WAIT;
     }
+    if (from == FILL_STAGE_WAIT && to == FILL_STAGE_STUCK) /* too rare to be demanded by itself */
+        from = FILL_STAGE_COPY;
     for (uint32_t i = 0; i < N_TURNS; i++)
         if (turns[i].from == from && turns[i].to == to) {
             w->stats.turns[i]++;

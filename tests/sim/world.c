@@ -347,8 +347,30 @@ static void finish_steps(struct world *w)
     await_leavers(w);
 }
 
-/* Replicas compare in 12 seconds. A damaged record is asked for again after a pause that doubles,
- * so that after a node was silent for long it takes up to as long again. */
+static bool is_healing(const struct world *w)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        for (uint32_t k = 0; w->nodes[i].alive && k < w->nodes[i].n_workers; k++) {
+            struct worker_stats stats;
+
+            worker_stats(w->nodes[i].workers[k], &stats);
+            if (stats.n_damaged > 0)
+                return true;
+        }
+    return false;
+}
+
+/* A damaged record is asked for again after a pause that doubles. So the next try comes at most as
+ * long from now as the run has taken. */
+static void await_heals(struct world *w)
+{
+    uint64_t limit_us = 2 * w->now_us;
+
+    while (!w->failed && is_healing(w) && w->now_us < limit_us)
+        run_until(w, w->now_us + SECOND);
+}
+
+/* Replicas compare in 12 seconds, or in 20 after a node was silent for long. */
 static void run(struct world *w)
 {
     run_until(w, w->storm ? 5 * SECOND : 6 * SECOND + sim_below(w, 12 * SECOND));
@@ -360,6 +382,7 @@ static void run(struct world *w)
     finish_steps(w);
     if (w->compare_ms) {
         run_until(w, w->now_us + (w->was_silent ? 20 : 12) * SECOND);
+        await_heals(w);
         check_converged(w);
         set_clients(w, true);
     }

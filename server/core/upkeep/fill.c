@@ -314,8 +314,10 @@ void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
     if (msg->error) { /* most likely the source does not have the ring yet */
         f->damaged = msg->error == ERR_CORRUPT;
         if (f->stage == FILL_STAGE_SEAL && (f->damaged || msg->error == ERR_NOT_YET)) {
-            fill_enter(w, f, FILL_STAGE_WAIT); /* the source still serves: no time limit applies */
-            f->sealed_ms = 0;
+            fill_enter(w, f, FILL_STAGE_WAIT);
+            /* A sealed source says NOT_YET too, while it lacks our fence version. */
+            if (f->damaged || !f->repeats_seal)
+                f->sealed_ms = 0; /* the source still serves: no time limit applies */
             w->fills->was_refused = true;
         }
         later(w, f, f->damaged ? FILL_TELL_MS : FILL_AGAIN_MS);
@@ -607,6 +609,7 @@ static void go_on(struct worker *w, struct fill *f, struct effects *out)
         wait_to_seal(w, f);
         break;
     case FILL_STAGE_SEAL:
+        f->repeats_seal = f->sealed_ms != 0;
         f->sealed_ms = f->sealed_ms ? f->sealed_ms : w->now_ms;
         memset(f->n_whole, 0, sizeof f->n_whole);
         ask(w, f, FILL_SEAL, out);

@@ -134,6 +134,7 @@ struct fill {
     uint64_t compare_ms; /* no comparison begins before this time */
     bool damaged;        /* a record of the source is damaged, and must be healed first */
     bool floors_changed; /* floors or promise have risen since they were noted on disk */
+    bool repeats_seal;   /* MOVE: the source may have been sealed before the last request */
     uint64_t sealed_ms;  /* MOVE: since when the source may be sealed; 0: it is not */
     uint8_t n_whole[LIMIT_SLOTS_MAX]; /* complete comparisons, per source slot */
     uint32_t n_read[LIMIT_SLOTS_MAX]; /* leading leaves that were pulled, per source slot */

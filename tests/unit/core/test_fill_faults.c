@@ -285,6 +285,49 @@ static void a_target_that_comes_back_knows_that_its_source_is_sealed(void **stat
     cluster_free(c);
 }
 
+static enum cluster_fate lose_fill_replies(struct cluster *c, uint32_t from, uint32_t to,
+                                           const struct wire_peer *msg)
+{
+    return msg->type == PEER_FILL_REPLY ? CLUSTER_LOSE : CLUSTER_CARRY;
+}
+
+/* The source lacks the target's newest fence, and refuses the request to seal. Returns the phase of
+ * the target once the time limit of a sealed slot is over. */
+static uint32_t phase_after_a_refused_seal(bool is_sealed_before)
+{
+    struct scene s = scene_new();
+    struct cluster *c = s.c;
+    struct draft d;
+    uint32_t phase;
+
+    begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);
+    cluster_publish_all(c);
+    await_phase(c, s.to, FILL_CAUGHT_UP);
+    if (is_sealed_before) {
+        c->fate = lose_fill_replies;
+        permit(c, s.to, 1000);
+        await_phase(c, s.to, FILL_SEALED);
+        c->fate = NULL;
+    }
+    draft_begin(c, 0, &d);
+    d.steps[d.wire.n_steps++] = (struct wire_step){STEP_MOVE, 0, s.slot, s.to, MOVED};
+    d.fence[0]++;
+    draft_decide(c, &d);
+    cluster_publish(c, s.to);
+    permit(c, s.to, 1000);
+    cluster_pass(c, FILL_FINAL_MS + 2 * FILL_TELL_MS);
+    assert_int_equal(c->refusals[PEER_FILL_REPLY], ERR_NOT_YET);
+    phase = c->filling[s.to].phase;
+    cluster_free(c);
+    return phase;
+}
+
+static void a_refused_seal_does_not_end_the_time_limit_of_an_earlier_one(void **state)
+{
+    assert_int_equal(phase_after_a_refused_seal(true), FILL_STUCK);
+    assert_int_equal(phase_after_a_refused_seal(false), FILL_COPYING);
+}
+
 static void a_target_whose_disk_hangs_gives_up(void **state)
 {
     struct scene s = scene_new();
@@ -388,6 +431,7 @@ int main(void)
         cmocka_unit_test(copying_is_moderate_while_there_are_clients),
         cmocka_unit_test(copying_never_rests_below_its_least),
         cmocka_unit_test(a_target_that_comes_back_knows_that_its_source_is_sealed),
+        cmocka_unit_test(a_refused_seal_does_not_end_the_time_limit_of_an_earlier_one),
         cmocka_unit_test(a_target_whose_disk_hangs_gives_up),
         cmocka_unit_test(no_floor_is_agreed_upon_while_a_slot_moves),
         cmocka_unit_test(an_attempt_begins_when_the_one_before_has_written_all),
