@@ -162,6 +162,8 @@ static inline struct pool_target *pool_target_of(const struct pool *p, uint32_t 
 
 static inline struct pool_conn *pool_conn(const struct pool *p, uint32_t conn)
 {
+    if (p->lanes == 1) /* the usual case, and a division is slow */
+        return p->targets[conn]->conns;
     return &p->targets[conn / p->lanes]->conns[conn % p->lanes];
 }
 
