@@ -17,6 +17,7 @@ from harness import check, equal, run_all, wait_until
 from pages import Shell, blocks, examples, matches
 
 QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
+PACKAGE = QUOIT.parent / "python"  # built where the headers of Python are found
 # This test runs after these commands, in the build that they have made.
 BUILDING = ("scripts/setup", "meson setup")
 # These need every node to have heard of the last change, which a reader is too slow to notice.
@@ -87,6 +88,13 @@ def other_output_than_that_of_the_page_is_noticed(_):
 def five_commands_lead_from_a_clone_to_a_value(reader):
     equal(len(examples(SOURCE / "README.md", "First commands")), 5, "commands")
     reader.follow("README.md", "First commands")
+
+
+def the_first_screen_shows_python(reader):
+    program, = blocks(SOURCE / "README.md", "python")["First commands"]
+    (reader.root / "first.py").write_text(program)
+    equal(reader.output(f"PYTHONPATH='{PACKAGE}' {sys.executable} -B first.py").strip(), "b'Ada'")
+    reader.output("build/client/quoit del session:7")
 
 
 def the_program_of_the_library_compiles_and_runs(reader):
@@ -190,7 +198,7 @@ def no_example_of_these_pages_was_left_out(reader):
 
 def main():
     tests = [other_output_than_that_of_the_page_is_noticed,
-             five_commands_lead_from_a_clone_to_a_value,
+             five_commands_lead_from_a_clone_to_a_value, the_first_screen_shows_python,
              the_program_of_the_library_compiles_and_runs,
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
              buckets_are_made_used_and_dropped,
@@ -201,6 +209,8 @@ def main():
              a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]
+    if not (PACKAGE / "quoit").exists():
+        tests.remove(the_first_screen_shows_python)
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
         reader = Reader(Path(scratch))
         try:
