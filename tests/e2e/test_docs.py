@@ -92,8 +92,9 @@ def five_commands_lead_from_a_clone_to_a_value(reader):
 
 def the_first_screen_shows_python(reader):
     program, = blocks(SOURCE / "README.md", "python")["First commands"]
-    (reader.root / "first.py").write_text(program)
-    equal(reader.output(f"PYTHONPATH='{PACKAGE}' {sys.executable} -B first.py").strip(), "b'Ada'")
+    (reader.root / "first.py").write_text(reader.localized(program))
+    (reader.root / "site").symlink_to(PACKAGE)
+    equal(reader.output("PYTHONPATH=site /usr/bin/python3 -B first.py").strip(), "b'Ada'")
     reader.output("build/client/quoit del session:7")
 
 
