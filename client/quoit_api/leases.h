@@ -63,7 +63,7 @@ QUOIT_API bool quoit_lease_is_held(struct quoit_lease *lease);
 struct quoit_lease_state {
     size_t size;  /* sizeof(struct quoit_lease_state), set by the program */
     bool is_lost; /* it was not renewed in time, or its key went, before it was released */
-    /* Of the write that took the lock. Its hlc is the fencing token: higher for each later holder. */
+    /* Of the write that took the lock. Its hlc is the fencing token: later holders' are higher. */
     struct quoit_version version;
     /* Milliseconds of CLOCK_BOOTTIME, which goes on while the machine is suspended: when to renew;
      * when the lease is lost without a renewal; by when the work must have ended then. */

@@ -64,7 +64,7 @@ def values_come_back_as_bytes_and_an_absent_key_is_none(c, db, k):
 def wrong_arguments_are_refused_in_a_sentence(c, db, k):
     for wrong in (5, None, 1.5, ["a"], {"a": 1}, True):
         raises(TypeError, "a key must be str or bytes-like", db.get, wrong)
-        raises(TypeError, "without a codec, a value", db.put, k, wrong)
+        raises(TypeError, "without a codec such as 'json', a value", db.put, k, wrong)
     raises(quoit.Invalid, "the key is empty", db.get, "")
     raises(quoit.Invalid, "401 bytes, and the limit is 400", db.put, "k" * 400, "v", sort="s")
     raises(quoit.Invalid, "the limit is 8388608", db.put, k, bytes((8 << 20) + 1))
@@ -74,6 +74,7 @@ def wrong_arguments_are_refused_in_a_sentence(c, db, k):
     for wrong in (0, -HOUR, float("nan"), 10**400):
         raises(quoit.Invalid, "ttl must be above 0", db.put, k, "v", ttl=wrong)
     raises(TypeError, "seconds or a timedelta", db.put, k, "v", ttl="10m")
+    raises(quoit.Invalid, "timestamp", db.put, k, "v", ttl=datetime.now().timestamp() + 60)
     raises(quoit.Invalid, "time zone", db.put, k, "v", ttl=datetime.now())
     has(str(raises(quoit.Invalid, "'default' is of the kind lww", db.add, k)), "create_bucket")
     raises(quoit.Invalid, "cannot be dropped", db.drop_bucket, "default")
@@ -137,6 +138,7 @@ def a_condition_that_fails_tells_the_present_record(c, db, k):
     raises(quoit.Conflict, second, bank.delete, k, if_version=first)
     bank.put(k, "c", if_version=int(second[:16], 16))
     raises(quoit.Invalid, "one of", bank.put, k, "x", if_absent=True, if_value="c")
+    raises(TypeError, "a record's `version`", bank.put, k, "x", if_version=bank.get_record(k))
     raises(quoit.Invalid, "not the version", bank.put, k, "x", if_version="7")
     equal([bank.swap(k, ""), bank.pop(k), bank.pop(k), bank.swap(k, "d")], [b"c", b"", None, None])
     equal([bank.delete(k, if_value="d"), bank.delete(k)], [True, False])

@@ -45,6 +45,7 @@ NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"")
 
 _LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
 _KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
+_TIMESTAMP_S = 10**9  # 31 years: whoever means so long a life gives a timedelta
 _VERSION = re.compile(r"([0-9a-f]{16})-([0-9a-f]{16})")
 
 
@@ -133,10 +134,15 @@ def life(ttl: Ttl | None) -> "_native.Life":
         if ttl.utcoffset() is None:
             raise invalid("ttl is a datetime without a time zone: give it one, such as UTC")
         return 0, max(1, round(ttl.timestamp() * 1000)), False
+    if isinstance(ttl, (int, float)) and _TIMESTAMP_S <= ttl <= _native.TTL_MS_MAX / 1000:
+        raise invalid(f"ttl={ttl} looks like a timestamp: give seconds from now, or a datetime")
     return (0, 0, True) if ttl == FOREVER else (to_ms(ttl, "ttl", _native.TTL_MS_MAX), 0, False)
 
 
 def if_version(version: str | int) -> "_native.Condition":
+    if not isinstance(version, (str, int)):
+        raise TypeError("if_version must be a record's `version`, a fencing token or None, not "
+                        + type(version).__name__)
     if not isinstance(version, str):
         return _native.IF_VERSION, whole(version, "if_version", 1, 2**64 - 1), 0, b""
     halves = _VERSION.fullmatch(version)

@@ -235,11 +235,13 @@ class Bucket(BaseBucket[Out, In]):
     def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
              timeout: Seconds | None = None) -> Lease:
         """Holds the lock of this name for a `with` block; needs a strong bucket. The lock is the
-        key `name`, as for `quoit lock`. It is not reentrant, and a forked child does not hold it.
+        key `name`, as for `quoit lock`, so keep no data under that key. It is not reentrant, and a
+        forked child does not hold it.
 
         ttl: frees the lock after a crash; at least 3 seconds. A thread of the library renews it,
             also while Python is busy.
         wait: raise LockTimeout if the lock is not free in this time. 0: one try. None: no limit.
+            A cluster that cannot be used at the first try raises Unavailable.
 
         Nothing stops the block when the lock is lost: look at `is_held` between steps, and guard
         writes with `token`. Leaving the block then raises LockLost, or adds a note to the block's
@@ -319,7 +321,8 @@ def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | 
             pool_size: int = SIZE_DEFAULT) -> Client:
     """Returns a client. It connects with its first call, and again whenever that is needed.
 
-    endpoints: any nodes of the cluster, as "host:port,host:port" or as a list.
+    endpoints: any nodes of the cluster, as "host:port,host:port" or as a list. Name two or three,
+        so that one may fail.
     tls: a folder with ca.crt, and for a login by certificate with tls.crt and tls.key.
     user, password: a login by password. Without `tls` it is sent to loopback addresses only.
     consistency, timeout: for calls that name none.

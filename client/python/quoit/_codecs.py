@@ -56,5 +56,5 @@ def find(codec: str | Codec[Any] | None) -> Codec[Any] | None:
 
 def encode(codec: Codec[Any] | None, value: Any) -> bytes:
     if codec is None:
-        return to_bytes(value, "without a codec, a value")
+        return to_bytes(value, "without a codec such as 'json', a value")
     return to_bytes(codec.dumps(value), "the result of the codec's dumps")
