@@ -80,8 +80,9 @@ def n_descriptors():
 def n_unread(port):
     """Bytes that were sent to a node's port, and that it has not read."""
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    return sum(int(row[4].split(":")[1], 16) for row in rows
-               if row[1].endswith(f":{port:04X}") and row[3] == "01")
+    by_peer = {row[2]: int(row[4].split(":")[1], 16) for row in rows  # a row may stand there twice
+               if row[1].endswith(f":{port:04X}") and row[3] == "01"}
+    return sum(by_peer.values())
 
 
 class Cluster(Nodes):

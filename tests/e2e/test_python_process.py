@@ -220,11 +220,11 @@ def a_program_may_end_in_the_middle_of_calls(_):
             threading.Thread(target=work, args=[call], daemon=True).start()
         begun.wait()
         aio = quoit.aio.connect(sys.argv[1], tls=sys.argv[2])
-        asyncio.run(aio.get_many(["k"]))
+        asyncio.run(aio.get_many(["k"]), debug=False)  # which warns of a slow machine
         atexit.register(lambda: print(db.count("k")))
         def outlive():
             threading.main_thread().join()
-            print(asyncio.run(aio.count("k")))
+            print(asyncio.run(aio.count("k"), debug=False))
         threading.Thread(target=outlive).start()
     """
     with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:

@@ -41,7 +41,7 @@ def n_bytes_sent_first(cluster, before, bucket):
             with cluster.frozen():
                 call = thread.submit(db.bucket(bucket).get_many, KEYS)
                 wait_until("the gets are sent", cluster.n_unread)
-                n_bytes = cluster.n_unread()
+                n_bytes = max(cluster.n_unread() for _ in range(3))  # a listing may miss a row
             equal(call.result(), [None] * len(KEYS))
     return n_bytes
 
