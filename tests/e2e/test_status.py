@@ -705,4 +705,7 @@ TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_wh
 
 if __name__ == "__main__":
     with Cluster() as three:
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), three))
+        code = run_all(chosen(TESTS, sys.argv[4:]), three)
+        for member in three.nodes if code else []:  # the cause may be a node that has ended
+            print(f"{member.name}:\n{member.log()[-20000:]}", file=sys.stderr)
+        sys.exit(code)
