@@ -61,6 +61,8 @@ def a_program_builds_by_pkg_config():
                       "int main(void) { struct quoit *q; quoit_free(quoit_new(0, &q) ? 0 : q);"
                       "return puts(quoit_version_string()) < 0; }\n")
     program = SCRATCH / "outside"
+    archive = found["libquoit.a"]
+    runtime = ["-ltsan"] if b"__tsan_" in archive.read_bytes() else []  # for its own atexit
 
     def needed(*options, libquoit=None, unresolved="ignore-in-shared-libs"):
         flags = subprocess.run(["pkg-config", "--cflags", "--libs", *options, "libquoit"], env=env,
@@ -68,11 +70,10 @@ def a_program_builds_by_pkg_config():
         flags = [libquoit if libquoit and flag == "-lquoit" else flag for flag in flags]
         # libraries of a sanitizer build leave symbols to the program
         subprocess.run(["cc", str(source), "-o", str(program),
-                        f"-Wl,--unresolved-symbols={unresolved}", *flags], check=True)
+                        f"-Wl,--unresolved-symbols={unresolved}", *flags, *runtime], check=True)
         return subprocess.run(["readelf", "-d", program], check=True, capture_output=True,
                               text=True).stdout
     has(needed(), "libquoit.so.0")
-    archive = found["libquoit.a"]
     sanitized = re.search(rb"__[atu]b?san_", archive.read_bytes())
     alone = needed("--static", libquoit=str(archive),
                    unresolved="ignore-all" if sanitized else "report-all")
