@@ -239,6 +239,22 @@ RUNS = [
     ("mistake: a look frees the writes of a batch that is hidden", "batches",
      ["BUG_LOOK_FREES"], False),
     ("mistake: a write at all joins a batch", "batches", ["BUG_ALL_JOINS"], False),
+    ("an interval is dropped, tidied and opened again", "reopen", [], True),
+    ("mistake: opened in the old area", "reopen", ["BUG_SAME_AREA"], False),
+    ("mistake: opened without a wait", "reopen", ["BUG_NO_WAIT"], False),
+    ("mistake: opened when all have the drop", "reopen", ["BUG_WAIT_FOR_DROP"], False),
+    ("mistake: opened when the ring is on all disks", "reopen", ["BUG_ON_DISK"], False),
+    ("mistake: opened when the new holders know", "reopen", ["BUG_HOLDERS_ONLY"], False),
+    ("mistake: a write follows its key into a new area", "reopen", ["BUG_FOLLOWS"], False),
+    ("mistake: a wipe by an earlier ring", "reopen", ["BUG_TIDY_STALE"], False),
+    ("a strong write is repeated across drop and open", "reopen", ["STRONG"], True),
+    ("mistake: repeated in rows that do not wait", "reopen", ["STRONG", "BUG_NO_WAIT"], False),
+    ("mistake: a repeat ignores when its row was born", "reopen",
+     ["STRONG", "BUG_NO_BORN"], False),
+    ("mistake: a row is born above the clocks, and below a stamp", "reopen",
+     ["STRONG", "BUG_CLOCK_ONLY"], False),
+    ("mistake: the stamps of an ended slot are lost in a restart", "reopen",
+     ["STRONG", "BUG_HIGH_VOLATILE"], False),
 ]
 
 LARGE_RUNS = [
@@ -264,7 +280,7 @@ def limit_time():
 
 def effort(model, holds, is_large):
     """(options for gcc, for the search). For a short search the compiler's time counts most."""
-    if is_large or model not in ("strong", "terms", "repeats", "batches"):
+    if is_large or model not in ("strong", "terms", "repeats", "batches", "reopen"):
         return ["-O2", "-DCOLLAPSE"], ["-w24"]
     return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
 
