@@ -25,9 +25,9 @@
 #define LIMIT_SCAN_PAGE_BYTES (256u << 10)
 #define LIMIT_SCAN_PAGE_RECORDS 4096u
 
-/* A stored key: 8 bytes of token, 4 of bucket, 2 of length, then the key. Between nodes it is also
- * the cursor of a scan. */
-#define LIMIT_STORE_KEY_BYTES (14u + LIMIT_KEY_BYTES)
+/* A stored key (storage/record.h): 14 bytes in front of the key on the shared ring, up to 22 in a
+ * bucket with partitions of its own. Between nodes it is also the cursor of a scan. */
+#define LIMIT_STORE_KEY_BYTES (22u + LIMIT_KEY_BYTES)
 /* The cursor that a client gets: a stored key, sealed if the client may not read it. */
 #define LIMIT_CURSOR_BYTES (LIMIT_STORE_KEY_BYTES + 32u)
 
@@ -48,7 +48,19 @@
 /* Digests in one PURGE_REPLY: one for every leaf of the largest partition. */
 #define LIMIT_PURGE_DIGESTS (1u << 14)
 
-/* Partitions of a ring: placement is balanced and cheap within this range. */
+/* The first part of a key in a list bucket: a tenant's or a region's name. It is stored twice. */
+#define LIMIT_FIRST_PART_BYTES 64u
+/* Bounds of all buckets: each row has one, and may have a closed interval in front of it. Their
+ * bytes travel with every ring. */
+#define LIMIT_BOUNDS_MAX (2u * LIMIT_PARTITIONS_MAX)
+#define LIMIT_BOUNDS_BYTES (1u << 20)
+/* A tag, and the tags of one node: few and short enough for a line of a table. */
+#define LIMIT_TAG_BYTES 32u
+#define LIMIT_TAGS_MAX 8u
+#define LIMIT_TAGS_BYTES ((LIMIT_TAG_BYTES + 1u) * LIMIT_TAGS_MAX)
+
+/* Partitions of a ring: placement is balanced and cheap within this range. The maximum holds for
+ * the shared ring and all partitions of buckets together. */
 #define LIMIT_PARTITIONS_MIN 64u
 #define LIMIT_PARTITIONS_MAX 16384u
 #define LIMIT_PARTITIONS_DEFAULT 1024u
@@ -84,10 +96,10 @@
 /* Slots in one REPORT: more than a node ever fills at a time. */
 #define LIMIT_FILLINGS_MAX 1024u
 /* One packed ring in the register. The largest that the limits above allow takes 3.9 MiB (1024
- * members with the longest names, 16384 partitions of 8 slots, all of them moving); one with 1000
- * members and 16384 partitions of 3 slots takes 370 KiB. It fits a frame with its envelope, and a
- * fact of the store (LIMIT_VALUE_BYTES) with its ballot. */
-#define LIMIT_REGISTER_RING_BYTES (4u << 20)
+ * members with the longest names, 16384 partitions of 8 slots, all of them moving) and 2.9 MiB for
+ * rows, bounds and tags; one with 1000 members and 16384 partitions of 3 slots takes 370 KiB. It
+ * fits a frame with its envelope, and a fact of the store (LIMIT_VALUE_BYTES) with its ballot. */
+#define LIMIT_REGISTER_RING_BYTES (7u << 20)
 /* Highest ballot counter. A thousand attempts a second reach it in nine thousand years, so a higher
  * one is invalid, and adding one cannot wrap. */
 #define LIMIT_REGISTER_COUNTER (1ull << 48)

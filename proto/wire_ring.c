@@ -28,9 +28,72 @@ int wire_ring_find_bucket(const struct wire_ring *ring, struct slice name)
     return -1;
 }
 
+size_t wire_bounds_find(const struct wire_bound *bounds, size_t n, uint32_t bucket,
+                        struct slice order_key)
+{
+    size_t low = 0, high = n; /* bounds[low] is at or before the key, bounds[high] behind it */
+
+    while (high - low > 1) {
+        size_t mid = low + (high - low) / 2;
+        const struct wire_bound *b = &bounds[mid];
+
+        if (b->bucket < bucket || (b->bucket == bucket && slice_compare(b->low, order_key) <= 0))
+            low = mid;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+bool wire_tag_is_valid(struct slice tag)
+{
+    return tag.len <= LIMIT_TAG_BYTES && bucket_name_is_valid(tag) &&
+           !slice_equal(tag, slice_str("any"));
+}
+
+bool wire_tags_next(struct slice *tags, struct slice *ret)
+{
+    const uint8_t *comma;
+
+    if (tags->len == 0)
+        return false;
+    comma = memchr(tags->data, ',', tags->len);
+    *ret = comma ? slice_of(tags->data, (size_t)(comma - tags->data)) : *tags;
+    *tags = comma ? slice_of(comma + 1, tags->len - ret->len - 1) : (struct slice){0};
+    return true;
+}
+
+bool wire_member_has_tag(const struct wire_member *member, struct slice tag)
+{
+    struct slice rest = member->tags, one;
+
+    while (wire_tags_next(&rest, &one))
+        if (slice_equal(one, tag))
+            return true;
+    return false;
+}
+
+/* The ring as a client gets it: the shared partitions and their steps. */
+static struct wire_ring shared_part(const struct wire_ring *ring, struct pb_writer *w)
+{
+    struct wire_step *steps = ring->n_steps ? pb_new(w, ring->n_steps * sizeof(*steps)) : NULL;
+    struct wire_ring part = *ring;
+
+    part.n_partitions = wire_ring_n_shared(ring);
+    part.n_rows = part.n_bounds = part.n_steps = 0;
+    part.next_area = 0;
+    part.steps = steps;
+    for (size_t i = 0; steps && i < ring->n_steps; i++)
+        if (ring->steps[i].partition < part.n_partitions)
+            steps[part.n_steps++] = ring->steps[i];
+    return part;
+}
+
 void pb_write_ring(const struct wire_ring *from, struct pb_writer *w, Quoit__Ring *ret)
 {
-    pb_write_ring_fields(from, w, ret);
+    struct wire_ring part = from->n_rows && !w->secrets ? shared_part(from, w) : *from;
+
+    pb_write_ring_fields(&part, w, ret);
     if (from->level <= LEVEL_FIRST)
         ret->level = 0;
     if (!from->fence)
@@ -61,7 +124,8 @@ static bool ring_is_sound(const struct wire_ring *ring, bool table_optional)
     bool has_table = ring->fence || ring->primary || ring->slot_member || ring->slot_incarnation ||
                      ring->slot_state;
 
-    if (ring->n_partitions & (ring->n_partitions - 1) || ring->access.len > ACCESS_BYTES_MAX)
+    if (ring->n_rows + LIMIT_PARTITIONS_MIN > ring->n_partitions ||
+        __builtin_popcount(wire_ring_n_shared(ring)) != 1 || ring->access.len > ACCESS_BYTES_MAX)
         return false;
     for (size_t i = 0; i < ring->n_voters; i++)
         if (ring->voters[i] >= ring->n_members)

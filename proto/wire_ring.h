@@ -2,7 +2,52 @@
 #ifndef QUOIT_PROTO_WIRE_RING_H
 #define QUOIT_PROTO_WIRE_RING_H
 
+#include "proto/order.h"
 #include "proto/ring.wire.h"
+
+/* Partitions of the shared ring: the first entries of the table. A power of two. */
+static inline uint32_t wire_ring_n_shared(const struct wire_ring *ring)
+{
+    return ring->n_partitions - (uint32_t)ring->n_rows;
+}
+
+/* The row of a partition, or NULL for one of the shared ring. */
+static inline const struct wire_row *wire_ring_row(const struct wire_ring *ring, uint32_t partition)
+{
+    uint32_t n_shared = wire_ring_n_shared(ring);
+
+    return partition < n_shared ? NULL : &ring->rows[partition - n_shared];
+}
+
+/* Replicas that the partition should have; 0 for a free row. */
+static inline uint32_t wire_ring_replicas(const struct wire_ring *ring, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(ring, partition);
+
+    if (row && row->area == 0)
+        return 0;
+    return row && row->n_replicas ? row->n_replicas : ring->n_replicas;
+}
+
+/* The index of the bound at which the interval of this order key begins. The bounds ascend, and
+ * the bucket has some. */
+size_t wire_bounds_find(const struct wire_bound *bounds, size_t n, uint32_t bucket,
+                        struct slice order_key);
+
+/* Where the interval of bounds[index] ends; empty: it has no end. */
+static inline struct slice wire_bounds_high(const struct wire_bound *bounds, size_t n, size_t index)
+{
+    bool is_last = index + 1 == n || bounds[index + 1].bucket != bounds[index].bucket;
+
+    return is_last ? (struct slice){0} : bounds[index + 1].low;
+}
+
+/* True if `tag` has 1 to LIMIT_TAG_BYTES of the characters that a bucket's name may have, and is
+ * not "any", which commands take for no tag. */
+bool wire_tag_is_valid(struct slice tag);
+/* Takes the first tag off a member's list. False: the list is empty. */
+bool wire_tags_next(struct slice *tags, struct slice *ret);
+bool wire_member_has_tag(const struct wire_member *member, struct slice tag);
 
 static inline bool wire_job_has_ended(const struct wire_job *job)
 {

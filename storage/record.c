@@ -9,6 +9,7 @@
  */
 #include "storage/record.h"
 #include "proto/bytes.h"
+#include "proto/order.h"
 #include "storage/store.h"
 
 #include <assert.h>
@@ -49,11 +50,76 @@ static uint32_t checksum(struct slice name, const uint8_t *header, size_t header
     return ~crc;
 }
 
+struct slice store_bound_encode(uint32_t band, uint32_t bucket, uint32_t area,
+                                struct slice order_key, uint8_t *out)
+{
+    assert(order_key.len <= STORE_KEY_BYTES_MAX - STORE_AREA_BYTES);
+    bytes_put_be(out, order_band_last(band), 8);
+    bytes_put_be(out + 8, bucket, 4);
+    bytes_put_be(out + 12, area, 4);
+    slice_put(out + STORE_AREA_BYTES, order_key);
+    return slice_of(out, STORE_AREA_BYTES + order_key.len);
+}
+
+static size_t own_key_encode(uint64_t token, const struct key *key, uint8_t *out)
+{
+    bool is_range = bucket_scheme(key->bucket) == SCHEME_RANGE;
+    struct slice first = is_range ? key->partition : order_first_part(key->bucket, key->partition);
+    uint8_t *at = out;
+
+    assert(is_range || first.len + key->partition.len + key->sort.len <= LIMIT_KEY_BYTES);
+    at += store_bound_encode(order_band(token), key->bucket, order_area(token), first, out).len;
+    bytes_put_be(at, order_hash(token), 1 + ORDER_HASH_BYTES); /* with the zero in front */
+    at += 1 + ORDER_HASH_BYTES;
+    if (!is_range) {
+        bytes_put_be(at, key->partition.len, 2);
+        slice_put(at + 2, key->partition);
+        at += 2 + key->partition.len;
+    }
+    slice_put(at, key->sort);
+    return (size_t)(at - out) + key->sort.len;
+}
+
+/* Accepts only what own_key_encode can write. */
+static int own_key_decode(struct slice bytes, uint32_t bucket, uint64_t *ret_token, struct key *ret)
+{
+    const uint8_t *at = bytes.data + STORE_AREA_BYTES, *end = bytes.data + bytes.len, *zero;
+    uint64_t last = bytes_get_be(bytes.data, 8), area, hash;
+    struct key key = {.bucket = bucket};
+    struct slice first;
+
+    zero = bytes.len > STORE_AREA_BYTES ? memchr(at, 0, (size_t)(end - at)) : NULL;
+    if (!zero || (size_t)(end - zero) <= ORDER_HASH_BYTES)
+        return -ERR_CORRUPT;
+    area = bytes_get_be(bytes.data + 12, 4);
+    hash = bytes_get_be(zero + 1, ORDER_HASH_BYTES);
+    key.partition = first = slice_of(at, (size_t)(zero - at));
+    at = zero + 1 + ORDER_HASH_BYTES;
+    if (bucket_scheme(bucket) != SCHEME_RANGE) {
+        if (end - at < 2 || bytes_get_be(at, 2) > (size_t)(end - at - 2))
+            return -ERR_CORRUPT;
+        key.partition = slice_of(at + 2, (size_t)bytes_get_be(at, 2));
+        at += 2 + key.partition.len;
+        if (first.len > LIMIT_FIRST_PART_BYTES ||
+            !slice_equal(first, order_first_part(bucket, key.partition)))
+            return -ERR_CORRUPT;
+    }
+    key.sort = slice_of(at, (size_t)(end - at));
+    if (key.partition.len == 0 || key.partition.len + key.sort.len > LIMIT_KEY_BYTES ||
+        last != order_band_last(order_band(last)) || area >> ORDER_AREA_BITS)
+        return -ERR_CORRUPT;
+    *ret_token = order_token(order_band(last), (uint32_t)area, hash);
+    *ret = key;
+    return 0;
+}
+
 size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out)
 {
     size_t len = STORE_KEY_HEADER_BYTES;
 
     assert(key->partition.len + key->sort.len <= LIMIT_KEY_BYTES);
+    if (bucket_is_own(key->bucket))
+        return own_key_encode(token, key, out);
     bytes_put_be(out, token, 8);
     bytes_put_be(out + 8, key->bucket, 4);
     bytes_put_be(out + 12, key->partition.len, 2);
@@ -66,16 +132,20 @@ size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out)
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret)
 {
     size_t partition_len, rest;
+    uint32_t bucket;
 
     if (bytes.len <= STORE_KEY_HEADER_BYTES || bytes.len > STORE_KEY_BYTES_MAX)
         return -ERR_CORRUPT;
+    bucket = (uint32_t)bytes_get_be(bytes.data + 8, 4);
+    if (bucket_is_own(bucket))
+        return own_key_decode(bytes, bucket, ret_token, ret);
     partition_len = (size_t)bytes_get_be(bytes.data + 12, 2);
     rest = bytes.len - STORE_KEY_HEADER_BYTES;
-    if (partition_len == 0 || partition_len > rest)
+    if (partition_len == 0 || partition_len > rest || rest > LIMIT_KEY_BYTES)
         return -ERR_CORRUPT;
     *ret_token = bytes_get_be(bytes.data, 8);
     *ret = (struct key){
-        .bucket = (uint32_t)bytes_get_be(bytes.data + 8, 4),
+        .bucket = bucket,
         .partition = slice_of(bytes.data + STORE_KEY_HEADER_BYTES, partition_len),
         .sort = slice_of(bytes.data + STORE_KEY_HEADER_BYTES + partition_len, rest - partition_len),
     };

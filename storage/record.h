@@ -24,6 +24,13 @@
  *                  12  u16  length of the partition key, big-endian
  *                  14  ...  partition key, then sort key; nothing is escaped
  *
+ *   key in a bucket with partitions of its own (proto/order.h)
+ *            offset 0  u64  the last token of the band, big-endian like all numbers here
+ *                   8  u32  bucket; at least 2^31, so these keys follow all others of the band
+ *                  12  u32  area
+ *                  16  ...  range bucket: partition key, 0, 3 bytes of hash, sort key
+ *                           others: order key, u16 length of the partition key, that, sort key
+ *
  *   fact     offset 0  u8   format, 1
  *                   1  u8   0, 0, 0
  *                   4  u32  CRC-32C over the name, this header with these 4 bytes zero, the value
@@ -49,10 +56,10 @@
 #define RECORD_HEADER_BYTES_MAX                                                                    \
     (RECORD_HEADER_BYTES + RECORD_MOMENT_BYTES + RECORD_ORIGIN_BYTES + RECORD_REQUEST_ID_BYTES)
 #define STORE_KEY_HEADER_BYTES 14u
-#define STORE_KEY_BYTES_MAX (STORE_KEY_HEADER_BYTES + LIMIT_KEY_BYTES)
+#define STORE_KEY_BYTES_MAX LIMIT_STORE_KEY_BYTES
 
 /* Writes the store key to out (STORE_KEY_BYTES_MAX bytes) and returns its length. The key has
- * passed key_check. */
+ * passed key_check, and in a bucket with its own partitions order_key_fault. */
 size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out);
 /* 0 or -ERR_CORRUPT; ret's slices borrow from bytes. */
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret);

@@ -138,10 +138,28 @@ struct store_done {
     uint64_t lsn;           /* the LSN that the outcome reveals; durable when reaped */
 };
 
-/* Tokens first .. last, both included. */
+/* Without `low`: the records of the shared ring with tokens first .. last, both included.
+ *
+ * With `low` it is an *interval* of records of buckets with their own partitions: those with store
+ * keys at or above low and below high. It lies in one band, whose last token is both first and
+ * last. The bytes are borrowed for the call. */
 struct store_range {
     uint64_t first, last;
+    struct slice low, high;
 };
+
+static inline bool store_range_is_interval(const struct store_range *range)
+{
+    return range->low.len > 0;
+}
+
+/* Writes the store key at which an order key (proto/order.h) begins in an area to
+ * out[STORE_CURSOR_BYTES_MAX]. With an empty order key that is the beginning of the area, and the
+ * end of the area before it. In a range bucket the order key has no zero byte. (record.c) */
+struct slice store_bound_encode(uint32_t band, uint32_t bucket, uint32_t area,
+                                struct slice order_key, uint8_t *out);
+/* Bytes of such a store key before its order key. */
+#define STORE_AREA_BYTES 16u
 
 struct store_item {
     uint64_t token;

@@ -40,8 +40,8 @@ static bool definition_is_sound(const struct wire_ring *ring, size_t i)
 {
     const struct bucket *b = &ring->definitions[i];
 
-    return b->id == ring->buckets[i] && b->id < ring->next_bucket && kind_is_sound(ring, b) &&
-           b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
+    return b->id == ring->buckets[i] && bucket_number(b->id) < ring->next_bucket &&
+           kind_is_sound(ring, b) && b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
            wire_ring_find_bucket(ring, b->name) == (int)i && !bucket_ids_have(ring->dropped, b->id);
 }
 
@@ -54,7 +54,7 @@ static bool dropped_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->dropped.n; i++) {
         uint32_t first = ring->dropped.ranges[2 * i], last = ring->dropped.ranges[2 * i + 1];
 
-        if (first < least || last < first || last >= ring->next_bucket)
+        if (first < least || last < first || bucket_number(last) >= ring->next_bucket)
             return false;
         least = last + 2ull;
     }

@@ -5,10 +5,11 @@
  * rest of the core relies on is checked here, once:
  *
  *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
- *     range. The number of partitions is a power of two.
+ *     range. The shared ring has a power of two of partitions. Rows, bounds and tags: rows.h.
  *   - Members have distinct ids and names, and voters are distinct members. Buckets: buckets.h.
  *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
- *     at most once, distinct incarnations below next_incarnation, and a READY primary.
+ *     at most once, distinct incarnations below next_incarnation, and a READY primary. A free row
+ *     has its fence version and nothing else.
  *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
  *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
  *     source, and the target holds no slot of the partition.
@@ -29,6 +30,7 @@
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/rows.h"
 #include "server/core/value/tree.h"
 
 #include <assert.h>
@@ -38,11 +40,19 @@ struct ring {
     atomic_uint refs;
     struct wire_ring wire;
     uint64_t access_changes;
+    uint32_t n_shared;
+    struct ring_own *own;             /* [n_rows] */
     struct ring_slot *slots;          /* [n_partitions * n_slots] */
     struct ring_head *heads;          /* [n_partitions] */
     struct ring_move *moves;          /* [number of MOVEs that have begun] */
     uint32_t *nodes;                  /* [n_members]: handle of each member */
     const struct wire_member **by_id; /* [n_members], ascending by id */
+};
+
+/* What follows from a row's place in the map. */
+struct ring_own {
+    const struct wire_bound *bound;
+    struct store_range range;
 };
 
 struct ring_head {
@@ -81,8 +91,9 @@ static int compare_names(const void *a, const void *b)
 static bool counts_ok(const struct wire_ring *w)
 {
     return w->epoch > 0 && !wire_id_is_zero(&w->cluster_id) &&
-           w->n_partitions >= LIMIT_PARTITIONS_MIN && w->n_partitions <= LIMIT_PARTITIONS_MAX &&
-           (w->n_partitions & (w->n_partitions - 1)) == 0 && w->n_replicas >= 1 &&
+           w->n_partitions <= LIMIT_PARTITIONS_MAX && w->n_rows <= LIMIT_PARTITIONS_MAX &&
+           w->n_rows + LIMIT_PARTITIONS_MIN <= w->n_partitions &&
+           __builtin_popcount(wire_ring_n_shared(w)) == 1 && w->n_replicas >= 1 &&
            w->n_replicas <= LIMIT_REPLICAS_MAX && w->n_slots >= 1 &&
            w->n_slots <= LIMIT_SLOTS_MAX && w->n_members >= 1 &&
            w->n_members <= LIMIT_MEMBERS_MAX && w->n_voters >= 1 &&
@@ -169,25 +180,32 @@ static bool step_in_range(const struct wire_ring *w, const struct wire_step *ste
 {
     return step->kind >= STEP_MOVE && step->kind <= STEP_GROW &&
            step->partition < w->n_partitions && step->slot < w->n_slots &&
-           step->member < w->n_members;
+           step->member < w->n_members && wire_ring_replicas(w, step->partition) > 0;
 }
 
-/* The number of READY slots, or 0 if the entry is not sound. */
-static uint32_t entry_check(const struct wire_ring *w, uint32_t partition)
+static uint32_t count_slots(const struct wire_ring *w, uint32_t partition, uint32_t state)
+{
+    uint32_t n = 0;
+
+    for (uint32_t s = 0; s < w->n_slots; s++)
+        n += w->slot_state[(size_t)partition * w->n_slots + s] == state;
+    return n;
+}
+
+static bool entry_ok(const struct wire_ring *w, uint32_t partition)
 {
     size_t first = (size_t)partition * w->n_slots;
-    uint32_t n_ready = 0;
+    uint32_t n_wanted = wire_ring_replicas(w, partition);
 
-    for (uint32_t s = 0; s < w->n_slots; s++) {
+    for (uint32_t s = 0; s < w->n_slots; s++)
         if (!slot_ok(w, first, s))
-            return 0;
-        n_ready += w->slot_state[first + s] == SLOT_READY;
-    }
-    if (w->fence[partition] == 0 || n_ready > w->n_replicas ||
-        w->primary[partition] >= w->n_slots ||
-        w->slot_state[first + w->primary[partition]] != SLOT_READY)
-        return 0;
-    return n_ready;
+            return false;
+    if (w->fence[partition] == 0 || w->primary[partition] >= w->n_slots)
+        return false;
+    if (n_wanted == 0)
+        return count_slots(w, partition, SLOT_NONE) == w->n_slots;
+    return count_slots(w, partition, SLOT_READY) <= n_wanted &&
+           w->slot_state[first + w->primary[partition]] == SLOT_READY;
 }
 
 /* 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */
@@ -226,12 +244,18 @@ static size_t strings_bytes(const struct wire_ring *w)
 
     for (size_t i = 0; i < w->n_members; i++)
         n += w->members[i].name.len + w->members[i].client_address.len +
-             w->members[i].peer_address.len + w->members[i].zone.len + w->members[i].extra.len;
+             w->members[i].peer_address.len + w->members[i].zone.len + w->members[i].tags.len +
+             w->members[i].extra.len;
     for (size_t i = 0; i < w->n_jobs; i++)
         n +=
             w->jobs[i].text.len + w->jobs[i].by.len + w->jobs[i].weights.len + w->jobs[i].extra.len;
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
         n += w->definitions[i].name.len + w->definitions[i].extra.len;
+    /* A row has two store keys, and a bound stands in two of them. */
+    for (size_t i = 0; i < w->n_rows; i++)
+        n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
+    for (size_t i = 0; i < w->n_bounds; i++)
+        n += 3 * w->bounds[i].low.len + w->bounds[i].extra.len;
     return n + w->access.len + w->extra.len;
 }
 
@@ -265,6 +289,7 @@ static void copy_members(struct wire_member *to, const struct wire_ring *w, uint
         to[i].client_address = slice_keep(text, m->client_address);
         to[i].peer_address = slice_keep(text, m->peer_address);
         to[i].zone = slice_keep(text, m->zone);
+        to[i].tags = slice_keep(text, m->tags);
         to[i].extra = slice_keep(text, m->extra);
     }
 }
@@ -283,6 +308,52 @@ static void copy_buckets(struct wire_ring *to, struct bucket *definitions, uint3
         definitions[i].extra = slice_keep(text, definitions[i].extra);
     }
     to->definitions = definitions;
+}
+
+static struct slice keep_store_key(uint8_t **text, uint32_t band, uint32_t bucket, uint32_t area,
+                                   struct slice order_key)
+{
+    struct slice key = store_bound_encode(band, bucket, area, order_key, *text);
+
+    *text += key.len;
+    return key;
+}
+
+static void copy_rows(struct ring *ring, struct wire_row *rows, struct wire_bound *bounds,
+                      uint8_t **text)
+{
+    struct wire_ring *w = &ring->wire;
+
+    for (size_t i = 0; i < w->n_rows; i++) {
+        uint64_t last = order_band_last(w->rows[i].band);
+
+        rows[i] = w->rows[i];
+        rows[i].tag = slice_keep(text, rows[i].tag);
+        rows[i].extra = slice_keep(text, rows[i].extra);
+        ring->own[i] = (struct ring_own){.range = {last, last}};
+        if (rows[i].area == 0)
+            ring->own[i].range.low = ring->own[i].range.high =
+                keep_store_key(text, rows[i].band, BUCKET_OWN, 0, (struct slice){0});
+    }
+    for (size_t i = 0; i < w->n_bounds; i++) {
+        struct slice high = wire_bounds_high(w->bounds, w->n_bounds, i);
+        struct wire_bound *b = &bounds[i];
+        const struct wire_row *row;
+        struct ring_own *own;
+
+        *b = w->bounds[i];
+        b->low = slice_keep(text, b->low);
+        b->extra = slice_keep(text, b->extra);
+        if (b->partition == 0)
+            continue;
+        row = wire_ring_row(w, b->partition);
+        own = &ring->own[b->partition - ring->n_shared];
+        own->bound = b;
+        own->range.low = keep_store_key(text, row->band, b->bucket, row->area, b->low);
+        own->range.high = keep_store_key(text, row->band, b->bucket, row->area + !high.len, high);
+    }
+    w->rows = rows;
+    w->bounds = bounds;
 }
 
 /* Allocates the ring and copies the wire struct with all its arrays. The caller has checked the
@@ -308,6 +379,9 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t steps = reserve(&l, w->n_steps, sizeof(struct wire_step));
     size_t moves = reserve(&l, count_moves(w), sizeof(struct ring_move));
     size_t jobs = reserve(&l, w->n_jobs, sizeof(struct wire_job));
+    size_t rows = reserve(&l, w->n_rows, sizeof(struct wire_row));
+    size_t own = reserve(&l, w->n_rows, sizeof(struct ring_own));
+    size_t bounds = reserve(&l, w->n_bounds, sizeof(struct wire_bound));
     size_t text = reserve(&l, strings_bytes(w), 1);
     uint8_t *base = malloc(l.at);
     struct ring *ring = (struct ring *)base;
@@ -317,6 +391,10 @@ static struct ring *ring_copy(const struct wire_ring *w)
         return NULL;
     atomic_init(&ring->refs, 1);
     ring->wire = *w;
+    ring->n_shared = wire_ring_n_shared(w);
+    ring->own = (struct ring_own *)(base + own);
+    copy_rows(ring, (struct wire_row *)(base + rows), (struct wire_bound *)(base + bounds),
+              &strings);
     ring->slots = (struct ring_slot *)(base + slots);
     ring->heads = (struct ring_head *)(base + heads);
     ring->nodes = (uint32_t *)(base + nodes);
@@ -392,29 +470,20 @@ static bool pack_steps(struct ring *ring)
     return true;
 }
 
-static uint32_t count_replacing(const struct wire_ring *w, uint32_t partition)
-{
-    uint32_t n = 0;
-
-    for (uint32_t s = 0; s < w->n_slots; s++)
-        n += w->slot_state[(size_t)partition * w->n_slots + s] == SLOT_REPLACING;
-    return n;
-}
-
 static bool pack_entries(struct ring *ring)
 {
     const struct wire_ring *w = &ring->wire;
 
     for (uint32_t p = 0; p < w->n_partitions; p++) {
-        uint32_t n_ready = entry_check(w, p);
+        uint32_t n_ready = count_slots(w, p, SLOT_READY);
 
-        if (n_ready == 0)
+        if (!entry_ok(w, p))
             return false;
         ring->heads[p] =
             (struct ring_head){.fence = w->fence[p],
                                .primary = (uint8_t)w->primary[p],
                                .n_ready = (uint8_t)n_ready,
-                               .n_counted = (uint8_t)(n_ready + count_replacing(w, p))};
+                               .n_counted = (uint8_t)(n_ready + count_slots(w, p, SLOT_REPLACING))};
         for (uint32_t s = 0; s < w->n_slots; s++) {
             size_t at = (size_t)p * w->n_slots + s;
             struct ring_slot *slot = &ring->slots[at];
@@ -441,7 +510,7 @@ int ring_new(const struct wire_ring *wire, uint32_t (*intern)(void *, const stru
     if (wire->level > level_max())
         return -ERR_LEVEL;
     if (!counts_ok(wire) || !members_ok(wire) || !voters_ok(wire) || !buckets_are_sound(wire) ||
-        !jobs_ok(wire))
+        !jobs_ok(wire) || !rows_are_sound(wire))
         return -ERR_BAD_REQUEST;
     r = check_access(wire, &access_changes);
     if (r < 0)
@@ -494,21 +563,59 @@ uint64_t ring_access_changes(const struct ring *ring)
     return ring->access_changes;
 }
 
+static struct ring_place locate_own(const struct ring *ring, const struct key *key, uint64_t hash)
+{
+    const struct wire_ring *w = &ring->wire;
+    uint8_t bytes[ORDER_KEY_BYTES];
+    size_t at = wire_bounds_find(w->bounds, w->n_bounds, key->bucket,
+                                 order_key(key->bucket, key->partition, hash, bytes));
+    const struct wire_row *row;
+
+    if (at == w->n_bounds || w->bounds[at].bucket != key->bucket || w->bounds[at].partition == 0)
+        return (struct ring_place){order_token(0, 0, hash), RING_CLOSED};
+    row = &w->rows[w->bounds[at].partition - ring->n_shared];
+    return (struct ring_place){order_token(row->band, row->area, hash), w->bounds[at].partition};
+}
+
 uint64_t ring_token(const struct ring *ring, const struct key *key)
 {
+    if (bucket_is_own(key->bucket))
+        return ring_locate(ring, key).token;
     return token_of(&ring->wire.space, key->bucket, key->partition);
 }
 
 uint32_t ring_partition(const struct ring *ring, uint64_t token)
 {
-    return token_partition(token, ring->wire.n_partitions);
+    return token_partition(token, ring->n_shared);
+}
+
+uint32_t ring_partition_of(const struct ring *ring, uint64_t token, const struct key *key)
+{
+    struct ring_place place;
+
+    if (!bucket_is_own(key->bucket))
+        return ring_partition(ring, token);
+    place = locate_own(ring, key, token);
+    return place.token == token ? place.partition : RING_CLOSED;
 }
 
 struct ring_place ring_locate(const struct ring *ring, const struct key *key)
 {
-    uint64_t token = ring_token(ring, key);
+    uint64_t token = token_of(&ring->wire.space, key->bucket, key->partition);
 
+    if (bucket_is_own(key->bucket))
+        return locate_own(ring, key, token);
     return (struct ring_place){token, ring_partition(ring, token)};
+}
+
+const struct wire_row *ring_row(const struct ring *ring, uint32_t partition)
+{
+    return wire_ring_row(&ring->wire, partition);
+}
+
+const struct wire_bound *ring_bound(const struct ring *ring, uint32_t partition)
+{
+    return partition < ring->n_shared ? NULL : ring->own[partition - ring->n_shared].bound;
 }
 
 struct store_range ring_range(const struct ring *ring, uint32_t partition)
@@ -519,16 +626,18 @@ struct store_range ring_range(const struct ring *ring, uint32_t partition)
 struct store_range ring_leaf_range(const struct ring *ring, uint32_t partition, uint32_t first,
                                    uint32_t last)
 {
-    uint64_t begin = token_partition_first(partition, ring->wire.n_partitions);
+    uint64_t begin = token_partition_first(partition, ring->n_shared);
     uint64_t leaf_tokens = 1ull << (64 - TREE_LEAF_BITS);
 
+    if (partition >= ring->n_shared)
+        return ring->own[partition - ring->n_shared].range;
     return (struct store_range){begin + first * leaf_tokens,
                                 begin + last * leaf_tokens + (leaf_tokens - 1)};
 }
 
 uint32_t ring_tree_bits(const struct ring *ring)
 {
-    return (uint32_t)__builtin_ctz(ring->wire.n_partitions);
+    return (uint32_t)__builtin_ctz(ring->n_shared);
 }
 
 uint32_t ring_n_leaves(const struct ring *ring)
@@ -538,7 +647,9 @@ uint32_t ring_n_leaves(const struct ring *ring)
 
 uint32_t ring_owner(const struct ring *ring, uint32_t partition, uint32_t n_workers)
 {
-    return token_worker(token_partition_first(partition, ring->wire.n_partitions), n_workers);
+    if (partition >= ring->n_shared)
+        return token_worker(ring->own[partition - ring->n_shared].range.first, n_workers);
+    return token_worker(token_partition_first(partition, ring->n_shared), n_workers);
 }
 
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket)

@@ -41,22 +41,35 @@ uint32_t ring_member_node(const struct ring *ring, uint32_t member);
 /* Only the functions from here to ring_owner know how keys are cut into partitions. All other code
  * of a node takes n_partitions as the number of rows in the ring's table, and no more. */
 
+/* In place of a partition: no partition holds the key. Its interval is closed, or its bucket has
+ * partitions of its own and is not in this ring. */
+#define RING_CLOSED UINT32_MAX
+
 struct ring_place {
-    uint64_t token;
+    uint64_t token; /* with RING_CLOSED it has area 0, in which no record lies */
     uint32_t partition;
 };
 
-/* Where the records of a key lie. */
+/* Where the records of a key lie. In a bucket with its own partitions the token changes when the
+ * key's interval is dropped or opened. */
 struct ring_place ring_locate(const struct ring *ring, const struct key *key);
 uint64_t ring_token(const struct ring *ring, const struct key *key);
-/* The partition of a token that comes from the store. */
+/* The partition of a token of the shared ring. */
 uint32_t ring_partition(const struct ring *ring, uint64_t token);
-/* Where a partition begins and ends. */
+/* The partition of a record that comes from the store; RING_CLOSED also if it lies in an area that
+ * this ring does not give to its key. */
+uint32_t ring_partition_of(const struct ring *ring, uint64_t token, const struct key *key);
+/* The row of a partition that belongs to a bucket, or is free; NULL on the shared ring. */
+const struct wire_row *ring_row(const struct ring *ring, uint32_t partition);
+/* The bound at which such a partition begins; NULL on the shared ring and for a free row. */
+const struct wire_bound *ring_bound(const struct ring *ring, uint32_t partition);
+/* Where a partition begins and ends. That of a row is an interval, whose bytes are borrowed from
+ * the ring, and which is empty for a free row. */
 struct store_range ring_range(const struct ring *ring, uint32_t partition);
-/* The same for the leaves from `first` to `last` of its tree (tree.h). */
+/* The same for the leaves from `first` to `last` of its tree (tree.h). A row is one leaf. */
 struct store_range ring_leaf_range(const struct ring *ring, uint32_t partition, uint32_t first,
                                    uint32_t last);
-/* The level of a whole partition in its tree, in token bits, and the number of its leaves. */
+/* The level of a shared partition in its tree, in token bits, and the number of its leaves. */
 uint32_t ring_tree_bits(const struct ring *ring);
 uint32_t ring_n_leaves(const struct ring *ring);
 /* The worker that owns the partition, on a node with n_workers workers. */
@@ -68,7 +81,7 @@ struct ring_slot {
     enum wire_slot_state state;
 };
 
-/* One partition's entry, copied out. */
+/* One partition's entry, copied out. A free row has no slot: n_ready is 0. */
 struct ring_entry {
     uint32_t fence, primary;
     uint32_t n_slots; /* including those that do not exist (SLOT_NONE) */
