@@ -11,7 +11,9 @@
 
 void range_fold_init(struct range_fold *f, struct store_range range, uint64_t *leaves)
 {
-    *f = (struct range_fold){.first_leaf = range_leaf(range.first), .leaves = leaves};
+    *f = (struct range_fold){.first_leaf = range_leaf(range.first),
+                             .leaves = leaves,
+                             .is_interval = store_range_is_interval(&range)};
     if (leaves)
         memset(leaves, 0, (range_leaf(range.last) - f->first_leaf + 1) * sizeof(*leaves));
 }
@@ -23,5 +25,6 @@ void range_fold_add(struct range_fold *f, uint64_t token, const struct key *key,
     tally_add(&f->info, f->buckets, key, state);
     f->info.due_ms = f->info.first_end_ms;
     if (f->leaves)
-        f->leaves[range_leaf(token) - f->first_leaf] ^= merge_digest(key, state);
+        f->leaves[f->is_interval ? 0 : range_leaf(token) - f->first_leaf] ^=
+            merge_digest(key, state);
 }

@@ -1,4 +1,4 @@
-/* range_fold: adds up the counts and hash tree leaves of a token range, record by record. Pure. */
+/* range_fold: adds up the counts and hash tree leaves of a range, record by record. Pure. */
 #ifndef QUOIT_STORAGE_RANGE_FOLD_H
 #define QUOIT_STORAGE_RANGE_FOLD_H
 
@@ -8,12 +8,20 @@ struct range_fold {
     struct store_info info;
     uint64_t first_leaf;
     uint64_t *leaves; /* the caller's array, one per leaf of the range; NULL: not wanted */
+    bool is_interval; /* which is one leaf */
     struct store_buckets *buckets; /* the caller's, set after range_fold_init; NULL: not wanted */
 };
 
 static inline uint64_t range_leaf(uint64_t token)
 {
     return token >> (64 - STORE_LEAF_BITS);
+}
+
+/* filter: NULL admits all. */
+static inline bool range_filter_admits(const struct store_filter *filter, const struct state *state)
+{
+    return !filter ||
+           (state->version.hlc <= filter->floor && !purge_floor_forgets(filter->closed, state));
 }
 
 /* Zeroes `leaves`, unless it is NULL. */

@@ -61,6 +61,18 @@ struct slice store_bound_encode(uint32_t band, uint32_t bucket, uint32_t area,
     return slice_of(out, STORE_AREA_BYTES + order_key.len);
 }
 
+struct store_range store_band_range(uint32_t band, struct store_band_bytes *bytes)
+{
+    uint64_t last = order_band_last(band);
+
+    bytes_put_token(bytes->low, last);
+    bytes_put_be(bytes->low + 8, BUCKET_OWN, 4);
+    bytes_put_token(bytes->high, last);
+    bytes_put_be(bytes->high + 8, UINT64_MAX, 8); /* no area has such a number */
+    return (struct store_range){last, last, slice_of(bytes->low, sizeof(bytes->low)),
+                                slice_of(bytes->high, sizeof(bytes->high))};
+}
+
 static size_t own_key_encode(uint64_t token, const struct key *key, uint8_t *out)
 {
     bool is_range = bucket_scheme(key->bucket) == SCHEME_RANGE;

@@ -82,13 +82,15 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
 {
     uint32_t leaf = (uint32_t)(range_leaf(token) % ZONE_LEAVES);
 
-    /* Out of order for the scrub's position. */
-    if (zone_of(token) != f->at.zone || leaf < f->at.leaf) {
-        scrub_fold_misplaced(f, store_key, false);
-        return;
+    if (!bucket_is_own(key->bucket)) {
+        /* Out of order for the scrub's position. */
+        if (zone_of(token) != f->at.zone || leaf < f->at.leaf) {
+            scrub_fold_misplaced(f, store_key, false);
+            return;
+        }
+        close_leaves(f, leaf);
+        f->at.leaf_counted ^= merge_digest(key, state);
     }
-    close_leaves(f, leaf);
-    f->at.leaf_counted ^= merge_digest(key, state);
     tally_add(&f->counted, NULL, key, state);
     f->bytes += store_key.len + record_header_bytes(state) + state->value.len;
     f->skip = f->at.n_behind = 0;

@@ -35,9 +35,11 @@
 #ifndef QUOIT_STORAGE_STORE_H
 #define QUOIT_STORAGE_STORE_H
 
+#include "proto/bytes.h"
 #include "proto/err.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/order.h"
 #include "proto/state.h"
 #include "proto/wire.h"
 
@@ -64,7 +66,8 @@ size_t store_cursor_encode(uint64_t token, const struct key *key, uint8_t *out);
  * and the true key is unknown. (record.c) */
 int store_cursor_decode(struct slice cursor, uint64_t *ret_token, struct key *ret);
 
-/* The token of the key that a cursor names; arbitrary for an invalid cursor. */
+/* The token of the key that a cursor names; arbitrary for an invalid cursor. Of an own record it
+ * gives the last token of the band, which has the same owner and zone as the record's. */
 uint64_t store_cursor_token(struct slice cursor);
 
 /* Most deferred reads (fetch) that one queue may have outstanding: some tens of milliseconds of
@@ -160,6 +163,72 @@ struct slice store_bound_encode(uint32_t band, uint32_t bucket, uint32_t area,
                                 struct slice order_key, uint8_t *out);
 /* Bytes of such a store key before its order key. */
 #define STORE_AREA_BYTES 16u
+/* Its bytes before the area: the band's last token and the bucket. */
+#define STORE_BAND_BYTES 12u
+
+/* True if a store key, or a bound, lies among the own records of a band: behind its hashed ones. */
+static inline bool store_key_is_own(struct slice key)
+{
+    uint64_t token;
+
+    if (key.len < STORE_BAND_BYTES || key.data[8] < BUCKET_OWN >> 24)
+        return false;
+    token = bytes_get_be(key.data, 8);
+    return token == order_band_last(order_band(token));
+}
+
+struct store_band_bytes {
+    uint8_t low[STORE_BAND_BYTES], high[STORE_AREA_BYTES];
+};
+
+/* The interval of all own records of a band, whatever their buckets and areas. It borrows from
+ * `bytes`. (record.c) */
+struct store_range store_band_range(uint32_t band, struct store_band_bytes *bytes);
+
+/* A store key, or a bound between two, in bytes of its own. */
+struct store_bound {
+    size_t len;
+    uint8_t bytes[STORE_CURSOR_BYTES_MAX];
+};
+
+static inline struct slice store_bound_slice(const struct store_bound *bound)
+{
+    return slice_of(bound->bytes, bound->len);
+}
+
+/* The key may lie in the bound itself. Bytes beyond STORE_CURSOR_BYTES_MAX are left out. */
+static inline void store_bound_set(struct store_bound *bound, struct slice key)
+{
+    bound->len = key.len < sizeof(bound->bytes) ? key.len : sizeof(bound->bytes);
+    if (bound->len > 0)
+        memmove(bound->bytes, key.data, bound->len);
+}
+
+/* Most parts into which one step of a comparison cuts an interval. */
+#define STORE_CUT_PARTS 32u
+
+/* Ascending bounds inside an interval, which cut it into n + 1 parts. */
+struct store_cut {
+    uint32_t n;
+    struct store_bound bounds[STORE_CUT_PARTS - 1];
+};
+
+/* The records that a purge round lists: those with a version.hlc at or below `floor` that `closed`
+ * does not forget. */
+struct store_filter {
+    uint64_t floor;
+    struct purge_floor closed;
+};
+
+/* Work of one turn of `sum`, in units of about a microsecond: other work waits meanwhile. */
+#define STORE_SUM_BUDGET 4096u
+
+struct store_sum {
+    uint64_t digest; /* XOR of merge_digest */
+    uint64_t n_records;
+    uint64_t lsn;            /* as in store_info */
+    struct store_bound rest; /* the interval from here on is not summed; empty: all of it is */
+};
 
 struct store_item {
     uint64_t token;
@@ -271,7 +340,8 @@ struct store_stats {
 #define STORE_SCRUB_BAD_MAX 16u
 
 /* Position of a scrub. Zeroed: the start of the ring. Only `zone` set: the start of that zone. The
- * other fields are private to the engine. */
+ * own records of a band follow the others of its last zone; among them, `zone` and `after` alone
+ * are a position too. The other fields are private to the engine. */
 struct store_scrub_place {
     uint32_t zone;
     bool differs; /* a leaf of the zone before this position does not match its records */
@@ -407,7 +477,10 @@ struct store_ops {
      * merge_digest): one u64 for each leaf from that of range.first to that of range.last, and in
      * *ret_lsn an LSN as in store_info. Both may read the whole range. A record that fails its
      * checksum is left out, at the latest once a scrub has met it. So the leaves show that a record
-     * is missing, and only a read shows why. */
+     * is missing, and only a read shows why.
+     *
+     * An interval is one leaf, and reading it may take long: a node uses `sum`. The counts of an
+     * interval are upper bounds if many thousands of its records are not in the data file yet. */
     int (*vnode_info)(struct store *s, uint32_t queue, struct store_range range,
                       struct store_info *ret);
     int (*leaves)(struct store *s, uint32_t queue, struct store_range range, uint64_t *ret,
@@ -416,6 +489,16 @@ struct store_ops {
     /* vnode_info, which also adds the range's counts by bucket to *buckets. */
     int (*bucket_info)(struct store *s, uint32_t queue, struct store_range range,
                        struct store_info *ret, struct store_buckets *buckets);
+
+    /* Cuts an interval into parts of about equal size, without reading records. ret->n is 0 if it
+     * is too small for that: some hundreds of records. */
+    int (*cut)(struct store *s, uint32_t queue, struct store_range range, struct store_cut *ret);
+    /* Sums the records of an interval, or those that the filter (may be NULL) admits. Takes its
+     * work off *budget. When that is used up, it stops at ret->rest, which lies above range.low;
+     * range.low may point to it. Damaged records are left out, as from leaves. With a filter, one
+     * that has to be read is -ERR_CORRUPT instead, and ret->rest names it, if its key is known. */
+    int (*sum)(struct store *s, uint32_t queue, struct store_range range,
+               const struct store_filter *filter, size_t *budget, struct store_sum *ret);
 
     /* Starts one slice of a scrub at `from`. It reads about bytes_max bytes of one zone's records
      * (at most STORE_SCRUB_BYTES_MAX, at least one record) and checks them against their checksums

@@ -14,7 +14,8 @@ int store_check_record(const struct key *key, const struct state *state)
 
     if (r < 0)
         return r;
-    if (!kind_is_known(state) || !state_is_sound(state))
+    if (!kind_is_known(state) || !state_is_sound(state) ||
+        (bucket_is_own(key->bucket) && order_key_fault(key)))
         return -ERR_BAD_REQUEST;
     return state->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
 }

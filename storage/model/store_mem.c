@@ -44,6 +44,11 @@
 #pragma GCC diagnostic ignored "-Wanalyzer-malloc-leak"
 #endif
 
+/* An interval of this many records is not cut, and a sum pauses after 64 records. Both are tiny,
+ * so that a simulation with few keys goes the ways of a large partition. */
+#define MEM_CELL_RECORDS 4u
+#define MEM_RECORD_WORK (STORE_SUM_BUDGET / 64u)
+
 struct fact {
     uint8_t name[STORE_META_NAME_MAX];
     size_t name_len;
@@ -440,33 +445,6 @@ static int mem_load(struct store *s, uint32_t queue, uint64_t cookie,
     return 0;
 }
 
-static int mem_wipe(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range)
-{
-    struct store_mem *m = mem_of(s);
-    struct mem_queue *q = &m->queues[queue];
-    struct store_done done = {.cookie = cookie};
-    size_t first = find_token(m, range.first), n = 0;
-    int r = queue_reserve(q, 1);
-
-    while (first + n < m->n_entries && m->entries[first + n]->token <= range.last)
-        n++;
-    if (r == 0)
-        r = reserve(m, n, 0);
-    if (r < 0)
-        return r;
-    done.lsn = m->last_gone_lsn = ++m->last_lsn;
-    for (size_t i = 0; i < n; i++)
-        journal_add(m, (struct journal_record){
-                           .type = JOURNAL_RECORD, .lsn = done.lsn, .old = m->entries[first + i]});
-    m->n_entries -= n;
-    memmove(&m->entries[first], &m->entries[first + n],
-            (m->n_entries - first) * sizeof(*m->entries));
-    queue_add(q, done);
-    m->n_ops++;
-    submitted(m);
-    return 0;
-}
-
 /* What is left of an entry after a purge: itself, NULL, or a hollow copy. Without memory for that
  * copy the entry stays, as it would on a full disk. */
 static struct entry *purged(struct entry *e, const struct store_purge *what, uint64_t lsn)
@@ -483,24 +461,21 @@ static struct entry *purged(struct entry *e, const struct store_purge *what, uin
     return left ? left : e;
 }
 
-static int mem_purge(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
-                     const struct store_purge *what)
+/* Purges the range, or without `what` wipes it, under a new LSN. */
+static int thin_out(struct store_mem *m, struct store_range range, const struct store_purge *what)
 {
-    struct store_mem *m = mem_of(s);
-    struct mem_queue *q = &m->queues[queue];
-    size_t first = find_token(m, range.first), last = first, to = first;
-    int r = q->purge_lsn ? -ERR_FULL : queue_reserve(q, 1);
+    struct span span = entries_span(m->entries, m->n_entries, range);
+    size_t to = span.first;
+    int r = reserve(m, span.end - span.first, 0);
 
-    while (last < m->n_entries && m->entries[last]->token <= range.last)
-        last++;
-    if (r == 0)
-        r = reserve(m, last - first, 0);
     if (r < 0)
         return r;
-    q->purge_lsn = m->last_gone_lsn = ++m->last_lsn;
-    for (size_t i = first; i < m->n_entries; i++) {
-        struct entry *old = m->entries[i], *left = i < last ? purged(old, what, m->last_lsn) : old;
+    m->last_gone_lsn = ++m->last_lsn;
+    for (size_t i = span.first; i < span.end; i++) {
+        struct entry *old = m->entries[i], *left = old;
 
+        if (entry_is_of(old, &range))
+            left = what ? purged(old, what, m->last_lsn) : NULL;
         if (left != old)
             journal_add(m,
                         (struct journal_record){
@@ -508,8 +483,43 @@ static int mem_purge(struct store *s, uint32_t queue, uint64_t cookie, struct st
         if (left)
             m->entries[to++] = left;
     }
-    m->n_purged += m->n_entries - to;
-    m->n_entries = to;
+    memmove(&m->entries[to], &m->entries[span.end],
+            (m->n_entries - span.end) * sizeof(*m->entries));
+    m->n_entries -= span.end - to;
+    m->n_purged += what ? span.end - to : 0;
+    return 0;
+}
+
+static int mem_wipe(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range)
+{
+    struct store_mem *m = mem_of(s);
+    struct mem_queue *q = &m->queues[queue];
+    struct store_done done = {.cookie = cookie};
+    int r = queue_reserve(q, 1);
+
+    if (r == 0)
+        r = thin_out(m, range, NULL);
+    if (r < 0)
+        return r;
+    done.lsn = m->last_lsn;
+    queue_add(q, done);
+    m->n_ops++;
+    submitted(m);
+    return 0;
+}
+
+static int mem_purge(struct store *s, uint32_t queue, uint64_t cookie, struct store_range range,
+                     const struct store_purge *what)
+{
+    struct store_mem *m = mem_of(s);
+    struct mem_queue *q = &m->queues[queue];
+    int r = q->purge_lsn ? -ERR_FULL : queue_reserve(q, 1);
+
+    if (r == 0)
+        r = thin_out(m, range, what);
+    if (r < 0)
+        return r;
+    q->purge_lsn = m->last_lsn;
     queue_add(q, (struct store_done){.cookie = cookie, .lsn = m->last_lsn});
     m->n_ops++;
     submitted(m);
@@ -593,13 +603,13 @@ static uint64_t mem_durable(struct store *s)
 
 static int fold(struct store_mem *m, struct store_range range, struct range_fold *f)
 {
+    struct span span = entries_span(m->entries, m->n_entries, range);
+
     range_fold_reveal(f, revealed(m, m->last_gone_lsn));
-    for (size_t i = find_token(m, range.first); i < m->n_entries; i++) {
+    for (size_t i = span.first; i < span.end; i++) {
         const struct entry *e = m->entries[i];
 
-        if (e->token > range.last)
-            break;
-        if (!e->corrupt)
+        if (!e->corrupt && entry_is_of(e, &range))
             range_fold_add(f, e->token, &e->key, &e->state, revealed(m, e->lsn));
     }
     return 0;
@@ -635,6 +645,44 @@ static int mem_leaves(struct store *s, uint32_t queue, struct store_range range,
     r = fold(mem_of(s), range, &f);
     *ret_lsn = f.info.lsn;
     return r;
+}
+
+static int mem_cut(struct store *s, uint32_t queue, struct store_range range, struct store_cut *ret)
+{
+    const struct store_mem *m = mem_of(s);
+    struct span span = entries_span(m->entries, m->n_entries, range);
+    size_t step = (span.end - span.first + STORE_CUT_PARTS - 1) / STORE_CUT_PARTS;
+
+    step = step > MEM_CELL_RECORDS ? step : MEM_CELL_RECORDS;
+    ret->n = 0;
+    for (size_t i = span.first + step; i < span.end; i += step)
+        store_bound_set(&ret->bounds[ret->n++], m->entries[i]->store_key);
+    return 0;
+}
+
+static int mem_sum(struct store *s, uint32_t queue, struct store_range range,
+                   const struct store_filter *filter, size_t *budget, struct store_sum *ret)
+{
+    const struct store_mem *m = mem_of(s);
+    struct span span = entries_span(m->entries, m->n_entries, range);
+
+    *ret = (struct store_sum){.lsn = revealed(m, m->last_gone_lsn)};
+    for (size_t i = span.first; i < span.end; i++) {
+        const struct entry *e = m->entries[i];
+        bool pauses = *budget == 0 && i > span.first;
+
+        if (pauses || (e->corrupt && filter)) {
+            store_bound_set(&ret->rest, e->store_key);
+            return pauses ? 0 : -ERR_CORRUPT;
+        }
+        *budget -= *budget < MEM_RECORD_WORK ? *budget : MEM_RECORD_WORK;
+        ret->lsn = revealed(m, e->lsn) > ret->lsn ? e->lsn : ret->lsn;
+        if (!e->corrupt && range_filter_admits(filter, &e->state)) {
+            ret->digest ^= merge_digest(&e->key, &e->state);
+            ret->n_records++;
+        }
+    }
+    return 0;
 }
 
 static size_t scrub_first(const struct store_mem *m, struct store_range range, struct slice cursor)
@@ -754,6 +802,8 @@ static const struct store_ops mem_ops = {
     .vnode_info = mem_vnode_info,
     .leaves = mem_leaves,
     .bucket_info = mem_bucket_info,
+    .cut = mem_cut,
+    .sum = mem_sum,
     .scrub = mem_scrub,
     .scrubbed = mem_scrubbed,
     .mark = mem_mark,

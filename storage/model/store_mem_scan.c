@@ -4,11 +4,6 @@
 
 #include "proto/bytes.h"
 
-/* Indexes first .. end - 1; none if end <= first. */
-struct span {
-    size_t first, end;
-};
-
 size_t entries_below(struct entry *const *entries, size_t n, struct slice key)
 {
     size_t low = 0, high = n;
@@ -38,13 +33,24 @@ static void span_cut(struct span *span, size_t first, size_t end)
     span->end = end < span->end ? end : span->end;
 }
 
+struct span entries_span(struct entry *const *entries, size_t n, struct store_range range)
+{
+    struct span span = {entries_below_token(entries, n, range.first), n};
+
+    if (range.last < UINT64_MAX)
+        span_cut(&span, 0, entries_below_token(entries, n, range.last + 1));
+    if (store_range_is_interval(&range))
+        span_cut(&span, entries_below(entries, n, range.low),
+                 entries_below(entries, n, range.high));
+    span.end = span.end > span.first ? span.end : span.first;
+    return span;
+}
+
 static struct span span_of(struct entry *const *entries, size_t n, const struct store_scan *what)
 {
-    struct span span = {entries_below_token(entries, n, what->range.first), n};
+    struct span span = entries_span(entries, n, what->range);
     size_t at = entries_below(entries, n, what->cursor);
 
-    if (what->range.last < UINT64_MAX)
-        span_cut(&span, 0, entries_below_token(entries, n, what->range.last + 1));
     if (what->low.len)
         span_cut(&span, entries_below(entries, n, what->low), n);
     if (what->high.len)
@@ -71,6 +77,8 @@ int entries_scan(struct entry *const *entries, size_t n, const struct store_scan
         const struct entry *e = entries[what->reverse ? --span.end : span.first++];
         size_t bytes = e->key.partition.len + e->key.sort.len + e->state.value.len;
 
+        if (!entry_is_of(e, &what->range))
+            continue;
         page->more = page->n == page->cap ||
                      (page->n > 0 && (e->corrupt || page->bytes + bytes > what->bytes_max));
         if (page->more)

@@ -17,6 +17,21 @@ struct entry {
 
 /* The number of entries whose store key is below `key`, which may be any bytes. */
 size_t entries_below(struct entry *const *entries, size_t n, struct slice key);
+
+/* Indexes first .. end - 1. */
+struct span {
+    size_t first, end;
+};
+
+/* The span that holds the range's entries. It may hold others: ask entry_is_of. */
+struct span entries_span(struct entry *const *entries, size_t n, struct store_range range);
+
+/* For an entry of the range's span: a token range has the hashed ones, an interval the own ones. */
+static inline bool entry_is_of(const struct entry *e, const struct store_range *range)
+{
+    return bucket_is_own(e->key.bucket) == store_range_is_interval(range);
+}
+
 /* The scan of store.h. It raises page->lsn to the LSN of each record that it adds. */
 int entries_scan(struct entry *const *entries, size_t n, const struct store_scan *what,
                  struct store_page *page);
