@@ -88,6 +88,8 @@
 #define LIMIT_JOB_BY_BYTES 64u
 /* Weights that members had before a job: an id and a number for each. */
 #define LIMIT_JOB_WEIGHTS_BYTES (20u * LIMIT_MEMBERS_MAX)
+/* Intervals in a map or a plan: one for each bound, and more where a user's prefixes cut them. */
+#define LIMIT_INTERVALS_MAX (2u * LIMIT_PARTITIONS_MAX + 1024u)
 /* Changes in one plan. */
 #define LIMIT_CHANGES_MAX 256u
 /* Reasons listed for a refused plan, and steps listed for a job. */

@@ -50,7 +50,8 @@ enum op_access {
     X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY, STRONG, false)                                 \
     X(LOGIN, "login", LOGIN, DOOR, NO_RECORD, ACCESS, false)                                       \
     X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS, req->u.access->order != ACCESS_LIST)   \
-    X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)
+    X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)                                          \
+    X(MAP, "map", MAP, ADMIN, DEFINITIONS, PARTITIONS, false)
 
 enum wire_op {
 #define OP_ENUM(name, ...) OP_##name,

@@ -59,7 +59,11 @@ enum peer_role {
     X(PROMISE, WORKER, REQUEST, PROMISE_REPLY)                                                     \
     X(PROMISE_REPLY, WORKER, REPLY, NONE)                                                          \
     X(LEAD, WORKER, REQUEST, LEAD_REPLY)                                                           \
-    X(LEAD_REPLY, WORKER, REPLY, NONE)
+    X(LEAD_REPLY, WORKER, REPLY, NONE)                                                             \
+    X(REACH, CONTROL, REQUEST, REACH_REPLY)                                                        \
+    X(REACH_REPLY, CONTROL, REPLY, NONE)                                                           \
+    X(SIZES, CONTROL, REQUEST, SIZES_REPLY)                                                        \
+    X(SIZES_REPLY, CONTROL, REPLY, NONE)
 
 enum wire_peer_type {
 #define PEER_ENUM(name, thread, role, reply) PEER_##name,

@@ -145,6 +145,11 @@ void pb_read_change(const Quoit__Change *pb, struct pb_reader *r, struct wire_ch
 {
     pb_read_change_fields(pb, r, ret);
     pb_need(r, ret->kind != CHANGE_NONE, WIRE_MALFORMED "a change has no kind");
+    if (ret->kind >= CHANGE_PIN) {
+        pb_need(r, ret->keys.bucket != 0 && pb->node.len + pb->by.len == 0,
+                WIRE_MALFORMED "a change of partitions has keys with a bucket, and no node");
+        return;
+    }
     pb_need(r,
             pb->node.len > 0 && pb_is_text(pb->node, LIMIT_NAME_BYTES) &&
                 pb_is_text(pb->by, LIMIT_NAME_BYTES),
@@ -181,6 +186,10 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
             WIRE_MALFORMED "a bucket's name has 1 to 64 letters, digits, '-', '_' and '.', and "
                            "begins with a letter or a digit");
     pb_need(r, ret->bucket.ttl_ms <= LIMIT_TTL_MS, WIRE_MALFORMED "ttl_ms is more than 100 years");
+    pb_need(r, (pb->layout != NULL) == (ret->order == BUCKET_CREATE_OWN),
+            WIRE_MALFORMED "layout must be set for CREATE_OWN, and for no other order");
+    if (pb->layout && pb->layout->base.n_unknown_fields)
+        pb_fail(r, -ERR_UNSUPPORTED);
 }
 
 /* ---- the envelope -------------------------------------------------------------------------- */

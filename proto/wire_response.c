@@ -42,6 +42,24 @@ void pb_read_plan_result(const Quoit__PlanResult *pb, struct pb_reader *r,
                         pb->step_from[i] < pb->n_shares && pb->step_to[i] < pb->n_shares);
 }
 
+static void check_indices(struct pb_reader *r, const uint32_t *list, size_t n, size_t n_members)
+{
+    for (size_t i = 0; i < n; i++)
+        pb_check(r, list[i] < n_members);
+}
+
+void pb_rules_map(struct pb_reader *r, struct wire_map_result *ret)
+{
+    check_indices(r, ret->unheard, ret->n_unheard, ret->n_members);
+    check_indices(r, ret->untidy, ret->n_untidy, ret->n_members);
+    for (size_t i = 0; !r->error && i < ret->n_intervals; i++) {
+        const struct wire_interval *v = &ret->intervals[i];
+
+        check_indices(r, v->holders, v->n_holders, ret->n_members);
+        check_indices(r, v->targets, v->n_targets, ret->n_members);
+    }
+}
+
 int wire_general_pack_response(const struct wire_response *res, struct buf *out)
 {
     Quoit__Response pb;

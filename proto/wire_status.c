@@ -55,7 +55,7 @@ static void read_counts(const Quoit__StatusResult *pb, struct pb_reader *r,
     pb_check(r, n == pb->n_vnode_tombstones && n == pb->n_vnode_digests);
     if (n == 0)
         return;
-    pb_check(r, ret->ring && n == ret->ring->n_partitions);
+    pb_check(r, ret->ring && n == wire_ring_n_shared(ret->ring));
     ret->vnode_records = pb->vnode_records;
     ret->vnode_tombstones = pb->vnode_tombstones;
     ret->vnode_digests = pb->vnode_digests;

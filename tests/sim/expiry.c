@@ -68,8 +68,8 @@ void expiry_drop(struct world *w)
     sim_trace(w, "bucket %u is dropped", SIM_BUCKET_DOOMED);
     w->has_dropped = true;
     w->stats.covers[COVER_BUCKET_DROPPED]++;
-    rings_change_bucket(w,
-                        &(struct wire_bucket_request){BUCKET_DROP, {.name = slice_str("doomed")}});
+    rings_change_bucket(w, &(struct wire_bucket_request){.order = BUCKET_DROP,
+                                                         .bucket = {.name = slice_str("doomed")}});
 }
 
 /* ---- moments ----------------------------------------------------------------------------- */

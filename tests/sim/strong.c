@@ -129,8 +129,8 @@ void strong_draw_cluster(struct world *w)
 
 void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *arena)
 {
-    struct wire_bucket_request order = {BUCKET_CREATE,
-                                        {.name = slice_str("strong"), .kind = BUCKET_STRONG}};
+    struct wire_bucket_request order = {
+        .order = BUCKET_CREATE, .bucket = {.name = slice_str("strong"), .kind = BUCKET_STRONG}};
     uint32_t id;
 
     if (!w->strong)

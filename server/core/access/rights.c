@@ -55,6 +55,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_FIND:
         return of_no_right(NEED_USER, "listing buckets");
     case BUCKET_CREATE:
+    case BUCKET_CREATE_OWN:
         return of_cluster(RIGHT_ADMIN, "creating a bucket");
     case BUCKET_SET:
         need.what = "changing a bucket";
@@ -76,6 +77,8 @@ struct need rights_needed(const struct wire_request *req)
         return of_no_right(NEED_NOTHING, op_table[req->op].label);
     case OP_RING:
         return of_no_right(NEED_USER, "fetching the ring");
+    case OP_MAP: /* the answer is cut to what the user may know: map_view.h */
+        return of_no_right(NEED_USER, "fetching a bucket's map");
     case OP_GET:
         return of_key(RIGHT_READ, req, "get");
     case OP_PUT:

@@ -185,9 +185,9 @@ static void answer_buckets(struct control *c, struct letter *letter)
     struct bucket only = wire_ring_bucket(ring, 0);
     struct wire_response res = {.type = RESULT_BUCKET};
 
-    res.u.bucket = ring->definitions ? (struct wire_bucket_result){ring->epoch, ring->definitions,
-                                                                   ring->n_buckets}
-                                     : (struct wire_bucket_result){ring->epoch, &only, 1};
+    res.u.bucket.epoch = ring->epoch;
+    res.u.bucket.buckets = ring->definitions ? ring->definitions : &only;
+    res.u.bucket.n_buckets = ring->definitions ? ring->n_buckets : 1;
     question_answer(c, letter, &res);
 }
 

@@ -175,6 +175,11 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
 {
     switch (kind) {
     case CHANGE_NONE:
+    case CHANGE_TAG:
+    case CHANGE_UNTAG:
+    case CHANGE_PIN:
+    case CHANGE_OPEN:
+    case CHANGE_DROP:
     case CHANGE_ADD:
         return PLAN_CHANGE_ADD;
     case CHANGE_DRAIN:

@@ -84,7 +84,8 @@ static void list_buckets(struct story *t, uint64_t epoch, size_t n_buckets)
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
     run(t);
     reply_to(t, sent_of(t, ""),
-             (struct wire_response){.u.bucket = {epoch, story_buckets, n_buckets}});
+             (struct wire_response){
+                 .u.bucket = {.epoch = epoch, .buckets = story_buckets, .n_buckets = n_buckets}});
     forget(t);
 }
 

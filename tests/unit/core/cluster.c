@@ -461,7 +461,7 @@ void cluster_set_level(struct cluster *c, uint32_t level)
 static uint32_t change_buckets(struct cluster *c, enum wire_bucket_order order,
                                struct bucket bucket)
 {
-    struct wire_bucket_request request = {order, bucket};
+    struct wire_bucket_request request = {.order = order, .bucket = bucket};
     struct wire_ring wire = *ring_wire(c->ring);
     const char *why;
     uint32_t id;

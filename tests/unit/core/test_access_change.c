@@ -192,7 +192,7 @@ static int join(uint8_t lock, uint8_t by)
 
 static uint32_t bucket(enum wire_bucket_order order, const char *name)
 {
-    struct wire_bucket_request req = {order, {.name = slice_str(name)}};
+    struct wire_bucket_request req = {.order = order, .bucket = {.name = slice_str(name)}};
     uint32_t id;
 
     assert_int_equal(buckets_change(&rig.ring, &req, &rig.arena, &id), 0);

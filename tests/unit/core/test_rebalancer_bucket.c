@@ -22,8 +22,8 @@ static void ask(uint32_t at, enum wire_bucket_order kind, const char *name, uint
     snprintf(borrowed, sizeof borrowed, "%s", name);
     event.u.order.order = ORDER_BUCKET;
     event.u.order.until_ms = rig.now_ms + UNTIL_MS;
-    event.u.order.bucket =
-        (struct wire_bucket_request){kind, {.name = slice_str(borrowed), .ttl_ms = ttl_ms}};
+    event.u.order.bucket = (struct wire_bucket_request){
+        .order = kind, .bucket = {.name = slice_str(borrowed), .ttl_ms = ttl_ms}};
     rig.nodes[at].done = false;
     feed(&rig, at, event);
     memset(borrowed, '?', sizeof borrowed);

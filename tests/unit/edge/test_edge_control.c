@@ -522,9 +522,15 @@ static void a_plan_waits_for_a_node_that_is_not_there_yet(void **state)
     assert_false(is_answered(r));
     ask_to_add(r, "n2", 60000); /* is a member: there is nothing to wait for */
     assert_true(is_answered(r));
-    ask_for(r, (struct wire_change){CHANGE_REPLACE, slice_str("n2"), slice_str("n2"), 0}, 60000);
+    ask_for(r,
+            (struct wire_change){
+                .kind = CHANGE_REPLACE, .node = slice_str("n2"), .by = slice_str("n2")},
+            60000);
     assert_false(is_answered(r)); /* the same machine with a new disk */
-    ask_for(r, (struct wire_change){CHANGE_REPLACE, slice_str("n2"), slice_str("n1"), 0}, 60000);
+    ask_for(r,
+            (struct wire_change){
+                .kind = CHANGE_REPLACE, .node = slice_str("n2"), .by = slice_str("n1")},
+            60000);
     assert_true(is_answered(r));
     ask_to_add(r, "n3", 1); /* nor time for it */
     assert_true(is_answered(r));

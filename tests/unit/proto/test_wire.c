@@ -491,6 +491,8 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_JOIN:
         assert_access_result(a, b);
         break;
+    case RESULT_MAP: /* test_wire_map.c */
+        break;
     }
 }
 
@@ -762,6 +764,10 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_memory_equal(&a->u.position, &b->u.position, sizeof(a->u.position));
         break;
     case PEER_PROMISE:
+    case PEER_REACH: /* these four: test_wire_map.c */
+    case PEER_REACH_REPLY:
+    case PEER_SIZES:
+    case PEER_SIZES_REPLY:
         break;
     case PEER_PROMISE_REPLY:
         assert_true(a->u.promise_reply_high == b->u.promise_reply_high);

@@ -137,7 +137,8 @@ static void a_scan_of_a_bucket_is_checked_like_any_scan(void **state)
 
 static int send_order(enum wire_bucket_order order, struct bucket bucket)
 {
-    return send_request((struct wire_request){.op = OP_BUCKET, .u.bucket = {order, bucket}});
+    return send_request(
+        (struct wire_request){.op = OP_BUCKET, .u.bucket = {.order = order, .bucket = bucket}});
 }
 
 static void orders_need_a_valid_bucket(void **state)
@@ -192,7 +193,8 @@ static void assert_definitions(const struct bucket *buckets, size_t n, int want)
     with.definitions = buckets;
     with.buckets = ids;
     assert_int_equal(
-        send_response((struct wire_response){.type = RESULT_BUCKET, .u.bucket = {1, buckets, n}}),
+        send_response((struct wire_response){
+            .type = RESULT_BUCKET, .u.bucket = {.epoch = 1, .buckets = buckets, .n_buckets = n}}),
         want);
     assert_int_equal(
         send_response((struct wire_response){.type = RESULT_STATUS, .u.status = &status}), want);
@@ -445,9 +447,13 @@ static void readme_shows_an_order_and_its_answers(void **state)
     show_request((struct wire_request){
         .id = 2,
         .op = OP_BUCKET,
-        .u.bucket = {BUCKET_CREATE, {.name = buckets[1].name, .ttl_ms = 3600000}}});
-    show_response((struct wire_response){
-        .id = 2, .ring_epoch = 2, .type = RESULT_BUCKET, .u.bucket = {2, buckets, 2}});
+        .u.bucket = {.order = BUCKET_CREATE,
+                     .bucket = {.name = buckets[1].name, .ttl_ms = 3600000}}});
+    show_response(
+        (struct wire_response){.id = 2,
+                               .ring_epoch = 2,
+                               .type = RESULT_BUCKET,
+                               .u.bucket = {.epoch = 2, .buckets = buckets, .n_buckets = 2}});
     show_response((struct wire_response){
         .id = 2,
         .ring_epoch = 1,

@@ -58,8 +58,10 @@ static void sample_bucket_requests(struct wire_request *out)
     out[3].key.bucket = 7;
     out[3].u.scan = (struct wire_scan_request){63, 64, SLICE("cursor"), 512};
     out[4].op = out[5].op = out[6].op = OP_BUCKET;
-    out[5].u.bucket = (struct wire_bucket_request){BUCKET_SET, sample_buckets[1]};
-    out[6].u.bucket = (struct wire_bucket_request){BUCKET_DROP, {.name = SLICE("9")}};
+    out[5].u.bucket =
+        (struct wire_bucket_request){.order = BUCKET_SET, .bucket = sample_buckets[1]};
+    out[6].u.bucket =
+        (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = {.name = SLICE("9")}};
 }
 
 static void sample_range_requests(struct wire_request *out)
@@ -94,8 +96,10 @@ static void sample_range_requests(struct wire_request *out)
 static void sample_admin_requests(struct wire_request *out)
 {
     static const struct wire_change changes[] = {
-        {CHANGE_ADD, SLICE("n4"), {0}, 3},
-        {CHANGE_REPLACE, SLICE("n2"), SLICE("000102030405060708090a0b0c0d0e0f"), 0}};
+        {.kind = CHANGE_ADD, .node = SLICE("n4"), .weight = 3},
+        {.kind = CHANGE_REPLACE,
+         .node = SLICE("n2"),
+         .by = SLICE("000102030405060708090a0b0c0d0e0f")}};
 
     out[0].op = OP_PLAN;
     out[0].u.plan = (struct wire_plan_request){changes, 2, 1ull << 40, SLICE("ann@desk")};
@@ -349,8 +353,8 @@ static const struct wire_plan_result *sample_plan(void)
 static const struct wire_job_result *sample_job(void)
 {
     static const struct wire_job_step steps[] = {
-        {STEP_REPLACE, 5, 1, SLICE("n3"), SLICE("n4"), true, {0}},
-        {STEP_MOVE, 6, 2, SLICE("n1"), SLICE("n5"), false, SLICE("n5 is down")}};
+        {STEP_REPLACE, 5, 1, SLICE("n3"), SLICE("n4"), true, {0}, NULL},
+        {STEP_MOVE, 6, 2, SLICE("n1"), SLICE("n5"), false, SLICE("n5 is down"), NULL}};
     static struct wire_job_result job;
 
     job = (struct wire_job_result){.epoch = 42,
@@ -390,7 +394,8 @@ static void sample_bucket_responses(struct wire_response *out)
     status.n_buckets = 2;
     status.n_counted = 51;
     out[0].type = RESULT_BUCKET;
-    out[0].u.bucket = (struct wire_bucket_result){43, sample_buckets, 2};
+    out[0].u.bucket =
+        (struct wire_bucket_result){.epoch = 43, .buckets = sample_buckets, .n_buckets = 2};
     out[1].type = RESULT_STATUS;
     out[1].u.status = &status;
     out[2].type = RESULT_RING;
