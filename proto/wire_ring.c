@@ -73,27 +73,27 @@ bool wire_member_has_tag(const struct wire_member *member, struct slice tag)
     return false;
 }
 
-/* The ring as a client gets it: the shared partitions and their steps. */
-static struct wire_ring shared_part(const struct wire_ring *ring, struct pb_writer *w)
+/* The ring as a client gets it: the shared partitions and their steps. It lives in the writer. */
+static const struct wire_ring *shared_part(const struct wire_ring *ring, struct pb_writer *w)
 {
-    struct wire_step *steps = ring->n_steps ? pb_new(w, ring->n_steps * sizeof(*steps)) : NULL;
-    struct wire_ring part = *ring;
+    struct wire_ring *part = pb_new(w, sizeof(*part) + ring->n_steps * sizeof(*ring->steps));
+    struct wire_step *steps;
 
-    part.n_partitions = wire_ring_n_shared(ring);
-    part.n_rows = part.n_bounds = part.n_steps = 0;
-    part.next_area = 0;
-    part.steps = steps;
-    for (size_t i = 0; steps && i < ring->n_steps; i++)
-        if (ring->steps[i].partition < part.n_partitions)
-            steps[part.n_steps++] = ring->steps[i];
+    if (!part)
+        return ring; /* the packing has failed */
+    *part = *ring;
+    part->n_partitions = wire_ring_n_shared(ring);
+    part->n_rows = part->n_bounds = part->n_steps = 0;
+    part->steps = steps = (struct wire_step *)(part + 1);
+    for (size_t i = 0; i < ring->n_steps; i++)
+        if (ring->steps[i].partition < part->n_partitions)
+            steps[part->n_steps++] = ring->steps[i];
     return part;
 }
 
 void pb_write_ring(const struct wire_ring *from, struct pb_writer *w, Quoit__Ring *ret)
 {
-    struct wire_ring part = from->n_rows && !w->secrets ? shared_part(from, w) : *from;
-
-    pb_write_ring_fields(&part, w, ret);
+    pb_write_ring_fields(from->n_rows && !w->secrets ? shared_part(from, w) : from, w, ret);
     if (from->level <= LEVEL_FIRST)
         ret->level = 0;
     if (!from->fence)

@@ -75,6 +75,7 @@ unit_tests = {
     'access_change': core_dep,
     'cut_off': core_dep,
     'core_buckets': core_dep,
+    'rows': [core_dep, storage_pure_dep],
     'claim': core_dep,
     'clock_expiry': core_dep,
     'coordinator': rigs['story'],

@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 3);
+    assert_int_equal(n_ring, 5);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -82,7 +82,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 16);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 18);
     assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
@@ -174,7 +174,10 @@ static void field_numbers_never_change(void **state)
                    {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
-                   {"access", 27});
+                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30});
+    ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
+                   {"waits_for", 5}, {"born_hlc", 6});
+    ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
@@ -203,7 +206,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__report__descriptor, {"fillings", 1});
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
     ASSERT_NUMBERS(quoit__member__descriptor, {"id", 1}, {"name", 2}, {"client_address", 3},
-                   {"peer_address", 4}, {"zone", 5}, {"weight", 6});
+                   {"peer_address", 4}, {"zone", 5}, {"weight", 6}, {"tags", 7}, {"is_only", 8});
     ASSERT_NUMBERS(quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
                    {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8},
                    {"hello_reply", 9}, {"scan", 14}, {"scan_reply", 15}, {"form", 16},
