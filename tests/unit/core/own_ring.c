@@ -1,0 +1,186 @@
+/* own_ring: see own_ring.h. */
+#include "tests/unit/core/own_ring.h"
+
+#include "proto/level.h"
+#include "server/core/value/buckets.h"
+#include "tests/unit/test.h"
+
+#define ADDED_MAX 64u /* rows, bounds or buckets that one change adds */
+
+/* The next ring, with arrays that may be changed and have room to grow. */
+struct draft {
+    struct wire_ring wire;
+    struct arena arena;
+    uint32_t *fence, *primary, *member, *state;
+    uint64_t *incarnation;
+    struct wire_row *rows;
+    struct wire_bound *bounds;
+};
+
+static void *copy_of(struct draft *d, const void *from, size_t n, size_t size)
+{
+    void *copy = arena_alloc(&d->arena, (n + ADDED_MAX) * size);
+
+    assert_non_null(copy);
+    memset(copy, 0, (n + ADDED_MAX) * size);
+    if (n > 0)
+        memcpy(copy, from, n * size);
+    return copy;
+}
+
+static void begin(struct draft *d, const struct ring *ring)
+{
+    struct wire_ring *w = &d->wire;
+    size_t n = ring_wire(ring)->n_partitions;
+
+    *w = *ring_wire(ring);
+    w->epoch++;
+    arena_init(&d->arena, WIRE_ARENA_BUDGET_RING);
+    w->fence = d->fence = copy_of(d, w->fence, n, sizeof(uint32_t));
+    w->primary = d->primary = copy_of(d, w->primary, n, sizeof(uint32_t));
+    w->slot_member = d->member = copy_of(d, w->slot_member, n, w->n_slots * sizeof(uint32_t));
+    w->slot_state = d->state = copy_of(d, w->slot_state, n, w->n_slots * sizeof(uint32_t));
+    w->slot_incarnation = d->incarnation =
+        copy_of(d, w->slot_incarnation, n, w->n_slots * sizeof(uint64_t));
+    w->rows = d->rows = copy_of(d, w->rows, w->n_rows, sizeof *w->rows);
+    w->bounds = d->bounds = copy_of(d, w->bounds, w->n_bounds, sizeof *w->bounds);
+}
+
+static void end(struct draft *d, struct ring **ring)
+{
+    struct ring *next;
+
+    assert_int_equal(ring_new(&d->wire, NULL, NULL, &next), 0);
+    ring_unref(*ring);
+    *ring = next;
+    arena_deinit(&d->arena);
+}
+
+static struct wire_row *row_of(struct draft *d, uint32_t partition)
+{
+    return &d->rows[partition - wire_ring_n_shared(&d->wire)];
+}
+
+/* Gives the row its first n slots, and no others. */
+static void seat(struct draft *d, uint32_t partition, uint32_t n)
+{
+    d->fence[partition]++;
+    d->primary[partition] = 0;
+    for (uint32_t s = 0; s < d->wire.n_slots; s++) {
+        size_t at = (size_t)partition * d->wire.n_slots + s;
+
+        d->member[at] = s < n ? s : 0;
+        d->state[at] = s < n ? SLOT_READY : SLOT_NONE;
+        d->incarnation[at] = s < n ? d->wire.next_incarnation++ : 0;
+    }
+}
+
+static void bear(struct draft *d, uint32_t partition, uint32_t replicas)
+{
+    struct wire_row *row = row_of(d, partition);
+
+    d->wire.next_area += d->wire.next_area == 0;
+    row->area = d->wire.next_area++;
+    row->n_replicas = replicas;
+    seat(d, partition, replicas ? replicas : d->wire.n_replicas);
+}
+
+static void add_definition(struct draft *d, struct bucket bucket)
+{
+    struct wire_ring *w = &d->wire;
+    struct bucket *list = copy_of(d, NULL, 0, sizeof *list);
+    uint32_t *ids = copy_of(d, NULL, 0, sizeof *ids);
+    size_t n = w->n_buckets;
+
+    assert_true(n < ADDED_MAX);
+    for (size_t i = 0; i < n; i++)
+        list[i] = wire_ring_bucket(w, i);
+    for (; list[n - 1].id > bucket.id; n--)
+        list[n] = list[n - 1];
+    list[n] = bucket;
+    w->n_buckets++;
+    for (size_t i = 0; i < w->n_buckets; i++)
+        ids[i] = list[i].id;
+    w->buckets = ids;
+    w->definitions = list;
+    w->next_bucket = bucket_number(bucket.id) + 1;
+}
+
+static void add_interval(struct draft *d, uint32_t bucket, struct slice low, uint32_t replicas)
+{
+    uint32_t partition = d->wire.n_partitions++;
+    size_t at = d->wire.n_bounds++;
+
+    d->wire.n_rows++;
+    row_of(d, partition)->band = partition * 23 % ORDER_BANDS; /* neighbours lie far apart */
+    bear(d, partition, replicas);
+    for (; at > 0 && d->bounds[at - 1].bucket > bucket; at--)
+        d->bounds[at] = d->bounds[at - 1];
+    d->bounds[at] = (struct wire_bound){.bucket = bucket, .low = low, .partition = partition};
+}
+
+uint32_t own_ring_create(struct ring **ring, struct own_bucket bucket)
+{
+    uint32_t id =
+        bucket_id(bucket.scheme ? bucket.scheme : SCHEME_RANGE, buckets_next_id(ring_wire(*ring)));
+    struct draft d;
+
+    begin(&d, *ring);
+    d.wire.level = LEVEL_PARTITIONS;
+    add_definition(&d,
+                   (struct bucket){.id = id, .kind = bucket.kind, .name = slice_str(bucket.name)});
+    add_interval(&d, id, (struct slice){0}, bucket.replicas);
+    for (const char *at = bucket.at; at && *at;) {
+        size_t len = strcspn(at, ",");
+
+        add_interval(&d, id, slice_of(at, len), bucket.replicas);
+        at += len + (at[len] == ',');
+    }
+    end(&d, ring);
+    return id;
+}
+
+void own_ring_drop(struct ring **ring, uint32_t partition)
+{
+    const struct wire_bound *bound = ring_bound(*ring, partition);
+    struct draft d;
+
+    assert_non_null(bound);
+    begin(&d, *ring);
+    d.bounds[bound - ring_wire(*ring)->bounds].partition = 0;
+    *row_of(&d, partition) = (struct wire_row){.band = row_of(&d, partition)->band};
+    seat(&d, partition, 0);
+    end(&d, ring);
+}
+
+uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low)
+{
+    uint32_t partition = wire_ring_n_shared(ring_wire(*ring));
+    struct wire_bound *bound;
+    struct draft d;
+
+    begin(&d, *ring);
+    bound = &d.bounds[wire_bounds_find(d.bounds, d.wire.n_bounds, bucket, slice_str(low))];
+    assert_int_equal(bound->partition, 0);
+    while (partition < d.wire.n_partitions && row_of(&d, partition)->area)
+        partition++;
+    assert_true(partition < d.wire.n_partitions);
+    bear(&d, partition, 0);
+    row_of(&d, partition)->waits_for = d.wire.epoch;
+    bound->partition = partition;
+    end(&d, ring);
+    return partition;
+}
+
+void own_ring_admit(struct ring **ring, uint64_t born_hlc)
+{
+    struct draft d;
+
+    begin(&d, *ring);
+    for (size_t i = 0; i < d.wire.n_rows; i++)
+        if (d.rows[i].waits_for) {
+            d.rows[i].waits_for = 0;
+            d.rows[i].born_hlc = born_hlc;
+        }
+    end(&d, ring);
+}

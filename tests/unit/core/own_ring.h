@@ -1,0 +1,31 @@
+/* own_ring: rings with buckets that have partitions of their own, made by hand.
+ *
+ * Each function replaces *ring by the ring of the next epoch, as in own_ring_drop(&c->ring, p).
+ * Nothing is published. The slots of a new row lie on the first members, slot i on member i, and
+ * its primary is slot 0. Fails the test by itself where something cannot be.
+ */
+#ifndef QUOIT_TESTS_OWN_RING_H
+#define QUOIT_TESTS_OWN_RING_H
+
+#include "server/core/value/ring.h"
+
+struct own_bucket {
+    const char *name;
+    enum scheme scheme; /* 0: SCHEME_RANGE */
+    enum bucket_kind kind;
+    const char *at;    /* its bounds after the first, ascending: "g,n,t". NULL: none */
+    uint32_t replicas; /* 0: as the shared ring has */
+};
+
+/* Raises the level and creates the bucket. Its rows are added to the end of the table, in the
+ * order of their bounds, each in a new area. Returns the bucket's id. */
+uint32_t own_ring_create(struct ring **ring, struct own_bucket bucket);
+/* Closes the partition's interval, and frees its row. */
+void own_ring_drop(struct ring **ring, uint32_t partition);
+/* Gives the closed interval that begins at `low` the first free row, in a new area. The row waits
+ * for this epoch. Returns the partition. */
+uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low);
+/* Ends the wait of all rows. */
+void own_ring_admit(struct ring **ring, uint64_t born_hlc);
+
+#endif
