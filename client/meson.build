@@ -2,8 +2,8 @@
 install_headers('quoit.h', 'quoit_access.h')
 topic_headers = files(
   'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
-  'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/requests.h',
-  'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
+  'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
+  'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
 install_headers(topic_headers, subdir: 'quoit_api')
 
 # Programs outside the tree get the version from quoit.h; it must be the project's.
@@ -16,6 +16,7 @@ foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
 endforeach
 
 libquoit_sources = files(
+  'library/partitions.c',
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
   'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/hot.c', 'library/iter.c',
   'library/kinds.c', 'library/many.c', 'library/mark.c', 'library/session_strong.c',

@@ -98,6 +98,7 @@ extern "C" {
 #include "quoit_api/scans.h"
 #include "quoit_api/status.h"
 #include "quoit_api/cluster.h"
+#include "quoit_api/partitions.h"
 /* clang-format on */
 
 #ifdef __cplusplus

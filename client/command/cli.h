@@ -137,6 +137,8 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
 /* Says that a change of the cluster may have been done. `text` is the reason; without `advice` it
  * says that the command may be run again. Returns CLI_UNKNOWN. */
 int report_unknown_change(const char *what, const char *text, const char *advice);
+/* Says that the node does not know partitions of buckets or tags. Returns CLI_SAFETY. */
+int report_too_old(const char *what, const struct quoit_result *result);
 /* Says that no bucket has the name, and what to do. `meant` is a similar name, or NULL. */
 void report_no_bucket(const struct cli *cli, const char *name, const char *meant);
 /* Says that `what` needs a strong bucket, and how to get one. */

@@ -44,7 +44,7 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
-  'admin/endpoints.c', 'admin/job.c', 'admin/plan_view.c',
+  'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
   'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
@@ -64,7 +64,7 @@ cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'admin/pace.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
     'condition.c', 'histogram.c', 'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
     'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
-    'text/text.c'],
+    'text/bounds.c', 'text/text.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)

@@ -43,6 +43,15 @@
     X(OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]")                 \
     X(OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held")                \
     X(OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]")                   \
+    X(OPT_BY, 0, "by", "range|list|hash", NULL, "give the bucket partitions of its own")           \
+    X(OPT_AT, 0, "at", "KEY,...", NULL, "begin a partition at each of these")                      \
+    X(OPT_LISTED, 0, "listed", "PART,...", NULL, "first parts that get their own partitions")      \
+    X(OPT_ONLY_LISTED, 0, "only-listed", NULL, NULL, "refuse the keys of other first parts")       \
+    X(OPT_PARTS, 0, "parts", "N", NULL, "hash the keys into N partitions [1]")                     \
+    X(OPT_REPLICAS, 0, "replicas", "N", NULL, "replicas of each partition [the cluster's]")        \
+    X(OPT_ON, 0, "on", "TAG", NULL, "only on nodes with this tag; any: no pin")                    \
+    X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to the node's tags")              \
+    X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \
     X(OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT")                        \
     X(OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT")                                  \

@@ -296,6 +296,14 @@ int report_unknown_change(const char *what, const char *text, const char *advice
     return CLI_UNKNOWN;
 }
 
+int report_too_old(const char *what, const struct quoit_result *r)
+{
+    report("%s: refused, nothing was changed: %s runs an older quoitd. Start the new one on all "
+           "nodes, and then run `quoit admin upgrade 5`.",
+           what, *r->node ? r->node : "the node");
+    return CLI_SAFETY;
+}
+
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *r)
 {
     char text[CLI_REASON_BYTES];

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/library/partitions.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "proto/tls/secret.h"
@@ -126,41 +127,45 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
 {
     struct quoit_plan *to = arena_alloc(arena, sizeof(*to));
     struct quoit_share *shares = arena_alloc(arena, (from->n_shares + 1) * sizeof(*shares));
-    const char **refusals = arena_alloc(arena, (from->n_refusals + 1) * sizeof(*refusals));
     struct quoit_step *steps = arena_alloc(arena, (from->n_steps + 1) * sizeof(*steps));
     struct quoit_job *replaces = arena_alloc(arena, sizeof(*replaces));
-    bool ok = to && shares && refusals && steps && replaces;
+    bool ok = to && shares && steps && replaces;
 
     if (!ok)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < from->n_shares; i++)
         fill_share(&from->shares[i], arena, &ok, &shares[i]);
-    for (size_t i = 0; i < from->n_refusals; i++)
-        refusals[i] = status_text(arena, from->refusals[i], &ok);
     if (from->replaces)
         fill_job(from->replaces, arena, &ok, replaces);
     if (!ok)
         return -ERR_NO_MEMORY;
     fill_steps(from, shares, steps);
-    *to =
-        (struct quoit_plan){.epoch = from->epoch,
-                            .job = from->job,
-                            .n_shares = from->n_shares,
-                            .n_refusals = from->n_refusals,
-                            .n_steps = from->n_steps,
-                            .shares = shares,
-                            .refusals = refusals,
-                            .steps = steps,
-                            .n_bytes = from->n_bytes,
-                            .lower_bound = from->lower_bound,
-                            .n_replicas_before = from->n_replicas_before,
-                            .n_replicas_after = from->n_replicas_after,
-                            .zone_share = from->zone_member ? &shares[from->zone_member - 1] : NULL,
-                            .zone_permille = from->zone_permille,
-                            .bytes_per_s = from->rate,
-                            .replaces = from->replaces ? replaces : NULL,
-                            .n_replaces_moved = from->replaces_moved,
-                            .n_left = from->left_moves};
+    *to = (struct quoit_plan){
+        .epoch = from->epoch,
+        .job = from->job,
+        .n_shares = from->n_shares,
+        .n_refusals = from->n_refusals,
+        .n_steps = from->n_steps,
+        .shares = shares,
+        .refusals = status_texts(arena, from->refusals, from->n_refusals, &ok),
+        .steps = steps,
+        .n_bytes = from->n_bytes,
+        .lower_bound = from->lower_bound,
+        .n_replicas_before = from->n_replicas_before,
+        .n_replicas_after = from->n_replicas_after,
+        .zone_share = from->zone_member ? &shares[from->zone_member - 1] : NULL,
+        .zone_permille = from->zone_permille,
+        .bytes_per_s = from->rate,
+        .replaces = from->replaces ? replaces : NULL,
+        .n_replaces_moved = from->replaces_moved,
+        .n_left = from->left_moves,
+        .intervals = partitions_list(arena, from->intervals, from->n_intervals, NULL, &ok),
+        .warnings = status_texts(arena, from->warnings, from->n_warnings, &ok),
+        .n_intervals = from->n_intervals,
+        .n_warnings = from->n_warnings,
+        .is_at_once = from->at_once};
+    if (!ok)
+        return -ERR_NO_MEMORY;
     *ret = to;
     return 0;
 }
@@ -185,14 +190,20 @@ int admin_fill_jobs(const struct wire_job_result *from, struct arena *arena,
     struct quoit_jobs *to = arena_alloc(arena, sizeof(*to));
     struct quoit_job *jobs = arena_alloc(arena, (from->n_jobs + 1) * sizeof(*jobs));
     struct quoit_job_step *steps = arena_alloc(arena, (from->n_steps + 1) * sizeof(*steps));
-    bool ok = to && jobs && steps;
+    const struct quoit_interval **intervals =
+        arena_alloc(arena, (from->n_steps + 1) * sizeof(*intervals));
+    bool ok = to && jobs && steps && intervals;
 
     if (!ok)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < from->n_jobs; i++)
         fill_job(&from->jobs[i], arena, &ok, &jobs[i]);
-    for (size_t i = 0; i < from->n_steps; i++)
+    for (size_t i = 0; i < from->n_steps; i++) {
+        const struct wire_interval *interval = from->steps[i].interval;
+
         fill_job_step(&from->steps[i], arena, &ok, &steps[i]);
+        intervals[i] = interval ? partitions_interval(arena, interval, NULL, &ok) : NULL;
+    }
     *to = (struct quoit_jobs){.epoch = from->epoch,
                               .n_jobs = from->n_jobs,
                               .n_steps = from->n_steps,
@@ -202,7 +213,8 @@ int admin_fill_jobs(const struct wire_job_result *from, struct arena *arena,
                               .n_begun = from->n_begun,
                               .n_left_most = from->n_left_most,
                               .pause_us = from->pause_us,
-                              .why = status_text(arena, from->why, &ok)};
+                              .why = status_text(arena, from->why, &ok),
+                              .intervals = intervals};
     if (!ok)
         return -ERR_NO_MEMORY;
     *ret = to;
@@ -243,6 +255,7 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
         .epoch = from->epoch, .buckets = buckets, .n_buckets = from->n_buckets};
     bool ok = buckets != NULL;
 
+    ours.warning = status_text(arena, from->warning, &ok);
     for (size_t i = 0; ok && i < from->n_buckets; i++)
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
     if (!ok)

@@ -224,6 +224,32 @@ int quoit_buckets(struct quoit *q, enum quoit_bucket_order order, const struct q
                     ret);
 }
 
+int quoit_bucket_create(struct quoit *q, const struct quoit_bucket *bucket,
+                        const struct quoit_layout *layout, struct quoit_buckets *told,
+                        const struct quoit_options *options, struct quoit_result *ret)
+{
+    int r = quoit_bucket_create_async(q, bucket, layout, told, options, handle_on_waited, NULL);
+
+    return wait_for(q, r, ret);
+}
+
+int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
+              const struct quoit_options *options, struct quoit_result *ret)
+{
+    return wait_for(q, quoit_map_async(q, bucket, details, told, options, handle_on_waited, NULL),
+                    ret);
+}
+
+int quoit_plan_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                     uint64_t commit_epoch, const struct quoit_options *options,
+                     struct quoit_result *ret)
+{
+    int r =
+        quoit_plan_edits_async(q, edits, n_edits, commit_epoch, options, handle_on_waited, NULL);
+
+    return wait_for(q, r, ret);
+}
+
 int quoit_whoami(struct quoit *q, struct quoit_whoami *told, const struct quoit_options *options,
                  struct quoit_result *ret)
 {

@@ -9,6 +9,7 @@
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/partitions.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "client/library/update.h"
@@ -149,6 +150,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? admin_fill_upgrade(res->u.upgrade, arena_for(q, res), told) : 0;
     case RESULT_BUCKET:
         return told ? admin_fill_buckets(&res->u.bucket, arena_for(q, res), told) : 0;
+    case RESULT_MAP:
+        return told ? partitions_fill_map(res->u.map, arena_for(q, res), told) : 0;
     case RESULT_LOGIN:
         return told ? users_fill_whoami(&res->u.login, arena_for(q, res), told) : 0;
     case RESULT_ACCESS: /* a change has no lists, and leaves those of the last LIST alone */
@@ -407,22 +410,48 @@ static int submit_admin(struct quoit *q, const struct wire_request *asked, void 
     return r;
 }
 
+static int submit_plan(struct quoit *q, const struct wire_change *changes, size_t n_changes,
+                       uint64_t commit_epoch, const struct quoit_options *options,
+                       quoit_callback callback, void *ctx)
+{
+    char who[LIMIT_JOB_BY_BYTES + 1];
+    struct wire_request req = {.op = OP_PLAN};
+
+    req.u.plan = (struct wire_plan_request){.changes = changes,
+                                            .n_changes = n_changes,
+                                            .commit_epoch = commit_epoch,
+                                            .by = admin_who(who)};
+    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
+}
+
 int quoit_plan_async(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
                      uint64_t commit_epoch, const struct quoit_options *options,
                      quoit_callback callback, void *ctx)
 {
     struct wire_change asked[LIMIT_CHANGES_MAX];
-    char who[LIMIT_JOB_BY_BYTES + 1];
-    struct wire_request req = {.op = OP_PLAN};
 
     if (n_changes > LIMIT_CHANGES_MAX)
         return wrong(q, WIRE_MALFORMED "more than 256 changes");
     admin_changes(changes, n_changes, asked);
-    req.u.plan = (struct wire_plan_request){.changes = asked,
-                                            .n_changes = n_changes,
-                                            .commit_epoch = commit_epoch,
-                                            .by = admin_who(who)};
-    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
+    return submit_plan(q, asked, n_changes, commit_epoch, options, callback, ctx);
+}
+
+int quoit_plan_edits_async(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                           uint64_t commit_epoch, const struct quoit_options *options,
+                           quoit_callback callback, void *ctx)
+{
+    struct wire_change asked[LIMIT_CHANGES_MAX];
+    struct arena arena = {0};
+    int r;
+
+    if (n_edits > LIMIT_CHANGES_MAX)
+        return wrong(q, WIRE_MALFORMED "more than 256 changes");
+    arena_reset(&arena, HANDLE_RESULT_BYTES);
+    r = partitions_read_edits(edits, n_edits, &arena, asked, &q->wrong);
+    if (r == 0)
+        r = submit_plan(q, asked, n_edits, commit_epoch, options, callback, ctx);
+    arena_deinit(&arena);
+    return r;
 }
 
 int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
@@ -445,11 +474,12 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
     return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
-int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
-                        const struct quoit_bucket *bucket, struct quoit_buckets *told,
-                        const struct quoit_options *options, quoit_callback callback, void *ctx)
+/* `asked` lacks only the bucket. */
+static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
+                         const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                         const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct wire_request req = {.op = OP_BUCKET, .u.bucket.order = (enum wire_bucket_order)order};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket = asked};
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
@@ -458,6 +488,42 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
                                               .kind = bucket->kind,
                                               .name = slice_str(bucket->name ? bucket->name : ""),
                                               .ttl_ms = bucket->ttl_ms};
+    return submit_admin(q, &req, told, 0, options, callback, ctx);
+}
+
+int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
+                        const struct quoit_bucket *bucket, struct quoit_buckets *told,
+                        const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    struct wire_bucket_request asked = {.order = (enum wire_bucket_order)order};
+
+    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
+}
+
+int quoit_bucket_create_async(struct quoit *q, const struct quoit_bucket *bucket,
+                              const struct quoit_layout *layout, struct quoit_buckets *told,
+                              const struct quoit_options *options, quoit_callback callback,
+                              void *ctx)
+{
+    struct wire_bucket_request asked = {.order = BUCKET_CREATE};
+    struct arena arena = {0};
+    int r;
+
+    arena_reset(&arena, HANDLE_RESULT_BYTES);
+    r = partitions_read_layout(layout, &arena, &asked, &q->wrong);
+    if (r == 0)
+        r = submit_bucket(q, asked, bucket, told, options, callback, ctx);
+    arena_deinit(&arena);
+    return r;
+}
+
+int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
+                    const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    struct wire_request req = {.op = OP_MAP, .u.map = {.bucket = bucket, .details = details}};
+
+    if (told && !sized_valid(told))
+        return wrong(q, WIRE_MALFORMED "the size of struct quoit_map was not set");
     return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 

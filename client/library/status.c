@@ -11,6 +11,16 @@ const char *status_text(struct arena *arena, struct slice from, bool *ok)
     return text ? text : "";
 }
 
+const char *const *status_texts(struct arena *arena, const struct slice *from, size_t n, bool *ok)
+{
+    const char **texts = arena_alloc(arena, (n + 1) * sizeof(*texts));
+
+    *ok &= texts != NULL;
+    for (size_t i = 0; texts && i < n; i++)
+        texts[i] = status_text(arena, from[i], ok);
+    return texts;
+}
+
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok)
 {
     return (struct quoit_bucket){.id = from->id,
@@ -104,13 +114,14 @@ static int fill_partitions(const struct wire_status_result *from, struct arena *
                            struct quoit_status *to)
 {
     const struct wire_ring *ring = from->ring;
-    struct quoit_partition *list = arena_alloc(arena, ring->n_partitions * sizeof(*list));
+    uint32_t n = wire_ring_n_shared(ring);
+    struct quoit_partition *list = arena_alloc(arena, n * sizeof(*list));
 
     if (!list)
         return -ERR_NO_MEMORY;
-    for (uint32_t p = 0; p < ring->n_partitions; p++)
+    for (uint32_t p = 0; p < n; p++)
         fill_partition(from, p, to->members, &list[p]);
-    to->n_partitions = ring->n_partitions;
+    to->n_partitions = n;
     to->partitions = list;
     return 0;
 }
@@ -166,6 +177,26 @@ static int fill_strong(const struct wire_status_result *from, struct arena *aren
     return 0;
 }
 
+static int fill_tags(const struct wire_status_result *from, struct arena *arena,
+                     struct quoit_status *to)
+{
+    struct quoit_member_tags *list = arena_alloc(arena, (from->n_members + 1) * sizeof(*list));
+    bool ok = list != NULL;
+
+    for (size_t i = 0; ok && i < from->n_members; i++) {
+        struct slice rest = from->members[i].member.tags, tags[LIMIT_TAGS_MAX];
+        size_t n = 0;
+
+        while (n < LIMIT_TAGS_MAX && wire_tags_next(&rest, &tags[n]))
+            n++;
+        list[i] = (struct quoit_member_tags){.tags = n ? status_texts(arena, tags, n, &ok) : NULL,
+                                             .n_tags = n,
+                                             .is_only = from->members[i].member.is_only};
+    }
+    to->tags = list;
+    return ok ? 0 : -ERR_NO_MEMORY;
+}
+
 static void fill_numbers(const struct wire_status_result *from, struct quoit_status *to)
 {
     *to = (struct quoit_status){.verdict = (enum quoit_verdict)from->verdict,
@@ -179,7 +210,8 @@ static void fill_numbers(const struct wire_status_result *from, struct quoit_sta
                                 .n_problems = from->n_problems,
                                 .n_candidates = from->n_candidates,
                                 .level = from->level,
-                                .level_possible = from->level_possible};
+                                .level_possible = from->level_possible,
+                                .n_own_partitions = from->n_own_partitions};
     memcpy(to->node_id, from->node_id.b, WIRE_ID_BYTES);
     memcpy(to->cluster_id, from->cluster_id.b, WIRE_ID_BYTES);
     for (uint32_t i = 0; i <= LIMIT_SLOTS_MAX; i++)
@@ -212,7 +244,7 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->problems = problems;
     to->candidates = candidates;
     if (!ok || fill_buckets(from, arena, to) < 0 || fill_strong(from, arena, to) < 0 ||
-        (from->ring && fill_partitions(from, arena, to) < 0))
+        fill_tags(from, arena, to) < 0 || (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;
     return 0;

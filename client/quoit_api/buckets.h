@@ -41,6 +41,7 @@ struct quoit_buckets {
     /* All buckets afterwards, by id; valid until the next quoit_buckets or quoit_bucket_id. */
     const struct quoit_bucket *buckets;
     size_t n_buckets;
+    const char *warning; /* of quoit_bucket_create, a sentence; "": none */
 };
 
 /* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for

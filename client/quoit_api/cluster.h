@@ -10,7 +10,13 @@ enum quoit_change_kind {
     QUOIT_CHANGE_DRAIN = 2,  /* a member hands over all its replicas, then leaves */
     QUOIT_CHANGE_REMOVE = 3, /* a member that is down leaves; its replicas are rebuilt */
     QUOIT_CHANGE_WEIGHT = 4,
-    QUOIT_CHANGE_REPLACE = 5 /* a member that is down leaves; a candidate gets its slots */
+    QUOIT_CHANGE_REPLACE = 5, /* a member that is down leaves; a candidate gets its slots */
+    /* The others are for quoit_plan_edits, and need level 5 of the cluster. */
+    QUOIT_CHANGE_TAG = 6, /* a member, or a newcomer of the same plan, gets tags */
+    QUOIT_CHANGE_UNTAG = 7,
+    QUOIT_CHANGE_PIN = 8,  /* partitions move to the nodes that have a tag */
+    QUOIT_CHANGE_OPEN = 9, /* closed keys get empty partitions */
+    QUOIT_CHANGE_DROP = 10 /* partitions are closed, and their records destroyed */
 };
 
 struct quoit_change {
@@ -46,9 +52,11 @@ struct quoit_step {
     const struct quoit_share *from, *to; /* GROW: from is NULL */
 };
 
+struct quoit_interval;
+
 struct quoit_plan {
     uint64_t epoch; /* epoch of the ring that the plan is for; pass it as commit_epoch */
-    uint32_t job;   /* number of the job, if committed; 0: nothing was changed */
+    uint32_t job;   /* number of the job, if committed; 0: none was made */
     size_t n_shares, n_refusals, n_steps;
     const struct quoit_share *shares;
     const char *const *refusals; /* sentences: why it cannot be committed */
@@ -66,6 +74,12 @@ struct quoit_plan {
     const struct quoit_job *replaces;
     uint32_t n_replaces_moved;
     uint32_t n_left; /* slots that balancing would move afterwards */
+    /* The partitions of buckets that it moves, pins, opens or drops: as they are after a pin or an
+     * open, and before a drop. */
+    const struct quoit_interval *const *intervals;
+    const char *const *warnings; /* sentences */
+    size_t n_intervals, n_warnings;
+    bool is_at_once; /* it moves nothing, and takes effect with the commit: it makes no job */
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that
@@ -133,6 +147,7 @@ struct quoit_jobs {
     uint32_t n_left_most;               /* largest number of steps left towards any one node */
     uint64_t pause_us; /* p99 of the time without service of slots that moved lately */
     const char *why;   /* why the whole job is waiting; "": it is not, or see its steps */
+    const struct quoit_interval *const *intervals; /* [n_steps]; NULL: of the shared ring */
 };
 
 /* Lists the jobs (QUOIT_JOB_LOOK), or changes job `number` (0: the running job). value:

@@ -66,7 +66,8 @@ struct quoit_partition {
 };
 
 /* A bucket, and what the answering node's replicas hold of it. For the whole cluster, multiply by
- * n_partitions / n_counted of the status. */
+ * n_partitions / n_counted of the status. The counts of a bucket with partitions of its own are
+ * 0: quoit_map has them. */
 struct quoit_bucket_status {
     struct quoit_bucket bucket;
     uint64_t n_records; /* without deleted ones; expired ones count until they are purged */
@@ -94,6 +95,12 @@ struct quoit_strong_status {
     const struct quoit_member *longest_on; /* a member that has not answered it, or NULL */
 };
 
+struct quoit_member_tags {
+    const char *const *tags; /* ascending */
+    size_t n_tags;
+    bool is_only; /* it holds nothing but partitions that are pinned to one of them */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -114,6 +121,10 @@ struct quoit_status {
     size_t n_buckets;
     uint32_t n_counted; /* partitions that the buckets' counts cover; 0: there are no counts */
     const struct quoit_strong_status *strong; /* [n_members], in the order of `members` */
+    const struct quoit_member_tags *tags;     /* likewise */
+    /* Partitions that belong to buckets. n_by_live, n_no_quorum and n_no_write count them too;
+     * n_partitions and `partitions` are of the shared ring alone. */
+    uint32_t n_own_partitions;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -4,6 +4,7 @@
  * the same name while the question is open stays. A set names the id too, since the right admin
  * for one bucket is given by id.
  */
+#include "client/command/admin/layout.h"
 #include "client/command/ask.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
@@ -16,6 +17,7 @@ struct task {
     const char *name;            /* NULL for list */
     char what[128];              /* "admin bucket drop orders", for messages */
     enum quoit_bucket_kind kind; /* of --kind */
+    struct layout layout;        /* of --by and its options */
     struct quoit_buckets told;
 };
 
@@ -34,6 +36,8 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_unknown_change(t->what, text_shown(slice_str(r->text), CLI_REASON_BYTES).s,
                                      NULL);
+    if (r->code == -QUOIT_ERR_UNSUPPORTED && t->layout.asked.scheme)
+        return report_too_old(t->what, r);
     if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
         return report_request(t->cli, t->what, r);
     return report_change(t->cli, t->what, r);
@@ -46,9 +50,11 @@ static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
         .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
     struct quoit_result r;
 
-    if (quoit_buckets(t->cli->q, order, &bucket, &t->told, &cli_at_once, &r) < 0)
-        return report_order(t, order, &r);
-    return CLI_OK;
+    if (order == QUOIT_BUCKET_CREATE)
+        quoit_bucket_create(t->cli->q, &bucket, &t->layout.asked, &t->told, &cli_at_once, &r);
+    else
+        quoit_buckets(t->cli->q, order, &bucket, &t->told, &cli_at_once, &r);
+    return r.code < 0 ? report_order(t, order, &r) : CLI_OK;
 }
 
 /* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
@@ -162,6 +168,8 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
 
     if (code != CLI_OK)
         return code;
+    if (*t->told.warning)
+        report("warning: %s.", t->told.warning);
     v = bucket_view(&bucket, NULL);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, bucket_view_json(&v));
@@ -174,6 +182,8 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
            bucket.ttl_ms ? life_show(bucket.ttl_ms).s : "");
     if (order == QUOIT_BUCKET_SET)
         printf("Values that are stored already keep their time.\n");
+    else if (t->layout.asked.scheme)
+        printf("Its partitions: quoit admin partitions %s\n", t->name);
     return CLI_OK;
 }
 
@@ -243,13 +253,13 @@ static int drop(struct task *t)
 static const struct action {
     const char *word;
     int (*run)(struct task *t);
-    enum opt_id options[3];
+    const enum opt_id *options;
 } actions[] = {
-    {"create", create, {OPT_TTL, OPT_KIND}},
-    {"list", list, {OPT_END}},
-    {"show", show, {OPT_END}},
-    {"set", set, {OPT_TTL}},
-    {"drop", drop, {OPT_YES, OPT_DRY_RUN}},
+    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPTS_OF_LAYOUT)},
+    {"list", list, NULL},
+    {"show", show, NULL},
+    {"set", set, OPTIONS(OPT_TTL)},
+    {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
 };
 
 static const struct action *find_action(const char *word)
@@ -301,8 +311,13 @@ static int cmd_admin_bucket(struct cli *cli)
     if (code == CLI_OK)
         code = cli_choice(cli, OPT_KIND, &t.kind);
     if (code == CLI_OK)
+        code = layout_read(cli, &t.layout);
+    if (code == CLI_OK)
         code = cli_connect(cli);
-    return code == CLI_OK ? action->run(&t) : code;
+    if (code == CLI_OK)
+        code = action->run(&t);
+    layout_deinit(&t.layout);
+    return code;
 }
 
 const struct verb verb_admin_bucket = {
@@ -319,20 +334,29 @@ const struct verb verb_admin_bucket = {
              "deleted keys.\n"
              "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
              "kind strong takes the requests for a key in turn, and has conditions, counters\n"
-             "and locks. A kind cannot be changed.",
+             "and locks. A kind cannot be changed.\n"
+             "--by gives a new bucket partitions of its own, which can be pinned and dropped:\n"
+             "`range` cuts the keys at those of --at, and keeps them in order. `list` goes by\n"
+             "a key's first part, up to its first ':'; each of --listed gets --parts\n"
+             "partitions, and the others share the intervals between. `hash` makes --parts\n"
+             "equal partitions. In --at and --listed write \\, for a comma and \\\\ for a\n"
+             "backslash, or use --hex.",
     .examples = "  quoit admin bucket create orders\n"
                 "  quoit admin bucket create cache --ttl 30d\n"
                 "  quoit admin bucket create accounts --kind strong\n"
+                "  quoit admin bucket create sales --by range --at g,n,t\n"
+                "  quoit admin bucket create users --by list --listed eu,us --parts 4\n"
+                "  quoit admin bucket create hot --by hash --parts 64 --replicas 5 --on ssd\n"
                 "  quoit admin bucket list\n"
                 "  quoit admin bucket show cache -o json\n"
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_YES, OPT_DRY_RUN),
+    .options = OPTIONS(OPT_KIND, OPT_TTL, OPTS_OF_LAYOUT, OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
-    .see_also = "quoit put, quoit ttl",
+    .see_also = "quoit put, quoit ttl, quoit admin partitions",
     .max_args = 2,
     .run = cmd_admin_bucket,
 };

@@ -1,0 +1,62 @@
+/* bounds: see bounds.h. */
+#include "client/command/text/bounds.h"
+
+#include <stdlib.h>
+
+#include "proto/order_words.h"
+
+/* Appends the item at *at to b->bytes, which has room, and moves *at to the comma or the end. */
+static const char *read_item(const char **at, bool is_hex, struct bounds *b)
+{
+    if (is_hex) {
+        struct slice hex = slice_of(*at, strcspn(*at, ","));
+
+        *at += hex.len;
+        return text_hex_decode(hex, &b->bytes) < 0
+                   ? "with --hex give pairs of hexadecimal digits, like 67,6e80"
+                   : NULL;
+    }
+    for (; **at && **at != ','; ++*at) {
+        if (**at == '\\' && *++*at != ',' && **at != '\\')
+            return "write \\, for a comma and \\\\ for a backslash; --hex takes any bytes";
+        b->bytes.data[b->bytes.len++] = (uint8_t) * *at;
+    }
+    return NULL;
+}
+
+const char *bounds_read(const char *text, bool is_hex, struct bounds *ret)
+{
+    size_t most = strlen(text) + 1;
+
+    ret->items = calloc(most, sizeof(*ret->items));
+    if (!ret->items || buf_reserve(&ret->bytes, most) < 0)
+        return "out of memory";
+    do {
+        size_t begin = ret->bytes.len;
+        const char *why = read_item(&text, is_hex, ret);
+
+        if (why)
+            return why;
+        if (ret->bytes.len == begin)
+            return "one of them is empty; put one comma between two, and none at an end";
+        ret->items[ret->n++] =
+            (struct quoit_bytes){.data = ret->bytes.data + begin, .len = ret->bytes.len - begin};
+    } while (*text++);
+    return NULL;
+}
+
+void bounds_deinit(struct bounds *b)
+{
+    free(b->items);
+    buf_deinit(&b->bytes);
+}
+
+struct text bounds_show(const struct quoit_interval *interval)
+{
+    uint8_t words[ORDER_WORDS_BYTES];
+
+    return text_shown(order_words(bucket_scheme(interval->bucket),
+                                  slice_of(interval->low.data, interval->low.len),
+                                  slice_of(interval->high.data, interval->high.len), words),
+                      TEXT_BYTES);
+}

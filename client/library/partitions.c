@@ -1,0 +1,209 @@
+/* partitions: see partitions.h. */
+#include "client/library/partitions.h"
+
+#include <assert.h>
+
+#include "client/library/sized.h"
+#include "client/library/status.h"
+#include "proto/order.h"
+
+static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_DROP == CHANGE_DROP,
+              "schemes and kinds");
+
+enum quoit_scheme quoit_bucket_scheme(uint32_t id)
+{
+    return (enum quoit_scheme)bucket_scheme(id);
+}
+
+/* ---- asking ------------------------------------------------------------------------------ */
+
+static int wrong(const char *why, const char **ret_why)
+{
+    *ret_why = why;
+    return -ERR_BAD_REQUEST;
+}
+
+static struct slice slice_of_bytes(struct quoit_bytes bytes)
+{
+    return slice_of(bytes.data, bytes.len);
+}
+
+static struct slice slice_of_text(const char *text)
+{
+    return slice_str(text ? text : "");
+}
+
+static const struct slice *read_bounds(const struct quoit_bytes *from, size_t n,
+                                       struct arena *arena)
+{
+    struct slice *list = arena_alloc(arena, (n + 1) * sizeof(*list));
+
+    for (size_t i = 0; list && i < n; i++)
+        list[i] = slice_of_bytes(from[i]);
+    return list;
+}
+
+int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
+                           struct wire_bucket_request *ret, const char **ret_why)
+{
+    struct quoit_layout l = {0};
+    struct wire_layout *to;
+
+    if (theirs && (!sized_valid(theirs) || !sized_read(&l, sizeof(l), theirs)))
+        return wrong(WIRE_MALFORMED "the size of struct quoit_layout was not set, or a field is "
+                                    "set that this version of libquoit does not know",
+                     ret_why);
+    if (l.n_at > LIMIT_PARTITIONS_MAX || l.n_listed > LIMIT_PARTITIONS_MAX)
+        return wrong("a cluster has at most 16384 partitions: give fewer bounds", ret_why);
+    if (l.scheme == QUOIT_SCHEME_SHARED)
+        return l.n_at || l.n_listed || l.is_only_listed || l.n_parts || l.n_replicas || l.tag
+                   ? wrong("bounds, parts, replicas and a tag need a scheme: range, list or hash",
+                           ret_why)
+                   : 0;
+    to = arena_alloc(arena, sizeof(*to));
+    if (!to)
+        return -ERR_NO_MEMORY;
+    *to = (struct wire_layout){.scheme = l.scheme,
+                               .at = read_bounds(l.at, l.n_at, arena),
+                               .n_at = l.n_at,
+                               .listed = read_bounds(l.listed, l.n_listed, arena),
+                               .n_listed = l.n_listed,
+                               .parts = l.n_parts,
+                               .only_listed = l.is_only_listed,
+                               .replicas = l.n_replicas,
+                               .tag = slice_of_text(l.tag)};
+    ret->order = BUCKET_CREATE_OWN;
+    ret->layout = to;
+    return to->at && to->listed ? 0 : -ERR_NO_MEMORY;
+}
+
+static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wire_change *ret)
+{
+    struct slice *tags = arena_alloc(arena, (e->tags.n + 1) * sizeof(*tags));
+
+    if (!tags)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < e->tags.n; i++)
+        tags[i] = slice_of_text(e->tags.names[i]);
+    *ret = (struct wire_change){.kind = (enum wire_change_kind)e->kind,
+                                .node = slice_of_text(e->node),
+                                .by = slice_of_text(e->by),
+                                .weight = e->weight,
+                                .tags = tags,
+                                .n_tags = e->tags.n,
+                                .only = e->is_only,
+                                .keys = {.bucket = e->bucket,
+                                         .prefix = slice_of_bytes(e->prefix),
+                                         .start = slice_of_bytes(e->start),
+                                         .end = slice_of_bytes(e->end),
+                                         .partition = e->partition},
+                                .tag = slice_of_text(e->tag),
+                                .replicas = e->n_replicas,
+                                .parts = e->n_parts};
+    return 0;
+}
+
+int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct arena *arena,
+                          struct wire_change *ret, const char **ret_why)
+{
+    const char *at = (const char *)theirs; /* the program's structs may have another size */
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        struct quoit_edit e;
+
+        if (!sized_valid(at) || !sized_read(&e, sizeof(e), at))
+            return wrong(WIRE_MALFORMED "the size of struct quoit_edit was not set, or a field is "
+                                        "set that this version of libquoit does not know",
+                         ret_why);
+        if (e.tags.n > LIMIT_TAGS_MAX)
+            return wrong("a node has at most 8 tags: give fewer", ret_why);
+        r = read_edit(&e, arena, &ret[i]);
+        at += sized_bytes(at);
+    }
+    return r;
+}
+
+/* ---- intervals --------------------------------------------------------------------------- */
+
+static struct quoit_bytes keep_bound(struct arena *arena, struct slice from, bool *ok)
+{
+    void *data = arena_alloc(arena, from.len + 1);
+
+    *ok &= data != NULL;
+    if (data && from.len)
+        memcpy(data, from.data, from.len);
+    return (struct quoit_bytes){.data = data, .len = from.len};
+}
+
+static struct quoit_names pick(struct arena *arena, const char *const *names,
+                               const uint32_t *indices, size_t n, bool *ok)
+{
+    const char **list;
+
+    if (!names || n == 0)
+        return (struct quoit_names){0};
+    list = arena_alloc(arena, n * sizeof(*list));
+    *ok &= list != NULL;
+    for (size_t i = 0; list && i < n; i++)
+        list[i] = names[indices[i]];
+    return (struct quoit_names){.names = list, .n = n};
+}
+
+const struct quoit_interval *partitions_interval(struct arena *arena,
+                                                 const struct wire_interval *from,
+                                                 const char *const *names, bool *ok)
+{
+    struct quoit_interval *to = arena_alloc(arena, sizeof(*to));
+
+    *ok &= to != NULL;
+    if (!to)
+        return NULL;
+    *to = (struct quoit_interval){.bucket = from->bucket,
+                                  .low = keep_bound(arena, from->low, ok),
+                                  .high = keep_bound(arena, from->high, ok),
+                                  .is_closed = from->partition == 0,
+                                  .is_opening = from->waits,
+                                  .partition = from->partition,
+                                  .nodes = pick(arena, names, from->holders, from->n_holders, ok),
+                                  .targets = pick(arena, names, from->targets, from->n_targets, ok),
+                                  .bucket_name = status_text(arena, from->name, ok),
+                                  .tag = status_text(arena, from->tag, ok),
+                                  .n_replicas = from->n_replicas,
+                                  .is_counted = from->counted,
+                                  .n_records = from->n_records,
+                                  .n_bytes = from->n_bytes};
+    return to;
+}
+
+const struct quoit_interval *const *partitions_list(struct arena *arena,
+                                                    const struct wire_interval *from, size_t n,
+                                                    const char *const *names, bool *ok)
+{
+    const struct quoit_interval **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+
+    *ok &= list != NULL;
+    for (size_t i = 0; list && i < n; i++)
+        list[i] = partitions_interval(arena, &from[i], names, ok);
+    return list;
+}
+
+int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,
+                        struct quoit_map *theirs)
+{
+    const char **names = arena_alloc(arena, (from->n_members + 1) * sizeof(*names));
+    struct quoit_map ours = {.epoch = from->epoch, .n_intervals = from->n_intervals};
+    bool ok = true;
+
+    if (!names)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < from->n_members; i++)
+        names[i] = status_text(arena, from->members[i].name, &ok);
+    ours.intervals = partitions_list(arena, from->intervals, from->n_intervals, names, &ok);
+    ours.unheard = pick(arena, names, from->unheard, from->n_unheard, &ok);
+    ours.untidy = pick(arena, names, from->untidy, from->n_untidy, &ok);
+    if (!ok)
+        return -ERR_NO_MEMORY;
+    sized_write(theirs, &ours, sizeof(ours));
+    return 0;
+}

@@ -1,0 +1,30 @@
+/* partitions: converts layouts, edits and maps between the structs of quoit.h and the wire's. What
+ * a bound, a tag or a number may be is judged by the node. */
+#ifndef QUOIT_CLIENT_PARTITIONS_H
+#define QUOIT_CLIENT_PARTITIONS_H
+
+#include "client/quoit.h"
+#include "proto/wire.h"
+
+/* These two borrow the program's bytes, and keep their lists in the arena. They return 0,
+ * -ERR_NO_MEMORY, or -ERR_BAD_REQUEST with a static sentence in *ret_why. */
+
+/* Sets the order and the layout of *ret, unless the layout is NULL or of the shared ring. */
+int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
+                           struct wire_bucket_request *ret, const char **ret_why);
+int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct arena *arena,
+                          struct wire_change *ret, const char **ret_why);
+
+/* Deep copies in the arena. `names` are those of a map's members; NULL: the interval is no map's,
+ * and gets no nodes. Without memory they clear *ok. */
+const struct quoit_interval *partitions_interval(struct arena *arena,
+                                                 const struct wire_interval *from,
+                                                 const char *const *names, bool *ok);
+const struct quoit_interval *const *partitions_list(struct arena *arena,
+                                                    const struct wire_interval *from, size_t n,
+                                                    const char *const *names, bool *ok);
+/* Fills the program's struct up to its `size` field. 0, or -ERR_NO_MEMORY with nothing written. */
+int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,
+                        struct quoit_map *theirs);
+
+#endif
