@@ -26,6 +26,7 @@
 #include "server/core/replica/replica.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/hedge.h"
+#include "server/core/request/own.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/heal.h"
 
@@ -59,6 +60,8 @@ static bool find_slot(const struct worker *w, const struct key *key, struct glan
     struct ring_entry entry;
     int own;
 
+    if (place.partition == RING_CLOSED)
+        return false;
     ring_lookup(w->ring, place.partition, &entry);
     own = own_slot(w, place.partition, &entry);
     if (own < 0)
@@ -186,7 +189,7 @@ bool short_way_write(struct worker *w, const struct event *in, struct effects *o
         ring_wire(w->ring)->n_slots != 1 || w->uprooted || !list_empty(&w->stamping))
         return false;
     op = coordinator_take(w, in->u.request.conn, req, in->u.request.waited_ms, out);
-    if (!op)
+    if (!op || (op_is_own(op) && !own_begins(w, op, out)))
         return true;
     op_enter(w, op);
     if (op->is_strong || op->stamp || own_slot(w, op->partition, &op->entry) < 0)

@@ -690,6 +690,12 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
     return clock_is_off(&w->clock, wall_ms);
 }
 
+/* A clock that is not trusted makes no stamp, and may be far ahead. */
+uint64_t worker_clock(const struct worker *w)
+{
+    return clock_is_trusted(&w->clock) ? clock_next(&w->clock, w->wall_ms) : w->clock.last;
+}
+
 bool worker_idle(const struct worker *w)
 {
     return w->ops_used == 0 && w->pendings_used == 0;

@@ -2,9 +2,9 @@
  *
  * A request names (partition, slot, incarnation, fence version). It is served only if the ring
  * names that incarnation as living here, under the same fence version. The refusal is NOT_YET if
- * the sender knows a newer fence version, and NOT_OWNER if it uses an older one or the slot lives
- * elsewhere. The check is repeated when the store has answered. A request for a sibling worker's
- * partition is relayed to that worker.
+ * the sender knows a newer fence version or row, and NOT_OWNER if it uses an older one or the slot
+ * lives elsewhere. The check is repeated when the store has answered. A request for a sibling
+ * worker's partition is relayed to that worker. A row that waits takes no put (../request/own.h).
  *
  *   request --check--> pending --effect--> store --done event--> check --> gate --> reply
  *
@@ -81,7 +81,7 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
     p->until_ms = 0;
     p->id = msg->id;
     p->replica = msg->replica;
-    p->n_partitions = w->ring ? ring_wire(w->ring)->n_partitions : 0;
+    p->n_shared = w->ring ? wire_ring_n_shared(ring_wire(w->ring)) : 0;
     p->bytes = NULL;
     p->pull = NULL;
     p->token = 0;
@@ -207,7 +207,7 @@ int replica_check(const struct worker *w, const struct wire_replica *r, enum rep
     if (!w->ring)
         return ERR_NOT_READY;
     if (r->partition >= ring_wire(w->ring)->n_partitions)
-        return ERR_BAD_REQUEST;
+        return r->partition < LIMIT_PARTITIONS_MAX ? ERR_NOT_YET : ERR_BAD_REQUEST;
     ring_lookup(w->ring, r->partition, &entry);
     if (r->fence > entry.fence)
         return ERR_NOT_YET;
@@ -265,7 +265,7 @@ int pending_check(const struct worker *w, const struct pending *p)
 {
     int err = replica_check(w, &p->replica, p->fills ? USE_FILL : USE_READ);
 
-    if (!err && p->n_partitions != ring_wire(w->ring)->n_partitions)
+    if (!err && p->n_shared != wire_ring_n_shared(ring_wire(w->ring)))
         return ERR_NOT_OWNER;
     return err;
 }
@@ -409,6 +409,10 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
         return;
     if (w->uprooted) {
         replica_refuse(w, from, msg, ERR_IO, out);
+        return;
+    }
+    if (bucket_is_own(msg->u.put.key.bucket) && ring_row_waits(w->ring, msg->replica.partition)) {
+        replica_refuse(w, from, msg, ERR_NOT_YET, out);
         return;
     }
     if (state->kind == STATE_STRONG && !replica_takes_accept(w, from, msg, out))

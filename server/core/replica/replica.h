@@ -32,7 +32,7 @@ struct pending {
     uint64_t token;    /* GET, BRIEF, PUT; SCAN of one key */
     uint64_t until_ms; /* the request's deadline; 0: none */
     struct wire_replica replica;
-    uint32_t n_partitions; /* COMPARE, PULL, PURGE: of the ring when it came */
+    uint32_t n_shared; /* COMPARE, PULL, PURGE: partitions of the shared ring when it came */
     /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE, SCAN: the request.
      * Gated: the bytes of the reply. */
     struct blob *bytes;
@@ -105,8 +105,8 @@ enum replica_use {
 
 /* 0 if the addressed slot may serve the request, else the error to reply with. */
 int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use);
-/* The same check after the read of a COMPARE, PULL or PURGE. The number of partitions must be
- * unchanged too, or the numbers of leaves would mean something else. */
+/* The same check after the read of a COMPARE, PULL or PURGE. The shared ring must have as many
+ * partitions as before, or the numbers of leaves would mean something else. */
 int pending_check(const struct worker *w, const struct pending *p);
 void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wire_peer_type type,
                         uint64_t id, const struct wire_replica *replica, int error);

@@ -131,6 +131,8 @@ void replica_promise(struct worker *w, struct addr from, const struct wire_peer 
     struct floor *f = floor_of(w, msg->replica.partition);
     int err = w->uprooted ? ERR_IO : check_term(w, msg->replica.partition, msg->term);
 
+    if (!err && ring_row_waits(w->ring, msg->replica.partition))
+        err = ERR_NOT_YET;
     if (!err && msg->term == f->promised.term)
         err = ERR_TERM; /* two nodes may try the same number */
     if (err) {

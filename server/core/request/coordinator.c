@@ -11,7 +11,7 @@
  *            give up if the operation can no longer succeed
  *
  * Writes of strong keys are only admitted here, and then pass to ../strong/. Gets of a hot key wait
- * for each other before they start (share.h).
+ * for each other before they start (share.h). Keys in partitions of their own bucket: own.h.
  *
  * An operation keeps the version of its write through all retries, and a copy of the partition's
  * ring entry. A newer fence version starts the round again; a slot with a new incarnation is asked
@@ -22,6 +22,7 @@
  * slot holds the write. UNKNOWN_OUTCOME means that some slot may hold it, now or later.
  */
 #include "server/core/request/coordinator.h"
+#include "server/core/request/own.h"
 #include "server/core/request/share.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -134,6 +135,8 @@ static bool awaits_links(const struct worker *w, const struct op *op)
 
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
+    if (op_is_own(op) && !own_begins(w, op, out))
+        return;
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     if (awaits_links(w, op)) {
@@ -179,6 +182,17 @@ static void take_update(struct op *op, const struct wire_request *req)
                                        .if_version.hlc = req->u.stamp};
 }
 
+/* 0, or why a request for a key of a bucket with its own partitions is refused. */
+static int take_own(const struct worker *w, struct op *op, const struct wire_request *req)
+{
+    op->placed_epoch = ring_epoch(w->ring);
+    if (op->partition != RING_CLOSED)
+        return 0;
+    if (order_key_fault(&op->key))
+        return ERR_BAD_REQUEST;
+    return req->ring_epoch > op->placed_epoch ? ERR_NOT_YET : 0;
+}
+
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out)
 {
@@ -216,9 +230,20 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
 
         op->token = place.token;
         op->partition = place.partition;
+        if (bucket_is_own(op->key.bucket) && (err = take_own(w, op, req))) {
+            op_free(w, op);
+            return err;
+        }
     }
     *ret = op;
     return 0;
+}
+
+static const char *refusal_text(const struct worker *w, const struct wire_request *req, int err)
+{
+    if (err != ERR_BAD_REQUEST)
+        return err_text(err);
+    return req->op == OP_SCAN ? scan_wrong(w, req) : order_key_fault(&req->key);
 }
 
 struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
@@ -228,8 +253,7 @@ struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_r
     int err = coordinator_admit(w, req, waited_ms, &op, out);
 
     if (!op) {
-        worker_reply_refusal(w, conn, req->id, err,
-                             err == ERR_BAD_REQUEST ? scan_wrong(w, req) : err_text(err), out);
+        worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         return NULL;
     }
     op->conn = conn;
@@ -425,6 +449,8 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
     if (op->stage == STAGE_NEW) /* it shares a question, and has no slots of its own */
         return;
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
+        return;
+    if (op_is_own(op) && !own_goes_on(w, op, out))
         return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)

@@ -128,7 +128,6 @@ void op_to_leader(struct worker *w, struct op *op)
         hedge_ended(w, op);
     route(w, op);
     for (struct op *sharer = take_sharer(op); sharer; sharer = take_sharer(op)) {
-        op_enter(w, sharer);
         sharer->need = op->need;
         route(w, sharer);
     }
@@ -153,8 +152,9 @@ struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cook
     op->until = UINT64_MAX;
     op->bytes = store_key;
     store_cursor_decode(blob_slice(store_key), &op->token, &op->key);
-    op->partition = ring_partition(w->ring, op->token);
-    op_enter(w, op);
+    op->partition = ring_partition_of(w->ring, op->token, &op->key);
+    op->placed_epoch = ring_epoch(w->ring);
+    op->entry.n_slots = 0;
     op_to_leader(w, op);
     return op;
 }

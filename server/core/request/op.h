@@ -174,6 +174,8 @@ struct op {
     uint64_t begun_ms, deadline_ms;
     uint32_t partition;
     uint64_t token;
+    uint64_t
+        placed_epoch; /* of the ring that these two are from; set only with op_is_own (own.h) */
     struct ring_entry entry;
     struct op_slot slots[LIMIT_SLOTS_MAX];
     struct key key;

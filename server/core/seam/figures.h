@@ -53,6 +53,10 @@
       "Slow replicas that a read did not wait for.")                                               \
     X(n_shared, counter, "quoit_shared_reads_total",                                               \
       "Gets of a hot key that shared their question to the replicas with another get.")            \
+    X(n_closed, counter, "quoit_closed_writes_total",                                              \
+      "Writes that were refused because their key lies in a closed part of its bucket.")           \
+    X(n_not_open, counter, "quoit_opening_writes_total",                                           \
+      "Writes that were put off because not all nodes knew yet of their newly opened partition.")  \
     X(n_clock_refused, counter, "quoit_clocks_refused_total",                                      \
       "Times of others that were too far ahead.")                                                  \
     X(n_corrupt, counter, "quoit_corrupt_records_total",                                           \

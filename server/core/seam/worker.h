@@ -120,6 +120,8 @@ void worker_floors(const struct worker *w, uint32_t partition, struct purge_floo
                    struct purge_floor *ret_closed);
 /* True if no version can be stamped until somebody sets the clock: clients get the error CLOCK. */
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
+/* An hlc that no stamp of this worker's clock lies above, as of its last step. */
+uint64_t worker_clock(const struct worker *w);
 /* Nothing is in flight (used to stop). */
 bool worker_idle(const struct worker *w);
 /* True if the request is a put with a time, and the level of the ring is too low for that. */

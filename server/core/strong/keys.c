@@ -93,9 +93,10 @@ static void stop_resting(struct keys *keys, struct strong_key *k)
     list_remove(&k->resting);
 }
 
+/* A key that has moved to another area has another token, and so another entry. */
 struct strong_key *keys_open(struct keys *keys, uint64_t token, const struct key *key)
 {
-    uint64_t hash = key->sort.len ? merge_key_hash(key) : token + key->bucket;
+    uint64_t hash = token + (key->sort.len ? merge_key_hash(key) : key->bucket);
 
     if (keys->n >= keys->n_chains)
         grow(keys);

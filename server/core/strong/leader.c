@@ -15,6 +15,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/request/own.h"
 #include "server/core/strong/batch.h"
 #include "server/core/strong/verdict.h"
 
@@ -342,6 +343,10 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     struct blob *known;
     uint64_t term;
 
+    if (op_is_own(op) && (own_has_moved(w, op) || ring_row_waits(w->ring, op->partition))) {
+        route_pass(w, op, ERR_NOT_YET, out);
+        return;
+    }
     op_enter(w, op);
     s->epoch = ring_epoch(w->ring);
     op->need = (uint8_t)strong_majority(op);

@@ -11,6 +11,8 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "proto/number.h"
+
 #include <assert.h>
 
 /* Time for which further slots are waited for after a majority has answered. They may make a
@@ -106,10 +108,11 @@ static bool is_below_floor(const struct finding *f)
     return !f->is_chosen && f->answer->version.hlc <= f->floor.hlc;
 }
 
-/* A copy that stands for an absent key. Its last write, if any, was stamped up to the floor. */
-static struct blob *absence_new(struct purge_floor floor)
+/* A copy that stands for an absent key. Its last write, if any, was stamped up to the floor, or
+ * in a dropped row up to born_hlc. */
+static struct blob *absence_new(struct purge_floor floor, uint64_t born_hlc)
 {
-    uint64_t hlc = floor.hlc ? floor.hlc : 1;
+    uint64_t hlc = max_u64(max_u64(floor.hlc, born_hlc), 1);
 
     return copy_new(&(struct state){.kind = STATE_STRONG, .deleted = true, .origin = {hlc, hlc}});
 }
@@ -160,7 +163,7 @@ static void decide(struct worker *w, struct op *op, struct effects *out)
         round_end(w, op);
         return;
     }
-    copy = is_absent ? absence_new(f.floor) : blob_ref(copy);
+    copy = is_absent ? absence_new(f.floor, ring_born_hlc(w->ring, op->partition)) : blob_ref(copy);
     if (!copy) {
         answer_error(w, op, ERR_NO_MEMORY, out);
     } else if (f.is_chosen) {

@@ -7,11 +7,16 @@
  *
  * A write is handed on once. It goes to another node only after a refusal that says "not begun";
  * without an answer its outcome is unknown. A read may be sent any number of times.
+ *
+ * No slot holds the write of an operation that is being routed. So it may follow its key into
+ * another row (../request/own.h).
  */
 #include "server/core/strong/strong_impl.h"
 
 #include "server/core/request/coordinator.h"
+#include "server/core/request/own.h"
 #include "server/core/seam/settle.h"
+#include "server/core/strong/rule.h"
 
 /* A node that refuses for a temporary reason is asked again this many times, then the next one. The
  * pauses double from 1 ms, and together outlast the seal of a move. */
@@ -20,6 +25,8 @@
  * by ROUTE_MARGIN_MS, so that its "nothing was written" still arrives. */
 #define ROUTE_MARGIN_PARTS 8u
 #define ROUTE_MARGIN_MS 100u
+
+#define TEXT_DROPPED "the answer to the write was lost, and its partition has been dropped since"
 
 /* ---- the asking side ----------------------------------------------------------------------- */
 
@@ -62,10 +69,48 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
         op_arm(w, op, w->now_ms + op_resend_ms(w, op, slot));
 }
 
+/* Answers for a key that has no row, or one that waits. */
+static void answer_without_slots(struct worker *w, struct op *op, struct effects *out)
+{
+    const struct op_strong *s = &op->strong;
+    struct wire_error error =
+        own_error(w, op, strong_writes(op) && s->update.kind != UPDATE_DELETE);
+    struct ruling ruling;
+
+    if (error.code) {
+        answer_with(w, op, &(struct wire_lead_reply){.error = error}, out);
+    } else if (s->attempt.doubt_last) {
+        answer_unknown(w, op, TEXT_DROPPED, out);
+    } else {
+        (void)rule_apply(&(struct rule_input){.update = &s->update}, &ruling);
+        answer_result(w, op, &ruling.result, out);
+    }
+}
+
+/* False: the operation has ended. Scans and upkeep ask about one row, and do not follow the key. */
+static bool finds_row(struct worker *w, struct op *op, struct effects *out)
+{
+    bool has_moved = own_relocate(w, op), is_closed = op->partition == RING_CLOSED;
+
+    if (op->strong.asker == ASKER_INSIDE && (has_moved || is_closed)) {
+        answer_error(w, op, ERR_NOT_YET, out);
+        return false;
+    }
+    if (is_closed || ring_row_waits(w->ring, op->partition)) {
+        answer_without_slots(w, op, out);
+        return false;
+    }
+    if (has_moved)
+        op->strong.passed = 0;
+    return true;
+}
+
 void route_choose(struct worker *w, struct op *op, struct effects *out)
 {
     int slot;
 
+    if (op_is_own(op) && !finds_row(w, op, out))
+        return;
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     slot = choose_slot(w, op);

@@ -151,6 +151,7 @@ static uint64_t next_number(struct worker *w, uint32_t partition, const struct t
     uint64_t now = term_now(w), back = t->is_forced ? 0 : version_hlc_from_ms(TERM_BACK_MS);
     uint64_t taken = max_u64(t->heard, max_u64(own->promised.term, own->opened.hlc));
 
+    taken = max_u64(taken, ring_born_hlc(w->ring, partition));
     return max_u64(taken + 1, minus_u64(now, back)) + prng_below(&w->prng, TERM_LOTS);
 }
 

@@ -571,7 +571,8 @@ static struct ring_place locate_own(const struct ring *ring, const struct key *k
                                  order_key(key->bucket, key->partition, hash, bytes));
     const struct wire_row *row;
 
-    if (at == w->n_bounds || w->bounds[at].bucket != key->bucket || w->bounds[at].partition == 0)
+    if (at == w->n_bounds || w->bounds[at].bucket != key->bucket || w->bounds[at].partition == 0 ||
+        order_key_fault(key))
         return (struct ring_place){order_token(0, 0, hash), RING_CLOSED};
     row = &w->rows[w->bounds[at].partition - ring->n_shared];
     return (struct ring_place){order_token(row->band, row->area, hash), w->bounds[at].partition};
@@ -611,6 +612,16 @@ struct ring_place ring_locate(const struct ring *ring, const struct key *key)
 const struct wire_row *ring_row(const struct ring *ring, uint32_t partition)
 {
     return wire_ring_row(&ring->wire, partition);
+}
+
+bool ring_row_waits(const struct ring *ring, uint32_t partition)
+{
+    return partition >= ring->n_shared && ring_row(ring, partition)->waits_for;
+}
+
+uint64_t ring_born_hlc(const struct ring *ring, uint32_t partition)
+{
+    return partition < ring->n_shared ? 0 : ring_row(ring, partition)->born_hlc;
 }
 
 const struct wire_bound *ring_bound(const struct ring *ring, uint32_t partition)

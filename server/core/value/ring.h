@@ -41,8 +41,8 @@ uint32_t ring_member_node(const struct ring *ring, uint32_t member);
 /* Only the functions from here to ring_owner know how keys are cut into partitions. All other code
  * of a node takes n_partitions as the number of rows in the ring's table, and no more. */
 
-/* In place of a partition: no partition holds the key. Its interval is closed, or its bucket has
- * partitions of its own and is not in this ring. */
+/* In place of a partition: no partition holds the key. Its bucket has partitions of its own, and
+ * is not in this ring, or the key's interval is closed, or the key has an order_key_fault. */
 #define RING_CLOSED UINT32_MAX
 
 struct ring_place {
@@ -61,7 +61,11 @@ uint32_t ring_partition(const struct ring *ring, uint64_t token);
 uint32_t ring_partition_of(const struct ring *ring, uint64_t token, const struct key *key);
 /* The row of a partition that belongs to a bucket, or is free; NULL on the shared ring. */
 const struct wire_row *ring_row(const struct ring *ring, uint32_t partition);
-/* The bound at which such a partition begins; NULL on the shared ring and for a free row. */
+/* True if the partition is a row that takes no write yet. */
+bool ring_row_waits(const struct ring *ring, uint32_t partition);
+/* The row's born_hlc, above which its versions and terms lie; 0 on the shared ring. */
+uint64_t ring_born_hlc(const struct ring *ring, uint32_t partition);
+/* The bound at which a row begins; NULL on the shared ring and for a free row. */
 const struct wire_bound *ring_bound(const struct ring *ring, uint32_t partition);
 /* Where a partition begins and ends. That of a row is an interval, whose bytes are borrowed from
  * the ring, and which is empty for a free row. */

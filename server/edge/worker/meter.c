@@ -98,6 +98,7 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_VALUE_TOO_LARGE:
     case ERR_UNKNOWN_BUCKET:
     case ERR_NOT_STRONG:
+    case ERR_REFUSED:
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:
         return METER_BAD_REQUEST;

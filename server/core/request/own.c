@@ -1,0 +1,168 @@
+/* own: see own.h.
+ *
+ * A member's "closed" is never out of date, because an opened row waits for all members. But nobody
+ * waits for a node that is no member, or that was removed while it was cut off. Such a node hears
+ * no majority of the members that it knows of.
+ */
+#include "server/core/request/own.h"
+
+#include "proto/bucket.h"
+#include "proto/chars.h"
+#include "proto/number.h"
+#include "server/core/value/buckets.h"
+
+#define TEXT_WAITS                                                                                 \
+    "the key's partition was just opened, and takes writes once all nodes know of it: try again. " \
+    "`quoit admin partitions` names the nodes that it waits for"
+
+static bool hears_majority(const struct worker *w)
+{
+    size_t n_members = ring_wire(w->ring)->n_members, n_up = 0;
+
+    for (uint32_t i = 0; i < n_members && 2 * n_up <= n_members; i++)
+        n_up += worker_node_up(w, ring_member_node(w->ring, i));
+    return 2 * n_up > n_members;
+}
+
+int own_closed_refusal(const struct worker *w, uint64_t client_epoch)
+{
+    if (client_epoch > ring_epoch(w->ring) || ring_member_of(w->ring, &w->node_id) < 0)
+        return ERR_NOT_YET;
+    if (hears_majority(w))
+        return 0;
+    return w->now_ms < w->meet_until_ms ? ERR_NOT_YET : ERR_NO_QUORUM;
+}
+
+const char *own_closed_text(int err)
+{
+    return err == ERR_NO_QUORUM
+               ? "this node reaches no majority of the nodes, so it cannot tell whether these keys "
+                 "are still closed: ask another node"
+               : "this node cannot tell yet whether these keys are still closed: try again";
+}
+
+/* ---- places -------------------------------------------------------------------------------- */
+
+bool own_has_moved(const struct worker *w, const struct op *op)
+{
+    return op->placed_epoch != ring_epoch(w->ring) &&
+           ring_partition_of(w->ring, op->token, &op->key) != op->partition;
+}
+
+bool own_relocate(const struct worker *w, struct op *op)
+{
+    struct ring_place place;
+    bool has_moved;
+
+    if (op->placed_epoch == ring_epoch(w->ring))
+        return false;
+    place = ring_locate(w->ring, &op->key);
+    has_moved = place.token != op->token || place.partition != op->partition;
+    op->token = place.token;
+    op->partition = place.partition;
+    op->placed_epoch = ring_epoch(w->ring);
+    return has_moved;
+}
+
+/* ---- answers without slots ----------------------------------------------------------------- */
+
+/* Names no bound, because bounds are pieces of keys that the client may have no right to read. A
+ * first part is named only if it is a plain word, as the name of a bucket is. */
+static struct blob *closed_text(const struct worker *w, const struct key *key)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    struct slice name = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket)).name;
+    struct slice keys = order_first_part(key->bucket, key->partition);
+    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+
+    if (bucket_scheme(key->bucket) == SCHEME_RANGE)
+        keys = slice_str("--start KEY --end KEY");
+    else if (bucket_scheme(key->bucket) == SCHEME_HASH)
+        keys = slice_str("");
+    else if (!bucket_name_is_valid(keys))
+        keys = slice_str("FIRST_PART");
+    chars_append(text, sizeof text,
+                 "the key lies in a closed part of the bucket, which takes no writes. "
+                 "`quoit admin partitions %.*s` shows it, and "
+                 "`quoit admin partitions open %.*s%s%.*s` opens it",
+                 (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data,
+                 keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
+    return blob_copy(slice_str(text));
+}
+
+static struct wire_error error_of(int err, const char *text)
+{
+    return (struct wire_error){
+        .code = err, .text = slice_str(text), .retryable = err_retryable(err)};
+}
+
+struct wire_error own_error(struct worker *w, const struct op *op, bool adds)
+{
+    struct wire_error error = error_of(ERR_REFUSED, err_text(ERR_REFUSED));
+    struct blob *text;
+    int err;
+
+    if (!ring_has_bucket(w->ring, op->key.bucket))
+        return error_of(ERR_UNKNOWN_BUCKET, err_text(ERR_UNKNOWN_BUCKET));
+    if (op->partition != RING_CLOSED) {
+        w->stats.n_not_open++;
+        return error_of(ERR_NOT_YET, TEXT_WAITS);
+    }
+    err = own_closed_refusal(w, 0);
+    if (err)
+        return error_of(err, own_closed_text(err));
+    if (!adds)
+        return (struct wire_error){0};
+    w->stats.n_closed++;
+    text = closed_text(w, &op->key);
+    worker_bury(w, text);
+    if (text)
+        error.text = blob_slice(text);
+    return error;
+}
+
+/* A get finds nothing, and a delete has written no version. */
+static void reply_without_slots(struct worker *w, struct op *op, struct effects *out)
+{
+    struct wire_response res = {.error = own_error(w, op, op->kind == OP_PUT)};
+
+    if (!res.error.code)
+        res.type = op_table[op->kind].result;
+    op_reply(w, op, &res, out);
+}
+
+/* ---- operations ---------------------------------------------------------------------------- */
+
+bool own_begins(struct worker *w, struct op *op, struct effects *out)
+{
+    const struct wire_row *row;
+
+    (void)own_relocate(w, op);
+    row = op->partition == RING_CLOSED ? NULL : ring_row(w->ring, op->partition);
+    if (row && (op->kind == OP_GET || !row->waits_for)) {
+        op->seen = max_u64(op->seen, row->born_hlc);
+        return true;
+    }
+    if (op->is_strong && op->kind != OP_GET)
+        op_to_leader(w, op);
+    else
+        reply_without_slots(w, op, out);
+    return false;
+}
+
+bool own_goes_on(struct worker *w, struct op *op, struct effects *out)
+{
+    if (!own_relocate(w, op))
+        return true;
+    if (op->kind != OP_GET) {
+        op_reply_error(w, op, op_tally(op).maybe ? ERR_UNKNOWN_OUTCOME : ERR_NOT_YET, out);
+        return false;
+    }
+    if (op->partition == RING_CLOSED) {
+        reply_without_slots(w, op, out);
+        return false;
+    }
+    get_forget(w, op);
+    op->entry.fence = 0; /* no row has it, so a new round begins */
+    return true;
+}
