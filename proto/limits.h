@@ -28,8 +28,10 @@
 /* A stored key (storage/record.h): 14 bytes in front of the key on the shared ring, up to 22 in a
  * bucket with partitions of its own. Between nodes it is also the cursor of a scan. */
 #define LIMIT_STORE_KEY_BYTES (22u + LIMIT_KEY_BYTES)
-/* The cursor that a client gets: a stored key, sealed if the client may not read it. */
-#define LIMIT_CURSOR_BYTES (LIMIT_STORE_KEY_BYTES + 32u)
+/* The cursor that a client gets: a stored key of the shared ring, or as in cursor.h; sealed if the
+ * client may not read it. Released clients refuse a longer one. */
+#define LIMIT_OPEN_CURSOR_BYTES (14u + LIMIT_KEY_BYTES)
+#define LIMIT_CURSOR_BYTES (LIMIT_OPEN_CURSOR_BYTES + 32u)
 
 /* The text of an error; a longer one is replaced by the sentence from err.h. */
 #define LIMIT_ERROR_TEXT_BYTES 1024u

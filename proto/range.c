@@ -12,6 +12,14 @@ int range_check(const struct range *range)
     return range->key.len + range->prefix.len + sort_len > LIMIT_KEY_BYTES ? -ERR_KEY_TOO_LARGE : 0;
 }
 
+int range_check_in(uint32_t bucket, const struct range *range)
+{
+    struct range forward = *range;
+
+    forward.reverse &= bucket_scheme(bucket) != SCHEME_RANGE;
+    return range_check(&forward);
+}
+
 bool range_has(const struct range *range, const struct key *key)
 {
     if (range->key.len ? !slice_equal(key->partition, range->key)

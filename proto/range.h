@@ -2,13 +2,13 @@
  *
  * A range names one partition key, or all keys with a prefix. Of these it takes the records whose
  * sort key is at or above `from` and below `to`. Bytes compare as unsigned, shorter first, and a
- * record without a sort key has the empty one. Only the records of one partition key have an order
- * that means something, so only they can be read in reverse.
+ * record without a sort key has the empty one. Only the records of one partition key, and the keys
+ * of a range bucket, have an order that means something, so only they can be read in reverse.
  */
 #ifndef QUOIT_PROTO_RANGE_H
 #define QUOIT_PROTO_RANGE_H
 
-#include "proto/state.h"
+#include "proto/order.h"
 
 /* Zeroed: all records. */
 struct range {
@@ -22,6 +22,9 @@ struct range {
 /* 0, -ERR_KEY_TOO_LARGE (the key or prefix, together with `from` or `to`, is longer than any
  * record's key), or -ERR_BAD_REQUEST (a key with a prefix; reverse without a key). */
 int range_check(const struct range *range);
+
+/* The same for a select, which may go through all keys of a range bucket in reverse. */
+int range_check_in(uint32_t bucket, const struct range *range);
 
 /* True if the record's keys lie in the range. Its bucket is not looked at. */
 bool range_has(const struct range *range, const struct key *key);

@@ -95,19 +95,21 @@ struct wire_update {
 /* Longest decimal text of 64 bits with a sign. */
 #define UPDATE_NUMBER_BYTES 20u
 
+struct wire_selection;
+
 struct wire_scan_request {
-    uint32_t partition, n_partitions; /* unless range.key is set */
+    uint32_t partition, n_partitions; /* on the shared ring, unless range.key is set */
     struct slice cursor;
     uint32_t page_bytes;
     bool is_range; /* a RangeRequest; otherwise the fields below are zero */
     bool every_replica;
+    bool is_screened; /* not sent: the partition may hold records that the client must not see */
     enum wire_gives gives;
     uint32_t limit; /* of records in the page; 0: LIMIT_SCAN_PAGE_RECORDS */
     struct range range;
-    struct slice after_key, after_sort; /* instead of a cursor, if after_key is not empty */
-    /* These two are not sent. */
-    bool is_screened;  /* the partition may hold records that the client must not learn of */
-    struct slice only; /* prefixes (range.h) of the keys that may be given; empty: all */
+    struct slice after_key, after_sort;  /* instead of a cursor, if after_key is not empty */
+    const struct wire_selection *select; /* of a SelectRequest; else NULL */
+    struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
 };
 
 /* ---- loads --------------------------------------------------------------------------------- */

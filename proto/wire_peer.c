@@ -43,6 +43,14 @@ void pb_write_scan(const struct wire_scan *from, struct pb_writer *w, Quoit__Pee
     pb_write_scan_fields(from->is_range ? from : &plain, w, ret);
 }
 
+static void read_select(const Quoit__Peer__Scan *pb, struct pb_reader *r, struct wire_scan *ret)
+{
+    ret->is_range = true;
+    ret->is_unknown = pb && pb->base.n_unknown_fields > 0;
+    pb_check(r, bucket_is_own(ret->bucket) && ret->low.len > 0 && ret->range.key.len == 0 &&
+                    range_check_in(ret->bucket, &ret->range) == 0);
+}
+
 void pb_write_scan_reply(const struct wire_scan_reply *from, struct pb_writer *w,
                          Quoit__Peer__ScanReply *ret)
 {
@@ -150,8 +158,11 @@ void pb_read_message(const Quoit__Peer__Message *pb, struct pb_reader *r, struct
         ret->u.scan = plain_scan(&ret->u.scan);
     if (pb->body_case == QUOIT__PEER__MESSAGE__BODY_RANGE) {
         ret->u.scan.is_range = true;
+        ret->u.scan.low = ret->u.scan.high = (struct slice){0};
         pb_check(r, ret->u.scan.bucket != 0 && range_check(&ret->u.scan.range) == 0);
     }
+    if (pb->body_case == QUOIT__PEER__MESSAGE__BODY_SELECT)
+        read_select(pb->select, r, &ret->u.scan);
     pb_check(r, ret->type != PEER_POSITION || ret->u.position.count != 0);
 }
 

@@ -97,7 +97,8 @@ static void check_range(const Quoit__RangeRequest *pb, struct pb_reader *r,
                           .from = pb_slice(pb->sort_from),
                           .to = pb_slice(pb->sort_to),
                           .reverse = pb->reverse};
-    int error = range_check(&range);
+    bool is_select = ret->u.scan.select != NULL;
+    int error = range_check_in(is_select ? pb->bucket : 0, &range);
 
     if (error == -ERR_KEY_TOO_LARGE) {
         ret->key.partition = range.key.len ? range.key : range.prefix;
@@ -106,11 +107,16 @@ static void check_range(const Quoit__RangeRequest *pb, struct pb_reader *r,
     }
     pb_need(r, error == 0,
             range.key.len ? WIRE_MALFORMED "key_prefix excludes partition_key"
+            : is_select   ? WIRE_MALFORMED "reverse needs a range bucket"
                           : WIRE_MALFORMED "reverse needs a partition_key");
     pb_fail(r, (unsigned int)pb->gives > GIVES_COUNT ? -ERR_UNSUPPORTED : 0);
     pb_need(r, !pb->every_replica || pb->gives != QUOIT__RANGE_GIVES__GIVES_VALUES,
             WIRE_MALFORMED "every_replica gives no values");
-    pb_need(r, range.key.len > 0 || pb->partition < pb->n_partitions, WRONG_PARTITION);
+    if (is_select && bucket_is_own(pb->bucket))
+        pb_need(r, pb->partition == 0 && pb->n_partitions == 0,
+                WIRE_MALFORMED "a select names no partition of this bucket: use low and high");
+    else
+        pb_need(r, range.key.len > 0 || pb->partition < pb->n_partitions, WRONG_PARTITION);
 }
 
 void pb_read_range_request(const Quoit__RangeRequest *pb, struct pb_reader *r,
@@ -129,6 +135,39 @@ void pb_read_range_request(const Quoit__RangeRequest *pb, struct pb_reader *r,
     pb_need(r, key_check(&after) == 0, WIRE_MALFORMED "after is not the key of a record");
     ret->u.scan.after_key = after.partition;
     ret->u.scan.after_sort = after.sort;
+}
+
+void pb_read_selection(const Quoit__Selection *pb, struct pb_reader *r, struct wire_selection *ret)
+{
+    pb_fail(r, pb->base.n_unknown_fields ? -ERR_UNSUPPORTED : 0);
+    pb_read_selection_fields(pb, r, ret);
+}
+
+static bool has_zero(struct slice s)
+{
+    return s.len > 0 && memchr(s.data, 0, s.len);
+}
+
+void pb_read_select_request(const Quoit__SelectRequest *pb, struct pb_reader *r,
+                            struct wire_request *ret)
+{
+    const struct wire_selection *keys;
+
+    if (pb->base.n_unknown_fields || (pb->range && pb->range->base.n_unknown_fields))
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_need(r, pb->range != NULL, WIRE_MALFORMED "range is missing");
+    pb_read_select_request_fields(pb, r, ret);
+    keys = ret->u.scan.select;
+    if (r->error)
+        return;
+    pb_need(r, ret->u.scan.range.key.len == 0, WIRE_MALFORMED "a select has no partition_key");
+    pb_need(r,
+            bucket_is_own(ret->key.bucket) || (!keys->low.len && !keys->high.len && !keys->probes),
+            WIRE_MALFORMED "low, high and probes need a bucket with partitions of its own");
+    pb_need(r,
+            bucket_scheme(ret->key.bucket) != SCHEME_RANGE ||
+                (!has_zero(keys->low) && !has_zero(keys->high)),
+            WIRE_MALFORMED "low and high have no zero byte in a range bucket");
 }
 
 /* ---- the cluster --------------------------------------------------------------------------- */

@@ -219,6 +219,8 @@ struct quoit_place {
 
 /* Finds the owners of a key in the ring that the handle has; sends no request. Returns 0,
  * -QUOIT_ERR_NOT_READY if no ring has been fetched yet (quoit_ring), -QUOIT_ERR_KEY_EMPTY or
- * -QUOIT_ERR_KEY_TOO_LARGE. */
+ * -QUOIT_ERR_KEY_TOO_LARGE. A bucket with partitions of its own also needs its map (quoit_map or
+ * quoit_explain), and the right to read the key. There n_partitions counts the bucket's partitions,
+ * and a key in a closed interval has no owners and the partition 0. */
 QUOIT_API int quoit_locate(struct quoit *q, const void *key, size_t key_len,
                            const struct quoit_options *options, struct quoit_place *ret);

@@ -6,9 +6,15 @@
 /* ---- scans and range deletes ---------------------------------------------------------------- */
 
 /* A query names records of the options' bucket: those of one key, in the order of their sort keys,
- * or those of all keys that have a prefix. The second kind reads all keys of the cluster, partition
- * by partition, and its order means nothing except among the records of one key. Bytes compare as
- * unsigned. The options' sort key is not used, and their timeout is that of one page.
+ * or those of all keys that have a prefix and lie from `start` to `end`. What the second kind reads
+ * depends on the bucket's scheme:
+ *
+ *     range          only those keys, and gives them in order
+ *     list           the keys whose first part fits the prefix
+ *     hash, shared   all keys
+ *
+ * Outside range buckets the order means nothing except among the records of one key. Bytes compare
+ * as unsigned. The options' sort key is not used, and their timeout is that of one page.
  *
  * A scan is no snapshot. It gives each record that is there throughout exactly once, while nodes
  * restart and data moves. A record that is written or deleted meanwhile may be in it or not.
@@ -26,15 +32,21 @@ struct quoit_query {
     size_t from_len;
     const void *to; /* sort keys below it; to_len 0: no end */
     size_t to_len;
-    bool reverse;         /* highest sort key first; needs a key */
+    bool reverse;         /* highest first; needs a key, or a range bucket */
     bool keys_only;       /* values are empty, and do not leave their nodes */
     uint64_t limit;       /* most records; 0: all */
     uint64_t deadline_ms; /* time for the whole query, after which it ends as partial; 0: none */
     const char *page;     /* go on from this token of struct quoit_progress; NULL: from the start */
+    const void *start;    /* keys at or above it; not with a key */
+    size_t start_len;
+    const void *end; /* keys below it; end_len 0: no end; not with a key */
+    size_t end_len;
 };
 
 /* Partitions first .. last, which a query could not read to their end. The query of one key counts
- * as the one partition 0. */
+ * as the one partition 0. In a bucket with partitions of its own, those that the query reads count
+ * from 0, in its direction. Neighbours count as one if the query reads them without the bucket's
+ * map, as an iterator in a range bucket may with a limit of up to 4096, a prefix, start or end. */
 struct quoit_gap {
     uint32_t first, last;
     int code;         /* why: -QUOIT_ERR_x */
@@ -54,7 +66,8 @@ struct quoit_progress {
     const char *text; /* what is missing and why, or why the query was refused; else "" */
     /* Token for all that has not been given, gaps included; NULL: nothing is left. It is printable
      * ASCII, does not expire, and works in any process for the same cluster, bucket and records
-     * (key, prefix, from, to, reverse). What it leads to may be empty. */
+     * (key, prefix, start, end, from, to, reverse), also after the bucket's partitions have
+     * changed. What it leads to may be empty. */
     const char *page;
     uint64_t n_newer;    /* quoit_del_range: records that stay, as they came after its start */
     uint64_t n_failed;   /* quoit_del_range: records whose delete failed, or may have */
@@ -64,10 +77,13 @@ struct quoit_progress {
 struct quoit_iter;
 
 /* Makes an iterator; copies the query and sends nothing yet. Returns 0, -QUOIT_ERR_NO_MEMORY,
- * -QUOIT_ERR_KEY_TOO_LARGE or -QUOIT_ERR_BAD_REQUEST: the size was not set, reverse has no key, or
- * the token is damaged or belongs to another query. */
+ * -QUOIT_ERR_KEY_TOO_LARGE or -QUOIT_ERR_BAD_REQUEST: the size was not set, the fields do not go
+ * together, or the token is damaged or belongs to another query. quoit_query_fault says which. */
 QUOIT_API int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
                              const struct quoit_options *options, struct quoit_iter **ret);
+
+/* Why quoit_iter_new would refuse the query in this bucket, in a static sentence; or NULL. */
+QUOIT_API const char *quoit_query_fault(const struct quoit_query *query, uint32_t bucket);
 
 /* Gives the next record, and fetches the following pages ahead, up to a bound in bytes. Blocks, and
  * is refused inside a callback. The record's bytes are valid until the next call with this
@@ -103,6 +119,27 @@ typedef bool (*quoit_progress_callback)(const struct quoit_progress *progress, v
 QUOIT_API int quoit_count(struct quoit *q, const struct quoit_query *query,
                           const struct quoit_options *options, quoit_progress_callback tell,
                           void *ctx, struct quoit_progress *ret);
+
+struct quoit_interval;
+
+struct quoit_reach {
+    size_t size;           /* sizeof(struct quoit_reach), set by the program */
+    uint32_t n_needed;     /* partitions that the query reads */
+    uint32_t n_partitions; /* of the bucket, as far as the user may read them */
+    bool is_ordered;       /* the query gives its records in order */
+    /* The intervals that it touches, closed ones too, ascending; none on the shared ring, where a
+     * query with a key reads the partition of quoit_locate. Valid until the next quoit_explain or
+     * quoit_map. */
+    const struct quoit_interval *const *intervals;
+    size_t n_intervals;
+};
+
+/* Tells what a query would read, and reads no record. Its limit and token do not count. Blocks, and
+ * is refused inside a callback. Returns 0, a failure of quoit_iter_new with its sentence in the
+ * result, or one of quoit_map. Afterwards quoit_locate knows the bucket. */
+QUOIT_API int quoit_explain(struct quoit *q, const struct quoit_query *query,
+                            struct quoit_reach *told, const struct quoit_options *options,
+                            struct quoit_result *ret);
 
 /* Deletes the records of a query, which has no limit and no token: each key of which any replica
  * holds a value, at the options' consistency. Records written after the start stay. This is no

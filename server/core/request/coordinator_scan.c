@@ -123,6 +123,8 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
     msg.u.scan.brief = op->scan.gives != GIVES_VALUES;
     msg.u.scan.limit = op->scan.is_range ? op->scan.limit : 0;
     msg.u.scan.range = op->scan.range;
+    msg.u.scan.is_unknown = false;
+    msg.u.scan.low = msg.u.scan.high = (struct slice){0};
     op_ask(w, op, slot, &msg, out);
 }
 

@@ -8,7 +8,7 @@
 #define HEAD_BYTES (SECRET_NONCE_BYTES + MARK_BYTES)
 #define LENGTH_BYTES 2u
 #define STEP_BYTES 64u
-#define PLAIN_BYTES_MAX (LENGTH_BYTES + LIMIT_STORE_KEY_BYTES)
+#define PLAIN_BYTES_MAX (LENGTH_BYTES + LIMIT_OPEN_CURSOR_BYTES)
 
 _Static_assert(HEAD_BYTES + PLAIN_BYTES_MAX + SECRET_TAG_BYTES == LIMIT_CURSOR_BYTES,
                "the longest sealed cursor is the longest cursor");
@@ -26,7 +26,7 @@ int cursor_seal(const uint8_t key[ACCESS_SECRET_BYTES], struct slice cursor,
     size_t len = (LENGTH_BYTES + cursor.len + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
     int rc;
 
-    assert(cursor.len > 0 && cursor.len <= LIMIT_STORE_KEY_BYTES);
+    assert(cursor.len > 0 && cursor.len <= LIMIT_OPEN_CURSOR_BYTES);
     len = len < sizeof(plain) ? len : sizeof(plain);
     memcpy(plain + LENGTH_BYTES, cursor.data, cursor.len);
     rc = secret_seal(key, slice_of(plain, len), to, to + HEAD_BYTES);

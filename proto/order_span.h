@@ -1,0 +1,48 @@
+/* order_span: an interval of order keys (order.h), and the one in which wanted keys lie. Pure.
+ *
+ * Clients and nodes both prune a scan with these functions. In a range bucket a span holds exactly
+ * the wanted keys; in a list or hash bucket it may hold others too.
+ */
+#ifndef QUOIT_PROTO_ORDER_SPAN_H
+#define QUOIT_PROTO_ORDER_SPAN_H
+
+#include "proto/order.h"
+
+/* Bytes at or above low and below high. Zeroed: all. */
+struct order_span {
+    struct slice low;
+    struct slice high; /* empty: no end */
+};
+
+/* Room for the bounds of a span. */
+struct order_room {
+    uint8_t low[LIMIT_KEY_BYTES], high[LIMIT_KEY_BYTES];
+};
+
+static inline bool order_span_is_empty(struct order_span span)
+{
+    return span.high.len > 0 && slice_compare(span.low, span.high) >= 0;
+}
+
+static inline bool order_span_is_all(struct order_span span)
+{
+    return span.low.len == 0 && span.high.len == 0;
+}
+
+static inline bool order_span_has(struct order_span span, struct slice bytes)
+{
+    return slice_compare(bytes, span.low) >= 0 &&
+           (span.high.len == 0 || slice_compare(bytes, span.high) < 0);
+}
+
+/* What both spans hold. It borrows from them. */
+struct order_span order_span_common(struct order_span a, struct order_span b);
+/* The same span with its bytes in `room`, where they may lie already. */
+struct order_span order_span_copy(struct order_span span, struct order_room *room);
+
+/* The span of a bucket's keys that begin with `prefix` and lie in `keys`. Each of the three has
+ * LIMIT_KEY_BYTES at most. The span lies in `room`; in a range bucket it has no zero byte. */
+struct order_span order_span_of(uint32_t bucket, struct slice prefix, struct order_span keys,
+                                struct order_room *room);
+
+#endif
