@@ -18,12 +18,15 @@ verbs = {
   'bench': 'bench/cmd_bench.c',
   'admin_status': 'admin/cmd_status.c',
   'admin_bucket': 'admin/cmd_bucket.c',
+  'admin_partitions': 'admin/cmd_partitions.c',
   'admin_add': 'admin/cmd_change.c',
   'admin_drain': 'admin/cmd_change.c',
   'admin_remove': 'admin/cmd_change.c',
   'admin_replace': 'admin/cmd_change.c',
   'admin_weight': 'admin/cmd_change.c',
   'admin_balance': 'admin/cmd_change.c',
+  'admin_tag': 'admin/cmd_change.c',
+  'admin_untag': 'admin/cmd_change.c',
   'admin_job': 'admin/cmd_job.c',
   'admin_jobs': 'admin/cmd_job.c',
   'admin_history': 'admin/cmd_job.c',
@@ -44,7 +47,7 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
-  'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
+  'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
   'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
@@ -62,7 +65,8 @@ configure_file(output: 'verb_list.h', configuration: {
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'admin/pace.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
-    'condition.c', 'histogram.c', 'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
+    'condition.c', 'histogram.c', 'intervals.c',
+    'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
     'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
     'text/bounds.c', 'text/text.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)

@@ -20,6 +20,16 @@ static int cell_bytes(const struct table *t, size_t i, const char *cell)
     return (int)strcspn(cell, is_last(t, i) ? "" : "\t");
 }
 
+/* Bytes of a cell that take no column: all but the first of each character. */
+static int hidden_bytes(const char *cell, int n)
+{
+    int n_hidden = 0;
+
+    for (int i = 0; i < n && cell[i]; i++)
+        n_hidden += ((unsigned char)cell[i] & 0xc0) == 0x80;
+    return n_hidden;
+}
+
 static void print_cell(const struct table *t, size_t i, const char *cell, int n, bool ends_line)
 {
     const struct column *c = &t->columns[i];
@@ -27,6 +37,7 @@ static void print_cell(const struct table *t, size_t i, const char *cell, int n,
 
     assert(c->title); /* a table has at least one column */
     width = c->width > (int)strlen(c->title) ? c->width : (int)strlen(c->title);
+    width += hidden_bytes(cell, n);
     if (i > 0)
         fputs(c->flags & COLUMN_CLOSE ? " " : "  ", stdout);
     if (!(c->flags & COLUMN_RIGHT))
@@ -54,7 +65,8 @@ static void grow(struct table *t, const char *cell)
 {
     for (size_t i = 0; *cell; i++) {
         struct column *c = &t->columns[i];
-        int n = cell_bytes(t, i, cell), width = c->width_max && n > c->width_max ? c->width_max : n;
+        int n = cell_bytes(t, i, cell),
+            width = c->width_max && n > c->width_max ? c->width_max : n - hidden_bytes(cell, n);
 
         if (c->flags & COLUMN_GROWS && width > c->width)
             c->width = width;

@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/order.h"
+
 static const char *const problem_words[] = {
-    "other",    "down",        "stopped", "never_came", "no_space",   "clock",      "more",
-    "voters",   "behind",      "hangs",   "leaving",    "unfinished", "unreached",  "low_space",
-    "uprooted", "was_suspect", "expired", "tls_files",  "expires",    "plain_text", "user_expires"};
+    "other",     "down",       "stopped",      "never_came",  "no_space",  "clock",
+    "more",      "voters",     "behind",       "hangs",       "leaving",   "unfinished",
+    "unreached", "low_space",  "uprooted",     "was_suspect", "expired",   "tls_files",
+    "expires",   "plain_text", "user_expires", "pin_unkept",  "pin_unmet", "opening"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -37,6 +40,14 @@ const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
     return m->candidate ? &nothing : &s->strong[m - s->members];
 }
 
+const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
+                                               const struct quoit_member *m)
+{
+    static const struct quoit_member_tags nothing;
+
+    return m->candidate ? &nothing : &s->tags[m - s->members];
+}
+
 static const char *problem_word(uint32_t kind)
 {
     return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
@@ -55,10 +66,33 @@ static uint64_t scaled(uint64_t n, const struct quoit_status *s)
     return n / s->n_counted * s->n_partitions + n % s->n_counted * s->n_partitions / s->n_counted;
 }
 
-struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status)
+struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals, size_t n,
+                                   uint32_t bucket)
 {
-    struct bucket_view v = {.bucket = *bucket};
+    struct bucket_view v = {0};
 
+    for (size_t i = 0; i < n; i++) {
+        if (bucket && intervals[i]->bucket != bucket)
+            continue;
+        if (!intervals[i]->is_closed && !intervals[i]->is_counted)
+            return (struct bucket_view){0};
+        v.is_counted = true;
+        v.n_records += intervals[i]->n_records;
+        v.n_bytes += intervals[i]->n_bytes;
+    }
+    return v;
+}
+
+struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status,
+                               const struct quoit_map *map)
+{
+    struct bucket_view v = {0};
+
+    if (map && bucket_is_own(bucket->id))
+        v = bucket_view_sum(map->intervals, map->n_intervals, bucket->id);
+    v.bucket = *bucket;
+    if (bucket_is_own(bucket->id))
+        return v;
     for (size_t i = 0; status && status->n_counted > 0 && i < status->n_buckets; i++) {
         if (status->buckets[i].bucket.id != bucket->id)
             continue;
@@ -85,6 +119,7 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_text("bucket", v->bucket.name),
         field_int("id", v->bucket.id),
         field_text("kind", bucket_view_kind(v)),
+        field_text("scheme", scheme_name(bucket_scheme(v->bucket.id))),
         field_known("ttl_ms", v->bucket.ttl_ms > 0, v->bucket.ttl_ms),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
@@ -134,6 +169,8 @@ static json_t *member_json(const struct quoit_status *s, const struct quoit_memb
         field_known("heard_ms", m->heard_ms >= 0, (uint64_t)m->heard_ms),
         field_text("zone", m->zone),
         field_int("weight", m->weight),
+        field_texts("tags", status_tags_of(s, m)->tags, status_tags_of(s, m)->n_tags),
+        field_bool("only", status_tags_of(s, m)->is_only),
         field_bool("voter", m->voter),
         field_int("slots", m->n_slots),
         field_int("slots_joining", m->n_joining),
@@ -206,17 +243,21 @@ static json_t *members_json(const struct quoit_status *s, const struct quoit_mem
     return list;
 }
 
-json_t *status_json(const struct quoit_status *s, const struct quoit_member *only, bool with_vnodes)
+json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
+                    const struct quoit_member *only, bool with_vnodes)
 {
     json_t *by_live = json_array(), *problems = json_array(), *buckets = json_array();
+    uint32_t most = QUOIT_OWNERS_MAX; /* a bucket may have more replicas than the shared ring */
 
-    for (uint32_t i = 0; i <= s->n_replicas && i <= QUOIT_OWNERS_MAX; i++)
+    while (most > s->n_replicas && s->n_by_live[most] == 0)
+        most--;
+    for (uint32_t i = 0; i <= most; i++)
         json_array_append_new(by_live, json_integer(s->n_by_live[i]));
     for (size_t i = 0; i < s->n_problems; i++)
         if (status_concerns(s->problems[i].member, only))
             json_array_append_new(problems, problem_json(&s->problems[i]));
     for (size_t i = 0; i < s->n_buckets; i++) {
-        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s);
+        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s, map);
 
         json_array_append_new(buckets, bucket_view_json(&v));
     }
@@ -227,6 +268,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_member *onl
         field_id("cluster", s->cluster_id),
         field_int("epoch", s->epoch),
         field_int("partitions", s->n_partitions),
+        field_int("own_partitions", s->n_own_partitions),
         field_int("replicas", s->n_replicas),
         field_int("nodes_up", s->n_up),
         field_json("partitions_by_live", by_live),

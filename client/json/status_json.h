@@ -11,9 +11,9 @@
 #include "client/quoit.h"
 
 /* With `only`, the lists have just that member and its problems. with_vnodes has an effect only if
- * the status has partitions. */
-json_t *status_json(const struct quoit_status *s, const struct quoit_member *only,
-                    bool with_vnodes);
+ * the status has partitions. `map` is as for bucket_view. */
+json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
+                    const struct quoit_member *only, bool with_vnodes);
 
 /* The members, and behind them the candidates. */
 static inline const struct quoit_member *status_node(const struct quoit_status *s, size_t i)
@@ -37,15 +37,23 @@ bool status_is_note(const struct quoit_problem *p);
 const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
                                                    const struct quoit_member *m);
 
+/* The tags of a member; none for a candidate. */
+const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
+                                               const struct quoit_member *m);
+
 struct bucket_view {
     struct quoit_bucket bucket;
     bool is_counted, is_estimate;
     uint64_t n_records, n_bytes; /* in the whole cluster, each record once */
 };
 
-/* The bucket with its counts from `status`, which may be NULL or lack the bucket. */
-struct bucket_view bucket_view(const struct quoit_bucket *bucket,
-                               const struct quoit_status *status);
+/* The bucket with its counts from `status`, or from `map` if it has partitions of its own. Both
+ * may be NULL, or lack the bucket. */
+struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status,
+                               const struct quoit_map *map);
+/* Only the counts, of those intervals that belong to the bucket; with 0, of all. */
+struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals, size_t n,
+                                   uint32_t bucket);
 const char *bucket_view_kind(const struct bucket_view *v); /* "lww", "strong" or "other" */
 json_t *bucket_view_json(const struct bucket_view *v);
 

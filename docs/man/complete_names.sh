@@ -38,6 +38,9 @@ while [ $# -gt 0 ]; do
                 admin::*) verb=$1 ;;
                 admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
                 admin:bucket:* | admin:bucket-named:*) exit 0 ;;
+                admin:partitions:show | admin:partitions:pin) verb=bucket-named ;;
+                admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
+                admin:partitions:*) exit 0 ;;
                 admin:user:grant | admin:user:revoke) verb=user-roles ;;
                 admin:user:drop | admin:user:password | admin:user:limit) verb=user-named ;;
                 admin:role:grant | admin:role:revoke) verb=role-rights ;;
@@ -50,6 +53,7 @@ while [ $# -gt 0 ]; do
                 admin:job:* | admin:status:*) exit 0 ;;
                 # One line may hold several changes: add n4 drain n1.
                 *:add | *:drain | *:remove | *:replace | *:weight) verb=$1 n_args=0 ;;
+                *:tag | *:untag) verb=$1 n_args=0 ;;
                 *) n_args=$((n_args + 1)) ;;
             esac
             ;;
@@ -72,6 +76,11 @@ case $group:$verb:$((n_args % 2)) in
     admin:status:0) ask status 'nodes|candidates' node ;;
     admin:add:* | admin:replace:1) ask status candidates node ;;
     admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
+    admin:tag:* | admin:untag:*) [ "$n_args" -gt 0 ] || ask status 'nodes|candidates' node ;;
+    admin:partitions:*)
+        printf '%s\n' show pin open drop
+        ask bucket buckets bucket
+        ;;
     admin:bucket:*) printf '%s\n' create list show set drop ;;
     admin:bucket-named:*) ask bucket buckets bucket ;;
     admin:user:*) printf '%s\n' list add drop password grant revoke limit ;;

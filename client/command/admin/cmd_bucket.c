@@ -11,6 +11,7 @@
 #include "client/command/text/text.h"
 #include "client/json/status_json.h"
 #include "proto/bucket.h"
+#include "proto/order.h"
 
 struct task {
     struct cli *cli;
@@ -19,6 +20,9 @@ struct task {
     enum quoit_bucket_kind kind; /* of --kind */
     struct layout layout;        /* of --by and its options */
     struct quoit_buckets told;
+    /* The counts, of the shared ring and of the other buckets; NULL and empty without them. */
+    const struct quoit_status *status;
+    struct quoit_map map;
 };
 
 /* ---- requests ---------------------------------------------------------------------------- */
@@ -75,14 +79,25 @@ static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t
     return report_order(t, order, &(struct quoit_result){.code = -QUOIT_ERR_UNKNOWN_BUCKET});
 }
 
-/* A status with counts, or NULL: the definitions are worth showing without them. */
-static const struct quoit_status *count(const struct task *t)
+/* Fetches what counts it can get: the definitions are worth showing without them. */
+static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
 {
     struct quoit_result r;
+    size_t n_own = 0;
 
+    for (size_t i = 0; i < n; i++)
+        n_own += bucket_is_own(buckets[i].id);
     if (login_reach(t->cli, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
-        return NULL;
-    return quoit_status(t->cli->q, true, &cli_at_once, &r) == 0 ? r.status : NULL;
+        return;
+    if (n_own > 0)
+        quoit_map(t->cli->q, n == 1 ? buckets->id : 0, true, &t->map, &cli_at_once, &r);
+    if (n_own < n && quoit_status(t->cli->q, true, &cli_at_once, &r) == 0)
+        t->status = r.status;
+}
+
+static struct bucket_view view(const struct task *t, const struct quoit_bucket *bucket)
+{
+    return bucket_view(bucket, t->status, &t->map);
 }
 
 /* ---- list, show -------------------------------------------------------------------------- */
@@ -94,32 +109,33 @@ static struct text show_records(const struct bucket_view *v)
                        v->is_counted ? text_count(v->n_records).s : "?");
 }
 
-static void print_buckets(const struct quoit_bucket *buckets, size_t n,
-                          const struct quoit_status *status)
+static void print_buckets(const struct task *task, const struct quoit_bucket *buckets, size_t n)
 {
     struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
-                                  {"ID", COLUMN_RIGHT, 4},
+                                  {"ID", COLUMN_RIGHT | COLUMN_GROWS, 4},
                                   {"KIND", COLUMN_LEFT, 6},
-                                  {"TTL", COLUMN_LEFT, 12},
-                                  {"RECORDS", COLUMN_RIGHT, 18},
-                                  {"SIZE", COLUMN_RIGHT, 10}}};
+                                  {"TTL", COLUMN_GROWS, 5},
+                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, 10},
+                                  {"SIZE", COLUMN_RIGHT, 10},
+                                  {"SCHEME"}}};
 
     for (size_t i = 0; i < n; i++) {
-        struct bucket_view v = bucket_view(&buckets[i], status);
+        struct bucket_view v = view(task, &buckets[i]);
 
-        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s", v.bucket.name, v.bucket.id, bucket_view_kind(&v),
-                  life_show(v.bucket.ttl_ms).s, show_records(&v).s,
-                  v.is_counted ? text_bytes(v.n_bytes).s : "?");
+        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s\t%s", v.bucket.name, v.bucket.id,
+                  bucket_view_kind(&v), life_show(v.bucket.ttl_ms).s, show_records(&v).s,
+                  v.is_counted ? text_bytes(v.n_bytes).s : "?",
+                  scheme_name(bucket_scheme(v.bucket.id)));
     }
     table_print(&t);
 }
 
-static int list_json(const struct task *t, const struct quoit_status *status)
+static int list_json(const struct task *t)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->told.n_buckets; i++) {
-        struct bucket_view v = bucket_view(&t->told.buckets[i], status);
+        struct bucket_view v = view(t, &t->told.buckets[i]);
 
         json_array_append_new(list, bucket_view_json(&v));
     }
@@ -130,14 +146,13 @@ static int list_json(const struct task *t, const struct quoit_status *status)
 static int list(struct task *t)
 {
     int code = give(t, QUOIT_BUCKET_LIST, 0);
-    const struct quoit_status *status;
 
     if (code != CLI_OK)
         return code;
-    status = count(t);
+    count(t, t->told.buckets, t->told.n_buckets);
     if (cli_is_json(t->cli))
-        return list_json(t, status);
-    print_buckets(t->told.buckets, t->told.n_buckets, status);
+        return list_json(t);
+    print_buckets(t, t->told.buckets, t->told.n_buckets);
     return CLI_OK;
 }
 
@@ -146,15 +161,14 @@ static int show(struct task *t)
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
     int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
-    const struct quoit_status *status;
 
     if (code != CLI_OK)
         return code;
-    status = count(t);
-    v = bucket_view(&bucket, status);
+    count(t, &bucket, 1);
+    v = view(t, &bucket);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, bucket_view_json(&v));
-    print_buckets(&bucket, 1, status);
+    print_buckets(t, &bucket, 1);
     return CLI_OK;
 }
 
@@ -170,7 +184,7 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
         return code;
     if (*t->told.warning)
         report("warning: %s.", t->told.warning);
-    v = bucket_view(&bucket, NULL);
+    v = view(t, &bucket);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, bucket_view_json(&v));
     if (t->cli->quiet)
@@ -233,7 +247,8 @@ static int drop(struct task *t)
     code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
     if (code != CLI_OK)
         return code;
-    v = bucket_view(&bucket, count(t));
+    count(t, &bucket, 1);
+    v = view(t, &bucket);
     if (talks)
         print_loss(&v);
     if (t->cli->opt.of[OPT_DRY_RUN])
@@ -300,7 +315,8 @@ static int cmd_admin_bucket(struct cli *cli)
     const struct action *action = find_action(word);
     struct task t = {.cli = cli,
                      .name = cli->opt.n_args > 2 ? cli->opt.args[2] : NULL,
-                     .told.size = sizeof(t.told)};
+                     .told.size = sizeof(t.told),
+                     .map.size = sizeof(t.map)};
     int code;
 
     if (!action)

@@ -1,38 +1,20 @@
-/* cmd_change: `quoit admin add`, drain, remove, replace, weight and balance: changes of the
- * cluster.
+/* cmd_change: `quoit admin add`, drain, remove, replace, weight, balance, tag and untag: changes of
+ * the cluster's nodes.
  *
- *     ask for the plan -> show it -> ask the operator -> commit it -> follow the job to its end
- *
- * All six share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and
- * give one plan. Two plans in a row would move some slots twice. A node whose name is one of these
- * verbs must be given by its id.
- *
- * A plan is committed with the epoch that it was made for. If another plan was committed since, the
- * commit is refused and changes nothing. A running job goes on while the operator reads the plan,
- * and the commit replaces it; if its progress has changed the plan's figures, the new ones are
- * printed.
+ * All share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and give
+ * one plan. Two plans in a row would move some slots twice. A node whose name is one of these verbs
+ * must be given by its id.
  */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "client/command/admin/job.h"
-#include "client/command/admin/plan_view.h"
-#include "client/command/ask.h"
-#include "client/command/cli.h"
-#include "client/command/text/text.h"
-#include "proto/chars.h"
+#include "client/command/admin/change.h"
 
 #define CHANGES_MAX 259 /* also of arguments, since each has one; a plan names 256 nodes at most */
 #define WEIGHT_MAX 65535u /* as of --weight of quoitd */
-#define ASKED_BYTES 1024  /* the request in words; a longer one is cut */
 
-struct change {
+struct sentence {
     struct cli *cli;
-    struct quoit_change list[CHANGES_MAX];
+    struct quoit_edit list[CHANGES_MAX];
     size_t n;
-    char asked[ASKED_BYTES];
-    bool json;
+    bool has_tags;
 };
 
 /* ---- the sentence ------------------------------------------------------------------------ */
@@ -48,6 +30,8 @@ static const struct word {
     {"remove", QUOIT_CHANGE_REMOVE, "NODE...", 1},
     {"replace", QUOIT_CHANGE_REPLACE, "DEAD NEW", 2},
     {"weight", QUOIT_CHANGE_WEIGHT, "NODE WEIGHT", 2},
+    {"tag", QUOIT_CHANGE_TAG, "NODE TAG...", 2},
+    {"untag", QUOIT_CHANGE_UNTAG, "NODE [TAG...]", 1},
 };
 
 static const struct word *find_word(const char *text)
@@ -79,19 +63,41 @@ static int read_weight(const struct cli *cli, const char *text, uint32_t *ret)
 }
 
 /* One change from args[0..n_args of the word). */
-static int read_change(struct change *c, const struct word *word, const char *const *args)
+static int read_change(struct sentence *c, const struct word *word, const char *const *args)
 {
-    struct quoit_change *change = &c->list[c->n++];
+    struct quoit_edit *change = &c->list[c->n++];
 
-    *change = (struct quoit_change){.kind = word->kind, .node = args[0]};
+    *change = (struct quoit_edit){.size = sizeof(*change), .kind = word->kind, .node = args[0]};
     if (word->kind == QUOIT_CHANGE_REPLACE)
         change->by = args[1];
     return word->kind == QUOIT_CHANGE_WEIGHT ? read_weight(c->cli, args[1], &change->weight)
                                              : CLI_OK;
 }
 
+/* The verb at args[i], or NULL. At the end of the line `tag` and `untag` are names. */
+static const struct word *word_at(const struct opt_values *o, int i)
+{
+    const struct word *word = i < o->n_args ? find_word(o->args[i]) : NULL;
+
+    return word && word->kind >= QUOIT_CHANGE_TAG && i + 1 == o->n_args ? NULL : word;
+}
+
+/* The last change takes the arguments from args[i] up to the next verb. Returns where that is. */
+static int read_tags(struct sentence *c, int i)
+{
+    const struct opt_values *o = &c->cli->opt;
+    struct quoit_edit *change = &c->list[c->n - 1];
+
+    change->is_only = o->of[OPT_ONLY] != NULL;
+    change->tags.names = &o->args[i];
+    for (; i < o->n_args && !word_at(o, i); i++)
+        change->tags.n++;
+    c->has_tags = true;
+    return i;
+}
+
 /* Reads groups of a verb and its arguments. The first verb is the command's own. */
-static int read_sentence(struct change *c)
+static int read_sentence(struct sentence *c)
 {
     const struct opt_values *o = &c->cli->opt;
     const struct word *word = find_word(strchr(o->args[0], ' ') + 1);
@@ -104,162 +110,49 @@ static int read_sentence(struct change *c)
             code = read_change(c, word, &o->args[i]);
             if (code != CLI_OK)
                 return code;
-            i += word->n_args;
-        } while (i < o->n_args && !find_word(o->args[i]));
-        word = i < o->n_args ? find_word(o->args[i++]) : NULL;
+            i = word->kind >= QUOIT_CHANGE_TAG ? read_tags(c, i + 1) : i + word->n_args;
+        } while (i < o->n_args && !word_at(o, i));
+        word = word_at(o, i++);
     }
+    if (o->of[OPT_ONLY] && !c->has_tags)
+        return report_usage(c->cli, "--only goes with a tag: add n7 tag n7 TAG --only");
     return CLI_OK;
 }
 
 /* Words the request as nodes word the resulting job: "add n4 n5, drain n1". */
-static void describe(struct change *c)
+static struct text describe(const struct sentence *c)
 {
-    if (c->n == 0)
-        snprintf(c->asked, sizeof(c->asked), "balance");
+    struct text t = text_format("%s", c->n ? "" : "balance");
+
     for (size_t i = 0; i < c->n; i++) {
-        const struct quoit_change *change = &c->list[i];
+        const struct quoit_edit *change = &c->list[i];
 
-        if (i == 0 || c->list[i - 1].kind != change->kind)
-            chars_append(c->asked, sizeof(c->asked), "%s%s", i ? ", " : "", word_of(change->kind));
-        chars_append(c->asked, sizeof(c->asked), " %s", change->node);
+        if (i == 0 || c->list[i - 1].kind != change->kind || change->kind >= QUOIT_CHANGE_TAG)
+            text_append(&t, "%s%s", i ? ", " : "", word_of(change->kind));
+        text_append(&t, " %s", change->node);
         if (change->by)
-            chars_append(c->asked, sizeof(c->asked), " by %s", change->by);
+            text_append(&t, " by %s", change->by);
         if (change->weight)
-            chars_append(c->asked, sizeof(c->asked), " to %u", change->weight);
+            text_append(&t, " to %u", change->weight);
+        for (size_t k = 0; k < change->tags.n; k++)
+            text_append(&t, " %s", change->tags.names[k]);
+        if (change->is_only)
+            text_append(&t, " --only");
     }
+    return text_safe(t.s);
 }
 
-/* ---- refusals ---------------------------------------------------------------------------- */
-
-static int report_refused(const struct change *c, const struct quoit_plan *plan)
-{
-    fprintf(stderr, "Refused: %s. Nothing was changed.\n", c->asked);
-    for (size_t i = 0; i < plan->n_refusals; i++)
-        screen_words_to(stderr, "  -", 4, text_safe(plan->refusals[i]).s);
-    return CLI_SAFETY;
-}
-
-/* Reports that another plan was committed first, and whose it was if that is known. */
-static int report_stale(struct change *c, uint64_t epoch)
-{
-    struct quoit_result r;
-    struct job_view v;
-    char since[400] = "another plan was committed since";
-
-    if (quoit_job(c->cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
-        snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
-                 v.job->text, *v.job->by ? ", by " : "", v.job->by);
-    report("this plan was made at epoch %" PRIu64
-           "; %s. Nothing was changed. Run the command again "
-           "for a new plan.",
-           epoch, since);
-    return CLI_SAFETY;
-}
-
-/* ---- commitment -------------------------------------------------------------------------- */
-
-/* n_seen: the number of slots in the plan that the operator agreed to. */
-static void report_committed(const struct change *c, const struct quoit_plan *plan, size_t n_seen)
-{
-    bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
-
-    printf("Job %u is committed.%s\n", plan->job,
-           detach            ? ""
-           : c->cli->err_tty ? " Ctrl-C leaves it running."
-                             : "");
-    if (plan->n_steps == n_seen)
-        return;
-    printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
-           plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
-           text_plural(plan->n_steps), text_bytes(plan->n_bytes).s);
-}
-
-static int commit(struct change *c, uint64_t epoch, size_t n_seen)
-{
-    bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
-    struct quoit_result r;
-    uint32_t job;
-    int code = quoit_plan(c->cli->q, c->list, c->n, epoch, NULL, &r);
-
-    if (code == -QUOIT_ERR_STALE_PLAN)
-        return report_stale(c, epoch);
-    if (code < 0)
-        return report_change(c->cli, c->asked, &r);
-    if (r.plan->job == 0)
-        return report_refused(c, r.plan);
-    job = r.plan->job;
-    if (c->json)
-        cli_json_print(c->cli, plan_json(r.plan, c->asked));
-    else if (!c->cli->quiet)
-        report_committed(c, r.plan, n_seen);
-    if (detach)
-        job_advise_keys(c->cli, c->asked);
-    fflush(stdout);
-    return detach ? CLI_OK : job_follow(c->cli, job);
-}
-
-/* With --yes, refuses a plan that would also take out a node that an earlier job left half drained.
- * An operator who reads the plan sees that node; --yes agrees only to the nodes on the command
- * line. */
-static int refuse_unnamed(const struct change *c, const struct quoit_plan *plan)
-{
-    int code = CLI_OK;
-
-    if (!c->cli->opt.of[OPT_YES] || plan->replaces) /* the running job already takes it out */
-        return CLI_OK;
-    for (size_t i = 0; i < plan->n_shares; i++) {
-        const struct quoit_share *s = &plan->shares[i];
-
-        if (!s->leaving || s->slots_after > 0)
-            continue;
-        report("this plan would also take %s away, because an earlier plan was draining it, but "
-               "this command does not name it: add `drain %s` to the command, or keep the node "
-               "with `weight %s 1`. Nothing was changed.",
-               s->name, s->name, s->name);
-        code = CLI_SAFETY;
-    }
-    return code;
-}
-
-/* ---- the verb ---------------------------------------------------------------------------- */
-
-static int plan_and_commit(struct change *c)
-{
-    bool dry_run = c->cli->opt.of[OPT_DRY_RUN] != NULL;
-    struct quoit_result r;
-    uint64_t epoch;
-    size_t n_steps;
-
-    if (quoit_plan(c->cli->q, c->list, c->n, 0, NULL, &r) < 0)
-        return r.code == -QUOIT_ERR_DEADLINE ? report_request(c->cli, c->asked, &r)
-                                             : report_change(c->cli, c->asked, &r);
-    epoch = r.plan->epoch;
-    n_steps = r.plan->n_steps;
-    if (c->json && (dry_run || r.plan->n_refusals > 0))
-        cli_json_print(c->cli, plan_json(r.plan, c->asked));
-    if (r.plan->n_refusals > 0)
-        return report_refused(c, r.plan);
-    if (!c->json && !c->cli->quiet && plan_print(r.plan, c->asked) != CLI_OK)
-        return CLI_ERROR;
-    if (dry_run)
-        return CLI_OK;
-    int code = refuse_unnamed(c, r.plan);
-    if (code == CLI_OK)
-        code = ask(c->cli, "Commit this plan?");
-    return code == CLI_OK ? commit(c, epoch, n_steps) : code;
-}
+/* ---- the verbs --------------------------------------------------------------------------- */
 
 static int cmd_admin_change(struct cli *cli)
 {
-    struct change c = {.cli = cli, .json = cli_is_json(cli)};
+    struct sentence c = {.cli = cli};
     int code = read_sentence(&c);
 
-    describe(&c);
-    if (code == CLI_OK)
-        code = ask_possible(cli, "commits the plan", "shows it and changes nothing");
-    if (code == CLI_OK)
-        code = cli_connect(cli);
-    return code == CLI_OK ? plan_and_commit(&c) : code;
+    if (code != CLI_OK)
+        return code;
+    return change_run(
+        &(struct change){.cli = cli, .edits = c.list, .n = c.n, .asked = describe(&c)});
 }
 
 /* What the verbs that change the cluster have in common. */
@@ -268,15 +161,12 @@ static int cmd_admin_change(struct cli *cli)
     "and how long that takes. Nothing changes until you confirm. Keys can be read\n"               \
     "and written throughout. Ctrl-C leaves the job running. One plan can combine:\n"               \
     "add NODE... drain NODE... remove NODE... replace DEAD NEW weight NODE WEIGHT\n"               \
+    "tag NODE TAG... untag NODE [TAG...]\n"                                                        \
     "Only one job runs at a time: a new plan replaces the running job, and shows how\n"            \
     "far that job got."
 #define CHANGE_TAKES                                                                               \
-    .outputs = "table|json|jsonl", .options = OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_DETACH),           \
-    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),                                                 \
-    .exits = "0 done, 1 not confirmed, 5 no node reachable, 6 outcome unknown,\n"                  \
-             "      9 refused or out of date: nothing was changed, 10 cancelled or replaced,\n"    \
-             "      130 Ctrl-C: a job that was committed goes on",                                 \
-    .run = cmd_admin_change
+    .outputs = "table|json|jsonl", .options = OPTIONS(OPT_ONLY, OPT_YES, OPT_DRY_RUN, OPT_DETACH), \
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET), .exits = CHANGE_EXITS, .run = cmd_admin_change
 
 const struct verb verb_admin_add = {
     .name = "admin add",
@@ -327,7 +217,8 @@ const struct verb verb_admin_replace = {
     .summary = "Put a new node in the place of one that is lost.",
     .about = "NEW gets exactly what DEAD held, copied from the other replicas.\n" ABOUT_CHANGE,
     .examples = "  quoit admin replace n4 n9 --dry-run\n"
-                "  quoit admin replace n4 n9\n",
+                "  quoit admin replace n4 n9\n"
+                "  quoit admin replace n4 n9 tag n9 eu     tags are not inherited\n",
     CHANGE_TAKES,
     .see_also = "quoit admin remove, quoit admin status",
     .min_args = 2,
@@ -359,4 +250,38 @@ const struct verb verb_admin_balance = {
                 "  quoit admin balance\n",
     CHANGE_TAKES,
     .see_also = "quoit admin weight, quoit admin status",
+};
+
+const struct verb verb_admin_tag = {
+    .name = "admin tag",
+    .usage = "NODE TAG...",
+    .summary = "Give a node tags, to which partitions can be pinned.",
+    .about =
+        "A node keeps the tags that it has. With --only it holds nothing but the\n"
+        "partitions that are pinned to its tags, and hands over the rest. A change of\n"
+        "tags that moves no data is done at once, without a question. Otherwise:\n" ABOUT_CHANGE,
+    .examples = "  quoit admin tag n4 eu ssd\n"
+                "  quoit admin tag n7 big tag n8 big tag n9 big --only\n"
+                "  quoit admin add n7 tag n7 big --only    it never gets other data\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin untag, quoit admin partitions",
+    .min_args = 2,
+    .max_args = CHANGES_MAX,
+};
+
+const struct verb verb_admin_untag = {
+    .name = "admin untag",
+    .usage = "NODE [TAG...]",
+    .summary = "Take tags from a node.",
+    .about = "Without TAG the node loses all its tags. With --only it takes any data again,\n"
+             "and loses only the tags that are named. Partitions that are pinned to a lost tag\n"
+             "move to other nodes that have it. A change of tags that moves no data is done at\n"
+             "once, without a question. Otherwise:\n" ABOUT_CHANGE,
+    .examples = "  quoit admin untag n4 ssd\n"
+                "  quoit admin untag n7 --only\n"
+                "  quoit admin untag n4 eu tag n7 eu       n7 takes over from n4\n",
+    CHANGE_TAKES,
+    .see_also = "quoit admin tag, quoit admin partitions",
+    .min_args = 1,
+    .max_args = CHANGES_MAX,
 };

@@ -12,7 +12,7 @@
 
 #include "client/command/admin/job.h"
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
+#include "client/command/text/bounds.h"
 
 #define LABEL_COLUMNS 11
 #define GROUPS_SHOWN 8 /* lines of waiting slots, and of moving ones; more do not fit a screen */
@@ -53,11 +53,13 @@ static json_t *jobs_json(const struct quoit_jobs *all)
     return FIELDS({field_int("epoch", all->epoch), field_json("jobs", list)});
 }
 
-static json_t *step_json(const struct quoit_job_step *step)
+static json_t *step_json(const struct quoit_job_step *step, const struct quoit_interval *own)
 {
     return FIELDS({
         field_text("kind", job_step_word(step->kind)),
         field_int("partition", step->partition),
+        field_text("bucket", own ? own->bucket_name : NULL),
+        field_text("keys", own ? bounds_show(own).s : NULL),
         field_int("slot", step->slot),
         field_said("from", step->from),
         field_text("to", step->to),
@@ -73,7 +75,7 @@ static json_t *view_json(const struct job_view *v)
     bool ended = job_has_ended(v->job);
 
     for (size_t i = 0; !ended && i < v->all->n_steps; i++)
-        json_array_append_new(steps, step_json(&v->all->steps[i]));
+        json_array_append_new(steps, step_json(&v->all->steps[i], v->all->intervals[i]));
     return FIELDS({
         field_json(NULL, job_json(v->job)),
         field_int("slots_left", ended ? 0 : v->all->n_left),
@@ -195,6 +197,22 @@ static void print_steps(const struct quoit_jobs *all, bool waiting)
     }
 }
 
+/* Names the partitions of buckets among those steps. */
+static void print_partitions(const struct quoit_jobs *all)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < all->n_steps && n < GROUPS_SHOWN; i++) {
+        const struct quoit_job_step *s = &all->steps[i];
+        const struct quoit_interval *own = all->intervals[i];
+
+        if (own)
+            screen_words(n++ ? "" : "Of buckets", LABEL_COLUMNS, "%s %s: %s%s%s -> %s%s",
+                         own->bucket_name, bounds_show(own).s, job_step_word(s->kind),
+                         *s->from ? " " : "", s->from, s->to, *s->why ? ", waiting" : "");
+    }
+}
+
 /* Prints the settings that were given. The limit is always printed, so that users learn that they
  * can set one. */
 static void print_bounds(const struct quoit_job *job)
@@ -249,6 +267,7 @@ static void print_job(const struct job_view *v)
         screen_words("Waiting", LABEL_COLUMNS, "%s", v->all->why);
     print_steps(v->all, true);
     print_steps(v->all, false);
+    print_partitions(v->all);
 }
 
 /* ---- orders ------------------------------------------------------------------------------ */

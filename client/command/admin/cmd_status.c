@@ -36,7 +36,7 @@ static bool misses_replica(const struct quoit_status *s)
 
     for (size_t i = 0; i < s->n_members; i++)
         n_slots += s->members[i].n_slots;
-    for (uint32_t i = 0; i <= s->n_replicas; i++)
+    for (uint32_t i = 0; i <= QUOIT_OWNERS_MAX; i++)
         n_live += (uint64_t)i * s->n_by_live[i];
     return n_live < n_slots;
 }
@@ -99,6 +99,41 @@ static void print_cluster(const struct quoit_status *s)
         screen_words("voters", 7, "%s, %zu not up", voters.s, n_away);
     else if (*voters.s)
         screen_words("voters", 7, "%s, all up", voters.s);
+    if (s->n_own_partitions > 0)
+        printf("buckets have %s of their own: see quoit admin partitions\n",
+               text_counted(s->n_own_partitions, "partition").s);
+}
+
+/* "eu ssd", "big (--only)" */
+static struct text show_tags(const struct quoit_member_tags *tags)
+{
+    struct text t = {""};
+
+    for (size_t i = 0; i < tags->n_tags; i++)
+        text_append(&t, "%s%s", i ? " " : "", tags->tags[i]);
+    if (tags->is_only)
+        text_append(&t, "%s(--only)", *t.s ? " " : "");
+    return t;
+}
+
+/* A line for each set of tags, with the members that have it: "eu ssd: n4 n5". */
+static void print_tags(const struct quoit_status *s, const struct quoit_member *const *sorted)
+{
+    size_t n_lines = 0;
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        struct text tags = show_tags(status_tags_of(s, sorted[i])), names = {""};
+
+        for (size_t k = 0; *tags.s && k < s->n_members; k++) {
+            if (strcmp(tags.s, show_tags(status_tags_of(s, sorted[k])).s) != 0)
+                continue;
+            if (k < i) /* that member's line has this one too */
+                break;
+            text_append(&names, " %s", sorted[k]->name);
+        }
+        if (*names.s)
+            screen_words(n_lines++ ? "" : "\nTAGS    ", LABEL_COLUMNS, "%s:%s", tags.s, names.s);
+    }
 }
 
 /* "12 s", "4 min", "3 h", "2 d" */
@@ -278,6 +313,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
         add_row(&t, sorted[i], job);
     putchar('\n');
     table_print(&t);
+    print_tags(s, sorted);
     if (has_strong_bucket(s))
         print_strong(s, sorted, t.columns[0].width);
     free(sorted);
@@ -397,6 +433,8 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
 
     if (only) {
         print_member(only, job);
+        if (*show_tags(status_tags_of(s, only)).s)
+            screen_words("tags", 10, "%s", show_tags(status_tags_of(s, only)).s);
         if (has_strong_bucket(s))
             print_strong_member(only, status_strong_of(s, only));
     } else {
@@ -457,6 +495,27 @@ static bool look_for_job(struct quoit *q, struct job_view *ret)
            !job_has_ended(ret->job);
 }
 
+/* Of a request that only adds counts to a status. */
+static struct quoit_options count_options(const struct cli *cli)
+{
+    struct quoit_options options = {.flags = QUOIT_FAIL_FAST, .timeout_ms = COUNT_TIMEOUT_MS};
+
+    if (cli->config.timeout_ms / 2 < COUNT_TIMEOUT_MS)
+        options.timeout_ms = cli->config.timeout_ms / 2 + 1;
+    return options;
+}
+
+static int print_json(const struct cli *cli, const struct quoit_status *s,
+                      const struct quoit_member *only)
+{
+    struct quoit_options options = count_options(cli);
+    struct quoit_map map = {.size = sizeof(map)};
+
+    if (s->n_own_partitions > 0) /* if it fails, their buckets have no counts */
+        quoit_map(cli->q, 0, true, &map, &options, NULL);
+    return cli_json_print(cli, status_json(s, &map, only, cli->opt.of[OPT_VNODES] != NULL));
+}
+
 static int show(struct cli *cli, const struct quoit_status *s)
 {
     struct job_view job;
@@ -469,7 +528,7 @@ static int show(struct cli *cli, const struct quoit_status *s)
     if (code != CLI_OK)
         return code;
     if (json)
-        code = cli_json_print(cli, status_json(s, only, cli->opt.of[OPT_VNODES] != NULL));
+        code = print_json(cli, s, only);
     else if (!cli->quiet)
         code = print_screen(cli, s, only, look_for_job(cli->q, &job) ? &job : NULL);
     if (code == CLI_OK && cli->opt.of[OPT_CHECK] && !is_healthy(s, only))
@@ -515,13 +574,11 @@ static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
  * waits for every worker of the node, and a status is needed most when one of them hangs. */
 static const struct quoit_status *with_counts(const struct cli *cli, const struct quoit_status *s)
 {
-    struct quoit_options options = {.flags = QUOIT_FAIL_FAST, .timeout_ms = COUNT_TIMEOUT_MS};
+    struct quoit_options options = count_options(cli);
     struct quoit_result r;
 
     if (s->partitions || s->n_buckets == 0)
         return s;
-    if (cli->config.timeout_ms / 2 < COUNT_TIMEOUT_MS)
-        options.timeout_ms = cli->config.timeout_ms / 2 + 1;
     return quoit_status(cli->q, true, &options, &r) == 0 ? r.status : s;
 }
 

@@ -117,11 +117,17 @@ struct text job_show(const struct job_view *v)
     return t;
 }
 
+/* The text of such a job has bounds in it, which may look like anything. */
+static bool is_of_partitions(const char *asked)
+{
+    return !strncmp(asked, "pin ", 4) || !strncmp(asked, "open ", 5) || !strncmp(asked, "drop ", 5);
+}
+
 struct text job_drained(const struct quoit_job *job)
 {
     const char *at = strncmp(job->text, "drain ", 6) ? strstr(job->text, ", drain ") : job->text;
 
-    if (!at || job->state != QUOIT_JOB_DONE)
+    if (!at || job->state != QUOIT_JOB_DONE || is_of_partitions(job->text))
         return (struct text){""};
     at += *at == ',' ? 8 : 6;
     return text_shown(slice_of(at, strcspn(at, ",")), TEXT_BYTES);
@@ -161,7 +167,8 @@ static bool next_node(struct naming *n)
         n->verb = next_word(n);
     n->node = next_word(n);
     n->joins = is_successor || has_verb(n, "add");
-    n->leaves = !n->joins && !has_verb(n, "weight");
+    n->leaves =
+        !n->joins && (has_verb(n, "drain") || has_verb(n, "remove") || has_verb(n, "replace"));
     return n->node.len > 0;
 }
 
@@ -187,6 +194,8 @@ void job_print_keys(FILE *to, const char *asked)
 {
     size_t n_told = 0;
 
+    if (is_of_partitions(asked))
+        return;
     for (struct naming n = {.at = asked}; next_node(&n);) {
         bool has_namesake = joins(asked, n.node);
 

@@ -10,9 +10,12 @@
 #include <string.h>
 
 #include "client/command/admin/job.h"
+#include "client/command/intervals.h"
+#include "client/json/status_json.h"
 
 #define LABEL_COLUMNS 9
-#define ZONES_NAMED 6 /* further zones are only counted */
+#define PARTITIONS_SHOWN 20 /* more do not fit a screen; the JSON has all */
+#define ZONES_NAMED 6       /* further zones are only counted */
 
 /* Fixed time to move a slot, even an empty one: comparisons, syncs, the change of the ring. */
 #define SLOT_MS 5
@@ -84,6 +87,41 @@ static int print_shares(const struct quoit_plan *p)
     return CLI_OK;
 }
 
+/* "n1 n2 -> n4 n5": the nodes that the partition leaves, and those that it goes to. */
+static struct text show_steps(const struct quoit_plan *p, uint32_t partition)
+{
+    struct text from = {""}, to = {""};
+
+    for (const struct quoit_step *step = p->steps; step < p->steps + p->n_steps; step++) {
+        if (step->partition != partition)
+            continue;
+        if (step->from)
+            text_append(&from, "%s ", step->from->name);
+        text_append(&to, " %s", step->to->name);
+    }
+    return *to.s ? text_format("%s->%s", from.s, to.s) : text_format("-");
+}
+
+static void print_partitions(const struct quoit_plan *p)
+{
+    struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
+                                  {"KEYS", COLUMN_GROWS},
+                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS},
+                                  {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
+                                  {"TAG", COLUMN_GROWS},
+                                  {"MOVES"}}};
+
+    if (p->n_intervals == 0)
+        return;
+    for (size_t i = 0; i < p->n_intervals && i < PARTITIONS_SHOWN; i++)
+        table_row(&t, "%s\t%s\t%s", p->intervals[i]->bucket_name, interval_cells(p->intervals[i]).s,
+                  show_steps(p, p->intervals[i]->partition).s);
+    putchar('\n');
+    table_print(&t);
+    if (p->n_intervals > PARTITIONS_SHOWN)
+        printf("and %zu more, which -o json lists\n", p->n_intervals - PARTITIONS_SHOWN);
+}
+
 /* ---- what it means ----------------------------------------------------------------------- */
 
 static void print_moves(const struct quoit_plan *p)
@@ -92,13 +130,33 @@ static void print_moves(const struct quoit_plan *p)
 
     if (p->n_steps == 0)
         screen_words("Moves", LABEL_COLUMNS, "none: the data stays where it is");
-    else if (p->n_steps <= p->lower_bound)
+    else if (p->n_steps <= p->lower_bound && p->n_intervals == 0)
         screen_words("Moves", LABEL_COLUMNS, "%s, %s: the fewest that balance the ring", slots.s,
                      data.s);
+    else if (p->n_intervals > 0) /* pins and the spread of each bucket also cost moves */
+        screen_words("Moves", LABEL_COLUMNS, "%s, %s", slots.s, data.s);
     else
         screen_words("Moves", LABEL_COLUMNS,
                      "%s, %s; %" PRIu64 " more than the fewest, for the zones", slots.s, data.s,
                      (uint64_t)p->n_steps - p->lower_bound);
+}
+
+static void print_loss(const struct quoit_plan *p)
+{
+    struct bucket_view sum = bucket_view_sum(p->intervals, p->n_intervals, 0);
+    struct text what =
+        text_format("%s (%s)", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
+
+    screen_words("Deletes", LABEL_COLUMNS,
+                 "%s for good. These keys then read as empty, and take no put until `quoit admin "
+                 "partitions open`",
+                 sum.is_counted ? what.s : "all their records, which could not be counted,");
+}
+
+static void print_warnings(const struct quoit_plan *p)
+{
+    for (size_t i = 0; i < p->n_warnings; i++)
+        screen_words("Warning", LABEL_COLUMNS, "%s", p->warnings[i]);
 }
 
 /* The job that this plan replaces. It runs until the commit, so fewer of its slots may be left by
@@ -237,7 +295,7 @@ static void print_head(const struct quoit_plan *p, const char *asked)
 {
     struct text head = text_format("Plan: %s. Nothing has been changed yet.", asked);
     struct text epoch = text_format("made at epoch %" PRIu64, p->epoch);
-    int left = SCREEN_COLUMNS - (int)strlen(epoch.s) - (int)strlen(head.s);
+    int left = SCREEN_COLUMNS - (int)strlen(epoch.s) - (int)text_columns(head.s);
 
     if (left >= 2) {
         printf("%s%*s%s\n", head.s, left, "", epoch.s);
@@ -247,13 +305,21 @@ static void print_head(const struct quoit_plan *p, const char *asked)
     printf("Nothing has been changed yet; %s.\n", epoch.s);
 }
 
-int plan_print(const struct quoit_plan *p, const char *asked)
+int plan_print(const struct quoit_plan *p, const char *asked, bool drops)
 {
     int code;
 
     print_head(p, asked);
-    code = print_shares(p);
+    code = p->is_at_once ? CLI_OK : print_shares(p);
+    print_partitions(p);
     putchar('\n');
+    if (drops)
+        print_loss(p);
+    print_warnings(p);
+    if (p->is_at_once) {
+        screen_words("Moves", LABEL_COLUMNS, "none: it takes effect at once");
+        return code;
+    }
     if (p->replaces)
         print_replaced(p);
     print_moves(p);
@@ -317,7 +383,7 @@ static json_t *replaced_json(const struct quoit_plan *p)
     });
 }
 
-json_t *plan_json(const struct quoit_plan *p, const char *asked)
+json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committed)
 {
     json_t *nodes = json_array(), *steps = json_array();
 
@@ -329,7 +395,10 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked)
         field_text("asked", asked),
         field_int("epoch", p->epoch),
         field_known("job", p->job > 0, p->job),
+        field_bool("committed", is_committed),
+        field_bool("at_once", p->is_at_once),
         field_texts("refusals", p->refusals, p->n_refusals),
+        field_texts("warnings", p->warnings, p->n_warnings),
         field_json("replaces", p->replaces ? replaced_json(p) : json_null()),
         field_int("bytes", p->n_bytes),
         field_int("lower_bound", p->lower_bound),
@@ -342,5 +411,6 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked)
         field_int("seconds", plan_seconds(p)),
         field_json("nodes", nodes),
         field_json("steps", steps),
+        field_json("partitions", intervals_json(p->intervals, p->n_intervals)),
     });
 }

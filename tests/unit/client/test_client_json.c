@@ -64,8 +64,8 @@ static void the_status_of_a_node_becomes_json(void **state)
     sample_responses(answers);
     arena_init(&arena, 1 << 20);
     assert_int_equal(status_fill(answers[11].u.status, &arena, &s), 0);
-    all = status_json(s, NULL, true);
-    one = status_json(s, &s->members[3], false);
+    all = status_json(s, NULL, NULL, true);
+    one = status_json(s, NULL, &s->members[3], false);
     assert_int_equal(n_in(all, "nodes"), 5);
     assert_int_equal(n_in(all, "problems"), 2);
     assert_int_equal(n_in(all, "vnodes"), 64);

@@ -1,0 +1,287 @@
+/* cmd_partitions: `quoit admin partitions` shows, pins, opens and drops the partitions of buckets.
+ *
+ * A change names its bucket by the id, so it never touches a later bucket of the same name. Whether
+ * the keys fit the bucket's bounds is judged by the node.
+ */
+#include "client/command/admin/change.h"
+#include "client/command/admin/layout.h"
+#include "client/command/intervals.h"
+#include "client/json/status_json.h"
+#include "proto/order.h"
+
+#define LABEL_COLUMNS 9
+#define KEY_SHOWN_BYTES 100 /* of a key in the words of a request */
+#define OPTS_OF_KEYS OPT_START_KEY, OPT_END_KEY, OPT_PARTITION, OPT_ALL, OPT_HEX
+#define OPTS_OF_PLAN OPT_YES, OPT_DRY_RUN
+
+static const struct action {
+    const char *word;
+    enum quoit_change_kind kind; /* 0: it changes nothing */
+    const enum opt_id *options;
+} actions[] = {
+    {"show", 0, NULL},
+    {"pin", QUOIT_CHANGE_PIN,
+     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPTS_OF_PLAN, OPT_DETACH)},
+    {"open", QUOIT_CHANGE_OPEN,
+     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
+    {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN)},
+};
+
+struct task {
+    struct cli *cli;
+    const struct action *action;
+    struct text what;          /* "admin partitions pin", for messages */
+    const char *name, *prefix; /* the arguments BUCKET and KEYS, or NULL */
+    struct quoit_edit edit;
+    struct text asked;
+    struct buf keys[3]; /* of the edit's prefix, start and end */
+};
+
+/* Connects, and sets the edit's bucket if one is named. */
+static int find_bucket(struct task *t)
+{
+    struct quoit_result r;
+    const char *meant;
+    int code = cli_connect(t->cli);
+
+    if (code != CLI_OK || !t->name ||
+        quoit_bucket_id(t->cli->q, t->name, &t->edit.bucket, &cli_at_once, &r) == 0)
+        return code;
+    if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_request(t->cli, t->what.s, &r);
+    meant = cli_bucket_meant(t->cli->q, t->name);
+    report("%s: there is no bucket %s; %s`quoit admin bucket list` shows the buckets.", t->what.s,
+           t->name, meant ? text_format("did you mean %s? ", meant).s : "");
+    return CLI_NOT_FOUND;
+}
+
+/* ---- show -------------------------------------------------------------------------------- */
+
+static void print_bucket(const struct quoit_interval *const *list, size_t n)
+{
+    struct bucket_view sum = bucket_view_sum(list, n, 0);
+    size_t n_open = 0;
+
+    for (size_t i = 0; i < n; i++)
+        n_open += !list[i]->is_closed;
+    printf("Bucket %s, by %s: %s", list[0]->bucket_name,
+           scheme_name(bucket_scheme(list[0]->bucket)), text_counted(n_open, "partition").s);
+    if (sum.is_counted)
+        printf(", %s, %s", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
+    printf("\n\n");
+    intervals_print(list, n);
+    putchar('\n');
+}
+
+static void print_waits(const struct quoit_map *map)
+{
+    bool moves = false, opens = false;
+
+    for (size_t i = 0; i < map->n_intervals; i++) {
+        moves |= map->intervals[i]->targets.n > 0;
+        opens |= map->intervals[i]->is_opening;
+    }
+    if (moves)
+        screen_words("Moving", LABEL_COLUMNS, "to the nodes behind ->: see `quoit admin job`");
+    if (opens)
+        screen_words("Opening", LABEL_COLUMNS,
+                     "such a partition takes no write until every member has heard of it");
+    if (map->unheard.n > 0)
+        screen_words("Unheard", LABEL_COLUMNS, "no answer from %s: see `quoit admin status`",
+                     names_show(map->unheard).s);
+    if (map->untidy.n > 0)
+        screen_words("Untidy", LABEL_COLUMNS,
+                     "records of partitions that have moved or were dropped may still lie on %s",
+                     names_show(map->untidy).s);
+    else if (map->unheard.n == 0 && !moves)
+        screen_words("Tidy", LABEL_COLUMNS, "no node has records of a partition that has left it");
+}
+
+static void print_map(const struct quoit_map *map)
+{
+    for (size_t first = 0, end = 0; first < map->n_intervals; first = end) {
+        while (end < map->n_intervals &&
+               map->intervals[end]->bucket == map->intervals[first]->bucket)
+            end++;
+        print_bucket(map->intervals + first, end - first);
+    }
+    print_waits(map);
+}
+
+static int show(struct task *t)
+{
+    struct quoit_map map = {.size = sizeof(map)};
+    struct quoit_result r;
+    int code = find_bucket(t);
+
+    if (code != CLI_OK)
+        return code;
+    if (quoit_map(t->cli->q, t->edit.bucket, true, &map, &cli_at_once, &r) < 0)
+        return r.code == -QUOIT_ERR_UNSUPPORTED ? report_too_old(t->what.s, &r)
+                                                : report_request(t->cli, t->what.s, &r);
+    if (cli_is_json(t->cli))
+        return cli_json_print(
+            t->cli, FIELDS({
+                        field_int("epoch", map.epoch),
+                        field_json("partitions", intervals_json(map.intervals, map.n_intervals)),
+                        field_texts("unheard", map.unheard.names, map.unheard.n),
+                        field_texts("untidy", map.untidy.names, map.untidy.n),
+                    }));
+    if (map.n_intervals > 0)
+        print_map(&map);
+    else if (bucket_is_own(t->edit.bucket))
+        report("%s: you may read no key of %s. " CLI_SEE_RIGHTS, t->what.s, t->name);
+    else
+        report("%s has partitions of its own. `quoit admin bucket create NAME --by "
+               "range|list|hash` makes such a bucket.",
+               t->name ? "only a bucket that was created with --by" : "no bucket");
+    return CLI_OK;
+}
+
+/* ---- pin, open, drop --------------------------------------------------------------------- */
+
+/* Reads KEYS (`label` is ""), --start or --end, unless `text` is NULL. An empty one, as of a
+ * variable that is not set, would mean all keys. */
+static int read_key(struct task *t, const char *label, const char *text, struct buf *bytes,
+                    struct quoit_bytes *ret)
+{
+    if (!text)
+        return CLI_OK;
+    if (cli_key(t->cli, text, bytes) != CLI_OK)
+        return CLI_USAGE;
+    if (bytes->len == 0 || bytes->len > QUOIT_KEY_BYTES_MAX)
+        return report_usage(t->cli, "%sneeds 1 to %u bytes; --all means all keys",
+                            *label ? label : "KEYS ", QUOIT_KEY_BYTES_MAX);
+    *ret = (struct quoit_bytes){.data = bytes->data, .len = bytes->len};
+    text_append(&t->asked, " %s%s", label,
+                text_shown(slice_of(bytes->data, bytes->len), KEY_SHOWN_BYTES).s);
+    return CLI_OK;
+}
+
+static int read_keys(struct task *t)
+{
+    const char *const *of = t->cli->opt.of;
+    int n_ways =
+        !!t->prefix + (of[OPT_START_KEY] || of[OPT_END_KEY]) + !!of[OPT_PARTITION] + !!of[OPT_ALL];
+    uint64_t partition = 0;
+
+    if (n_ways > 1 || (n_ways == 0 && t->edit.kind == QUOIT_CHANGE_DROP))
+        return report_usage(t->cli,
+                            "%s takes one of these: KEYS (a prefix, or a first part), --start and "
+                            "--end, --partition N, or --all",
+                            t->what.s);
+    if (read_key(t, "", t->prefix, &t->keys[0], &t->edit.prefix) != CLI_OK ||
+        read_key(t, "--start ", of[OPT_START_KEY], &t->keys[1], &t->edit.start) != CLI_OK ||
+        read_key(t, "--end ", of[OPT_END_KEY], &t->keys[2], &t->edit.end) != CLI_OK ||
+        cli_number(t->cli, OPT_PARTITION, 1, LIMIT_PARTITIONS_MAX - 1, &partition) != CLI_OK)
+        return CLI_USAGE;
+    t->edit.partition = (uint32_t)partition;
+    if (partition)
+        text_append(&t->asked, " --partition %u", t->edit.partition);
+    if (of[OPT_ALL])
+        text_append(&t->asked, " --all");
+    return CLI_OK;
+}
+
+static int read_placing(struct task *t)
+{
+    struct quoit_layout l = {0};
+
+    if (layout_read_placing(t->cli, &l) != CLI_OK)
+        return CLI_USAGE;
+    if (t->edit.kind == QUOIT_CHANGE_PIN && !l.tag && !l.n_replicas)
+        return report_usage(t->cli, "%s needs --on TAG, --on any or --replicas N", t->what.s);
+    t->edit.tag = l.tag;
+    t->edit.n_replicas = l.n_replicas;
+    t->edit.n_parts = l.n_parts;
+    if (l.tag)
+        text_append(&t->asked, " --on %s", text_shown(slice_str(l.tag), KEY_SHOWN_BYTES).s);
+    if (l.n_replicas)
+        text_append(&t->asked, " --replicas %u", l.n_replicas);
+    if (l.n_parts)
+        text_append(&t->asked, " --parts %u", l.n_parts);
+    return CLI_OK;
+}
+
+static int change(struct task *t)
+{
+    int code;
+
+    t->edit = (struct quoit_edit){.size = sizeof(t->edit), .kind = t->action->kind};
+    t->asked = text_format("%s %s", t->action->word, t->name);
+    code = read_keys(t);
+    if (code == CLI_OK)
+        code = read_placing(t);
+    if (code == CLI_OK)
+        code = find_bucket(t);
+    if (code == CLI_OK)
+        code = change_run(
+            &(struct change){.cli = t->cli, .edits = &t->edit, .n = 1, .asked = t->asked});
+    for (size_t i = 0; i < sizeof(t->keys) / sizeof(t->keys[0]); i++)
+        buf_deinit(&t->keys[i]);
+    return code;
+}
+
+/* ---- the verb ---------------------------------------------------------------------------- */
+
+static const struct action *find_action(const char *word)
+{
+    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
+        if (!strcmp(actions[i].word, word))
+            return &actions[i];
+    return NULL;
+}
+
+static int cmd_admin_partitions(struct cli *cli)
+{
+    const struct opt_values *o = &cli->opt;
+    const struct action *named = o->n_args > 1 ? find_action(o->args[1]) : NULL;
+    int at = named ? 2 : 1;
+    struct task t = {
+        .cli = cli,
+        .action = named ? named : actions,
+        .what = text_format("admin partitions%s%s", named ? " " : "", named ? named->word : ""),
+        .name = o->n_args > at ? o->args[at] : NULL,
+        .prefix = o->n_args > at + 1 ? o->args[at + 1] : NULL};
+
+    if (!t.action->kind && t.prefix)
+        return report_usage(cli, "admin partitions takes one BUCKET, or show, pin, open or drop "
+                                 "in front of it");
+    if (cli_check_options(cli, t.what.s, t.action->options) != CLI_OK)
+        return CLI_USAGE;
+    if (opt_is_typed(o, OPT_BUCKET))
+        return report_usage(cli, "%s does not take --bucket; BUCKET is an argument", t.what.s);
+    if (t.action->kind && !t.name)
+        return report_usage(cli, "%s needs the name of the BUCKET", t.what.s);
+    if (t.name && cli_bucket_name(cli, t.name) != CLI_OK)
+        return CLI_USAGE;
+    return t.action->kind ? change(&t) : show(&t);
+}
+
+const struct verb verb_admin_partitions = {
+    .name = "admin partitions",
+    .usage = "[show|pin|open|drop] [BUCKET] [KEYS]",
+    .summary = "Show, pin, open and drop the partitions of a bucket.",
+    .about = "For buckets that were created with --by. `show` lists keys, size, tag and nodes\n"
+             "of each partition; what stands behind `..` belongs to the next one. `pin` moves\n"
+             "partitions to the nodes that have a tag, or gives them more replicas. `drop`\n"
+             "deletes their records for good, and closes their keys: these read as empty and\n"
+             "take no put. `open` gives closed keys new partitions, and ends when they take\n"
+             "writes; it needs all nodes up. These three show a plan, and ask.\n"
+             "KEYS is a first part in a list bucket, and a prefix in a range bucket. In its\n"
+             "place give --start and the excluded --end, or --partition, or --all. `pin` and\n"
+             "`drop` take whole partitions only. Without any of these, `pin` and `open` mean\n"
+             "all keys.",
+    .examples = "  quoit admin partitions users\n"
+                "  quoit admin partitions pin users eu --on eu\n"
+                "  quoit admin partitions pin orders --start g --end n --replicas 5\n"
+                "  quoit admin partitions drop users us --dry-run\n"
+                "  quoit admin partitions open users acme --parts 8 --on big\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .exits = CHANGE_EXITS ", 3 no such bucket",
+    .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",
+    .max_args = 3,
+    .run = cmd_admin_partitions,
+};

@@ -1,0 +1,107 @@
+/* intervals: see intervals.h. */
+#include "client/command/intervals.h"
+
+#include "client/command/text/bounds.h"
+#include "proto/order.h"
+
+#define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
+
+struct text names_show(struct quoit_names names)
+{
+    struct text t = {""};
+    const char *last = NULL;
+
+    for (size_t n = 0; n < names.n; n++) {
+        const char *next = NULL;
+
+        for (const char *const *name = names.names; name < names.names + names.n; name++)
+            if ((!last || strverscmp(*name, last) > 0) && (!next || strverscmp(*name, next) < 0))
+                next = *name;
+        if (!next)
+            break;
+        text_append(&t, "%s%s", last ? " " : "", next);
+        last = next;
+    }
+    return t;
+}
+
+struct text interval_cells(const struct quoit_interval *v)
+{
+    struct text t = text_shown(slice_str(bounds_show(v).s), KEYS_BYTES);
+
+    if (v->is_closed)
+        text_append(&t, "\t-\t-");
+    else if (v->is_counted)
+        text_append(&t, "\t%s\t%s", text_count(v->n_records).s, text_bytes(v->n_bytes).s);
+    else
+        text_append(&t, "\t?\t?");
+    text_append(&t, "\t%s", *v->tag ? v->tag : "-");
+    return t;
+}
+
+/* "n1 n2 n3", and what is not yet as it should be. */
+static struct text show_nodes(const struct quoit_interval *v)
+{
+    struct text t = v->is_closed ? text_format("closed") : names_show(v->nodes);
+
+    if (v->targets.n > 0)
+        text_append(&t, " -> %s", names_show(v->targets).s);
+    else if (!v->is_closed && v->nodes.n < v->n_replicas)
+        text_append(&t, " (%zu of %u)", v->nodes.n, v->n_replicas);
+    if (v->is_opening)
+        text_append(&t, ", opening");
+    return t;
+}
+
+void intervals_print(const struct quoit_interval *const *list, size_t n)
+{
+    struct table t = {.columns = {{"PARTITION", COLUMN_RIGHT},
+                                  {"KEYS", COLUMN_GROWS},
+                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS},
+                                  {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
+                                  {"TAG", COLUMN_GROWS},
+                                  {"NODES"}}};
+
+    for (size_t i = 0; i < n; i++)
+        table_row(&t, "%s\t%s\t%s",
+                  list[i]->is_closed ? "-" : text_format("%u", list[i]->partition).s,
+                  interval_cells(list[i]).s, show_nodes(list[i]).s);
+    table_print(&t);
+}
+
+/* Only the bounds of a range bucket are keys. */
+static struct field field_bound(const char *name, const struct quoit_interval *v,
+                                struct quoit_bytes bound)
+{
+    if (bound.len == 0 || bucket_scheme(v->bucket) != SCHEME_RANGE)
+        return field_text(name, NULL);
+    return cli_field_bytes(name, slice_of(bound.data, bound.len));
+}
+
+static json_t *interval_json(const struct quoit_interval *v)
+{
+    return FIELDS({
+        field_text("bucket", v->bucket_name),
+        field_known("partition", !v->is_closed, v->partition),
+        field_text("keys", bounds_show(v).s),
+        field_bound("start", v, v->low),
+        field_bound("end", v, v->high),
+        field_bool("closed", v->is_closed),
+        field_bool("opening", v->is_opening),
+        field_text("tag", *v->tag ? v->tag : NULL),
+        field_int("replicas", v->n_replicas),
+        field_known("records", v->is_counted, v->n_records),
+        field_known("bytes", v->is_counted, v->n_bytes),
+        field_texts("nodes", v->nodes.names, v->nodes.n),
+        field_texts("targets", v->targets.names, v->targets.n),
+    });
+}
+
+json_t *intervals_json(const struct quoit_interval *const *list, size_t n)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        json_array_append_new(array, interval_json(list[i]));
+    return array;
+}

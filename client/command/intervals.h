@@ -1,0 +1,16 @@
+/* intervals: the partitions of a bucket as a table, and as JSON with the names of docs/json.md. */
+#ifndef QUOIT_CLIENT_INTERVALS_H
+#define QUOIT_CLIENT_INTERVALS_H
+
+#include "client/command/cli.h"
+
+/* The cells KEYS, RECORDS, SIZE and TAG of a table's row. */
+struct text interval_cells(const struct quoit_interval *v);
+/* A row for each: its number, those cells, and its nodes. */
+void intervals_print(const struct quoit_interval *const *list, size_t n);
+json_t *intervals_json(const struct quoit_interval *const *list, size_t n); /* an array */
+
+/* "n2 n10", in that order. */
+struct text names_show(struct quoit_names names);
+
+#endif
