@@ -85,9 +85,8 @@ static void help_overview(void)
            "  quoit put user:42 Ada      store         quoit get user:42      read\n"
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
-        printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-14s %s\n\n", "help",
-           "Explain a verb, `exit-codes`, `environment`, `login`, `shell`.");
+        printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
+    printf("  %-16s %s\n\n", "help", "Explain a verb, exit-codes, environment, login or shell.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             print_option((enum opt_id)id, NULL);
@@ -106,7 +105,7 @@ static void help_group(const char *word)
     printf("Usage: quoit %s VERB [ARGUMENTS]\n\n", word);
     for (size_t i = 0; verb_at(i); i++) {
         if (!strncmp(verb_at(i)->name, word, len) && verb_at(i)->name[len] == ' ')
-            printf("  %-14s %s\n", verb_at(i)->name, verb_at(i)->summary);
+            printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
     }
     printf("\nSee `quoit %s VERB --help`.\n", word);
 }
@@ -118,7 +117,7 @@ static void help_environment(void)
     printf("Each variable is used when its option is not given:\n\n");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
-            printf("  %-20s --%-14s %s\n", opt_find((enum opt_id)id)->env,
+            printf("  %-20s --%-16s %s\n", opt_find((enum opt_id)id)->env,
                    opt_find((enum opt_id)id)->name, opt_find((enum opt_id)id)->help);
     }
     printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n"

@@ -6,8 +6,8 @@
  *     table_print(&t);
  *
  * Widths count characters, and a tab ends a cell: what may hold other bytes than printable ASCII
- * goes through text_shown first. A table keeps its rows until it is printed, so the records of a scan,
- * which have no end, are shown by range/rows.c instead.
+ * goes through text_shown first. A table keeps its rows until it is printed, so the records of a
+ * scan, which have no end, are shown by range/rows.c instead.
  */
 #ifndef QUOIT_CLIENT_SCREEN_H
 #define QUOIT_CLIENT_SCREEN_H

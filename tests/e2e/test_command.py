@@ -273,7 +273,8 @@ def help_is_on_stdout_and_80_columns_wide(n):
     verbs = ["get", "put", "del", "scan", "ls", "count", "ttl", "import", "export", "where",
              "ping", "bench", "expire", "persist", "add", "lock",
              *(f"admin {v}" for v in ("status", "add", "drain", "remove", "replace", "weight",
-                                      "balance", "job", "jobs", "bucket"))]
+                                      "balance", "job", "jobs", "bucket", "partitions", "tag",
+                                      "untag"))]
     topics += [[*v.split(), "--help"] for v in verbs] + [["help", *v.split()] for v in verbs]
     topics += [["help", "admin"], ["admin", "--help"], ["help", "shell"]]
     for args in topics:

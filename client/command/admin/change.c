@@ -109,7 +109,8 @@ static int await_open(const struct change *c, uint64_t epoch)
 
 static int end_at_once(const struct change *c, const struct quoit_plan *plan)
 {
-    int code = count_kind(c, QUOIT_CHANGE_OPEN) ? await_open(c, plan->epoch) : CLI_OK;
+    bool opens = count_kind(c, QUOIT_CHANGE_OPEN) > 0 && plan->n_intervals > 0;
+    int code = opens ? await_open(c, plan->epoch) : CLI_OK;
 
     if (code == CLI_OK && cli_talks(c->cli))
         printf("Done: %s.\n", c->asked.s);

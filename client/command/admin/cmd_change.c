@@ -1,9 +1,9 @@
 /* cmd_change: `quoit admin add`, drain, remove, replace, weight, balance, tag and untag: changes of
  * the cluster's nodes.
  *
- * All share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and give
- * one plan. Two plans in a row would move some slots twice. A node whose name is one of these verbs
- * must be given by its id.
+ * All share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and
+ * give one plan. Two plans in a row would move some slots twice. A node whose name is one of these
+ * verbs must be given by its id.
  */
 #include "client/command/admin/change.h"
 
@@ -256,10 +256,9 @@ const struct verb verb_admin_tag = {
     .name = "admin tag",
     .usage = "NODE TAG...",
     .summary = "Give a node tags, to which partitions can be pinned.",
-    .about =
-        "A node keeps the tags that it has. With --only it holds nothing but the\n"
-        "partitions that are pinned to its tags, and hands over the rest. A change of\n"
-        "tags that moves no data is done at once, without a question. Otherwise:\n" ABOUT_CHANGE,
+    .about = "The node also keeps the tags that it has. This moves no data, and is done at\n"
+             "once, without a question. But with --only the node is to hold nothing but what\n"
+             "is pinned to its tags, and hands over the rest.\n" ABOUT_CHANGE,
     .examples = "  quoit admin tag n4 eu ssd\n"
                 "  quoit admin tag n7 big tag n8 big tag n9 big --only\n"
                 "  quoit admin add n7 tag n7 big --only    it never gets other data\n",
@@ -275,8 +274,7 @@ const struct verb verb_admin_untag = {
     .summary = "Take tags from a node.",
     .about = "Without TAG the node loses all its tags. With --only it takes any data again,\n"
              "and loses only the tags that are named. Partitions that are pinned to a lost tag\n"
-             "move to other nodes that have it. A change of tags that moves no data is done at\n"
-             "once, without a question. Otherwise:\n" ABOUT_CHANGE,
+             "move to other nodes that have it.\n" ABOUT_CHANGE,
     .examples = "  quoit admin untag n4 ssd\n"
                 "  quoit admin untag n7 --only\n"
                 "  quoit admin untag n4 eu tag n7 eu       n7 takes over from n4\n",
