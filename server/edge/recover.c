@@ -117,8 +117,12 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         "  Users that they dropped and keys that they revoked are then valid again.\n"
         "  If such a change moved data to a node that still runs, strong buckets may lose writes\n"
         "  and give a lock to two holders: stop their clients until all nodes have followed.\n"
-        "  Other data is lost only with the disks that held it.\n\n",
+        "  Other data is lost only with the disks that held it.\n",
         d->name, r->epoch, r->before.epoch);
+    if (r->before.n_rows > 0)
+        printf("  Tags and pins that they changed are as before, and so are partitions that they\n"
+               "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
+    printf("\n");
 }
 
 static void print_done(const struct disk *d, const struct register_recovery *r)

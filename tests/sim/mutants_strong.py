@@ -248,7 +248,7 @@ STRONG_STORY_MUTANTS = {
          "if (r->state.version.hlc <= ask->floor &&",
          "if (state_stamp(&r->state) <= ask->floor &&"),
         ("a purged key counts as never written", STRONG,
-         "uint64_t hlc = floor.hlc ? floor.hlc : 1;", "uint64_t hlc = 1;"),
+         "max_u64(floor.hlc, born_hlc)", "max_u64(0 * floor.hlc, born_hlc)"),
     ],
     "unit/test_strong_fill": [
         ("a slot that has moved counts for both of its nodes", STRONG,

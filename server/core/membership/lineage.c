@@ -81,16 +81,18 @@ void lineage_init(struct lineage *l, struct slice fact, uint64_t boot, uint64_t 
         put_number(l->past, since_boot);
 }
 
-static bool has_spare_everywhere(const struct ring *ring)
+/* True if all partitions of the shared ring can do without one slot, or some bucket's own can. */
+static bool has_spares(const struct ring *ring)
 {
+    uint32_t n_shared = wire_ring_n_shared(ring_wire(ring)), n_with_spare = 0;
     struct ring_entry entry;
 
     for (uint32_t p = 0; p < ring_wire(ring)->n_partitions; p++) {
         ring_lookup(ring, p, &entry);
-        if (!ring_entry_has_spare(&entry))
-            return false;
+        if (ring_entry_has_spare(&entry) && (p >= n_shared || ++n_with_spare == n_shared))
+            return true;
     }
-    return true;
+    return false;
 }
 
 void lineage_set_ring(struct lineage *l, const struct ring *ring, const struct wire_id *self,
@@ -102,7 +104,7 @@ void lineage_set_ring(struct lineage *l, const struct ring *ring, const struct w
     bool is_new = !l->has_ring || lineage_is_asking(l);
 
     n = n < LINEAGE_WITNESSES_MAX ? n : LINEAGE_WITNESSES_MAX;
-    l->is_binding = has_spare_everywhere(ring);
+    l->is_binding = has_spares(ring);
     if (!l->has_ring)
         l->ask_until_ms = now_ms + LINEAGE_ASK_MS;
     l->has_ring = true;

@@ -26,8 +26,9 @@
  * In doubt a node passes. A start that wrote no fact, such as one of 0.2.0, is neither seen nor
  * listed. A position from before the oldest start that is listed is not compared.
  *
- * Nobody is refused while a partition has fewer than three replicas. With two, every quorum has the
- * other replica too; with one, no better copy exists.
+ * Nobody is refused while the shared ring has fewer than three replicas, unless a bucket's own
+ * partition has three. With two, every quorum has the other replica too; with one, no better copy
+ * exists. A bucket with fewer replicas takes this guard from no other.
  */
 #ifndef QUOIT_CORE_LINEAGE_H
 #define QUOIT_CORE_LINEAGE_H
@@ -72,7 +73,7 @@ struct lineage {
     uint32_t n_seen;
 
     bool has_ring;
-    bool is_binding; /* every partition has three replicas or more */
+    bool is_binding; /* the shared ring, or a bucket's partition, has three replicas or more */
     struct wire_id witnesses[LINEAGE_WITNESSES_MAX];
     uint32_t n_witnesses;
     uint32_t unasked; /* a bit for each witness that this start still waits for */

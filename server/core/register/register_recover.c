@@ -13,12 +13,13 @@
  * surviving node, and the recovered ring contradicts that move.
  *
  * A node with such a later ring adopts the recovered one only if no number goes backward
- * (ring_next.c). So next_incarnation, the fence versions, the job number and the next bucket id all
- * jump ahead. The incarnations of slots do not: a node that knows of a later holder refuses the
- * ring and keeps its data. In that case recovery ran on the wrong node. It must be repeated on a
- * node that has the later ring, until the other nodes follow. Each repetition makes the numbers
- * jump again, and past those of the last ring that this node refused; otherwise the two sides would
- * be too close to be told apart.
+ * (ring_next.c). So next_incarnation, the fence versions, the job number, the next bucket id and
+ * the next area all jump ahead. The incarnations of slots do not: a node that knows of a later
+ * holder, or of a partition that was dropped or opened since, refuses the ring and keeps its data.
+ * In that case recovery ran on the wrong node. It must be repeated on a node that has the later
+ * ring, until the other nodes follow. Each repetition makes the numbers jump again, and past those
+ * of the last ring that this node refused; otherwise the two sides would be too close to be told
+ * apart.
  *
  * The cluster should not stay at one voter. The recovered ring therefore has a job, which ends when
  * the wanted voters vote (rebalancer_drive.c). A job that was already under way serves the same
@@ -29,6 +30,7 @@
 #include "server/core/register/register_recover.h"
 
 #include "proto/level.h"
+#include "proto/number.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
@@ -86,6 +88,14 @@ static int find(const struct wire_ring *ring, const struct wire_id *id, uint32_t
 
 /* ---- numbers ----------------------------------------------------------------------------- */
 
+_Static_assert(REGISTER_RECOVER_FENCES % RING_FENCE_JUMP == 0, "ring_next.c sees through a jump");
+
+/* The number after the jumps: at most `end`, which says that none is left, and never lower. */
+static uint32_t jumped(uint32_t number, uint32_t jumps, uint32_t jump, uint32_t end)
+{
+    return (uint32_t)max_u64(number, min_u64(number + (uint64_t)jumps * jump, end));
+}
+
 static int raise_fences(struct wire_ring *ring, uint32_t jumps, struct arena *arena)
 {
     uint32_t *fence = arena_alloc(arena, ring->n_partitions * sizeof(*fence));
@@ -112,6 +122,23 @@ static int halt_moves(struct wire_ring *ring, struct arena *arena)
             steps[i].incarnation = 0;
     }
     ring->steps = steps;
+    return 0;
+}
+
+/* A row that waits must wait for the recovered ring: a member may have reached the epoch of its
+ * opening with a ring of the lost voters, which lacks the row. */
+static int renew_waits(struct wire_ring *ring, struct arena *arena)
+{
+    struct wire_row *rows = arena_alloc(arena, (ring->n_rows + 1) * sizeof(*rows));
+
+    if (!rows)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < ring->n_rows; i++) {
+        rows[i] = ring->rows[i];
+        if (rows[i].waits_for)
+            rows[i].waits_for = ring->epoch;
+    }
+    ring->rows = rows;
     return 0;
 }
 
@@ -154,11 +181,14 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
         r = halt_moves(ring, arena);
     ring->epoch += (uint64_t)jumps * REGISTER_RECOVER_EPOCHS;
     ring->next_incarnation += jumps * REGISTER_RECOVER_INCARNATIONS;
-    if (ring->level >= LEVEL_BUCKETS) {
-        uint64_t next = buckets_next_id(ring) + (uint64_t)jumps * REGISTER_RECOVER_BUCKETS;
-
-        ring->next_bucket = next < UINT32_MAX ? (uint32_t)next : UINT32_MAX;
-    }
+    if (r == 0)
+        r = renew_waits(ring, arena);
+    if (ring->level >= LEVEL_BUCKETS)
+        ring->next_bucket = jumped(buckets_next_id(ring), jumps, REGISTER_RECOVER_BUCKETS,
+                                   1u << BUCKET_NUMBER_BITS);
+    if (ring->level >= LEVEL_PARTITIONS)
+        ring->next_area =
+            jumped(ring->next_area, jumps, REGISTER_RECOVER_AREAS, 1u << ORDER_AREA_BITS);
     ring->voters = voter;
     ring->n_voters = 1;
     return r < 0 ? r : raise_job(ring, jumps, wall_ms, arena);

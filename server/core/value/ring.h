@@ -137,6 +137,10 @@ const struct wire_job *ring_job(const struct ring *ring);
 /* The index of the entry's slot on `node`, in any state, or -1. */
 int ring_entry_slot(const struct ring_entry *entry, uint32_t node);
 
+/* A recovery raises all fence versions by a multiple of this (register_recover.h). So the remainder
+ * still counts the changes of a partition. */
+#define RING_FENCE_JUMP (1u << 21)
+
 /* Checks whether `next` may replace `held` (ring_next.c). Returns NULL if so, else the reason. */
 const char *ring_next_fault(const struct ring *held, const struct ring *next);
 

@@ -15,6 +15,11 @@
  * holder would delete its copy. Such a ring results from a recovery (register_recover.c) on a node
  * that had missed the last moves. Such a ring may also have an older access value, in which dropped
  * users and revoked keys would be valid again.
+ *
+ * The row of a bucket's own partition keeps its band. While it holds the same keys in the same area
+ * it is compared like any partition. Otherwise it was dropped or opened: then its fence version and
+ * its incarnations are higher, and its area is new. A recovered ring must neither bring back a
+ * dropped area, nor pass for the drop of a partition that it has never heard of.
  */
 #include "server/core/value/ring.h"
 
@@ -88,6 +93,92 @@ static bool gives_back(const struct ring *held, uint32_t old, const struct ring 
     return false;
 }
 
+#define TEXT_FENCE "a fence version goes backward"
+
+static const char *partition_fault(const struct ring *held, uint32_t old, const struct ring *next,
+                                   uint32_t partition)
+{
+    if (ring_wire(next)->fence[partition] < ring_wire(held)->fence[old])
+        return TEXT_FENCE;
+    if (!slots_follow(held, old, next, partition))
+        return "an incarnation has moved to another slot or node";
+    if (gives_back(held, old, next, partition))
+        return "slots are with former holders again: was it recovered from an older ring?";
+    return NULL;
+}
+
+/* ---- rows ---------------------------------------------------------------------------------- */
+
+/* The ends of a row's range name its band, bucket and area too. */
+static bool holds_the_same(const struct ring *held, const struct ring *next, uint32_t partition)
+{
+    struct store_range a = ring_range(held, partition), b = ring_range(next, partition);
+
+    return slice_equal(a.low, b.low) && slice_equal(a.high, b.high);
+}
+
+/* True if the fence version has risen by changes of the row, and not just by recoveries. */
+static bool has_risen(uint32_t before, uint32_t after)
+{
+    uint32_t n_changes = (after - before) % RING_FENCE_JUMP;
+
+    return n_changes > 0 && n_changes < RING_FENCE_JUMP / 2;
+}
+
+static bool has_only_new_slots(const struct ring *held, const struct ring *next, uint32_t partition)
+{
+    struct residence after[LIMIT_SLOTS_MAX + 1];
+    uint32_t n = list_residences(next, partition, after);
+
+    for (uint32_t i = 0; i < n; i++)
+        if (after[i].incarnation < ring_wire(held)->next_incarnation)
+            return false;
+    return true;
+}
+
+static const char *row_fault(const struct ring *held, const struct ring *next, uint32_t partition)
+{
+    const struct wire_ring *a = ring_wire(held), *b = ring_wire(next);
+    const struct wire_row *row = ring_row(next, partition);
+    bool is_known = a->n_rows > 0 && partition < a->n_partitions;
+
+    if (is_known && ring_row(held, partition)->band != row->band)
+        return "a partition has moved to another band";
+    if (is_known && holds_the_same(held, next, partition))
+        return partition_fault(held, partition, next, partition);
+    if (is_known && b->fence[partition] < a->fence[partition])
+        return TEXT_FENCE;
+    if (is_known && !has_risen(a->fence[partition], b->fence[partition]))
+        return "it misses the drop or the opening of a partition: was it recovered from an older "
+               "ring?";
+    /* The held ring may stem from a recovery on the wrong node, and have skipped these numbers. */
+    if (b->fence[0] - a->fence[0] >= RING_FENCE_JUMP / 2)
+        return NULL;
+    if (row->area != 0 && row->area < a->next_area)
+        return "a new partition has an old area";
+    return has_only_new_slots(held, next, partition) ? NULL : "a new partition has an old slot";
+}
+
+/* ---- rings --------------------------------------------------------------------------------- */
+
+static const char *table_fault(const struct ring *held, const struct ring *next)
+{
+    const struct wire_ring *a = ring_wire(held), *b = ring_wire(next);
+    uint32_t n_before = wire_ring_n_shared(a), n_shared = wire_ring_n_shared(b);
+    const char *fault = NULL;
+
+    if (n_shared < n_before || b->n_rows < a->n_rows)
+        return "it has fewer partitions";
+    if (n_shared != n_before && a->n_rows > 0)
+        return "it gives other numbers to the partitions of buckets";
+    if (b->next_area < a->next_area)
+        return "its next area goes backward";
+    for (uint32_t p = 0; !fault && p < b->n_partitions; p++)
+        fault = p < n_shared ? partition_fault(held, p / (n_shared / n_before), next, p)
+                             : row_fault(held, next, p);
+    return fault;
+}
+
 static uint32_t last_job(const struct wire_ring *w)
 {
     return w->n_jobs ? w->jobs[w->n_jobs - 1].number : 0;
@@ -96,6 +187,7 @@ static uint32_t last_job(const struct wire_ring *w)
 const char *ring_next_fault(const struct ring *held, const struct ring *next)
 {
     const struct wire_ring *a = ring_wire(held), *b = ring_wire(next);
+    const char *fault;
 
     if (!wire_id_equal(&a->cluster_id, &b->cluster_id))
         return "it is another cluster's";
@@ -103,8 +195,6 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
         return "it is not newer";
     if (!same_space(a, b))
         return "it places keys by other tokens";
-    if (b->n_partitions < a->n_partitions)
-        return "it has fewer partitions";
     if (b->next_incarnation < a->next_incarnation)
         return "its next incarnation number goes backward";
     if (last_job(b) < last_job(a))
@@ -113,15 +203,6 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
         return "its level goes backward";
     if (ring_access_changes(next) < ring_access_changes(held) || (a->access.len && !b->access.len))
         return "it lacks changes of users and rights: was it recovered from an older ring?";
-    for (uint32_t p = 0; p < b->n_partitions; p++) {
-        uint32_t old = p / (b->n_partitions / a->n_partitions);
-
-        if (b->fence[p] < a->fence[old])
-            return "a fence version goes backward";
-        if (!slots_follow(held, old, next, p))
-            return "an incarnation has moved to another slot or node";
-        if (gives_back(held, old, next, p))
-            return "slots are with former holders again: was it recovered from an older ring?";
-    }
-    return buckets_next_fault(a, b);
+    fault = table_fault(held, next);
+    return fault ? fault : buckets_next_fault(a, b);
 }

@@ -23,25 +23,38 @@ static void *copy_of(struct draft *d, const void *from, size_t n, size_t size)
 
     assert_non_null(copy);
     memset(copy, 0, (n + ADDED_MAX) * size);
-    if (n > 0)
+    if (from && n > 0)
         memcpy(copy, from, n * size);
     return copy;
 }
 
-static void begin(struct draft *d, const struct ring *ring)
+/* A copy of a table of slots, with `width` of them for each partition. */
+static void *slots_of(struct draft *d, const void *from, size_t size, uint32_t width)
+{
+    size_t before = d->wire.n_slots * size;
+    uint8_t *copy = copy_of(d, NULL, d->wire.n_partitions, width * size);
+
+    for (size_t p = 0; p < d->wire.n_partitions; p++)
+        memcpy(copy + p * width * size, (const uint8_t *)from + p * before, before);
+    return copy;
+}
+
+static void begin(struct draft *d, const struct ring *ring, uint32_t replicas)
 {
     struct wire_ring *w = &d->wire;
     size_t n = ring_wire(ring)->n_partitions;
+    uint32_t width = replicas > ring_wire(ring)->n_slots ? replicas : ring_wire(ring)->n_slots;
 
     *w = *ring_wire(ring);
     w->epoch++;
     arena_init(&d->arena, WIRE_ARENA_BUDGET_RING);
     w->fence = d->fence = copy_of(d, w->fence, n, sizeof(uint32_t));
     w->primary = d->primary = copy_of(d, w->primary, n, sizeof(uint32_t));
-    w->slot_member = d->member = copy_of(d, w->slot_member, n, w->n_slots * sizeof(uint32_t));
-    w->slot_state = d->state = copy_of(d, w->slot_state, n, w->n_slots * sizeof(uint32_t));
+    w->slot_member = d->member = slots_of(d, w->slot_member, sizeof(uint32_t), width);
+    w->slot_state = d->state = slots_of(d, w->slot_state, sizeof(uint32_t), width);
     w->slot_incarnation = d->incarnation =
-        copy_of(d, w->slot_incarnation, n, w->n_slots * sizeof(uint64_t));
+        slots_of(d, w->slot_incarnation, sizeof(uint64_t), width);
+    w->n_slots = width;
     w->rows = d->rows = copy_of(d, w->rows, w->n_rows, sizeof *w->rows);
     w->bounds = d->bounds = copy_of(d, w->bounds, w->n_bounds, sizeof *w->bounds);
 }
@@ -125,7 +138,7 @@ uint32_t own_ring_create(struct ring **ring, struct own_bucket bucket)
         bucket_id(bucket.scheme ? bucket.scheme : SCHEME_RANGE, buckets_next_id(ring_wire(*ring)));
     struct draft d;
 
-    begin(&d, *ring);
+    begin(&d, *ring, bucket.replicas);
     d.wire.level = LEVEL_PARTITIONS;
     add_definition(&d,
                    (struct bucket){.id = id, .kind = bucket.kind, .name = slice_str(bucket.name)});
@@ -146,7 +159,7 @@ void own_ring_drop(struct ring **ring, uint32_t partition)
     struct draft d;
 
     assert_non_null(bound);
-    begin(&d, *ring);
+    begin(&d, *ring, 0);
     d.bounds[bound - ring_wire(*ring)->bounds].partition = 0;
     *row_of(&d, partition) = (struct wire_row){.band = row_of(&d, partition)->band};
     seat(&d, partition, 0);
@@ -159,7 +172,7 @@ uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low)
     struct wire_bound *bound;
     struct draft d;
 
-    begin(&d, *ring);
+    begin(&d, *ring, 0);
     bound = &d.bounds[wire_bounds_find(d.bounds, d.wire.n_bounds, bucket, slice_str(low))];
     assert_int_equal(bound->partition, 0);
     while (partition < d.wire.n_partitions && row_of(&d, partition)->area)
@@ -176,7 +189,7 @@ void own_ring_admit(struct ring **ring, uint64_t born_hlc)
 {
     struct draft d;
 
-    begin(&d, *ring);
+    begin(&d, *ring, 0);
     for (size_t i = 0; i < d.wire.n_rows; i++)
         if (d.rows[i].waits_for) {
             d.rows[i].waits_for = 0;

@@ -253,7 +253,7 @@ static void the_number_of_buckets_is_limited(void **state)
 static void ids_do_not_wrap(void **state)
 {
     begin(LEVEL_BUCKETS);
-    rig.ring.next_bucket = UINT32_MAX - 1;
+    rig.ring.next_bucket = (1u << BUCKET_NUMBER_BITS) - 1;
     change(BUCKET_CREATE, "last", 0);
     assert_int_equal(order(BUCKET_CREATE, "more", 0), -ERR_REFUSED);
     change(BUCKET_DROP, "last", 0);
@@ -364,9 +364,9 @@ static void a_recovery_skips_ids_and_drops_none(void **state)
     assert_int_equal(rig.id, 3 + 2 * REGISTER_RECOVER_BUCKETS);
     assert_int_equal(rig.ring.n_buckets, 3);
     assert_int_equal(rig.ring.dropped.n, 0);
-    rig.ring.next_bucket = UINT32_MAX - 5;
+    rig.ring.next_bucket = (1u << BUCKET_NUMBER_BITS) - 5;
     recover();
-    assert_int_equal(rig.ring.next_bucket, UINT32_MAX);
+    assert_int_equal(rig.ring.next_bucket, 1u << BUCKET_NUMBER_BITS);
     end();
 }
 

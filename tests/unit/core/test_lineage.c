@@ -4,6 +4,7 @@
 #include "proto/err.h"
 #include "server/core/membership/lineage.h"
 
+#include "tests/unit/core/own_ring.h"
 #include "tests/unit/test.h"
 
 #define ID(n) ((struct wire_id){{(uint8_t)(n)}})
@@ -214,6 +215,28 @@ static void with_fewer_than_three_replicas_a_copy_is_tolerated(void **state)
     assert_int_equal(verdict_on(&f->node, &f->witness), LINEAGE_TOLERATED);
 }
 
+static void a_bucket_with_one_replica_or_a_free_row_leaves_copies_refused(void **state)
+{
+    struct fixture *f = *state;
+
+    own_ring_create(&f->ring, (struct own_bucket){.name = "cache", .at = "m", .replicas = 1});
+    own_ring_drop(&f->ring, LIMIT_PARTITIONS_DEFAULT);
+    lineage_set_ring(&f->witness.lineage, f->ring, &f->witness.id, 0);
+    set_back(f, 2);
+    assert_int_equal(restart(f), LINEAGE_SENDER_IS_COPY);
+}
+
+static void a_bucket_with_three_replicas_has_copies_refused_where_others_have_one(void **state)
+{
+    struct fixture *f = *state;
+
+    make_ring(f, 3, 1);
+    own_ring_create(&f->ring, (struct own_bucket){.name = "money", .replicas = 3});
+    lineage_set_ring(&f->witness.lineage, f->ring, &f->witness.id, 0);
+    set_back(f, 2);
+    assert_int_equal(restart(f), LINEAGE_SENDER_IS_COPY);
+}
+
 static void an_accepted_loss_is_forgiven_for_good_and_the_next_one_is_not(void **state)
 {
     struct fixture *f = *state;
@@ -391,6 +414,8 @@ int main(void)
         TEST(a_copy_from_the_time_of_an_earlier_version_is_refused),
         TEST(a_process_that_is_set_back_with_its_memory_learns_it_from_a_hello),
         TEST(with_fewer_than_three_replicas_a_copy_is_tolerated),
+        TEST(a_bucket_with_one_replica_or_a_free_row_leaves_copies_refused),
+        TEST(a_bucket_with_three_replicas_has_copies_refused_where_others_have_one),
         TEST(an_accepted_loss_is_forgiven_for_good_and_the_next_one_is_not),
         TEST(a_position_is_told_only_when_it_is_durable),
         TEST(any_number_of_starts_that_nobody_saw_passes),

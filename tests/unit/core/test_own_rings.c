@@ -1,0 +1,289 @@
+/* test_own_rings: which rings with buckets' own partitions may follow each other, and what a
+ * recovery makes of them. The bucket has the rows FIRST and FIRST + 1, cut at "m". */
+#include "server/core/register/register_recover.h"
+#include "tests/unit/core/cluster.h"
+#include "tests/unit/core/own_ring.h"
+
+#define FIRST 64u
+
+struct scene {
+    struct cluster *c; /* only its ring is used */
+    struct ring *held, *older;
+    uint32_t bucket;
+};
+
+static int setup(void **state)
+{
+    static struct scene s;
+
+    s = (struct scene){.c = cluster_new(NULL)};
+    s.held = ring_ref(s.c->ring);
+    s.bucket = own_ring_create(&s.c->ring, (struct own_bucket){.name = "orders", .at = "m"});
+    *state = &s;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct scene *s = *state;
+
+    ring_unref(s->held);
+    ring_unref(s->older);
+    cluster_free(s->c);
+    return 0;
+}
+
+static void hold(struct scene *s)
+{
+    ring_unref(s->held);
+    s->held = ring_ref(s->c->ring);
+}
+
+static void assert_follows(struct scene *s)
+{
+    const char *fault = ring_next_fault(s->held, s->c->ring);
+
+    assert_string_equal(fault ? fault : "", "");
+    hold(s);
+}
+
+static void assert_refused(const struct scene *s, const char *words)
+{
+    const char *fault = ring_next_fault(s->held, s->c->ring);
+
+    assert_non_null(fault);
+    assert_non_null(strstr(fault, words));
+}
+
+/* The cluster's ring becomes the one that its first member recovers from `from`. */
+static void recover(struct scene *s, const struct ring *from)
+{
+    struct register_recovery recovery;
+    struct buf bytes = {0};
+    struct wire_ring wire;
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    assert_int_equal(wire_ring_pack(ring_wire(from), &bytes), 0);
+    assert_int_equal(register_recover(&ring_wire(from)->members[0].id, 1, 1, buf_slice(&bytes),
+                                      (struct slice){0}, 0, &arena, &recovery),
+                     0);
+    assert_int_equal(wire_ring_unpack(blob_slice(recovery.ring), &arena, &wire), 0);
+    cluster_set_ring(s->c, &wire);
+    blob_unref(recovery.ring);
+    blob_unref(recovery.accepted);
+    buf_deinit(&bytes);
+    arena_deinit(&arena);
+}
+
+/* ---- what follows -------------------------------------------------------------------------- */
+
+static void create_drop_and_open_follow_each_other(void **state)
+{
+    struct scene *s = *state;
+
+    assert_follows(s);
+    own_ring_drop(&s->c->ring, FIRST);
+    assert_follows(s);
+    own_ring_open(&s->c->ring, s->bucket, "");
+    assert_follows(s);
+    own_ring_admit(&s->c->ring, 5);
+    assert_follows(s);
+}
+
+static void a_node_may_skip_the_rings_in_which_a_row_went_to_other_keys(void **state)
+{
+    struct scene *s = *state;
+
+    hold(s);
+    own_ring_drop(&s->c->ring, FIRST);
+    own_ring_drop(&s->c->ring, FIRST + 1);
+    assert_int_equal(own_ring_open(&s->c->ring, s->bucket, "m"), FIRST);
+    recover(s, s->c->ring);
+    assert_follows(s);
+}
+
+/* ---- what does not ------------------------------------------------------------------------- */
+
+/* Opens the first row again, and returns a ring in which the test spoils something. */
+static struct wire_ring reopened(struct scene *s, struct wire_row rows[2])
+{
+    struct wire_ring wire;
+
+    hold(s);
+    own_ring_drop(&s->c->ring, FIRST);
+    own_ring_open(&s->c->ring, s->bucket, "");
+    wire = *ring_wire(s->c->ring);
+    memcpy(rows, wire.rows, 2 * sizeof *rows);
+    wire.rows = rows;
+    return wire;
+}
+
+static void a_row_keeps_its_band(void **state)
+{
+    struct scene *s = *state;
+    struct wire_row rows[2];
+    struct wire_ring wire = reopened(s, rows);
+
+    rows[0].band ^= 1;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "another band");
+}
+
+static void a_row_in_a_new_area_has_a_higher_fence_version(void **state)
+{
+    struct scene *s = *state;
+    struct wire_row rows[2];
+    struct wire_ring wire = reopened(s, rows);
+
+    wire.fence = ring_wire(s->held)->fence;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "misses the drop");
+}
+
+static void an_area_is_not_used_again(void **state)
+{
+    struct scene *s = *state;
+    struct wire_row rows[2];
+    struct wire_ring wire = reopened(s, rows);
+
+    rows[0].area = rows[1].area;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "an old area");
+}
+
+static void a_row_in_a_new_area_has_new_slots(void **state)
+{
+    struct scene *s = *state;
+    struct wire_row rows[2];
+    struct wire_ring wire = reopened(s, rows);
+
+    wire.slot_incarnation = ring_wire(s->held)->slot_incarnation;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "an old slot");
+}
+
+static void the_next_area_does_not_fall(void **state)
+{
+    struct scene *s = *state;
+    struct wire_ring wire = *ring_wire(s->c->ring);
+
+    wire.next_area += 2;
+    cluster_set_ring(s->c, &wire);
+    hold(s);
+    wire = *ring_wire(s->c->ring);
+    wire.epoch++;
+    wire.next_area--;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "next area");
+}
+
+/* ---- recovery ------------------------------------------------------------------------------ */
+
+static void a_recovered_ring_does_not_undo_a_drop(void **state)
+{
+    struct scene *s = *state;
+
+    s->older = ring_ref(s->c->ring);
+    own_ring_drop(&s->c->ring, FIRST);
+    hold(s);
+    recover(s, s->older);
+    assert_refused(s, "misses the drop");
+}
+
+static void a_recovered_ring_does_not_drop_what_was_opened_without_it(void **state)
+{
+    struct scene *s = *state;
+
+    own_ring_drop(&s->c->ring, FIRST);
+    s->older = ring_ref(s->c->ring);
+    own_ring_open(&s->c->ring, s->bucket, "");
+    hold(s);
+    recover(s, s->older);
+    assert_refused(s, "misses the drop");
+    own_ring_open(&s->c->ring, s->bucket, "");
+    assert_true(ring_row(s->c->ring, FIRST)->area > ring_row(s->held, FIRST)->area);
+    assert_refused(s, "misses the drop");
+}
+
+static void a_recovered_ring_does_not_lose_rows(void **state)
+{
+    struct scene *s = *state;
+
+    s->older = ring_ref(s->c->ring);
+    own_ring_create(&s->c->ring, (struct own_bucket){.name = "later"});
+    hold(s);
+    recover(s, s->older);
+    assert_refused(s, "fewer partitions");
+}
+
+static void a_recovery_on_the_wrong_node_is_mended_by_one_on_the_right_node(void **state)
+{
+    struct scene *s = *state;
+    struct ring *later;
+
+    own_ring_drop(&s->c->ring, FIRST);
+    s->older = ring_ref(s->c->ring);
+    own_ring_open(&s->c->ring, s->bucket, "");
+    own_ring_create(&s->c->ring, (struct own_bucket){.name = "later"});
+    later = ring_ref(s->c->ring);
+    recover(s, s->older);
+    hold(s);
+    recover(s, later);
+    recover(s, s->c->ring);
+    assert_follows(s);
+    ring_unref(later);
+}
+
+static void recovery_keeps_free_rows_and_renews_waits(void **state)
+{
+    struct scene *s = *state;
+
+    own_ring_drop(&s->c->ring, FIRST);
+    own_ring_drop(&s->c->ring, FIRST + 1);
+    own_ring_open(&s->c->ring, s->bucket, "");
+    hold(s);
+    recover(s, s->held);
+    assert_follows(s);
+    assert_int_equal(ring_row(s->held, FIRST)->waits_for, ring_epoch(s->held));
+    assert_int_equal(ring_row(s->held, FIRST + 1)->area, 0);
+    assert_int_equal(ring_row(s->held, FIRST + 1)->waits_for, 0);
+}
+
+static void numbers_jump_no_further_than_their_bits_allow(void **state)
+{
+    struct scene *s = *state;
+    struct wire_ring wire = *ring_wire(s->c->ring);
+
+    wire.next_area = (1u << ORDER_AREA_BITS) - 1;
+    wire.next_bucket = (1u << BUCKET_NUMBER_BITS) - 1;
+    cluster_set_ring(s->c, &wire);
+    hold(s);
+    recover(s, s->held);
+    assert_follows(s);
+    assert_int_equal(ring_wire(s->held)->next_area, 1u << ORDER_AREA_BITS);
+    assert_int_equal(ring_wire(s->held)->next_bucket, 1u << BUCKET_NUMBER_BITS);
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(create_drop_and_open_follow_each_other),
+        TEST(a_node_may_skip_the_rings_in_which_a_row_went_to_other_keys),
+        TEST(a_row_keeps_its_band),
+        TEST(a_row_in_a_new_area_has_a_higher_fence_version),
+        TEST(an_area_is_not_used_again),
+        TEST(a_row_in_a_new_area_has_new_slots),
+        TEST(the_next_area_does_not_fall),
+        TEST(a_recovered_ring_does_not_undo_a_drop),
+        TEST(a_recovered_ring_does_not_drop_what_was_opened_without_it),
+        TEST(a_recovered_ring_does_not_lose_rows),
+        TEST(a_recovery_on_the_wrong_node_is_mended_by_one_on_the_right_node),
+        TEST(recovery_keeps_free_rows_and_renews_waits),
+        TEST(numbers_jump_no_further_than_their_bits_allow),
+    };
+
+    return cmocka_run_group_tests_name("own_rings", tests, NULL, NULL);
+}
