@@ -12,6 +12,8 @@ A ping makes a node's callgrind write down its count and begin anew, so a round 
 ping to the next. Rounds are short and the median counts: what nodes do now and then anyway
 (comparing replicas, writing the data file, asking a late replica again) is in few of them.
 
+Then the same requests go to a range bucket, where they may take RANGE_FACTOR_MAX times as many.
+
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
 """
 import argparse
@@ -34,6 +36,9 @@ from harness import free_ports, wait_until           # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
+RANGE_FACTOR_MAX = 1.15
+RANGE = "range "  # what the name of a case in the range bucket begins with
+RANGE_BOUNDS = [b"key-2", b"key-3", b"key-4"]
 REPEATS = 2
 KEYS = 480
 VALUE = b"v" * 100
@@ -119,8 +124,15 @@ def connect(pb, port):
     return connected[0]
 
 
-def request(c, operation, number):
-    key = c.key(b"key-%d" % (number % KEYS))
+def create_range_bucket(c):
+    """Returns its id."""
+    made = c.call(bucket={"order": "BUCKET_CREATE_OWN", "bucket": {"name": b"range"},
+                          "layout": {"scheme": 1, "at": RANGE_BOUNDS}}, deadline_ms=DEADLINE_MS)
+    return next(bucket.id for bucket in made.buckets if bucket.name == b"range")
+
+
+def request(c, bucket, operation, number):
+    key = c.key(b"key-%d" % (number % KEYS), bucket=bucket)
     body = (c.pb.GetRequest(key=key) if operation == "get"
             else c.pb.PutRequest(key=key, value=VALUE))
     made = c.request(**{operation: body})
@@ -128,21 +140,21 @@ def request(c, operation, number):
     return client.frame(made.SerializeToString())
 
 
-def load(c, operation, depth, numbers):
+def load(c, bucket, operation, depth, numbers):
     """One request for each number, `depth` of them at a time. Returns how many were refused."""
     refused = 0
     for first in numbers[::depth]:
-        c.send_bytes(b"".join(request(c, operation, first + i) for i in range(depth)))
+        c.send_bytes(b"".join(request(c, bucket, operation, first + i) for i in range(depth)))
         answers = [c.receive() for _ in range(depth)]
         refused += sum(answer.HasField("error") for answer in answers)
     return refused
 
 
-def per_request(nodes, c, operation, depth):
+def per_request(nodes, c, bucket, operation, depth):
     counts, refused = [], 0
     nodes.counted()
     for first in range(0, ROUNDS * REQUESTS, REQUESTS):
-        refused += load(c, operation, depth, range(first, first + REQUESTS))
+        refused += load(c, bucket, operation, depth, range(first, first + REQUESTS))
         counts.append(nodes.counted())
     if refused > ROUNDS * REQUESTS // 50:  # some may be, if the machine is busy
         sys.exit(f"instructions: {refused} of {ROUNDS * REQUESTS} requests were refused")
@@ -150,8 +162,16 @@ def per_request(nodes, c, operation, depth):
 
 
 def cases_of(n):
-    return {f"{operation}, {n} node{'s' * (n > 1)}, depth {depth}": (operation, depth)
-            for operation in ("get", "put") for depth in DEPTHS}
+    return {f"{kind}{operation}, {n} node{'s' * (n > 1)}, depth {depth}": (kind, operation, depth)
+            for kind in ("", RANGE) for operation in ("get", "put") for depth in DEPTHS}
+
+
+def fill(c, kind):
+    """Returns the id of a bucket of that kind, which has all keys."""
+    bucket = create_range_bucket(c) if kind else 0
+    wait_until("all keys are stored", lambda: load(c, bucket, "put", 16, range(KEYS)) == 0, START_S)
+    time.sleep(SETTLE_S)
+    return bucket
 
 
 def measure(build, pb, n, wanted):
@@ -165,10 +185,11 @@ def measure(build, pb, n, wanted):
     try:
         nodes.start(build, n)
         c = nodes.connect(pb)
-        wait_until("all keys are stored", lambda: load(c, "put", 16, range(KEYS)) == 0, START_S)
-        time.sleep(SETTLE_S)
-        for case, (operation, depth) in cases.items():
-            found[case] = per_request(nodes, c, operation, depth)
+        buckets = {}
+        for case, (kind, operation, depth) in cases.items():
+            if kind not in buckets:
+                buckets[kind] = fill(c, kind)
+            found[case] = per_request(nodes, c, buckets[kind], operation, depth)
     finally:
         nodes.stop()
         shutil.rmtree(directory)
@@ -180,9 +201,15 @@ def compare(found):
     recorded = json.loads(RECORDED.read_text(encoding="utf-8"))
     grown = []
     for case, n in found.items():
+        if case.startswith(RANGE):
+            hashed = case.removeprefix(RANGE)
+            factor = n / found[hashed]
+            print(f"{case:30} {n:>8,}   {factor:.3f} times as many")
+            grown += [hashed, case] if factor > RANGE_FACTOR_MAX else []
+            continue
         growth = n / recorded[case] - 1
         advice = "   fewer: keep that, with --record" if growth < -GROWTH_MAX else ""
-        print(f"{case:24} {n:>8,}   recorded {recorded[case]:>8,}   {growth:+.1%}{advice}")
+        print(f"{case:30} {n:>8,}   recorded {recorded[case]:>8,}   {growth:+.1%}{advice}")
         if growth > GROWTH_MAX:
             grown.append(case)
     return grown
@@ -201,11 +228,13 @@ def main():
     for _ in range(1 + REPEATS):  # on a busy machine nodes ask each other more than once
         found = {**measure(args.build, pb, 1, wanted), **measure(args.build, pb, 3, wanted)}
         if args.record:
-            RECORDED.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
+            kept = {case: n for case, n in found.items() if not case.startswith(RANGE)}
+            RECORDED.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
         wanted = compare(found)
         if not wanted:
             return
-    sys.exit(f"instructions: far above what is recorded: {'; '.join(wanted)}. If it is worth that, "
+    sys.exit(f"instructions: far above what is recorded, or in a range bucket above "
+             f"{RANGE_FACTOR_MAX} times as many: {'; '.join(wanted)}. If growth is worth that, "
              "say why and run this with --record. Recorded is what `meson setup build` makes.")
 
 
