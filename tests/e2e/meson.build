@@ -51,9 +51,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
-  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=5
+  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=6
   exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
-    c_args: '-DLEVEL_MAX=5', dependencies: edge_dep, kwargs: for_tests)
+    c_args: '-DLEVEL_MAX=6', dependencies: edge_dep, kwargs: for_tests)
   quoitd_next = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_next
   # Programs of users cannot load a library that a sanitizer has changed.

@@ -143,7 +143,7 @@ def each_change_is_audited_with_its_outcome_and_without_secrets():
         root.job()
         root.call(bucket={"order": "BUCKET_CREATE", "bucket": {"name": b"b", "ttl_ms": 5}})
         code_of(root.job, "PAUSE")
-        root.call(upgrade={"level": 4})
+        root.call(upgrade={"level": 5})
         proof = add_token(root, b"n1")
         with c.client(0, None) as machine:
             machine.call(join={"proof": proof, "by": b"x" * 16})
@@ -152,7 +152,7 @@ def each_change_is_audited_with_its_outcome_and_without_secrets():
               [("root", "role add shop read,write bucket 1 prefix a%20b%00", "ok"),
                ("root", "user add ann shop (with a password)", "ok"),
                ("root", "role drop shop", "refused"), ("root", "bucket create b ttl 5ms", "ok"),
-               ("root", "job pause", "no_job"), ("root", "upgrade 4", "ok"),
+               ("root", "job pause", "no_job"), ("root", "upgrade 5", "ok"),
                ("root", "token add n1", "ok"), ("", "join n1", "ok")])
         has(c.changes(0)[2]["why"], "user ann has role shop")
 

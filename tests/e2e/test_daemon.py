@@ -968,7 +968,7 @@ def strangers_at_the_peer_address():
 def hello(node, **fields):
     """Says hello at the peer address; the answer's (error, hello)."""
     known = dict(protocol=2, link=PEER.LINK_WORKER, node_id=os.urandom(16), boot=1, name=b"x",
-                 n_workers=1, software=b"test", level_least=1, level_most=4)
+                 n_workers=1, software=b"test", level_least=1, level_most=5)
     known.update(fields)
     with node.peer() as s:
         s.settimeout(10)
@@ -1009,7 +1009,7 @@ def hellos_are_checked():
         equal(hello(one, cluster_id=ours)[0], WRONG_CLUSTER, "no member")
         equal(hello(one, cluster_id=ours, node_id=member, protocol=1)[0], UNSUPPORTED)
         equal(hello(one, cluster_id=ours, node_id=member, link=0)[0], UNSUPPORTED)
-        later = dict(cluster_id=ours, node_id=member, level_least=5, level_most=6)
+        later = dict(cluster_id=ours, node_id=member, level_least=6, level_most=7)
         equal(hello(one, boot=identity["boot"], start=start, **later)[0], LEVEL)
         equal(hello(one, boot=identity["boot"] - 1, **later)[0], STALE_BOOT, "looked at first")
         equal(hello(one, cluster_id=ours, node_id=bytes.fromhex(own["node_id"]),
@@ -1093,7 +1093,7 @@ def a_ping_is_answered_after_a_later_link_has_closed():
         ours = bytes.fromhex(json.loads((node.data / "quoit.json").read_text())["cluster_id"])
         greeting = PEER.Message(hello=PEER.Hello(
             protocol=2, link=PEER.LINK_CONTROL, node_id=os.urandom(16), boot=1, start=1, name=b"x",
-            n_workers=1, level_least=1, level_most=4, cluster_id=ours, candidate=True))
+            n_workers=1, level_least=1, level_most=5, cluster_id=ours, candidate=True))
         for sock in kept, later:
             sock.sendall(frame(greeting.SerializeToString()))
             equal(peer_frame(sock).error, 0)
@@ -1137,7 +1137,7 @@ def a_peer_with_fewer_workers_than_before():
                 protocol=2, link=PEER.LINK_WORKER, node_id=bytes.fromhex(identity["node_id"]),
                 cluster_id=bytes.fromhex(identity["cluster_id"]), boot=identity["boot"] + 1,
                 start=1, name=b"n2", n_workers=n_workers, software=b"test",
-                level_least=1, level_most=4)).SerializeToString()))
+                level_least=1, level_most=5)).SerializeToString()))
 
         control = []
         with socket.create_server(("127.0.0.1", cluster.ports[1])) as server:

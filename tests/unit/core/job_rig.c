@@ -3,7 +3,7 @@
 #include "proto/level.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */
-static uint32_t known_level = LEVEL_ACCESS;
+static uint32_t known_level = LEVEL_PARTITIONS;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -149,7 +149,7 @@ void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
     event.wall_ms = 1700000000000u + rig->now_ms;
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
-    known_level = LEVEL_ACCESS;
+    known_level = LEVEL_PARTITIONS;
     for (uint32_t i = 0; i < fx.n; i++)
         run_effect(rig, n, &fx.list[i]);
 }
