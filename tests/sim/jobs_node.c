@@ -202,6 +202,8 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
         case REBALANCER_MARK:
             levels_mark(w, n, e->level);
             break;
+        case REBALANCER_ASK_WORKERS: /* may be lost */
+            break;
         case REBALANCER_DONE:
             check_ordered(w, n, e);
             levels_ordered(w, n, e);

@@ -66,7 +66,7 @@ static int prune_grants(struct access_edit *e, struct wire_role *role)
     if (!kept)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < role->n_grants; i++)
-        if (!bucket_ids_have(e->ring->dropped, role->grants[i].bucket))
+        if (!bucket_ids_have(e->ring->dropped, bucket_number(role->grants[i].bucket)))
             kept[n++] = role->grants[i];
     role->grants = kept;
     role->n_grants = n;

@@ -49,6 +49,17 @@ struct build {
 
 /* ---- members ----------------------------------------------------------------------------- */
 
+struct wire_member *claim_sharers(const struct wire_member *members, size_t n, struct arena *arena)
+{
+    struct wire_member *copy = arena_alloc(arena, n * sizeof(*copy));
+
+    for (size_t i = 0; copy && i < n; i++) {
+        copy[i] = members[i];
+        copy[i].weight = members[i].is_only ? 0 : members[i].weight;
+    }
+    return copy;
+}
+
 static bool input_ok(const struct claim_input *in)
 {
     uint32_t q = in->n_partitions;

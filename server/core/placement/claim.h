@@ -51,6 +51,10 @@ struct claim {
     uint32_t zone_cost_member, zone_cost_permille;
 };
 
+/* A copy of the members for a claim of the shared ring: those with `is_only` have the weight 0.
+ * NULL: no memory. */
+struct wire_member *claim_sharers(const struct wire_member *members, size_t n, struct arena *arena);
+
 /* Computes the new table. Fills *ret with arrays in arena and returns 0. On failure *ret is
  * untouched: -ERR_NO_MEMORY, -ERR_CONFIG (no usable member, a number out of range, a duplicate id),
  * or -ERR_BAD_REQUEST (the table names a non-member, or a member twice in a row). */

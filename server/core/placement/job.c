@@ -15,6 +15,7 @@
 #include "server/core/placement/job.h"
 
 #include "server/core/placement/claim.h"
+#include "server/core/placement/spread.h"
 
 #include <assert.h>
 
@@ -43,13 +44,15 @@ static void show(struct job_edit *e)
     e->next.jobs = e->jobs;
 }
 
-int job_open(struct job_edit *e, const struct ring *ring, struct arena *arena)
+/* Makes the edit a copy of `w`. */
+static int load(struct job_edit *e, const struct wire_ring *w)
 {
-    const struct wire_ring *w = ring_wire(ring);
     size_t q = w->n_partitions, n_flat = q * w->n_slots;
+    struct arena *arena = e->arena;
 
-    *e = (struct job_edit){.ring = ring, .arena = arena, .next = *w, .n_left = w->n_steps};
-    e->next.epoch++;
+    e->next = *w;
+    e->next.epoch = ring_epoch(e->ring) + 1;
+    e->n_left = w->n_steps;
     e->members = copy(arena, w->members, w->n_members, w->n_members, sizeof(struct wire_member));
     e->voters = copy(arena, w->voters, w->n_voters, LIMIT_VOTERS_MAX + 1, sizeof(uint32_t));
     e->fence = copy(arena, w->fence, q, q, sizeof(uint32_t));
@@ -64,6 +67,18 @@ int job_open(struct job_edit *e, const struct ring *ring, struct arena *arena)
         return -ERR_NO_MEMORY;
     show(e);
     return 0;
+}
+
+int job_open(struct job_edit *e, const struct ring *ring, struct arena *arena)
+{
+    *e = (struct job_edit){.ring = ring, .arena = arena};
+    return load(e, ring_wire(ring));
+}
+
+int job_reopen(struct job_edit *e, const struct wire_ring *next)
+{
+    e->is_edited = true;
+    return load(e, next);
 }
 
 static void drop(struct job_edit *e, size_t step)
@@ -206,6 +221,16 @@ static struct wire_job replace_job(struct job_edit *e, const struct plan *plan, 
     return before;
 }
 
+/* The plan has the ring's members, perhaps in another order. */
+static int commit_at_once(struct job_edit *e, const struct plan *plan)
+{
+    if (job_reopen(e, &plan->edited) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < plan->n_members; i++)
+        e->members[ring_member_of(e->ring, &plan->members[i].id)] = plan->members[i];
+    return 0;
+}
+
 int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, struct slice by,
                uint64_t wall_ms)
 {
@@ -214,6 +239,10 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     struct slice weights;
 
     assert(plan->epoch == ring_epoch(e->ring));
+    if (plan->at_once)
+        return commit_at_once(e, plan);
+    if (plan->is_named)
+        e->next.rows = plan->edited.rows;
     before = replace_job(e, plan, wall_ms);
     if (take_members(e, plan, number) < 0 || job_note_weights(e, before.weights, &weights) < 0 ||
         take_slots(e, plan->n_slots, number) < 0 || take_steps(e, plan, number) < 0)
@@ -264,21 +293,25 @@ static void share_roles(struct job_edit *e)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
     uint32_t *table = arena_alloc(e->arena, n_flat * sizeof(uint32_t));
-    struct claim_input in = {.members = e->members,
+    struct claim_input in = {.members = claim_sharers(e->members, e->next.n_members, e->arena),
                              .n_members = e->next.n_members,
-                             .n_partitions = e->next.n_partitions,
+                             .n_partitions = wire_ring_n_shared(&e->next),
                              .replicas = e->next.n_replicas,
                              .table = table,
                              .primary = e->primary,
                              .n_slots = e->next.n_slots};
+    struct spread own = {.ring = &e->next, .table = table, .n_slots = e->next.n_slots};
     uint32_t *primary;
 
-    if (!table)
+    if (!table || !in.members)
         return;
     for (size_t k = 0; k < n_flat; k++)
         table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
     if (claim_primaries(&in, e->arena, &primary) == 0)
-        memcpy(e->primary, primary, e->next.n_partitions * sizeof(uint32_t));
+        memcpy(e->primary, primary, in.n_partitions * sizeof(uint32_t));
+    for (size_t i = 0; i < e->next.n_buckets; i++)
+        if (bucket_is_own(e->next.buckets[i]))
+            spread_primaries(&own, e->next.buckets[i], 0, e->primary);
 }
 
 void job_end(struct job_edit *e, uint64_t wall_ms)

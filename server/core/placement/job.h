@@ -38,13 +38,16 @@ struct job_edit {
 
 /* Opens an edit of `ring`, which must outlive it. Returns 0 or -ERR_NO_MEMORY. */
 int job_open(struct job_edit *e, const struct ring *ring, struct arena *arena);
+/* Goes on from `next`, which partitions.h has made of the base ring. 0 or -ERR_NO_MEMORY. */
+int job_reopen(struct job_edit *e, const struct wire_ring *next);
 /* Removes the steps that are done or dropped, and returns the new ring. */
 const struct wire_ring *job_close(struct job_edit *e);
 
 /* Starts a new job with the plan's members, slots and steps. The plan must have been made for the
  * base ring. A job under way ends: its steps that the plan keeps continue ahead of the new steps,
  * its other begun steps are given up, and its bounds carry over. text: the operator's request; by:
- * who made it. Returns 0 or -ERR_NO_MEMORY. */
+ * who made it. A plan that takes effect at once only edits the ring. Returns 0 or
+ * -ERR_NO_MEMORY. */
 int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, struct slice by,
                uint64_t wall_ms);
 /* The job under way, for editing; NULL if there is none. */

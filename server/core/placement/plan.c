@@ -1,6 +1,8 @@
-/* plan: makes a plan in four stages.
+/* plan: makes a plan in stages.
  *
  *   target   the new members, and the table that they should have       plan_target.c
+ *   edits    tags and pins; open and drop                                plan_edits.c
+ *   rows     the table's part for the partitions that belong to buckets  plan_rows.c
  *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
  *   checks   voters, zones and disks, for the plan as a whole           here
@@ -77,9 +79,11 @@ static int make(struct plan_work *w)
     r = plan_target(w);
     if (r != 0)
         return r < 0 ? r : 0;
-    r = plan_steps(w);
+    r = w->plan.at_once ? 0 : plan_steps(w);
     if (r < 0)
         return r;
+    if (w->in->n_edits > 0 && w->in->n_changes + w->plan.n_steps == 0 && !ring_job(w->in->ring))
+        w->plan.at_once = true;
     check_voters(w);
     check_zones(w);
     check_disks(w);
@@ -92,10 +96,12 @@ int plan_make(const struct plan_input *in, struct arena *arena, struct plan *ret
                           .ring = ring_wire(in->ring),
                           .arena = arena,
                           .plan = {.epoch = ring_epoch(in->ring),
+                                   .edited = *ring_wire(in->ring),
                                    .zone_cost_member = PLAN_NONE,
                                    .zone_cost_permille = 1000}};
     int r;
 
+    w.plan.edited.epoch++;
     arena_init(&w.scratch, SCRATCH_BYTES);
     r = make(&w);
     if (r == 0)
@@ -129,6 +135,12 @@ const char *plan_reason_name(enum plan_reason reason)
         return "BUSY";
     case PLAN_FEW_NODES:
         return "FEW_NODES";
+    case PLAN_BAD_EDIT:
+        return "BAD_EDIT";
+    case PLAN_FEW_FIT:
+        return "FEW_FIT";
+    case PLAN_ROW_LOST:
+        return "ROW_LOST";
     case PLAN_ZONE_RULE:
         return "ZONE_RULE";
     case PLAN_FEW_VOTERS:

@@ -19,6 +19,11 @@
  * when the job's begun steps have ended, so its figures are accurate. Steps that have not begun are
  * dropped, unless the new plan needs them for its own reasons.
  *
+ * A request may also have *edits*: it tags members, or pins, opens or drops partitions that belong
+ * to buckets (partitions.h). Tags and pins change where slots may lie, and the plan moves those
+ * that no longer fit. No step ever leads to a member that does not fit. An open, a drop, and tags
+ * that only allow more take effect *at once*: they make no job, and leave the one under way alone.
+ *
  * Each refusal is a reason, with the member and the figure concerned. A plan with refusals is still
  * complete, so that it can be shown. The exception is an invalid request (the first group of enum
  * plan_reason): that plan has no steps, and may have no members.
@@ -60,8 +65,10 @@ struct plan_state {
 
 struct plan_input {
     const struct ring *ring;
-    const struct plan_change *changes; /* none: rebalance, and add missing replicas */
+    const struct plan_change *changes; /* none, and no edit: rebalance, and add missing replicas */
     size_t n_changes;
+    const struct wire_change *edits; /* of kind CHANGE_TAG and above; borrowed by the plan */
+    size_t n_edits;
     const struct plan_state *states;
     size_t n_states;
     const uint64_t *partition_bytes; /* [n_partitions], of one replica; NULL: not known */
@@ -106,6 +113,8 @@ enum plan_reason {
     PLAN_TOO_MANY,   /* figure: members; limit: LIMIT_MEMBERS_MAX */
     PLAN_BUSY,       /* a slot is JOINING, and no job fills it; figure: partitions */
     PLAN_FEW_NODES,  /* figure: usable nodes; limit: slots per partition */
+    PLAN_BAD_EDIT,   /* the plan's `why` has the sentence */
+    PLAN_FEW_FIT,    /* partition; figure: members that may hold it; limit: that it needs */
     /* The plan is complete, but not safe. */
     PLAN_ZONE_RULE,     /* figure: partitions that break the rule afterwards; limit: now */
     PLAN_FEW_VOTERS,    /* figure: voters that are up; limit: all voters */
@@ -113,6 +122,7 @@ enum plan_reason {
     PLAN_TARGET_DOWN,   /* member; figure: steps affected, also for the reasons below */
     PLAN_SOURCE_DOWN,   /* member: source of a MOVE; replace or remove it instead */
     PLAN_NO_QUORUM,     /* member: one of the holders that are down */
+    PLAN_ROW_LOST,      /* the same in a bucket's partition that has fewer than three slots */
     PLAN_NO_SPARE,      /* member as above; no quorum without the moving slot */
     PLAN_GROW_NEEDS_ALL /* member as above; a GROW needs all slots of its partition up */
 };
@@ -144,6 +154,11 @@ struct plan {
      * no job is under way. */
     bool *keeps;
     uint32_t n_kept;
+    /* The ring with the edits. It has the epoch of the next ring, and the members of the input. */
+    struct wire_ring edited;
+    const bool *is_named; /* per partition of `edited`: an edit names it; NULL: there is no edit */
+    const char *why, *warning; /* sentences about the edits; NULL: none */
+    bool at_once;
 };
 
 /* Fills *ret with arrays in arena; the members' strings are borrowed from the input. Returns 0, or

@@ -5,6 +5,7 @@
 
 #include "server/core/placement/claim.h"
 #include "server/core/placement/plan.h"
+#include "server/core/placement/spread.h"
 
 struct plan_work {
     const struct plan_input *in;
@@ -12,7 +13,8 @@ struct plan_work {
     struct wire_ring settled;     /* the ring after the kept steps of the job under way */
     struct arena *arena, scratch;
     struct plan plan;
-    bool *dead; /* per member: down and leaving, so its slots are replaced, not moved */
+    bool balances; /* the shared ring is claimed anew, and all shares are evened out */
+    bool *dead;    /* per member: down and leaving, so its slots are replaced, not moved */
     /* [n_partitions * n_slots]: the slot holds no copy, because the step that was to rebuild it has
      * been given up. */
     bool *hollow;
@@ -38,6 +40,27 @@ uint32_t plan_member_of(const struct plan_work *w, const struct wire_id *id);
 /* Fills the plan's members, `dead`, `before` and `after`. Returns 0, 1 if the request is invalid
  * (the refusals say why), or -ERR_NO_MEMORY. */
 int plan_target(struct plan_work *w);
+
+/* ---- plan_edits.c: tags, pins, open and drop ---------------------------------------------- */
+
+/* Carries out the edits on the plan's members and on plan.edited. Returns as plan_target. */
+int plan_edits(struct plan_work *w);
+
+/* ---- plan_rows.c: the partitions that belong to buckets ----------------------------------- */
+
+/* The columns that the table needs for them. */
+uint32_t plan_rows_width(const struct plan_work *w);
+/* Places them in `after`, which has their present holders, or the newcomers that replace those.
+ * Returns 0, 1 if too few members fit, or -ERR_NO_MEMORY. */
+int plan_rows(struct plan_work *w);
+
+/* The tag that the partition is to be pinned to; empty: none. */
+static inline struct slice plan_tag(const struct plan_work *w, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(&w->plan.edited, partition);
+
+    return row ? row->tag : (struct slice){0};
+}
 
 /* ---- plan_settle.c: the job under way ------------------------------------------------------ */
 

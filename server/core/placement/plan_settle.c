@@ -7,7 +7,8 @@
  *
  * A step cannot end while a node that it needs is down; that node may be the reason for the plan. A
  * step towards a node that is to leave is given up too: the slot would have to move again at once,
- * and a node that cannot take in data could never be removed.
+ * and a node that cannot take in data could never be removed. So is a step towards a node that no
+ * longer fits the partition's pin.
  *
  * A MOVE is also given up if the plan rebuilds a lost copy of the same partition, because the
  * rebuild comes first. If the MOVE were kept and had to restart, each would wait for the other.
@@ -87,6 +88,8 @@ static bool may_go_on(const struct plan_work *w, const struct seen *seen,
 {
     return step->incarnation != 0 && job_can_end(w->ring, step, seen->up) &&
            w->plan.members[seen->number[step->member]].weight > 0 &&
+           spread_fits(&w->plan.members[seen->number[step->member]],
+                       plan_tag(w, step->partition)) &&
            (step->kind != STEP_MOVE || !has_lost(w, seen, step->partition));
 }
 

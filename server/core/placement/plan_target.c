@@ -8,8 +8,10 @@
  * If the request has only replacements, nothing else moves: an operator who replaces a broken
  * machine wants as little as possible to happen. The plan reports the imbalance that remains. With
  * any other change, or with no change at all, the replacements are entered first and the table is
- * then claimed anew (claim.h).
+ * then claimed anew (claim.h). That holds for the shared ring, which members with `is_only` stay
+ * out of; plan_rows.c places the other partitions.
  */
+#include "proto/number.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <assert.h>
@@ -275,7 +277,7 @@ static uint32_t slots_of_ring(const struct plan_work *w)
 {
     uint32_t most = 0;
 
-    for (size_t p = 0; p < w->ring->n_partitions; p++) {
+    for (size_t p = 0; p < wire_ring_n_shared(w->ring); p++) {
         uint32_t n = 0;
 
         for (uint32_t s = 0; s < w->ring->n_slots; s++)
@@ -318,7 +320,7 @@ static uint32_t *read_ring(struct plan_work *w)
 static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * n_columns;
-    bool others = w->in->n_changes == 0;
+    bool others = w->in->n_changes + w->in->n_edits == 0;
 
     for (size_t k = 0; k < w->in->n_changes; k++) {
         const struct plan_change *change = &w->in->changes[k];
@@ -337,15 +339,26 @@ static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
     return others;
 }
 
-static struct claim_input claim_of(const struct plan_work *w, const uint32_t *table,
-                                   uint32_t n_slots)
+/* True if edits call for a claim: a member with `is_only` has slots of the shared ring, or a member
+ * has ceased to be so. A job under way that moves more than pins is carried on by a claim too. */
+static bool edits_claim(const struct plan_work *w, const uint32_t *table)
 {
-    return (struct claim_input){.members = w->plan.members,
-                                .n_members = w->plan.n_members,
-                                .n_partitions = w->ring->n_partitions,
-                                .replicas = w->ring->n_replicas,
-                                .table = table,
-                                .n_slots = n_slots};
+    const struct wire_ring *ring = w->ring;
+
+    for (size_t k = 0; k < (size_t)wire_ring_n_shared(ring) * ring->n_slots; k++)
+        if (table[k] != PLAN_NONE && w->plan.members[table[k]].is_only)
+            return true;
+    for (size_t i = 0; i < ring->n_members; i++)
+        if (ring->members[i].is_only &&
+            !w->plan.members[plan_member_of(w, &ring->members[i].id)].is_only)
+            return true;
+    for (size_t i = 0; w->in->n_changes == 0 && i < ring->n_steps; i++) {
+        const struct wire_row *row = wire_ring_row(ring, ring->steps[i].partition);
+
+        if (!row || (row->tag.len == 0 && ring->steps[i].kind != STEP_GROW))
+            return true;
+    }
+    return false;
 }
 
 static void take_figures(struct plan_work *w, const struct claim *claim, bool claimed)
@@ -360,17 +373,17 @@ static void take_figures(struct plan_work *w, const struct claim *claim, bool cl
 
 static int count_violations_now(struct plan_work *w)
 {
-    struct claim_input in = {.members = w->ring->members,
+    struct claim_input in = {.members =
+                                 claim_sharers(w->ring->members, w->ring->n_members, &w->scratch),
                              .n_members = w->ring->n_members,
-                             .n_partitions = w->ring->n_partitions,
+                             .n_partitions = wire_ring_n_shared(w->ring),
                              .replicas = w->ring->n_replicas,
                              .n_slots = w->ring->n_slots};
     uint32_t *table =
         arena_alloc(&w->scratch, (size_t)in.n_partitions * in.n_slots * sizeof(uint32_t));
-
     int r;
 
-    if (!table)
+    if (!table || !in.members)
         return -ERR_NO_MEMORY;
     for (size_t k = 0; k < (size_t)in.n_partitions * in.n_slots; k++)
         table[k] = w->ring->slot_state[k] == SLOT_NONE ? CLAIM_NONE : w->ring->slot_member[k];
@@ -424,42 +437,89 @@ static bool *find_hollow(struct plan_work *w)
     return hollow;
 }
 
+/* Claims the shared ring. Returns as plan_target. */
+static int claim_shared(struct plan_work *w, const uint32_t *today, const uint32_t *next,
+                        struct claim *ret)
+{
+    struct claim_input in = {.members =
+                                 claim_sharers(w->plan.members, w->plan.n_members, &w->scratch),
+                             .n_members = w->plan.n_members,
+                             .n_partitions = wire_ring_n_shared(w->ring),
+                             .replicas = w->ring->n_replicas,
+                             .table = next,
+                             .present = today,
+                             .n_slots = w->ring->n_slots};
+    int r = in.members ? claim_compute(&in, &w->scratch, ret) : -ERR_NO_MEMORY;
+    uint32_t n_slots = slots_of_ring(w);
+
+    if (r == -ERR_NO_MEMORY)
+        return r;
+    if (r < 0 || ret->n_seats < n_slots) {
+        plan_refuse(w, PLAN_FEW_NODES, PLAN_NONE, PLAN_NONE, r < 0 ? 0 : ret->n_seats, n_slots);
+        return 1;
+    }
+    take_figures(w, ret, w->balances);
+    return 0;
+}
+
 static int make_tables(struct plan_work *w)
 {
-    uint32_t n_columns = w->ring->n_slots, n_slots = slots_of_ring(w);
+    uint32_t n_columns = w->ring->n_slots;
     uint32_t *today = read_ring(w), *next = NULL;
     struct claim claim;
-    struct claim_input in;
-    bool claimed;
     int r;
 
     w->plan.n_slots = n_columns;
     if (!today || !(next = copy_table(w, today, n_columns)))
         return -ERR_NO_MEMORY;
-    claimed = replace_in(w, next, n_columns);
-    in = claim_of(w, next, n_columns);
-    in.present = today;
-    r = claim_compute(&in, &w->scratch, &claim);
-    if (r == -ERR_NO_MEMORY)
+    w->balances = replace_in(w, next, n_columns) || edits_claim(w, next);
+    r = claim_shared(w, today, next, &claim);
+    if (r != 0)
         return r;
-    if (r < 0 || claim.n_seats < n_slots) {
-        plan_refuse(w, PLAN_FEW_NODES, PLAN_NONE, PLAN_NONE, r < 0 ? 0 : claim.n_seats, n_slots);
-        return 1;
-    }
-    w->plan.n_slots = claimed ? claim.n_slots : n_columns;
-    take_figures(w, &claim, claimed);
+    w->plan.n_slots =
+        (uint32_t)max_u64(w->balances ? claim.n_slots : n_columns, plan_rows_width(w));
     w->hollow = find_hollow(w);
     w->before = copy_table(w, today, n_columns);
-    w->after = claimed ? claim.table : next;
+    w->after = copy_table(w, next, n_columns);
     w->now = copy_table(w, today, n_columns);
-    if (!w->hollow || !w->before || !w->now)
+    if (!w->hollow || !w->before || !w->after || !w->now)
         return -ERR_NO_MEMORY;
+    for (uint32_t p = 0; w->balances && p < wire_ring_n_shared(w->ring); p++)
+        memcpy(plan_row(w, w->after, p), &claim.table[(size_t)p * claim.n_slots],
+               claim.n_slots * sizeof(uint32_t));
+    r = plan_rows(w);
+    if (r != 0)
+        return r;
     count_shares(w);
     return count_violations_now(w);
 }
 
+/* Counts the slots of the ring before and after edits that take effect at once. */
+static void count_at_once(struct plan_work *w)
+{
+    const struct wire_ring *rings[] = {w->ring, &w->plan.edited};
+
+    for (size_t i = 0; i < 2; i++)
+        for (size_t k = 0; k < (size_t)rings[i]->n_partitions * rings[i]->n_slots; k++) {
+            size_t p = k / rings[i]->n_slots;
+            uint64_t bytes =
+                w->in->partition_bytes && p < w->ring->n_partitions ? w->in->partition_bytes[p] : 0;
+            struct plan_share *share;
+
+            if (rings[i]->slot_state[k] == SLOT_NONE)
+                continue;
+            share =
+                &w->plan.shares[plan_member_of(w, &w->ring->members[rings[i]->slot_member[k]].id)];
+            *(i ? &share->slots_after : &share->slots_before) += 1;
+            *(i ? &share->bytes_after : &share->bytes_before) += bytes;
+        }
+    w->plan.n_slots = w->plan.edited.n_slots;
+}
+
 int plan_target(struct plan_work *w)
 {
+    int r;
+
     check_ring(w);
     for (size_t k = 0; k < w->in->n_changes; k++)
         check_change(w, k);
@@ -469,5 +529,10 @@ int plan_target(struct plan_work *w)
         return -ERR_NO_MEMORY;
     read_states(w);
     apply_changes(w);
-    return rename_lost(w) < 0 || plan_settle(w) < 0 ? -ERR_NO_MEMORY : make_tables(w);
+    r = rename_lost(w) < 0 ? -ERR_NO_MEMORY : plan_edits(w);
+    if (r == 0 && w->plan.at_once)
+        count_at_once(w);
+    if (r != 0 || w->plan.at_once)
+        return r;
+    return plan_settle(w) < 0 ? -ERR_NO_MEMORY : make_tables(w);
 }

@@ -2,6 +2,8 @@
  * remedy. Each must make sense alone: a client prints them one per line. */
 #include "server/core/placement/refusal.h"
 
+#include "server/core/placement/cuts.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -157,6 +159,38 @@ static int tell_rest(struct slice name, const struct plan_refusal *r, char *ret,
     return snprintf(ret, size, "%s", plan_reason_name(r->reason));
 }
 
+/* A sentence about the refusal's partition, which belongs to a bucket. */
+static int tell_row(const struct plan *plan, struct slice name, const struct plan_refusal *r,
+                    char *ret, size_t size)
+{
+    const struct wire_ring *ring = &plan->edited;
+    struct cuts_text tag = cuts_show(wire_ring_row(ring, r->partition)->tag), cut, keys;
+    size_t at = 0;
+
+    while (ring->bounds[at].partition != r->partition)
+        at++;
+    cut = cuts_show_cut(ring, cuts_at(ring, at));
+    keys = cuts_show_keys(ring, at);
+    if (r->reason == PLAN_ROW_LOST)
+        return snprintf(ret, size,
+                        "%s is down, and %s has too few replicas to do without it: start it. If it "
+                        "is lost for good, `quoit export --consistency one` reads what is left, "
+                        "and `quoit admin partitions drop %s` gives the partition up",
+                        cuts_show(name).s, cut.s, keys.s);
+    if (!tag.s[0])
+        return snprintf(ret, size,
+                        "%s has %" PRIu64 " replicas, and only %" PRIu64
+                        " would find a node: add a node as well, or `quoit admin partitions drop "
+                        "%s`",
+                        cut.s, r->limit, r->figure, keys.s);
+    return snprintf(ret, size,
+                    "%s needs %" PRIu64 " %s with the tag %s, and would have %" PRIu64
+                    ": first `quoit admin tag NODE %s`; for a new node, add `tag NODE %s` to this "
+                    "command. `quoit admin partitions pin %s --on any` ends a pin",
+                    cut.s, r->limit, r->limit == 1 ? "node" : "nodes", tag.s, r->figure, tag.s,
+                    tag.s, keys.s);
+}
+
 size_t refusal_text(const struct plan_input *in, const struct plan *plan,
                     const struct plan_refusal *refusal, char ret[REFUSAL_TEXT_BYTES])
 {
@@ -166,6 +200,10 @@ size_t refusal_text(const struct plan_input *in, const struct plan *plan,
 
     if (about.front)
         n = tell_node(name, about, refusal->figure, ret, REFUSAL_TEXT_BYTES);
+    else if (refusal->reason == PLAN_BAD_EDIT)
+        n = snprintf(ret, REFUSAL_TEXT_BYTES, "%s", plan->why);
+    else if (refusal->reason == PLAN_FEW_FIT || refusal->reason == PLAN_ROW_LOST)
+        n = tell_row(plan, name, refusal, ret, REFUSAL_TEXT_BYTES);
     else if (refusal->reason == PLAN_FEW_NODES)
         n = tell_few_nodes(plan, refusal, ret, REFUSAL_TEXT_BYTES);
     else

@@ -5,7 +5,7 @@
 #include "server/core/placement/plan.h"
 
 /* Buffer size in bytes that fits every sentence, even with the longest names. */
-#define REFUSAL_TEXT_BYTES 320u
+#define REFUSAL_TEXT_BYTES LIMIT_ERROR_TEXT_BYTES
 
 /* Writes the sentence for one refusal of `plan`, which was made from `in`. Returns its length,
  * which is less than REFUSAL_TEXT_BYTES. */

@@ -107,6 +107,7 @@ static void recv_ring(struct rebalancer *r, struct ring *ring)
     if (r->ring && (ring == r->ring || ring_epoch(ring) < ring_epoch(r->ring)))
         return;
     level_ring(r, ring);
+    open_ring(r, ring);
     ring_ref(ring);
     ring_unref(r->ring);
     r->ring = ring;
@@ -140,6 +141,10 @@ static void recv_message(struct rebalancer *r, const struct wire_id *from,
         level_recv(r, from, msg);
     else if (msg->type == PEER_MARK_REPLY)
         level_recv_reply(r, from, msg);
+    else if (msg->type == PEER_REACH)
+        open_recv(r, from, msg->u.reach.epoch);
+    else if (msg->type == PEER_REACH_REPLY)
+        open_recv_reply(r, from, &msg->u.reached);
 }
 
 void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
@@ -172,15 +177,20 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     case REBALANCER_MARKED:
         level_marked(r, in->u.marked.level, in->u.marked.error);
         break;
+    case REBALANCER_WORKERS:
+        open_workers(r, &in->u.workers);
+        break;
     case REBALANCER_ORDER:
         orders_recv(r, in);
         break;
     }
     orders_go_on(r);
     address_go_on(r);
+    open_propose(r);
     report_go_on(r, in->type == REBALANCER_TICK);
     drive_go_on(r);
     level_go_on(r);
+    open_go_on(r);
 }
 
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
@@ -188,7 +198,7 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
     uint64_t changes_ms = min_u64(orders_deadline_ms(r), address_deadline_ms(r));
     uint64_t job_ms = min_u64(report_deadline_ms(r), drive_deadline_ms(r));
 
-    return min_u64(min_u64(changes_ms, job_ms), level_deadline_ms(r));
+    return min_u64(min_u64(changes_ms, job_ms), min_u64(level_deadline_ms(r), open_deadline_ms(r)));
 }
 
 /* ---- life -------------------------------------------------------------------------------- */

@@ -5,7 +5,7 @@
  *
  * A job is stored in the ring: its steps, and which of them have begun. Every change to a job is a
  * new ring, proposed to the register (register.h). A job therefore survives the restart of every
- * node and depends on no particular node. The rebalancer has five duties:
+ * node and depends on no particular node. The rebalancer has six duties:
  *
  *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job, or changes
  *              a bucket or a user. The node that gets the order proposes the ring for it.
@@ -17,6 +17,8 @@
  *   addresses  A member whose addresses have changed proposes a ring with the new ones.
  *   level      An operator raises the level of the cluster (proto/level.h). All members mark their
  *              directories with the new level; then a ring records it.
+ *   opening    Partitions that were opened take writes once all workers of all members have their
+ *              ring. The driver asks the members, and then proposes a ring that says so.
  *
  * Which nodes are up determines the driver, and which steps begin or restart. It never determines
  * which node owns a slot.
@@ -37,15 +39,16 @@ enum rebalancer_event_type {
     REBALANCER_RING,
     REBALANCER_SEEN,    /* gossip reports that a node is up or down */
     REBALANCER_FILLING, /* an EFFECT_FILLING from a worker of this node */
-    /* From another node, over its control link: PEER_REPORT, PEER_MARK, or a reply to either. */
+    /* From another node, over its control link: PEER_REPORT, _MARK, _REACH, or a reply to one. */
     REBALANCER_MESSAGE,
     REBALANCER_CHANGED, /* a REBALANCER_CHANGE or REBALANCER_READ has completed */
     REBALANCER_MARKED,  /* a REBALANCER_MARK has completed */
+    REBALANCER_WORKERS, /* a REBALANCER_ASK_WORKERS has completed */
     REBALANCER_ORDER
 };
 
 enum rebalancer_order {
-    ORDER_COMMIT = 1, /* start a plan as a new job; replaces a job under way */
+    ORDER_COMMIT = 1, /* start a plan as a new job; replaces a job under way. Or: edit at once */
     ORDER_PAUSE,
     ORDER_RESUME,
     ORDER_CANCEL,
@@ -82,6 +85,7 @@ struct rebalancer_event {
             uint32_t level; /* as in the REBALANCER_MARK effect */
             int error;      /* 0: the mark is on disk; else negative */
         } marked;
+        struct wire_reached workers; /* their lowest epoch, and their highest times */
         struct {
             enum rebalancer_order order;
             uint64_t id;             /* chosen by the caller; returned with the outcome */
@@ -91,7 +95,7 @@ struct rebalancer_event {
             struct slice by;         /* COMMIT: who made it; at most LIMIT_JOB_BY_BYTES */
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
-            struct wire_bucket_request bucket; /* BUCKET; its name is valid, and borrowed */
+            struct wire_bucket_request bucket; /* BUCKET; borrowed; its name is valid */
             const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */
         } order;
     } u;
@@ -110,6 +114,9 @@ enum rebalancer_effect_type {
      * refuses to start on it. Report REBALANCER_MARKED once the mark is on disk or has failed. Only
      * one is under way at a time. The directory may have the mark already. */
     REBALANCER_MARK,
+    /* Read each worker's epoch, and then its clock and floors_legacy_high. Report them with
+     * REBALANCER_WORKERS, in a later step. May be lost. */
+    REBALANCER_ASK_WORKERS,
     REBALANCER_DONE /* an order has its outcome */
 };
 
@@ -129,7 +136,7 @@ struct rebalancer_effect {
                                             higher than this program knows), or as buckets_judge and
                                             access_change */
     const char *why;           /* DONE: a sentence, or NULL; lives until the next step */
-    uint32_t job;              /* DONE: number of the job */
+    uint32_t job;              /* DONE: number of the job; 0: none was needed */
     uint64_t epoch;            /* DONE, ACCESS: of the last ring proposed for it; 0: none */
 };
 

@@ -8,6 +8,7 @@
  *   rebalancer_drive.c    the next ring of a job
  *   rebalancer_address.c  the next ring when this node's addresses have changed
  *   rebalancer_level.c    raising the level of the cluster
+ *   rebalancer_open.c     the next ring when all members have heard of an open
  *   rebalancer_why.c      why a step is held up
  */
 #ifndef QUOIT_CORE_REBALANCER_IMPL_H
@@ -57,6 +58,8 @@
 #define REBALANCER_ADDRESS_MS 1000u
 /* Interval between requests to a member that has not marked its directory with a new level. */
 #define REBALANCER_MARK_MS 500u
+/* Interval between requests to a member that has not heard of an open. Writes wait meanwhile. */
+#define REBALANCER_REACH_MS 100u
 /* Most nodes that get a reply as soon as this node's directory is marked. Others ask again. */
 #define REBALANCER_ASKERS_MAX 4u
 /* Time by which the register's deadline precedes the deadline of the order. */
@@ -112,14 +115,14 @@ struct rebalancer_order_held {
     uint64_t epoch;    /* COMMIT, LEVEL, ACCESS: of the proposed ring; 0: none yet */
     struct buf ring;   /* COMMIT, ACCESS: the ring to propose, packed */
     struct buf text;
-    struct wire_bucket_request bucket; /* BUCKET; its name lies in bucket_name */
-    uint8_t bucket_name[LIMIT_NAME_BYTES];
+    struct wire_bucket_request bucket; /* BUCKET; what it points to lies in `text` */
     uint32_t bucket_id;                /* BUCKET: the one that the last proposal concerns */
     const struct access_order *access; /* ACCESS; borrowed */
     uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
     bool is_unknown;                   /* an attempt may yet be decided */
     bool has_looked;                   /* the register has been read since the order came */
-    char why[512];
+    bool at_once;                      /* COMMIT: its ring has no new job */
+    char why[LIMIT_ERROR_TEXT_BYTES];
 };
 
 /* The level mark of this node's directory. */
@@ -137,6 +140,22 @@ struct rebalancer_raise {
     bool owed[LIMIT_MEMBERS_MAX]; /* a PEER_MARK is still to be sent */
     uint32_t n_owed;              /* number of `owed` flags set */
     uint64_t ask_ms;              /* when all unmarked members are asked again */
+};
+
+/* The replies to PEER_REACH, per member of the served ring. */
+struct rebalancer_opening {
+    struct wire_reached all; /* the epoch waited for (0: none), and the highest times reported */
+    bool has_answered[LIMIT_MEMBERS_MAX];
+    uint64_t ask_ms;  /* when those that have not are asked again */
+    uint32_t n_asked; /* members that this round of asking has passed */
+};
+
+/* The last PEER_REACH that this node got. */
+struct rebalancer_reach {
+    struct wire_id asker;
+    uint64_t wanted;             /* its epoch; 0: it has been answered */
+    bool is_due;                 /* the workers have not been asked since it came */
+    struct wire_reached workers; /* as last reported */
 };
 
 struct rebalancer {
@@ -186,6 +205,8 @@ struct rebalancer {
     struct rebalancer_order_held order;
     struct rebalancer_mark mark;
     struct rebalancer_raise raise;
+    struct rebalancer_opening opening;
+    struct rebalancer_reach reach;
 };
 
 /* ---- rebalancer.c */
@@ -244,6 +265,17 @@ void level_recv_reply(struct rebalancer *r, const struct wire_id *from,
 void level_marked(struct rebalancer *r, uint32_t level, int error);
 void level_go_on(struct rebalancer *r);
 uint64_t level_deadline_ms(const struct rebalancer *r);
+
+/* ---- rebalancer_open.c */
+void open_ring(struct rebalancer *r, const struct ring *next); /* before `next` is served */
+void open_recv(struct rebalancer *r, const struct wire_id *from, uint64_t epoch);
+void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
+                     const struct wire_reached *reached);
+void open_workers(struct rebalancer *r, const struct wire_reached *workers);
+/* Comes before a job's next ring, of which one may always be due. */
+void open_propose(struct rebalancer *r);
+void open_go_on(struct rebalancer *r);
+uint64_t open_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_address.c */
 void address_go_on(struct rebalancer *r);

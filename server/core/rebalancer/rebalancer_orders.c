@@ -23,6 +23,10 @@
  * a job is under way, each of its steps makes a new ring, and a plan can lose against those too
  * (STALE_PLAN). The caller then makes a new plan and orders again.
  *
+ * A plan that takes effect at once leaves no job by which a later ring could show that it has won.
+ * Only the ring of its own epoch, or the register's answer, tells that. Without both the outcome is
+ * unknown: a drop must not be done a second time, since an open may lie between.
+ *
  * LEVEL is recomputed like PAUSE. It is proposed only once all members of the served ring have
  * marked their directories (rebalancer_level.c).
  *
@@ -32,6 +36,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
+#include "proto/wire_copy.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"
 
 #include <assert.h>
@@ -84,7 +90,8 @@ static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, 
         job_commit(&edit, in->u.order.plan, in->u.order.text, in->u.order.by, in->wall_ms) < 0)
         return -ERR_NO_MEMORY;
     next = job_close(&edit);
-    o->number = next->jobs[next->n_jobs - 1].number;
+    o->at_once = in->u.order.plan->at_once;
+    o->number = o->at_once ? 0 : next->jobs[next->n_jobs - 1].number;
     o->begun_ms = in->wall_ms;
     o->epoch = next->epoch;
     return buf_append_slice(&o->text, in->u.order.text) < 0 ? -ERR_NO_MEMORY
@@ -110,6 +117,18 @@ static int begin_commit(struct rebalancer *r, const struct rebalancer_event *in)
     return rc;
 }
 
+static void judge_at_once(struct rebalancer *r)
+{
+    const struct rebalancer_order_held *o = &r->order;
+    struct buf served = {0};
+
+    if (ring_epoch(r->ring) == o->epoch && wire_ring_pack(ring_wire(r->ring), &served) == 0)
+        finish(r, slice_equal(buf_slice(&served), buf_slice(&o->ring)) ? 0 : -ERR_STALE_PLAN, NULL);
+    else if (o->phase != ORDER_ASKED)
+        finish(r, o->is_unknown ? -ERR_UNKNOWN_OUTCOME : -ERR_STALE_PLAN, NULL);
+    buf_deinit(&served);
+}
+
 /* Ends a COMMIT. The served ring has at least the proposed epoch, so it shows whether the proposal
  * won. */
 static void judge_commit(struct rebalancer *r)
@@ -117,6 +136,10 @@ static void judge_commit(struct rebalancer *r)
     const struct rebalancer_order_held *o = &r->order;
     const struct wire_ring *w = ring_wire(r->ring);
 
+    if (o->at_once) {
+        judge_at_once(r);
+        return;
+    }
     for (size_t i = 0; i < w->n_jobs; i++)
         if (w->jobs[i].number == o->number && w->jobs[i].begun_ms == o->begun_ms &&
             slice_equal(w->jobs[i].text, buf_slice(&o->text))) {
@@ -185,13 +208,22 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     return false;
 }
 
+static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
+{
+    struct wire_ring next = edit->next;
+    struct partitions_edit e = {.ring = &next, .arena = edit->arena, .up = r->up};
+    int rc = partitions_change_bucket(&e, &r->order.bucket, &r->order.bucket_id);
+
+    return rc < 0 ? rc : job_reopen(edit, &next);
+}
+
 /* 0 or -ERR_NO_MEMORY. */
 static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
 
     if (o->order == ORDER_BUCKET)
-        return buckets_change(&edit->next, &o->bucket, edit->arena, &o->bucket_id);
+        return edit_bucket(edit, r);
     if (o->order == ORDER_LEVEL)
         edit->next.level = o->value;
     else if (sets_bound(o))
@@ -273,28 +305,50 @@ static void change_level(struct rebalancer *r)
         put_edited(r);
 }
 
-static void begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
+static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
 {
-    struct slice name = order->bucket.name;
+    struct wire_request copy = {.op = OP_BUCKET, .u.bucket = *order};
+    struct copier copier = {0};
 
-    assert(bucket_name_is_valid(name));
-    o->bucket = *order;
-    o->bucket.bucket.name = slice_of(memcpy(o->bucket_name, name.data, name.len), name.len);
+    assert(bucket_name_is_valid(order->bucket.name));
+    wire_request_copy(&copier, &copy);
+    o->text.len = 0;
+    if (buf_reserve(&o->text, copier.len) < 0)
+        return -ERR_NO_MEMORY;
+    copier = (struct copier){.at = o->text.data};
+    wire_request_copy(&copier, &copy);
+    o->bucket = copy.u.bucket;
+    return 0;
+}
+
+static int judge_bucket(struct rebalancer *r)
+{
+    struct wire_ring ring = *ring_wire(r->ring);
+    struct arena arena;
+    struct partitions_edit e = {.ring = &ring, .arena = &arena};
+    int rc;
+
+    arena_init(&arena, JOB_ARENA_BUDGET);
+    rc = partitions_judge_bucket(&e, &r->order.bucket);
+    arena_deinit(&arena);
+    snprintf(r->order.why, sizeof(r->order.why), "%s", e.why);
+    return rc;
 }
 
 static void change_bucket(struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
-    const char *why = NULL;
     int rc;
 
+    if (!put_is_free(r))
+        return;
     if (o->is_unknown) /* a proposal may have won: a later bucket of that name is another one */
         o->bucket.bucket.id = o->bucket_id;
-    rc = buckets_judge(ring_wire(r->ring), &o->bucket, &why);
-    if (rc != BUCKETS_TO_CHANGE)
-        look_again(r, rc, why);
-    else if (put_is_free(r))
+    rc = judge_bucket(r);
+    if (rc == BUCKETS_TO_CHANGE)
         put_edited(r);
+    else
+        look_again(r, rc, o->why[0] ? o->why : NULL);
 }
 
 static void put_prepared(struct rebalancer *r)
@@ -352,7 +406,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     else if (o->order == ORDER_LEVEL)
         rc = level_begin(r);
     else if (o->order == ORDER_BUCKET)
-        begin_bucket(o, &in->u.order.bucket);
+        rc = begin_bucket(o, &in->u.order.bucket);
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else
@@ -441,6 +495,8 @@ void orders_go_on(struct rebalancer *r)
         change_access(r);
     } else if (o->phase == ORDER_WAITING && o->order != ORDER_COMMIT) {
         change_job(r);
+    } else if (o->phase == ORDER_WAITING && ring_epoch(r->ring) >= o->epoch) {
+        judge_commit(r);
     } else if (o->phase == ORDER_WAITING && put_is_free(r)) {
         put_prepared(r);
     }

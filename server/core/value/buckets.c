@@ -2,7 +2,8 @@
  *
  * An id is in one of three states, and passes through them in this order only: not given out, a
  * bucket, dropped. Dropped ids are listed, and not just left out, because slots destroy their
- * records: a bucket that a recovered ring has never heard of must not pass for a dropped one.
+ * records: a bucket that a recovered ring has never heard of must not pass for a dropped one. The
+ * list holds their numbers (proto/order.h), so that buckets of different schemes share a range.
  *
  * Orders say how a bucket is to be, not what to do to it, so each may be repeated after an unknown
  * outcome.
@@ -42,7 +43,7 @@ static bool definition_is_sound(const struct wire_ring *ring, size_t i)
 
     return b->id == ring->buckets[i] && bucket_number(b->id) < ring->next_bucket &&
            kind_is_sound(ring, b) && b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
-           wire_ring_find_bucket(ring, b->name) == (int)i && !bucket_ids_have(ring->dropped, b->id);
+           wire_ring_find_bucket(ring, b->name) == (int)i && !buckets_has_dropped(ring, b->id);
 }
 
 static bool dropped_are_sound(const struct wire_ring *ring)
@@ -54,7 +55,7 @@ static bool dropped_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->dropped.n; i++) {
         uint32_t first = ring->dropped.ranges[2 * i], last = ring->dropped.ranges[2 * i + 1];
 
-        if (first < least || last < first || bucket_number(last) >= ring->next_bucket)
+        if (first < least || last < first || last >= ring->next_bucket)
             return false;
         least = last + 2ull;
     }
@@ -83,7 +84,7 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
         return "its next bucket id goes backward";
     for (size_t i = 0; i < held->n_buckets; i++)
         if (buckets_find(next, held->buckets[i]) < 0 &&
-            !bucket_ids_have(next->dropped, held->buckets[i]))
+            !buckets_has_dropped(next, held->buckets[i]))
             return "it lacks a bucket that was not dropped: was it recovered from an older ring?";
     if (!bucket_ids_cover(next->dropped, held->dropped))
         return "it does not know of a dropped bucket: was it recovered from an older ring?";
@@ -92,11 +93,21 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
 
 /* ---- orders -------------------------------------------------------------------------------- */
 
+static bool creates(const struct wire_bucket_request *order)
+{
+    return order->order == BUCKET_CREATE || order->order == BUCKET_CREATE_OWN;
+}
+
+static enum scheme scheme_of(const struct wire_bucket_request *order)
+{
+    return order->order == BUCKET_CREATE_OWN ? (enum scheme)order->layout->scheme : SCHEME_SHARED;
+}
+
 /* The index of the bucket that the order is about, or -1. */
 static int find_ordered(const struct wire_ring *ring, const struct wire_bucket_request *order)
 {
     int at = wire_ring_find_bucket(ring, order->bucket.name);
-    bool pinned = order->order >= BUCKET_SET && order->bucket.id != 0;
+    bool pinned = order->order >= BUCKET_SET && !creates(order) && order->bucket.id != 0;
 
     return at >= 0 && pinned && ring->buckets[at] != order->bucket.id ? -1 : at;
 }
@@ -114,15 +125,22 @@ static int judge_new(const struct wire_ring *ring, const char **ret_why)
     if (ring->n_buckets == LIMIT_BUCKETS_MAX)
         return refuse("a cluster has at most 256 buckets: drop one first", ret_why);
     /* Each bucket may need a range of its own when it is dropped. */
-    if (buckets_next_id(ring) == UINT32_MAX ||
+    if (buckets_next_id(ring) >= 1u << BUCKET_NUMBER_BITS ||
         ring->dropped.n + ring->n_buckets > LIMIT_DROPPED_MAX)
         return refuse("the cluster has used up its ids for buckets", ret_why);
     return BUCKETS_TO_CHANGE;
 }
 
 /* CREATE under the name of a bucket that exists. */
-static int judge_taken(struct bucket held, const struct bucket *ordered, const char **ret_why)
+static int judge_taken(struct bucket held, const struct wire_bucket_request *order,
+                       const char **ret_why)
 {
+    const struct bucket *ordered = &order->bucket;
+
+    if (bucket_scheme(held.id) != scheme_of(order))
+        return refuse("a bucket of this name exists and is cut in another way, and a bucket's --by "
+                      "cannot be changed: choose another name",
+                      ret_why);
     if (held.kind != ordered->kind)
         return refuse(held.kind == BUCKET_STRONG
                           ? "a bucket of this name exists and is strong, and a bucket's kind "
@@ -143,15 +161,19 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 {
     int at = find_ordered(ring, order);
 
-    if (at < 0 && order->order == BUCKET_CREATE)
+    if (order->order == BUCKET_CREATE_OWN &&
+        (order->layout->scheme < SCHEME_RANGE || order->layout->scheme > SCHEME_HASH))
+        return refuse("this node knows --by range, --by list and --by hash", ret_why);
+    if (at < 0 && creates(order))
         return judge_new(ring, ret_why);
     if (at < 0)
-        return order->order == BUCKET_DROP && bucket_ids_have(ring->dropped, order->bucket.id)
+        return order->order == BUCKET_DROP && buckets_has_dropped(ring, order->bucket.id)
                    ? 0
                    : -ERR_UNKNOWN_BUCKET;
     switch (order->order) {
     case BUCKET_CREATE:
-        return judge_taken(wire_ring_bucket(ring, (size_t)at), &order->bucket, ret_why);
+    case BUCKET_CREATE_OWN:
+        return judge_taken(wire_ring_bucket(ring, (size_t)at), order, ret_why);
     case BUCKET_SET:
         return wire_ring_bucket(ring, (size_t)at).ttl_ms == order->bucket.ttl_ms
                    ? 0
@@ -160,7 +182,6 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;
-    case BUCKET_CREATE_OWN:
     case BUCKET_LIST:
     case BUCKET_FIND:
         break;
@@ -170,6 +191,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 
 uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
+    if (order->order == BUCKET_CREATE_OWN)
+        return LEVEL_PARTITIONS;
     return order->order == BUCKET_CREATE ? level_of_kind(order->bucket.kind) : LEVEL_BUCKETS;
 }
 
@@ -181,11 +204,18 @@ int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request
     return r == BUCKETS_TO_CHANGE && ring->level < buckets_order_level(order) ? -ERR_LEVEL_LOW : r;
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    const struct bucket *x = a, *y = b;
+
+    return (x->id > y->id) - (x->id < y->id);
+}
+
 int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
                    struct arena *arena, uint32_t *ret_id)
 {
     int at = find_ordered(ring, order);
-    uint32_t id = at < 0 ? buckets_next_id(ring) : ring->buckets[at];
+    uint32_t id = at < 0 ? bucket_id(scheme_of(order), buckets_next_id(ring)) : ring->buckets[at];
     struct bucket *list = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*list));
     uint32_t *ids = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*ids));
     uint32_t *dropped = arena_alloc(arena, 2 * (ring->dropped.n + 1) * sizeof(*dropped));
@@ -203,9 +233,10 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
                                     .name = order->bucket.name,
                                     .ttl_ms = order->bucket.ttl_ms};
     else if (order->order == BUCKET_DROP)
-        ring->dropped = bucket_ids_add(ring->dropped, id, dropped);
+        ring->dropped = bucket_ids_add(ring->dropped, bucket_number(id), dropped);
     else
         list[at].ttl_ms = order->bucket.ttl_ms;
+    qsort(list, n, sizeof(*list), compare_ids);
     for (size_t i = 0; i < n; i++)
         ids[i] = list[i].id;
     ring->buckets = ids;

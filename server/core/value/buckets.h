@@ -8,7 +8,11 @@
 bool buckets_are_sound(const struct wire_ring *ring);
 /* The index of the bucket with this id, or -1. */
 int buckets_find(const struct wire_ring *ring, uint32_t id);
-/* The id that the next bucket will get. */
+static inline bool buckets_has_dropped(const struct wire_ring *ring, uint32_t id)
+{
+    return bucket_ids_have(ring->dropped, bucket_number(id));
+}
+/* The number that the next bucket will get. */
 uint32_t buckets_next_id(const struct wire_ring *ring);
 /* Checks whether the buckets of `next` may follow those of `held`. NULL if so, else the reason. */
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next);
@@ -24,7 +28,8 @@ uint32_t buckets_order_level(const struct wire_bucket_request *order);
 int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request *order,
                   const char **ret_why);
 /* Carries out an order that was judged BUCKETS_TO_CHANGE, with arrays in the arena; the name is
- * borrowed from the order. *ret_id: the bucket concerned. 0 or -ERR_NO_MEMORY. */
+ * borrowed from the order. *ret_id: the bucket concerned. 0 or -ERR_NO_MEMORY. For a bucket with
+ * partitions of its own, ../placement/partitions.h calls both and does the rest. */
 int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
                    struct arena *arena, uint32_t *ret_id);
 

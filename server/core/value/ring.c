@@ -670,7 +670,7 @@ bool ring_has_bucket(const struct ring *ring, uint32_t bucket)
 
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket)
 {
-    return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);
+    return bucket != BUCKET_DEFAULT && buckets_has_dropped(&ring->wire, bucket);
 }
 
 bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket)

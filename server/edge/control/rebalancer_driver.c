@@ -74,6 +74,8 @@ static void carry_out(struct rebalancer_driver *j)
         case REBALANCER_MARK:
             begin_mark(j, e->level);
             break;
+        case REBALANCER_ASK_WORKERS:
+            break;
         case REBALANCER_DONE:
             j->on_done(c, e);
             break;

@@ -132,6 +132,9 @@ static void run_effect(struct rig *rig, uint32_t n, const struct rebalancer_effe
         assert_int_equal(node->marking, 0);
         node->marking = e->level;
         break;
+    case REBALANCER_ASK_WORKERS:
+        node->asks_workers = true;
+        break;
     case REBALANCER_DONE:
         node->done = true;
         node->error = e->error;

@@ -22,11 +22,12 @@ struct node {
     bool asked, is_read; /* the register, and it has not answered */
     struct buf wanted;
     struct fill_permit permit;
-    uint32_t knows;   /* levels up to this one */
-    uint32_t marking; /* the directory, for this level; 0: not now */
-    uint32_t marked;  /* it is, for this one */
-    uint32_t n_marks; /* times that the mark was written */
-    int refuses;      /* the disk: with this error; 0: it does not */
+    uint32_t knows;    /* levels up to this one */
+    uint32_t marking;  /* the directory, for this level; 0: not now */
+    bool asks_workers; /* a REBALANCER_ASK_WORKERS has not been answered */
+    uint32_t marked;   /* it is, for this one */
+    uint32_t n_marks;  /* times that the mark was written */
+    int refuses;       /* the disk: with this error; 0: it does not */
     /* Of the last order. */
     bool done;
     int error;

@@ -1,0 +1,366 @@
+/* cuts: see cuts.h. */
+#include "server/core/placement/cuts.h"
+
+#include "proto/bytes.h"
+#include "proto/chars.h"
+#include "proto/order_words.h"
+#include "server/core/value/buckets.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define HASHES (1u << ORDER_HASH_BITS)
+
+/* ---- words --------------------------------------------------------------------------------- */
+
+int cuts_refuse(char why[CUTS_WHY_BYTES], const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(why, CUTS_WHY_BYTES, format, args);
+    va_end(args);
+    return -ERR_REFUSED;
+}
+
+static void show(struct cuts_text *t, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++) {
+        uint8_t c = bytes.data[i];
+
+        if (strlen(t->s) + sizeof("\\xff...") > sizeof(t->s)) {
+            chars_append(t->s, sizeof(t->s), "...");
+            return;
+        }
+        chars_append(t->s, sizeof(t->s), c >= ' ' && c <= '~' && c != '\\' ? "%c" : "\\x%02x", c);
+    }
+}
+
+struct cuts_text cuts_show(struct slice bytes)
+{
+    struct cuts_text t = {0};
+
+    show(&t, bytes);
+    return t;
+}
+
+static struct cuts_text name_of(const struct wire_ring *ring, uint32_t bucket)
+{
+    return cuts_show(wire_ring_bucket(ring, (size_t)buckets_find(ring, bucket)).name);
+}
+
+struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut)
+{
+    struct cuts_text t = name_of(ring, cut.bucket);
+    uint8_t words[ORDER_WORDS_BYTES];
+
+    show(&t, slice_str(" "));
+    show(&t, order_words(bucket_scheme(cut.bucket), cut.low, cut.high, words));
+    return t;
+}
+
+/* What stands before the zero byte of a bound, or all of it. */
+static struct slice part_of(struct slice bound)
+{
+    const uint8_t *zero = bound.len ? memchr(bound.data, 0, bound.len) : NULL;
+
+    return zero ? slice_of(bound.data, (size_t)(zero - bound.data)) : bound;
+}
+
+/* True if all keys of the interval have the same first part. */
+static bool is_one_part(struct cut cut)
+{
+    struct slice part = part_of(cut.low);
+
+    if (bucket_scheme(cut.bucket) != SCHEME_LIST)
+        return bucket_scheme(cut.bucket) == SCHEME_HASH;
+    return part.len < cut.low.len && cut.high.len > part.len && slice_begins(cut.high, part) &&
+           (cut.high.data[part.len] == 0 ||
+            (cut.high.data[part.len] == 1 && cut.high.len == part.len + 1));
+}
+
+/* A name's characters need no quotes in a shell. */
+struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index)
+{
+    struct cut cut = cuts_at(ring, index);
+    struct cuts_text t = name_of(ring, cut.bucket);
+    struct slice part = part_of(cut.low);
+    bool is_range = bucket_scheme(cut.bucket) == SCHEME_RANGE;
+
+    if (is_one_part(cut) && bucket_name_is_valid(part) && cut.low.len == part.len + 1 &&
+        cut.high.len == part.len + 1) {
+        chars_append(t.s, sizeof(t.s), " %s", cuts_show(part).s);
+    } else if (is_range && cut.low.len + cut.high.len <= LIMIT_NAME_BYTES &&
+               (!cut.low.len || bucket_name_is_valid(cut.low)) &&
+               (!cut.high.len || bucket_name_is_valid(cut.high))) {
+        chars_append(t.s, sizeof(t.s), "%s%s%s%s", cut.low.len ? " --start " : "",
+                     cuts_show(cut.low).s, cut.high.len ? " --end " : "", cuts_show(cut.high).s);
+    } else {
+        chars_append(t.s, sizeof(t.s), " --partition %u", ring->bounds[index].partition);
+    }
+    return t;
+}
+
+/* ---- bounds -------------------------------------------------------------------------------- */
+
+void cuts_add(struct cuts *map, struct wire_bound bound)
+{
+    if (map->n && map->bounds[map->n - 1].bucket == bound.bucket &&
+        slice_equal(map->bounds[map->n - 1].low, bound.low))
+        map->n--;
+    if (!map->n || map->bounds[map->n - 1].bucket != bound.bucket ||
+        map->bounds[map->n - 1].partition || bound.partition)
+        map->bounds[map->n++] = bound;
+}
+
+/* The part, and behind it the n low bytes of `tail`. */
+static int join(struct slice part, uint32_t tail, unsigned int n, struct arena *arena,
+                struct slice *ret)
+{
+    uint8_t *bytes = arena_alloc(arena, part.len + n);
+
+    if (!bytes)
+        return -ERR_NO_MEMORY;
+    bytes_put_be(slice_put(bytes, part), tail, n);
+    *ret = slice_of(bytes, part.len + n);
+    return 0;
+}
+
+/* The hash at which a bound lies within its first part; `otherwise` if it names none. */
+static uint32_t hash_of(struct slice bound, uint32_t otherwise)
+{
+    size_t at = part_of(bound).len + 1;
+
+    return bound.len == at + ORDER_HASH_BYTES
+               ? (uint32_t)bytes_get_be(bound.data + at, ORDER_HASH_BYTES)
+               : otherwise;
+}
+
+int cuts_add_parts(struct cuts *map, struct cut cut, uint32_t n_parts, struct arena *arena,
+                   char why[CUTS_WHY_BYTES])
+{
+    struct wire_bound bound = {.bucket = cut.bucket, .low = cut.low, .partition = CUTS_NEW};
+    uint32_t first = hash_of(cut.low, 0), width = hash_of(cut.high, HASHES) - first;
+
+    if (n_parts > 1 && !is_one_part(cut))
+        return cuts_refuse(why, "--parts cuts one first part of a list bucket, or a hash bucket, "
+                                "by hash: name one first part, or leave --parts out");
+    if (n_parts > 1 && n_parts > width)
+        return cuts_refuse(why, "these keys have only %u hashes: ask for fewer --parts", width);
+    cuts_add(map, bound);
+    for (uint64_t i = 1; i < n_parts; i++) {
+        if (join(part_of(cut.low), first + (uint32_t)(i * width / n_parts), 1 + ORDER_HASH_BYTES,
+                 arena, &bound.low) < 0)
+            return -ERR_NO_MEMORY;
+        cuts_add(map, bound);
+    }
+    return 0;
+}
+
+/* The bound in front of a key of a range bucket, or of a first part, that was typed. */
+static int bound_of(uint32_t bucket, struct slice typed, struct arena *arena, struct slice *ret,
+                    char why[CUTS_WHY_BYTES])
+{
+    bool is_list = bucket_scheme(bucket) == SCHEME_LIST;
+    size_t most = is_list ? LIMIT_FIRST_PART_BYTES : LIMIT_KEY_BYTES;
+
+    if (typed.len == 0)
+        return cuts_refuse(why, "a bound is empty: write them like g,n,t");
+    if (typed.len > most || part_of(typed).len < typed.len)
+        return cuts_refuse(why, "`%s` is no %s: that has at most %zu bytes, and no zero byte",
+                           cuts_show(typed).s, is_list ? "first part" : "key of a range bucket",
+                           most);
+    if (is_list && order_first_part(bucket, typed).len < typed.len)
+        return cuts_refuse(why,
+                           "`%s` is no first part, since that ends before the first ':': "
+                           "type `%s`",
+                           cuts_show(typed).s, cuts_show(order_first_part(bucket, typed)).s);
+    return join(typed, 0, is_list, arena, ret);
+}
+
+/* ---- a new bucket -------------------------------------------------------------------------- */
+
+/* A bound of --at, or the interval of a listed first part. */
+static int compare_cuts(const void *a, const void *b)
+{
+    const struct cut *x = a, *y = b;
+    int order = slice_compare(x->low, y->low);
+
+    return order ? order : slice_compare(x->high, y->high);
+}
+
+static int check_layout(const struct wire_layout *l, char why[CUTS_WHY_BYTES])
+{
+    if (l->scheme != SCHEME_LIST && (l->n_listed || l->only_listed))
+        return cuts_refuse(why, "--listed and --only-listed go with --by list");
+    if (l->scheme == SCHEME_HASH && l->n_at)
+        return cuts_refuse(why, "a hash bucket is not cut at keys: use --parts N, or --by range");
+    if (l->scheme == SCHEME_RANGE && l->parts)
+        return cuts_refuse(why, "a range bucket is cut at keys, as in --at g,n,t: --parts goes "
+                                "with --by list and --by hash");
+    if (l->scheme == SCHEME_LIST && l->parts > 1 && !l->n_listed)
+        return cuts_refuse(why, "--parts cuts each listed first part: name some, as in --listed "
+                                "eu,us");
+    if (l->only_listed && l->n_at)
+        return cuts_refuse(why, "--only-listed closes all that --at would cut: leave one out");
+    if ((l->n_listed + (l->scheme == SCHEME_HASH)) * (uint64_t)l->parts > LIMIT_PARTITIONS_MAX)
+        return cuts_refuse(why, "a cluster has at most %u partitions: ask for fewer --parts",
+                           LIMIT_PARTITIONS_MAX);
+    return 0;
+}
+
+static int list_cuts(const struct wire_layout *l, uint32_t bucket, struct arena *arena,
+                     struct cut *list, char why[CUTS_WHY_BYTES])
+{
+    size_t n = l->n_at + l->n_listed;
+    int r = 0;
+
+    for (size_t i = 0; i < n && r == 0; i++) {
+        struct slice typed = i < l->n_at ? l->at[i] : l->listed[i - l->n_at];
+
+        list[i] = (struct cut){.bucket = bucket};
+        r = bound_of(bucket, typed, arena, &list[i].low, why);
+        if (r == 0 && i >= l->n_at)
+            r = join(typed, 1, 1, arena, &list[i].high);
+    }
+    if (r < 0)
+        return r;
+    qsort(list, n, sizeof(*list), compare_cuts);
+    for (size_t i = 1; i < n; i++)
+        if (compare_cuts(&list[i - 1], &list[i]) == 0)
+            return cuts_refuse(why, "`%s` is named twice: name it once",
+                               cuts_show(part_of(list[i].low)).s);
+    return 0;
+}
+
+int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct arena *arena,
+                   struct cuts *ret, char why[CUTS_WHY_BYTES])
+{
+    struct wire_bound other = {.bucket = bucket, .partition = layout->only_listed ? 0 : CUTS_NEW};
+    size_t n = layout->n_at + layout->n_listed;
+    struct cuts map = {0};
+    struct cut *list;
+    int r = check_layout(layout, why);
+
+    if (r < 0)
+        return r;
+    list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    map.bounds = arena_alloc(arena, (2 * n + 1 + (layout->n_listed + 1) * layout->parts) *
+                                        sizeof(*map.bounds));
+    if (!list || !map.bounds)
+        return -ERR_NO_MEMORY;
+    r = list_cuts(layout, bucket, arena, list, why);
+    cuts_add(&map, other);
+    if (r == 0 && layout->scheme == SCHEME_HASH)
+        r = cuts_add_parts(&map, (struct cut){.bucket = bucket}, layout->parts, arena, why);
+    for (size_t i = 0; i < n && r == 0; i++) {
+        if (list[i].high.len)
+            r = cuts_add_parts(&map, list[i], layout->parts, arena, why);
+        other.low = list[i].high.len ? list[i].high : list[i].low;
+        cuts_add(&map, other);
+    }
+    if (r == 0)
+        *ret = map;
+    return r;
+}
+
+/* ---- keys of a bucket that exists ---------------------------------------------------------- */
+
+struct cut cuts_at(const struct wire_ring *ring, size_t index)
+{
+    return (struct cut){ring->bounds[index].bucket, ring->bounds[index].low,
+                        wire_bounds_high(ring->bounds, ring->n_bounds, index)};
+}
+
+size_t cuts_find(const struct wire_ring *ring, struct cut cut, size_t *ret_first)
+{
+    size_t end = wire_bounds_find(ring->bounds, ring->n_bounds, cut.bucket, cut.low);
+
+    *ret_first = end;
+    while (end < ring->n_bounds && ring->bounds[end].bucket == cut.bucket &&
+           (!cut.high.len || slice_compare(ring->bounds[end].low, cut.high) < 0))
+        end++;
+    return end;
+}
+
+static int cut_of_number(const struct wire_ring *ring, const struct wire_keys *keys,
+                         struct cut *ret, char why[CUTS_WHY_BYTES])
+{
+    for (size_t i = 0; i < ring->n_bounds; i++)
+        if (ring->bounds[i].bucket == keys->bucket &&
+            ring->bounds[i].partition == keys->partition) {
+            *ret = cuts_at(ring, i);
+            return 0;
+        }
+    return cuts_refuse(why,
+                       "the bucket has no partition %u: `quoit admin partitions %s` lists them",
+                       keys->partition, name_of(ring, keys->bucket).s);
+}
+
+static int cut_of_prefix(struct slice prefix, struct arena *arena, struct cut *ret,
+                         char why[CUTS_WHY_BYTES])
+{
+    int r = bound_of(ret->bucket, prefix, arena, &ret->low, why);
+    uint8_t *end = r == 0 ? arena_alloc(arena, ret->low.len) : NULL;
+
+    if (!end)
+        return r < 0 ? r : -ERR_NO_MEMORY;
+    ret->high = range_prefix_end(ret->low, end);
+    return 0;
+}
+
+static int cut_of_ends(const struct wire_keys *keys, struct arena *arena, struct cut *ret,
+                       char why[CUTS_WHY_BYTES])
+{
+    int r = keys->start.len ? bound_of(keys->bucket, keys->start, arena, &ret->low, why) : 0;
+
+    if (r == 0 && keys->end.len)
+        r = bound_of(keys->bucket, keys->end, arena, &ret->high, why);
+    if (r == 0 && keys->end.len && slice_compare(ret->low, ret->high) >= 0)
+        return cuts_refuse(why, "--end is excluded, and must lie behind --start: no key is named");
+    return r;
+}
+
+int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, struct arena *arena,
+                 struct cut *ret, char why[CUTS_WHY_BYTES])
+{
+    bool has_ends = keys->start.len || keys->end.len;
+
+    *ret = (struct cut){.bucket = keys->bucket};
+    if (buckets_find(ring, keys->bucket) < 0)
+        return cuts_refuse(why, "there is no such bucket: `quoit admin bucket list` lists them");
+    if (!bucket_is_own(keys->bucket))
+        return cuts_refuse(why,
+                           "the bucket %s lies on the shared ring, and has no partitions of its "
+                           "own: create one with --by range, --by list or --by hash",
+                           name_of(ring, keys->bucket).s);
+    if ((keys->prefix.len > 0) + has_ends + (keys->partition > 0) > 1)
+        return cuts_refuse(why, "name the keys in one way: by a prefix, by --start and --end, or "
+                                "by --partition");
+    if (keys->partition)
+        return cut_of_number(ring, keys, ret, why);
+    if (bucket_scheme(keys->bucket) == SCHEME_HASH && (keys->prefix.len || has_ends))
+        return cuts_refuse(why,
+                           "the keys of a hash bucket lie in all its partitions: name one with "
+                           "--partition N, which `quoit admin partitions %s` lists",
+                           name_of(ring, keys->bucket).s);
+    return keys->prefix.len ? cut_of_prefix(keys->prefix, arena, ret, why)
+                            : cut_of_ends(keys, arena, ret, why);
+}
+
+int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *verb,
+                     char why[CUTS_WHY_BYTES])
+{
+    size_t at, last = cuts_find(ring, cut, &at) - 1;
+
+    if (!ring->bounds[at].partition || slice_equal(ring->bounds[at].low, cut.low)) {
+        at = last;
+        if (!ring->bounds[at].partition || slice_equal(cuts_at(ring, at).high, cut.high))
+            return 0;
+    }
+    return cuts_refuse(why,
+                       "only whole partitions can be %s, and these keys are a part of the "
+                       "partition %s. To name all of it, type: %s",
+                       verb, cuts_show_cut(ring, cuts_at(ring, at)).s, cuts_show_keys(ring, at).s);
+}

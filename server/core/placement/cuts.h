@@ -1,0 +1,68 @@
+/* cuts: turns what an operator has typed into order keys (proto/order.h). Pure.
+ *
+ *     range   a bound is the key that was typed
+ *     list    the first part V spans [V 0, V 1); its parts begin at V 0 and three bytes of hash
+ *     hash    one span of hashes, cut in the same way
+ *
+ * A function that judges input returns 0, -ERR_NO_MEMORY, or -ERR_REFUSED with a sentence in `why`
+ * that says what to type. Results lie in the arena, or are borrowed from the input.
+ */
+#ifndef QUOIT_CORE_CUTS_H
+#define QUOIT_CORE_CUTS_H
+
+#include "proto/wire.h"
+
+#define CUTS_WHY_BYTES LIMIT_ERROR_TEXT_BYTES
+/* In place of a partition's number: the interval is to get a new one. */
+#define CUTS_NEW UINT32_MAX
+
+/* An interval of one bucket's order keys. An empty `high` is the bucket's end. */
+struct cut {
+    uint32_t bucket;
+    struct slice low, high;
+};
+
+/* A map while it is being written. */
+struct cuts {
+    struct wire_bound *bounds; /* the caller has made room */
+    size_t n;
+};
+
+/* Appends a bound. It takes the place of an equal one, and two closed intervals become one. */
+void cuts_add(struct cuts *map, struct wire_bound bound);
+/* Appends the bounds of n_parts new partitions that share the interval. With more than one, it must
+ * lie within one first part. */
+int cuts_add_parts(struct cuts *map, struct cut cut, uint32_t n_parts, struct arena *arena,
+                   char why[CUTS_WHY_BYTES]);
+
+/* The map of a new bucket, whose id has the layout's scheme. */
+int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct arena *arena,
+                   struct cuts *ret, char why[CUTS_WHY_BYTES]);
+/* The interval that `keys` names. */
+int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, struct arena *arena,
+                 struct cut *ret, char why[CUTS_WHY_BYTES]);
+
+/* The interval of ring->bounds[index]. */
+struct cut cuts_at(const struct wire_ring *ring, size_t index);
+/* The bounds whose intervals overlap the cut: those from *ret_first to below the result. */
+size_t cuts_find(const struct wire_ring *ring, struct cut cut, size_t *ret_first);
+/* Refuses a cut that begins or ends within a partition. verb: "dropped" or "pinned". */
+int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *verb,
+                     char why[CUTS_WHY_BYTES]);
+
+/* Printable ASCII for a sentence. What is too long ends with "...". */
+struct cuts_text {
+    char s[200];
+};
+
+struct cuts_text cuts_show(struct slice bytes);
+/* "users eu 2/4" */
+struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut);
+/* The words by which a command names the interval of ring->bounds[index]: "users eu", or "orders
+ * --partition 1030". */
+struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index);
+/* Writes the sentence, and returns -ERR_REFUSED. */
+__attribute__((format(printf, 2, 3))) int cuts_refuse(char why[CUTS_WHY_BYTES], const char *format,
+                                                      ...);
+
+#endif

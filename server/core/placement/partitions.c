@@ -1,0 +1,594 @@
+/* partitions: see partitions.h.
+ *
+ * Create, drop and open each write a new map, in which CUTS_NEW stands for the partitions to be
+ * born. take_map then makes the table agree with that map.
+ */
+#include "server/core/placement/partitions.h"
+
+#include "proto/number.h"
+#include "server/core/placement/spread.h"
+#include "server/core/value/buckets.h"
+
+#include <stdio.h>
+
+/* The arrays of the ring, while they are changed. */
+struct table {
+    struct wire_row *rows;
+    uint32_t *fence, *primary, *member, *state;
+    uint64_t *incarnation;
+};
+
+static void *zeroed(struct arena *arena, size_t n, size_t size)
+{
+    void *array = arena_alloc(arena, (n + 1) * size);
+
+    return array ? memset(array, 0, n * size) : NULL;
+}
+
+static struct wire_row *own_rows(struct partitions_edit *e, size_t n_more)
+{
+    struct wire_row *rows = zeroed(e->arena, e->ring->n_rows + n_more, sizeof(*rows));
+
+    for (size_t i = 0; rows && i < e->ring->n_rows; i++)
+        rows[i] = e->ring->rows[i];
+    if (rows)
+        e->ring->rows = rows;
+    return rows;
+}
+
+/* Copies the table, with room for more rows, and with at least n_slots columns. */
+static int own_table(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t)
+{
+    struct wire_ring *w = e->ring, old = *w;
+    size_t n = old.n_partitions + n_more;
+
+    w->n_slots = n_slots > old.n_slots ? n_slots : old.n_slots;
+    t->rows = own_rows(e, n_more);
+    w->fence = t->fence = zeroed(e->arena, n, sizeof(uint32_t));
+    w->primary = t->primary = zeroed(e->arena, n, sizeof(uint32_t));
+    w->slot_member = t->member = zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
+    w->slot_state = t->state = zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
+    w->slot_incarnation = t->incarnation = zeroed(e->arena, n * w->n_slots, sizeof(uint64_t));
+    if (!t->rows || !t->fence || !t->primary || !t->member || !t->state || !t->incarnation)
+        return -ERR_NO_MEMORY;
+    memcpy(t->fence, old.fence, old.n_partitions * sizeof(uint32_t));
+    memcpy(t->primary, old.primary, old.n_partitions * sizeof(uint32_t));
+    for (size_t k = 0; k < (size_t)old.n_partitions * old.n_slots; k++) {
+        size_t at = k / old.n_slots * w->n_slots + k % old.n_slots;
+
+        t->member[at] = old.slot_member[k];
+        t->state[at] = old.slot_state[k];
+        t->incarnation[at] = old.slot_incarnation[k];
+    }
+    return 0;
+}
+
+/* ---- what was ordered ---------------------------------------------------------------------- */
+
+static int check_tag(struct partitions_edit *e, struct slice tag)
+{
+    if (wire_tag_is_valid(tag))
+        return 0;
+    return cuts_refuse(e->why,
+                       "`%s` is no tag: a tag has 1 to %u letters, digits, '-', '_' and '.', "
+                       "begins with a letter or a digit, and is not `any`",
+                       cuts_show(tag).s, LIMIT_TAG_BYTES);
+}
+
+/* Sets those of tag and replicas that were named. */
+static int take_wishes(struct partitions_edit *e, struct slice tag, uint32_t n_replicas,
+                       struct wire_row *row)
+{
+    if (n_replicas > LIMIT_REPLICAS_MAX)
+        return cuts_refuse(e->why, "--replicas is at most %u", LIMIT_REPLICAS_MAX);
+    if (n_replicas)
+        row->n_replicas = n_replicas;
+    if (slice_equal(tag, slice_str("any")))
+        row->tag = (struct slice){0};
+    else if (tag.len)
+        row->tag = tag;
+    return row->tag.len ? check_tag(e, row->tag) : 0;
+}
+
+/* The slots with which a partition like this is born, or -ERR_REFUSED. */
+static int count_seats(struct partitions_edit *e, const struct wire_row *like)
+{
+    const struct wire_ring *w = e->ring;
+    uint32_t n_wanted = like->n_replicas ? like->n_replicas : w->n_replicas;
+    uint32_t n_fit = spread_n_fit(w->members, w->n_members, like->tag);
+    uint32_t n_needed = spread_n_needed(w->members, w->n_members, n_wanted);
+
+    if (n_fit == 0 && like->tag.len == 0)
+        return cuts_refuse(e->why, "all nodes hold only what is pinned to them: add --on TAG");
+    if (like->tag.len == 0 || (n_fit >= n_needed && n_fit > 0))
+        return (int)min_u32(n_fit, n_wanted);
+    return cuts_refuse(e->why,
+                       "%u %s the tag %s, and %u %s needed, one for each replica: `quoit admin tag "
+                       "NODE %s` gives it to a node%s",
+                       n_fit, n_fit == 1 ? "node has" : "nodes have", cuts_show(like->tag).s,
+                       n_needed, n_needed == 1 ? "is" : "are", cuts_show(like->tag).s,
+                       n_fit ? ", or ask for fewer --replicas" : "");
+}
+
+/* ---- rows that end ------------------------------------------------------------------------- */
+
+static int end_steps(struct partitions_edit *e)
+{
+    struct wire_ring *w = e->ring;
+    struct wire_step *steps = zeroed(e->arena, w->n_steps, sizeof(*steps));
+    size_t n = 0;
+
+    if (!steps)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < w->n_steps; i++)
+        if (wire_ring_replicas(w, w->steps[i].partition) > 0)
+            steps[n++] = w->steps[i];
+    w->steps = steps;
+    w->n_steps = n;
+    return 0;
+}
+
+static void free_row(struct wire_ring *w, struct table *t, uint32_t partition)
+{
+    struct wire_row *row = &t->rows[partition - wire_ring_n_shared(w)];
+
+    *row = (struct wire_row){.band = row->band};
+    t->fence[partition]++;
+    t->primary[partition] = 0;
+    for (size_t at = (size_t)partition * w->n_slots; at < (partition + 1ull) * w->n_slots; at++) {
+        t->member[at] = 0;
+        t->state[at] = SLOT_NONE;
+        t->incarnation[at] = 0;
+    }
+}
+
+/* Frees the rows of the interval, which must be whole. is_gone: the bucket keeps no bound. */
+static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
+{
+    struct wire_ring *w = e->ring;
+    struct cuts map = {.bounds = zeroed(e->arena, w->n_bounds, sizeof(*map.bounds))};
+    size_t first, end = cuts_find(w, cut, &first);
+    struct table t;
+
+    if (!map.bounds || own_table(e, 0, 0, &t) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < w->n_bounds; i++) {
+        struct wire_bound bound = w->bounds[i];
+        bool is_hit = i >= first && i < end;
+
+        if (is_hit && bound.partition) {
+            free_row(w, &t, bound.partition);
+            bound.partition = 0;
+        }
+        if (!is_hit || !is_gone)
+            cuts_add(&map, bound);
+    }
+    w->bounds = map.bounds;
+    w->n_bounds = map.n;
+    return end_steps(e);
+}
+
+int partitions_drop(struct partitions_edit *e, struct cut cut)
+{
+    int r = cuts_check_whole(e->ring, cut, "dropped", e->why);
+
+    return r < 0 ? r : close_cut(e, cut, false);
+}
+
+/* ---- rows that are born -------------------------------------------------------------------- */
+
+static int check_limits(struct partitions_edit *e, struct cuts map, size_t n_new)
+{
+    const struct wire_ring *w = e->ring;
+    size_t n_left = LIMIT_PARTITIONS_MAX - w->n_partitions, n_bytes = 0;
+
+    for (size_t i = 0; i < w->n_rows; i++)
+        n_left += w->rows[i].area == 0;
+    for (size_t i = 0; i < map.n; i++)
+        n_bytes += map.bounds[i].low.len;
+    if (n_new > n_left)
+        return cuts_refuse(e->why,
+                           "this needs %zu more of a cluster's %u partitions, and %zu are left: "
+                           "ask for fewer, or drop some first",
+                           n_new, LIMIT_PARTITIONS_MAX, n_left);
+    if (n_bytes > LIMIT_BOUNDS_BYTES || map.n > LIMIT_BOUNDS_MAX)
+        return cuts_refuse(e->why,
+                           "the bounds of all buckets would have more than %u bytes: use fewer or "
+                           "shorter ones",
+                           LIMIT_BOUNDS_BYTES);
+    if (w->next_area + n_new >= 1u << ORDER_AREA_BITS)
+        return cuts_refuse(e->why, "the cluster has used up its numbers for new partitions");
+    return 0;
+}
+
+/* The index of a free row in the least used band. It is a new row if none is free. */
+static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_in_band,
+                       size_t *n_free)
+{
+    size_t best = w->n_rows;
+    uint32_t band = 0;
+
+    for (size_t i = 0; *n_free > 0 && i < w->n_rows; i++)
+        if (t->rows[i].area == 0 &&
+            (best == w->n_rows || n_in_band[t->rows[i].band] < n_in_band[t->rows[best].band]))
+            best = i;
+    if (best < w->n_rows) {
+        --*n_free;
+        return best;
+    }
+    for (uint32_t b = 1; b < ORDER_BANDS; b++)
+        band = n_in_band[b] < n_in_band[band] ? b : band;
+    t->rows[best].band = band;
+    w->n_partitions++;
+    return w->n_rows++;
+}
+
+/* Gives each CUTS_NEW of the map a row like `like`, without slots. */
+static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, struct wire_row like)
+{
+    uint32_t n_in_band[ORDER_BANDS] = {0};
+    size_t n_free = 0;
+
+    for (size_t i = 0; i < w->n_rows; i++) {
+        n_in_band[t->rows[i].band] += t->rows[i].area != 0;
+        n_free += t->rows[i].area == 0;
+    }
+    w->next_area += w->next_area == 0;
+    for (struct wire_bound *b = map.bounds; b < map.bounds + map.n; b++) {
+        size_t i;
+
+        if (b->partition != CUTS_NEW)
+            continue;
+        i = take_row(w, t, n_in_band, &n_free);
+        like.band = t->rows[i].band;
+        like.area = w->next_area++;
+        t->rows[i] = like;
+        n_in_band[like.band]++;
+        b->partition = wire_ring_n_shared(w) + (uint32_t)i;
+        t->fence[b->partition]++;
+    }
+}
+
+/* Gives slots to the rows whose area is first_area or higher. The first of them is the primary: the
+ * member that had the fewest slots. */
+static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_area,
+                     uint32_t n_seats)
+{
+    struct wire_ring *w = e->ring;
+    size_t n_flat = (size_t)w->n_partitions * w->n_slots;
+    struct spread s = {.ring = w,
+                       .members = w->members,
+                       .n_members = w->n_members,
+                       .up = e->up,
+                       .table = zeroed(e->arena, n_flat, sizeof(uint32_t)),
+                       .n_slots = w->n_slots};
+    uint32_t bucket = 0;
+
+    if (!s.table)
+        return -ERR_NO_MEMORY;
+    for (size_t k = 0; k < n_flat; k++)
+        s.table[k] = t->state[k] == SLOT_READY ? t->member[k] : SPREAD_NONE;
+    spread_begin(&s);
+    for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++) {
+        if (!b->partition || wire_ring_row(w, b->partition)->area < first_area)
+            continue;
+        bucket = b->bucket;
+        for (uint32_t slot = 0; slot < n_seats; slot++) {
+            size_t at = (size_t)b->partition * w->n_slots + slot;
+
+            t->member[at] = spread_pick(&s, b);
+            t->state[at] = SLOT_READY;
+            t->incarnation[at] = w->next_incarnation++;
+            spread_set(&s, b, slot, t->member[at]);
+        }
+    }
+    if (bucket)
+        spread_primaries(&s, bucket, first_area, t->primary);
+    return 0;
+}
+
+static int take_map(struct partitions_edit *e, struct cuts map, struct wire_row like)
+{
+    uint32_t first_area = e->ring->next_area;
+    int n_seats = count_seats(e, &like), r;
+    size_t n_new = 0;
+    struct table t;
+
+    for (size_t i = 0; i < map.n; i++)
+        n_new += map.bounds[i].partition == CUTS_NEW;
+    r = n_seats < 0 ? n_seats : check_limits(e, map, n_new);
+    if (r == 0)
+        r = own_table(e, n_new, (uint32_t)n_seats, &t);
+    if (r < 0)
+        return r;
+    take_rows(e->ring, &t, map, like);
+    e->ring->bounds = map.bounds;
+    e->ring->n_bounds = map.n;
+    return seat_rows(e, &t, first_area, (uint32_t)n_seats);
+}
+
+/* Appends the bounds for a closed interval, of which all that lies in `cut` is opened. */
+static int add_opened(struct partitions_edit *e, struct cuts *map, struct cut closed,
+                      struct cut cut, uint32_t n_parts)
+{
+    bool ends_within =
+        cut.high.len && (!closed.high.len || slice_compare(cut.high, closed.high) < 0);
+    int r;
+
+    cuts_add(map, (struct wire_bound){.bucket = cut.bucket, .low = closed.low});
+    if (slice_compare(cut.low, closed.low) > 0)
+        closed.low = cut.low;
+    if (ends_within)
+        closed.high = cut.high;
+    r = cuts_add_parts(map, closed, n_parts, e->arena, e->why);
+    if (ends_within)
+        cuts_add(map, (struct wire_bound){.bucket = cut.bucket, .low = cut.high});
+    return r;
+}
+
+int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
+{
+    const struct wire_ring *w = e->ring;
+    struct wire_row like = {.waits_for = w->epoch};
+    size_t first, end = cuts_find(w, cut, &first), n_closed = 0;
+    int r = take_wishes(e, change->tag, change->replicas, &like);
+    struct cuts map = {0};
+
+    for (size_t i = first; i < end; i++)
+        n_closed += w->bounds[i].partition == 0;
+    if (r == 0)
+        r = check_limits(e, map, n_closed * change->parts);
+    if (r < 0 || n_closed == 0)
+        return r;
+    map.bounds = zeroed(e->arena, w->n_bounds + n_closed * change->parts + 2, sizeof(*map.bounds));
+    if (!map.bounds)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < w->n_bounds && r == 0; i++)
+        if (i >= first && i < end && w->bounds[i].partition == 0)
+            r = add_opened(e, &map, cuts_at(w, i), cut, change->parts);
+        else
+            cuts_add(&map, w->bounds[i]);
+    return r < 0 ? r : take_map(e, map, like);
+}
+
+/* ---- buckets ------------------------------------------------------------------------------- */
+
+static int read_layout(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket,
+                       struct cuts *ret_map, struct wire_row *ret_like)
+{
+    int r = cuts_of_layout(layout, bucket, e->arena, ret_map, e->why);
+
+    *ret_like = (struct wire_row){0};
+    return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, ret_like);
+}
+
+static int create(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket)
+{
+    const struct wire_ring *w = e->ring;
+    struct cuts own, map = {0};
+    struct wire_row like;
+    size_t at = 0;
+    int r = read_layout(e, layout, bucket, &own, &like);
+
+    if (r < 0)
+        return r;
+    map.bounds = zeroed(e->arena, w->n_bounds + own.n, sizeof(*map.bounds));
+    if (!map.bounds)
+        return -ERR_NO_MEMORY;
+    while (at < w->n_bounds && w->bounds[at].bucket < bucket)
+        cuts_add(&map, w->bounds[at++]);
+    for (size_t i = 0; i < own.n; i++)
+        cuts_add(&map, own.bounds[i]);
+    while (at < w->n_bounds)
+        cuts_add(&map, w->bounds[at++]);
+    return take_map(e, map, like);
+}
+
+int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
+                             uint32_t *ret_id)
+{
+    int r = buckets_change(e->ring, order, e->arena, ret_id);
+
+    if (r == 0 && order->order == BUCKET_CREATE_OWN)
+        return create(e, order->layout, *ret_id);
+    if (r == 0 && order->order == BUCKET_DROP && bucket_is_own(*ret_id))
+        return close_cut(e, (struct cut){.bucket = *ret_id}, true);
+    return r;
+}
+
+/* A repeated order: 0 if the bucket has the partitions that the layout would give it. */
+static int judge_taken(struct partitions_edit *e, const struct wire_bucket_request *order)
+{
+    const struct wire_ring *w = e->ring;
+    uint32_t bucket = w->buckets[wire_ring_find_bucket(w, order->bucket.name)];
+    size_t first, end = cuts_find(w, (struct cut){.bucket = bucket}, &first);
+    struct wire_row like;
+    struct cuts map;
+    int r = read_layout(e, order->layout, bucket, &map, &like);
+    bool is_same = r == 0 && map.n == end - first;
+
+    for (size_t i = 0; is_same && i < map.n; i++) {
+        const struct wire_bound *b = &w->bounds[first + i];
+        const struct wire_row *row = wire_ring_row(w, b->partition);
+
+        is_same = slice_equal(b->low, map.bounds[i].low) && !row == !map.bounds[i].partition &&
+                  (!row || (slice_equal(row->tag, like.tag) &&
+                            wire_ring_replicas(w, b->partition) ==
+                                (like.n_replicas ? like.n_replicas : w->n_replicas)));
+    }
+    if (r < 0 || is_same)
+        return r;
+    return cuts_refuse(e->why,
+                       "a bucket of this name exists, with other partitions: `quoit admin "
+                       "partitions %s` shows them",
+                       cuts_show(order->bucket.name).s);
+}
+
+int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_request *order)
+{
+    struct wire_ring *ring = e->ring, trial = *ring;
+    const char *why = "";
+    int r = buckets_judge(ring, order, &why);
+    uint32_t id;
+
+    snprintf(e->why, sizeof(e->why), "%s", why);
+    if (r < 0 || order->order != BUCKET_CREATE_OWN)
+        return r;
+    if (r == 0)
+        return judge_taken(e, order);
+    e->ring = &trial;
+    r = partitions_change_bucket(e, order, &id);
+    e->ring = ring;
+    return r < 0 ? r : BUCKETS_TO_CHANGE;
+}
+
+/* ---- pins and tags ------------------------------------------------------------------------- */
+
+static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row,
+                   const struct wire_change *change)
+{
+    uint32_t n_now = wire_ring_replicas(e->ring, e->ring->bounds[index].partition);
+    int r = take_wishes(e, change->tag, change->replicas, row);
+
+    if (r == 0 && change->replicas && change->replicas < n_now)
+        return cuts_refuse(e->why,
+                           "%s has %u replicas, and their number cannot fall: leave --replicas "
+                           "out, or copy the records to a new bucket",
+                           cuts_show_cut(e->ring, cuts_at(e->ring, index)).s, n_now);
+    return r;
+}
+
+int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
+{
+    const struct wire_ring *w = e->ring;
+    size_t first, end = cuts_find(w, cut, &first), n_pinned = 0;
+    int r = cuts_check_whole(w, cut, "pinned", e->why);
+    struct wire_row *rows = own_rows(e, 0);
+
+    if (!rows)
+        return -ERR_NO_MEMORY;
+    if (r == 0 && !change->tag.len && !change->replicas)
+        return cuts_refuse(e->why, "say where they belong: --on TAG, --on any, or --replicas N");
+    for (size_t i = first; i < end && r == 0; i++) {
+        if (w->bounds[i].partition == 0)
+            continue;
+        r = pin_row(e, i, &rows[w->bounds[i].partition - wire_ring_n_shared(w)], change);
+        n_pinned++;
+    }
+    if (r == 0 && n_pinned == 0)
+        return cuts_refuse(e->why, "these keys are closed, so there is nothing to pin: `quoit "
+                                   "admin partitions open` takes --on TAG too");
+    return r;
+}
+
+static bool is_named(const struct wire_change *change, struct slice tag)
+{
+    for (size_t i = 0; i < change->n_tags; i++)
+        if (slice_equal(change->tags[i], tag))
+            return true;
+    return false;
+}
+
+/* The lowest tag above `after` that the member is to have; empty: there is none. */
+static struct slice next_tag(const struct wire_member *member, const struct wire_change *change,
+                             struct slice after)
+{
+    bool is_untag = change->kind == CHANGE_UNTAG;
+    struct slice rest = member->tags, tag, best = {0};
+
+    if (is_untag && change->n_tags == 0 && !change->only)
+        return best;
+    while (!best.len && wire_tags_next(&rest, &tag))
+        if (slice_compare(tag, after) > 0 && !(is_untag && is_named(change, tag)))
+            best = tag;
+    for (size_t i = 0; !is_untag && i < change->n_tags; i++)
+        if (slice_compare(change->tags[i], after) > 0 &&
+            (!best.len || slice_compare(change->tags[i], best) < 0))
+            best = change->tags[i];
+    return best;
+}
+
+int partitions_tag(struct partitions_edit *e, struct wire_member *member,
+                   const struct wire_change *change)
+{
+    uint8_t *text = arena_alloc(e->arena, (size_t)LIMIT_TAGS_BYTES), *end = text;
+    struct slice tag = {0};
+    uint32_t n = 0;
+
+    if (!text)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < change->n_tags; i++)
+        if (check_tag(e, change->tags[i]) < 0)
+            return -ERR_REFUSED;
+    while ((tag = next_tag(member, change, tag)).len) {
+        if (n++ == LIMIT_TAGS_MAX)
+            return cuts_refuse(e->why, "a node has at most %u tags: remove one from %s first",
+                               LIMIT_TAGS_MAX, cuts_show(member->name).s);
+        end = slice_put(slice_put(end, slice_str(n > 1 ? "," : "")), tag);
+    }
+    if (change->kind == CHANGE_TAG && n == 0)
+        return cuts_refuse(e->why, "name a tag, as in `quoit admin tag %s eu`",
+                           cuts_show(member->name).s);
+    member->tags = slice_of(text, (size_t)(end - text));
+    member->is_only = n > 0 && (change->only ? change->kind == CHANGE_TAG : member->is_only);
+    return 0;
+}
+
+/* ---- the wait of opened rows --------------------------------------------------------------- */
+
+uint64_t partitions_awaited(const struct wire_ring *ring)
+{
+    uint64_t epoch = 0;
+
+    for (size_t i = 0; i < ring->n_rows; i++)
+        epoch = max_u64(epoch, ring->rows[i].waits_for);
+    return epoch;
+}
+
+/* Strong records may be stamped ahead of every clock. Other buckets get the clock alone, because a
+ * put that is stamped far ahead is refused. */
+int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *all)
+{
+    const struct wire_ring *w = e->ring;
+    struct wire_row *rows = own_rows(e, 0);
+
+    if (!rows)
+        return -ERR_NO_MEMORY;
+    for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++) {
+        struct wire_row *row = b->partition ? &rows[b->partition - wire_ring_n_shared(w)] : NULL;
+
+        if (!row || !row->waits_for || row->waits_for > all->epoch)
+            continue;
+        row->waits_for = 0;
+        row->born_hlc = all->hlc;
+        if (w->definitions[buckets_find(w, b->bucket)].kind == BUCKET_STRONG)
+            row->born_hlc = max_u64(all->hlc, all->high);
+    }
+    return 0;
+}
+
+/* ---- warnings ------------------------------------------------------------------------------ */
+
+void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS_WHY_BYTES])
+{
+    size_t first, end = cuts_find(ring, cut, &first);
+
+    ret[0] = '\0';
+    for (size_t i = first; i < end && !ret[0]; i++) {
+        const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
+
+        if (!row)
+            continue;
+        if (row->n_replicas && row->n_replicas < 3)
+            cuts_refuse(ret,
+                        "with %u %s a partition is unavailable while one of its nodes is down. If "
+                        "that node is lost for good, the partition must be dropped",
+                        row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
+        else if (row->tag.len && spread_n_fit(ring->members, ring->n_members, row->tag) <=
+                                     wire_ring_replicas(ring, ring->bounds[i].partition))
+            cuts_refuse(ret,
+                        "no node with the tag %s is to spare: one of them can be drained or "
+                        "replaced only once another node has that tag",
+                        cuts_show(row->tag).s);
+    }
+}

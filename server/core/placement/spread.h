@@ -1,0 +1,61 @@
+/* spread: which members hold the partitions that belong to buckets. Pure.
+ *
+ * claim.h needs equal partitions that any member may hold. These are unequal, and may be pinned to
+ * a tag. So their slots are placed one at a time. Of the members that may hold a partition, a slot
+ * goes to one:
+ *
+ *   1. in a zone that has the fewest of the partition's replicas;
+ *   2. that is up;
+ *   3. with the fewest slots of the partition's bucket, by weight;
+ *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
+ *
+ * Balancing counts slots and never bytes, so that a balanced table stays so while its data grows.
+ */
+#ifndef QUOIT_CORE_SPREAD_H
+#define QUOIT_CORE_SPREAD_H
+
+#include "proto/wire.h"
+
+#define SPREAD_NONE UINT32_MAX
+
+/* The caller sets the fields down to `bytes`, and calls spread_begin. */
+struct spread {
+    const struct wire_ring *ring; /* for its bounds and rows */
+    const struct wire_member *members;
+    size_t n_members;
+    const bool *up;  /* per member; NULL: all are */
+    uint32_t *table; /* [n_partitions * n_slots]: members, or SPREAD_NONE */
+    uint32_t n_slots;
+    const uint64_t *bytes; /* per partition; NULL: not known */
+
+    uint32_t bucket; /* that n_in_bucket counts */
+    struct spread_load {
+        uint32_t zone; /* the first member that is in the same zone */
+        uint32_t n_in_bucket, n_in_all;
+        uint64_t bytes;
+    } loads[LIMIT_MEMBERS_MAX];
+};
+
+/* True if the member may hold a partition that is pinned to `tag`; empty: one that is not pinned.
+ * Its weight is not looked at. */
+bool spread_fits(const struct wire_member *member, struct slice tag);
+/* The number of members that fit, and are not leaving. */
+uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struct slice tag);
+/* The number of such members that a new pin needs: one for each replica, as far as the cluster has
+ * members. */
+uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas);
+
+void spread_begin(struct spread *s);
+/* Gives a slot of the bound's partition to `member`, or empties it with SPREAD_NONE. */
+void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot, uint32_t member);
+/* The best member for a further slot of the bound's partition; SPREAD_NONE: none is left. */
+uint32_t spread_pick(struct spread *s, const struct wire_bound *bound);
+/* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
+ * or does not fit are left as they are. */
+void spread_balance(struct spread *s);
+/* Evens out a bucket's primaries, by changing those of the partitions whose area is first_area or
+ * higher. primary: per partition a slot that has a member. It needs no spread_begin. */
+void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,
+                      uint32_t *primary);
+
+#endif

@@ -1,0 +1,173 @@
+/* rebalancer_open: ends the wait of partitions that were opened.
+ *
+ * A node that has not heard of an open answers that the keys are closed and empty, or even uses the
+ * partitions that were dropped. So the new partitions take no write until every node has heard:
+ *
+ *   the driver                             each member of the ring, the driver included
+ *    |-- REACH (the epoch waited for) ------>|   repeated until it has answered
+ *    |                                       |   asks its workers for their rings and clocks
+ *    |<------- REACH_REPLY (epoch, times) ---|   once all of them have that epoch
+ *    |
+ *    '-- all have answered: proposes the served ring without the wait, and with the highest times
+ *
+ * The wait stands in the ring and the answers only in memory, so a new driver simply asks again. An
+ * answer stays true, because a ring is on disk before a worker gets it.
+ */
+#include "proto/number.h"
+#include "server/core/placement/partitions.h"
+#include "server/core/rebalancer/rebalancer_impl.h"
+
+/* ---- the driver ---------------------------------------------------------------------------- */
+
+static bool is_asking(const struct rebalancer *r)
+{
+    return r->opening.all.epoch != 0 && rebalancer_drives(r);
+}
+
+static bool have_all_answered(const struct rebalancer *r)
+{
+    for (size_t i = 0; i < ring_wire(r->ring)->n_members; i++)
+        if (!r->opening.has_answered[i])
+            return false;
+    return true;
+}
+
+void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
+                     const struct wire_reached *reached)
+{
+    struct rebalancer_opening *o = &r->opening;
+    int member = o->all.epoch ? ring_member_of(r->ring, from) : -1;
+
+    if (member < 0 || reached->epoch < o->all.epoch)
+        return;
+    o->has_answered[member] = true;
+    o->all.hlc = max_u64(o->all.hlc, reached->hlc);
+    o->all.high = max_u64(o->all.high, reached->high);
+}
+
+void open_ring(struct rebalancer *r, const struct ring *next)
+{
+    const struct wire_ring *w = ring_wire(next);
+    struct rebalancer_opening before = r->opening;
+    uint64_t epoch = partitions_awaited(w);
+
+    if (epoch != before.all.epoch) {
+        r->opening = (struct rebalancer_opening){.all.epoch = epoch, .ask_ms = r->now_ms};
+        return;
+    }
+    for (size_t i = 0; epoch && i < w->n_members; i++) {
+        int old = ring_member_of(r->ring, &w->members[i].id);
+
+        r->opening.has_answered[i] = old >= 0 && before.has_answered[old];
+    }
+}
+
+/* ---- each member --------------------------------------------------------------------------- */
+
+static void answer(struct rebalancer *r)
+{
+    struct rebalancer_reach *reach = &r->reach;
+    struct rebalancer_effect *e;
+
+    reach->wanted = 0;
+    if (wire_id_equal(&reach->asker, &r->self)) {
+        open_recv_reply(r, &r->self, &reach->workers);
+        return;
+    }
+    e = rebalancer_emit(r, REBALANCER_SEND);
+    e->to = reach->asker;
+    e->msg = (struct wire_peer){.type = PEER_REACH_REPLY, .u.reached = reach->workers};
+}
+
+void open_recv(struct rebalancer *r, const struct wire_id *from, uint64_t epoch)
+{
+    r->reach.asker = *from;
+    r->reach.wanted = epoch;
+    r->reach.is_due = true;
+}
+
+void open_workers(struct rebalancer *r, const struct wire_reached *workers)
+{
+    if (workers->epoch > r->reach.workers.epoch)
+        r->reach.workers = *workers;
+}
+
+static bool may_reply(const struct rebalancer *r)
+{
+    const struct rebalancer_reach *reach = &r->reach;
+
+    return reach->wanted && (reach->workers.epoch >= reach->wanted ||
+                             (reach->is_due && r->ring && ring_epoch(r->ring) >= reach->wanted));
+}
+
+static void reply_go_on(struct rebalancer *r)
+{
+    if (!may_reply(r) || !rebalancer_room(r, 1))
+        return;
+    r->reach.is_due = false;
+    if (r->reach.workers.epoch >= r->reach.wanted)
+        answer(r);
+    else
+        rebalancer_emit(r, REBALANCER_ASK_WORKERS);
+}
+
+/* ---- going on ------------------------------------------------------------------------------ */
+
+/* Sends as many requests as the effects have room for. The rest go in the next step. */
+static void ask_go_on(struct rebalancer *r)
+{
+    const struct wire_ring *w = ring_wire(r->ring);
+    struct rebalancer_opening *o = &r->opening;
+
+    for (; o->n_asked < w->n_members && rebalancer_room(r, 1); o->n_asked++) {
+        const struct wire_id *id = &w->members[o->n_asked].id;
+        struct rebalancer_effect *e;
+
+        if (o->has_answered[o->n_asked])
+            continue;
+        if (wire_id_equal(id, &r->self)) {
+            open_recv(r, id, o->all.epoch);
+            continue;
+        }
+        e = rebalancer_emit(r, REBALANCER_SEND);
+        e->to = *id;
+        e->msg = (struct wire_peer){.type = PEER_REACH, .u.reach.epoch = o->all.epoch};
+    }
+    if (o->n_asked < w->n_members)
+        return;
+    o->n_asked = 0;
+    o->ask_ms = r->now_ms + REBALANCER_REACH_MS;
+}
+
+void open_propose(struct rebalancer *r)
+{
+    struct wire_ring next;
+    struct arena arena;
+    struct partitions_edit edit = {.ring = &next, .arena = &arena};
+
+    if (!is_asking(r) || !have_all_answered(r) || !put_is_free(r))
+        return;
+    next = *ring_wire(r->ring);
+    next.epoch++;
+    arena_init(&arena, JOB_ARENA_BUDGET);
+    if (partitions_end_wait(&edit, &r->opening.all) < 0 ||
+        !put_ring(r, PUT_CHANGE, &next, r->now_ms + REBALANCER_CHANGE_MS))
+        put_rest(r, REBALANCER_FAILED_MS);
+    arena_deinit(&arena);
+}
+
+void open_go_on(struct rebalancer *r)
+{
+    if (is_asking(r) && r->now_ms >= r->opening.ask_ms)
+        ask_go_on(r);
+    reply_go_on(r);
+}
+
+uint64_t open_deadline_ms(const struct rebalancer *r)
+{
+    if (may_reply(r))
+        return r->now_ms;
+    if (!is_asking(r))
+        return REBALANCER_NEVER;
+    return have_all_answered(r) ? put_deadline_ms(r) : r->opening.ask_ms;
+}
