@@ -264,8 +264,11 @@ void ring_lost(struct membership *m)
 /* Estimated size of the packed ring. */
 static uint64_t bytes_of(const struct wire_ring *wire)
 {
-    return 256 + wire->n_members * 128 + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots) +
-           wire->n_steps * 10 + wire->access.len;
+    uint64_t n = 256 + wire->n_members * 128 + wire->n_steps * 10 + wire->access.len;
+
+    for (size_t i = 0; i < wire->n_bounds; i++)
+        n += 32 + wire->bounds[i].low.len; /* with its row */
+    return n + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots);
 }
 
 void ring_asked(struct membership *m, uint32_t handle, uint64_t epoch,
