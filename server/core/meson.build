@@ -8,7 +8,7 @@ core_lib = static_library('core', [
   'membership/lineage.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',
-  'membership/trouble.c', 'membership/verdict.c',
+  'membership/trouble.c', 'membership/trouble_pins.c', 'membership/verdict.c',
   'placement/claim.c', 'placement/claim_deal.c', 'placement/claim_path.c',
   'placement/claim_quota.c', 'placement/claim_roles.c', 'placement/claim_seats.c',
   'placement/claim_walk.c', 'placement/job.c', 'placement/job_members.c', 'placement/job_wait.c',

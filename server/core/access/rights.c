@@ -77,7 +77,7 @@ struct need rights_needed(const struct wire_request *req)
         return of_no_right(NEED_NOTHING, op_table[req->op].label);
     case OP_RING:
         return of_no_right(NEED_USER, "fetching the ring");
-    case OP_MAP: /* the answer is cut to what the user may know: map_view.h */
+    case OP_MAP: /* the answer is cut to what the user may know: edge/control/maps.h */
         return of_no_right(NEED_USER, "fetching a bucket's map");
     case OP_GET:
         return of_key(RIGHT_READ, req, "get");

@@ -473,19 +473,21 @@ static uint32_t missing_voters(const struct wire_status_result *status, uint32_t
 
 /* True if there are fewer replicas than there could be: a job that was to add them has been
  * cancelled. False while a member is down, because they cannot be made until that is mended. */
-static bool lacks_replicas(const struct wire_status_result *status, uint64_t *ret_n,
-                           uint64_t *ret_wanted)
+static bool lacks_replicas(const struct wire_status_result *status, const struct wire_ring *ring,
+                           uint64_t *ret_n, uint64_t *ret_wanted)
 {
-    uint32_t n_usable = count_usable(status);
+    uint32_t n_usable = 0;
 
     *ret_n = 0;
     for (size_t i = 0; i < status->n_members; i++) {
         if (!verdict_is_up(status->members[i].state))
             return false;
         *ret_n += status->members[i].n_slots;
+        n_usable += status->members[i].member.weight > 0 && !status->members[i].member.is_only;
     }
     *ret_wanted = (uint64_t)status->n_partitions *
                   (status->n_replicas < n_usable ? status->n_replicas : n_usable);
+    *ret_wanted += ring ? trouble_own_replicas(ring) : 0;
     return *ret_n < *ret_wanted;
 }
 
@@ -594,8 +596,8 @@ static int tell_few_replicas(uint64_t n, uint64_t n_wanted, struct arena *arena,
 }
 
 /* Lists the problems of the cluster as a whole. Returns their number, or -ERR_NO_MEMORY. */
-static int list_of_cluster(const struct wire_status_result *status, bool idle, struct arena *arena,
-                           struct wire_problem *out)
+static int list_of_cluster(const struct wire_status_result *status, const struct wire_ring *ring,
+                           bool idle, struct arena *arena, struct wire_problem *out)
 {
     uint32_t n_voters, n_up, n_voters_wanted;
     uint64_t n_replicas, n_wanted;
@@ -605,9 +607,11 @@ static int list_of_cluster(const struct wire_status_result *status, bool idle, s
         r = tell_voters(n_voters, n_up, has_foreign(status), arena, &out[n++]);
     else if (idle && (n_voters_wanted = missing_voters(status, n_voters)) > 0)
         r = tell_few_voters(n_voters, n_voters_wanted, arena, &out[n++]);
-    if (r == 0 && idle && lacks_replicas(status, &n_replicas, &n_wanted))
+    if (r == 0 && idle && lacks_replicas(status, ring, &n_replicas, &n_wanted))
         r = tell_few_replicas(n_replicas, n_wanted, arena, &out[n++]);
-    return r < 0 ? r : n;
+    if (r == 0 && ring)
+        r = trouble_list_pins(status, ring, idle, arena, &out[n]);
+    return r < 0 ? r : n + r;
 }
 
 /* The members that have TLS and still take plain text. */
@@ -698,11 +702,11 @@ static bool is_so(size_t kind, const struct wire_member_status *m, bool idle)
     return kinds[kind].is_so(m) && (idle || !kinds[kind].of_idleness);
 }
 
-int trouble_list(const struct wire_status_result *status, bool idle, struct arena *arena,
-                 struct wire_problem *out)
+int trouble_list(const struct wire_status_result *status, const struct wire_ring *ring, bool idle,
+                 struct arena *arena, struct wire_problem *out)
 {
     const struct wire_member_status *members = status->members;
-    int r = list_of_cluster(status, idle, arena, out);
+    int r = list_of_cluster(status, ring, idle, arena, out);
     size_t n = status->n_members, n_told = r < 0 ? 0 : (size_t)r, n_all = n_told;
     struct plain_text plain = plain_text_of(status);
     const struct wire_member_status *of_user = find_user_expiry(status);

@@ -10,11 +10,18 @@
 #define TROUBLE_TEXT_BYTES 512u
 
 /* Lists the problems in a status, the gravest first, in out[LIMIT_PROBLEMS_MAX]; their texts live
- * in the arena. Reads members, candidates, n_partitions and n_replicas of the status. idle: no job
- * is under way. If there are too many, the last entry is a PROBLEM_MORE that counts the rest.
- * Returns the number of entries (0: nothing is wrong), or -ERR_NO_MEMORY. */
-int trouble_list(const struct wire_status_result *status, bool idle, struct arena *arena,
-                 struct wire_problem *out);
+ * in the arena. Reads members, candidates, n_partitions and n_replicas of the status. ring: for the
+ * partitions of buckets; may be NULL. idle: no job is under way. If there are too many, the last
+ * entry is a PROBLEM_MORE that counts the rest. Returns the number of entries (0: nothing is
+ * wrong), or -ERR_NO_MEMORY. */
+int trouble_list(const struct wire_status_result *status, const struct wire_ring *ring, bool idle,
+                 struct arena *arena, struct wire_problem *out);
+
+/* trouble_pins.c: its part of that list, at most three entries. */
+int trouble_list_pins(const struct wire_status_result *status, const struct wire_ring *ring,
+                      bool idle, struct arena *arena, struct wire_problem *out);
+/* The slots that the partitions of buckets have, and those that a plan would add. */
+uint64_t trouble_own_replicas(const struct wire_ring *ring);
 
 /* Entries of such a list that are not mere notes. A note leaves the verdict as it is: a switch to
  * TLS waits for HEALTHY between nodes, and a certificate that lives for a day is no fault. */

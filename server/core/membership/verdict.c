@@ -2,6 +2,7 @@
 #include "server/core/membership/verdict.h"
 
 #include "proto/chars.h"
+#include "server/core/placement/spread.h"
 #include "server/core/value/quorum.h"
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
@@ -37,31 +38,57 @@ static void look_at(const struct ring_entry *e, uint32_t wanted,
     ret->n_full += n_live >= wanted && n_live == e->n_ready;
     ret->n_no_quorum += n_live < need;
     ret->n_no_write += n_writable < need;
-    if (e->n_ready > ret->n_replicas)
-        ret->n_replicas = e->n_ready;
+    ret->n_partitions++;
+}
+
+/* n, or the number of members that may hold a partition with this tag if that is lower. */
+static uint32_t count_wanted(const struct wire_ring *wire, struct slice tag, uint32_t n)
+{
+    uint32_t n_fit = 0;
+
+    for (size_t i = 0; i < wire->n_members && n_fit < n; i++)
+        n_fit += spread_fits(&wire->members[i], tag);
+    return n_fit;
+}
+
+static void look_at_partitions(const struct ring *ring, const struct verdict_member *members,
+                               struct verdict *ret)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+    uint32_t n_shared_wanted = count_wanted(wire, (struct slice){0}, wire->n_replicas);
+    struct ring_entry entry;
+
+    ret->n_replicas = n_shared_wanted;
+    for (uint32_t p = 0; p < wire->n_partitions; p++) {
+        const struct wire_row *row = ring_row(ring, p);
+        uint32_t wanted =
+            row ? count_wanted(wire, row->tag, wire_ring_replicas(wire, p)) : n_shared_wanted;
+
+        if (row && row->area == 0)
+            continue;
+        ring_lookup(ring, p, &entry);
+        look_at(&entry, wanted, members, ret);
+        wanted = entry.n_ready > wanted ? entry.n_ready : wanted;
+        if (row)
+            ret->is_uneven |= wanted != ret->n_replicas;
+        else if (wanted > ret->n_replicas)
+            ret->n_replicas = wanted;
+    }
 }
 
 void verdict_of(const struct ring *ring, const struct verdict_member *members, struct verdict *ret)
 {
     const struct wire_ring *wire = ring_wire(ring);
-    struct ring_entry entry;
-    uint32_t wanted;
     bool flagged = false;
 
-    *ret = (struct verdict){.n_partitions = wire->n_partitions,
-                            .n_members = (uint32_t)wire->n_members};
-    ret->n_replicas = wire->n_replicas < wire->n_members ? wire->n_replicas : ret->n_members;
-    wanted = ret->n_replicas;
+    *ret = (struct verdict){.n_members = (uint32_t)wire->n_members};
     for (size_t i = 0; i < wire->n_members; i++) {
         ret->n_up += verdict_is_up(members[i].state);
         ret->n_awaited += members[i].state == MEMBER_UNKNOWN;
         flagged |= (members[i].flags & worrying) != 0;
         ret->n_behind += verdict_is_up(members[i].state) && (members[i].flags & LOAD_BEHIND) != 0;
     }
-    for (uint32_t p = 0; p < wire->n_partitions; p++) {
-        ring_lookup(ring, p, &entry);
-        look_at(&entry, wanted, members, ret);
-    }
+    look_at_partitions(ring, members, ret);
     if (!ring_job(ring)) /* trouble.c tells of them */
         ret->n_joining = 0;
     if (ret->n_no_quorum > 0 || ret->n_no_write > 0)
@@ -102,6 +129,15 @@ static void add_replicas(char *text, size_t size, const struct verdict *v)
     if (v->n_full == v->n_partitions && v->n_behind > 0) {
         chars_append(text, size, "; %u %s not caught up yet", v->n_behind,
                      plural(v->n_behind, "has", "have"));
+        return;
+    }
+    if (v->is_uneven && v->n_full == v->n_partitions) {
+        chars_append(text, size, "; every key has all its replicas");
+        return;
+    }
+    if (v->is_uneven) {
+        chars_append(text, size, "; %u of %u partitions %s a replica", v->n_partitions - v->n_full,
+                     v->n_partitions, plural(v->n_partitions - v->n_full, "lacks", "lack"));
         return;
     }
     if (v->n_full == v->n_partitions) {

@@ -3,8 +3,8 @@
  * A replica is live when its member is up, does not hang, and is reachable from the judging node. A
  * suspect counts as up, because requests still go to it and most suspicions are refuted within a
  * second. A live replica takes writes if its member has room for them. Only READY slots count: a
- * slot that is being filled serves nothing yet. A partition should have the ring's number of
- * replicas, or one for each member if there are fewer members.
+ * slot that is being filled serves nothing yet. A partition should have its number of
+ * replicas, or one for each member that may hold it if those are fewer.
  *
  *   HEALTHY       every partition has all its replicas, and no member has a problem
  *   DEGRADED      something is wrong, but every partition can be read and written at quorum
@@ -23,8 +23,9 @@ struct verdict_member {
 
 struct verdict {
     enum wire_verdict state;
-    uint32_t n_partitions;
-    uint32_t n_replicas; /* that a partition should have */
+    uint32_t n_partitions; /* those of buckets included */
+    uint32_t n_replicas;   /* that a partition of the shared ring should have */
+    bool is_uneven;        /* a partition of a bucket should have another number */
     uint32_t n_members, n_up;
     uint32_t n_awaited; /* members that this node, just started, has not heard of yet */
     uint32_t n_full;    /* partitions all of whose replicas are live */

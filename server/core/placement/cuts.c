@@ -102,6 +102,42 @@ struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index)
     return t;
 }
 
+static void show_option(struct cuts_text *t, const char *option, struct slice value)
+{
+    if (value.len == 0)
+        return;
+    show(t, slice_str(option));
+    show(t, value);
+}
+
+static void show_number(struct cuts_text *t, const char *option, uint32_t number)
+{
+    if (number)
+        chars_append(t->s, sizeof(t->s), "%s%u", option, number);
+}
+
+struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wire_change *change)
+{
+    const struct wire_keys *keys = &change->keys;
+    struct cuts_text t = cuts_show(change->node);
+
+    if (ring && buckets_find(ring, keys->bucket) >= 0)
+        t = name_of(ring, keys->bucket);
+    else
+        show_number(&t, "bucket ", keys->bucket);
+    for (size_t i = 0; i < change->n_tags; i++)
+        show_option(&t, " ", change->tags[i]);
+    show_option(&t, " ", slice_str(change->only ? "--only" : ""));
+    show_option(&t, " ", keys->prefix);
+    show_option(&t, " --start ", keys->start);
+    show_option(&t, " --end ", keys->end);
+    show_number(&t, " --partition ", keys->partition);
+    show_option(&t, " --on ", change->tag);
+    show_number(&t, " --replicas ", change->replicas);
+    show_number(&t, " --parts ", change->parts);
+    return t;
+}
+
 /* ---- bounds -------------------------------------------------------------------------------- */
 
 void cuts_add(struct cuts *map, struct wire_bound bound)
@@ -347,6 +383,45 @@ int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, str
                            name_of(ring, keys->bucket).s);
     return keys->prefix.len ? cut_of_prefix(keys->prefix, arena, ret, why)
                             : cut_of_ends(keys, arena, ret, why);
+}
+
+/* A prefix that reaches beyond its first part lies somewhere among that part's hashes. */
+static int cut_around(struct slice prefix, struct arena *arena, struct cut *ret)
+{
+    struct slice part = order_first_part(ret->bucket, prefix);
+    bool is_within = bucket_scheme(ret->bucket) == SCHEME_LIST && part.len < prefix.len;
+    uint8_t *end = arena_alloc(arena, prefix.len + 1);
+
+    if (bucket_scheme(ret->bucket) == SCHEME_HASH)
+        return 0;
+    if (!end || join(is_within ? part : prefix, 0, is_within, arena, &ret->low) < 0)
+        return -ERR_NO_MEMORY;
+    ret->high = range_prefix_end(ret->low, end);
+    return 0;
+}
+
+int cuts_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena, struct cut **ret,
+                     size_t *ret_n)
+{
+    struct cut *list = arena_alloc(arena, (prefixes.len / 2 + 1) * sizeof(*list));
+    struct slice len, prefix;
+    size_t n = 0, n_apart = 0;
+
+    while (list && slice_take(&prefixes, 2, &len) &&
+           slice_take(&prefixes, bytes_get_be(len.data, 2), &prefix)) {
+        list[n] = (struct cut){.bucket = bucket};
+        if (cut_around(prefix, arena, &list[n++]) < 0)
+            return -ERR_NO_MEMORY;
+    }
+    if (!list)
+        return -ERR_NO_MEMORY;
+    qsort(list, n, sizeof(*list), compare_cuts);
+    for (size_t i = 0; i < n; i++) /* two such intervals are apart, or one lies in the other */
+        if (n_apart == 0 || !slice_begins(list[i].low, list[n_apart - 1].low))
+            list[n_apart++] = list[i];
+    *ret = list;
+    *ret_n = n_apart;
+    return 0;
 }
 
 int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *verb,

@@ -42,6 +42,11 @@ int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct are
 int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, struct arena *arena,
                  struct cut *ret, char why[CUTS_WHY_BYTES]);
 
+/* The intervals in which the keys with a list of prefixes (proto/range.h) lie: ascending, and
+ * apart. 0 or -ERR_NO_MEMORY. */
+int cuts_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena, struct cut **ret,
+                     size_t *ret_n);
+
 /* The interval of ring->bounds[index]. */
 struct cut cuts_at(const struct wire_ring *ring, size_t index);
 /* The bounds whose intervals overlap the cut: those from *ret_first to below the result. */
@@ -61,6 +66,8 @@ struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut);
 /* The words by which a command names the interval of ring->bounds[index]: "users eu", or "orders
  * --partition 1030". */
 struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index);
+/* What follows the verb of an edit: "n4 eu --only", "users eu --on eu". ring: may be NULL. */
+struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wire_change *change);
 /* Writes the sentence, and returns -ERR_REFUSED. */
 __attribute__((format(printf, 2, 3))) int cuts_refuse(char why[CUTS_WHY_BYTES], const char *format,
                                                       ...);

@@ -114,7 +114,7 @@ enum rebalancer_effect_type {
      * refuses to start on it. Report REBALANCER_MARKED once the mark is on disk or has failed. Only
      * one is under way at a time. The directory may have the mark already. */
     REBALANCER_MARK,
-    /* Read each worker's epoch, and then its clock and floors_legacy_high. Report them with
+    /* Read each worker's epoch, and then its clock and worker_own_high. Report them with
      * REBALANCER_WORKERS, in a later step. May be lost. */
     REBALANCER_ASK_WORKERS,
     REBALANCER_DONE /* an order has its outcome */

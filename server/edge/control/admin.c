@@ -4,6 +4,7 @@
  *     OP_JOB, to look        --> answered at once
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
+ *     OP_MAP                 --> maps.c --> answered at once
  *     OP_ACCESS, OP_JOIN     --> access_orders.c
  *     OP_PLAN, to commit     --> planner.c --+
  *     change a bucket -----------------------+
@@ -15,6 +16,9 @@
  * such a step reaches the register first, the plan is made again from the newer ring, until the
  * deadline.
  *
+ * If buckets have partitions of their own, a plan, and a map with details, first wait for their
+ * sizes (sizes.c).
+ *
  * A plan that adds a node which is not known here yet waits up to ADMIN_NEWCOMER_MS for it:
  * operators add a node right after starting it.
  *
@@ -25,6 +29,7 @@
 
 #include "proto/err.h"
 #include "proto/level.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
@@ -32,6 +37,7 @@
 #include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
+#include "server/edge/control/maps.h"
 #include "server/edge/control/planner.h"
 
 #include <inttypes.h>
@@ -50,6 +56,7 @@ struct asked {
     struct wire_request req;
     uint64_t until_ms;
     uint64_t newcomer_ms; /* the time until which a plan waits for nodes that are to be added */
+    const struct sizes *sizes; /* NULL: the members have not been asked */
 };
 
 /* Answers an order that has succeeded, and takes its letter. */
@@ -87,6 +94,18 @@ static struct slice holder_of(const struct wire_ring *ring, const struct wire_st
     return ring->members[ring->slot_member[at]].name;
 }
 
+/* NULL on the shared ring, or without memory. */
+static const struct wire_interval *interval_of(const struct ring *ring, uint32_t partition,
+                                               struct arena *arena)
+{
+    const struct wire_bound *bound = ring_bound(ring, partition);
+    struct wire_interval *interval = bound ? arena_alloc(arena, sizeof(*interval)) : NULL;
+
+    if (interval)
+        *interval = maps_interval(ring_wire(ring), (size_t)(bound - ring_wire(ring)->bounds), NULL);
+    return interval;
+}
+
 /* Lists the steps that have begun, and those that have a reason to wait. */
 static int tell_steps(struct control *c, struct arena *arena, struct wire_job_result *ret)
 {
@@ -111,13 +130,15 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
         if (!step->incarnation && !why)
             continue;
         text = why == text ? NULL : text; /* the buffer is in use now */
-        steps[ret->n_steps++] = (struct wire_job_step){.kind = step->kind,
-                                                       .partition = step->partition,
-                                                       .slot = step->slot,
-                                                       .from = holder_of(ring, step),
-                                                       .to = ring->members[step->member].name,
-                                                       .begun = step->incarnation != 0,
-                                                       .why = slice_str(why ? why : "")};
+        steps[ret->n_steps++] =
+            (struct wire_job_step){.kind = step->kind,
+                                   .partition = step->partition,
+                                   .slot = step->slot,
+                                   .from = holder_of(ring, step),
+                                   .to = ring->members[step->member].name,
+                                   .begun = step->incarnation != 0,
+                                   .why = slice_str(why ? why : ""),
+                                   .interval = interval_of(c->decided, step->partition, arena)};
     }
     return 0;
 }
@@ -179,12 +200,32 @@ static void answer_plan(struct control *c, struct letter *letter, const struct p
     question_answer(c, letter, &res);
 }
 
+/* Writes the warning for the bucket that the letter's order has created, if there is one. */
+static void warn_of_bucket(const struct wire_ring *ring, const struct letter *letter,
+                           char ret[CUTS_WHY_BYTES])
+{
+    struct slice body = blob_slice(letter->u.question.request);
+    struct wire_request req;
+    struct arena arena;
+    int at = -1;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
+    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket.order == BUCKET_CREATE_OWN)
+        at = wire_ring_find_bucket(ring, req.u.bucket.bucket.name);
+    if (at >= 0 && bucket_is_own(ring->buckets[at]))
+        partitions_warn(ring, (struct cut){.bucket = ring->buckets[at]}, ret);
+    arena_deinit(&arena);
+}
+
 static void answer_buckets(struct control *c, struct letter *letter)
 {
+    char warning[CUTS_WHY_BYTES] = "";
     const struct wire_ring *ring = ring_wire(c->decided);
     struct bucket only = wire_ring_bucket(ring, 0);
     struct wire_response res = {.type = RESULT_BUCKET};
 
+    warn_of_bucket(ring, letter, warning);
+    res.u.bucket.warning = slice_str(warning);
     res.u.bucket.epoch = ring->epoch;
     res.u.bucket.buckets = ring->definitions ? ring->definitions : &only;
     res.u.bucket.n_buckets = ring->definitions ? ring->n_buckets : 1;
@@ -328,7 +369,14 @@ static struct slice requester(const struct asker *asker, struct slice said,
     return slice_str(text);
 }
 
-static void take_plan(struct control *c, const struct asked *asked)
+/* Takes the letter. */
+static void await_sizes(struct control *c, const struct asked *asked, uint32_t bucket)
+{
+    if (!sizes_ask(c, asked->letter, bucket, asked->until_ms, asked->newcomer_ms))
+        question_refuse(c, asked->letter, ERR_NO_MEMORY, (struct slice){0});
+}
+
+static void make_plan(struct control *c, const struct asked *asked)
 {
     const struct wire_plan_request *plan = &asked->req.u.plan;
     struct letter *letter = asked->letter;
@@ -336,12 +384,14 @@ static void take_plan(struct control *c, const struct asked *asked)
     struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
     struct planned *planned = NULL;
     char by[LIMIT_JOB_BY_BYTES + 1];
-    int rc = planner_make(c, plan, &planned);
-    const struct wire_job *rival = rc == 0 && commit ? find_rival(planned->ring, commit) : NULL;
+    int rc = planner_make(c, plan, asked->sizes, &planned);
+    const struct wire_job *rival =
+        rc == 0 && commit && !planned->plan.at_once ? find_rival(planned->ring, commit) : NULL;
 
     if (rc < 0) {
         question_refuse(c, letter, rc, (struct slice){0});
-    } else if (commit > planned->told.epoch) { /* the plan came from a node with a newer ring */
+    } else if (commit > planned->told.epoch || /* the client knows of a newer ring */
+               (planned->plan.why && asked->req.ring_epoch > planned->told.epoch)) {
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
@@ -360,6 +410,24 @@ static void take_plan(struct control *c, const struct asked *asked)
         answer_plan(c, letter, planned);
     }
     planned_free(planned);
+}
+
+static void take_plan(struct control *c, const struct asked *asked)
+{
+    if (c->serving && !asked->sizes && ring_wire(c->decided)->n_bounds > 0)
+        await_sizes(c, asked, 0);
+    else
+        make_plan(c, asked);
+}
+
+static void take_map(struct control *c, const struct asked *asked)
+{
+    if (!c->serving)
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (!asked->sizes && maps_need_sizes(c, asked->letter, &asked->req))
+        await_sizes(c, asked, asked->req.u.map.bucket);
+    else
+        maps_answer(c, asked->letter, &asked->req, asked->sizes);
 }
 
 static void take_job(struct control *c, const struct asked *asked)
@@ -432,7 +500,7 @@ static void refuse_put(struct control *c, const struct asked *asked)
 static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct asked *asked) = {
     [OP_PUT] = refuse_put,       [OP_PLAN] = take_plan,     [OP_JOB] = take_job,
     [OP_UPGRADE] = take_upgrade, [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,
-    [OP_JOIN] = take_access,
+    [OP_JOIN] = take_access,     [OP_MAP] = take_map,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */
@@ -444,9 +512,11 @@ static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
 }
 
 /* until_ms 0: the deadline is the request's time-out from now. */
-static void take(struct control *c, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms)
+static void take(struct control *c, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms,
+                 const struct sizes *sizes)
 {
-    struct asked asked = {.letter = letter, .until_ms = until_ms, .newcomer_ms = newcomer_ms};
+    struct asked asked = {
+        .letter = letter, .until_ms = until_ms, .newcomer_ms = newcomer_ms, .sizes = sizes};
     struct slice body = blob_slice(letter->u.question.request);
     struct arena arena;
     int rc;
@@ -466,7 +536,12 @@ static void take(struct control *c, struct letter *letter, uint64_t until_ms, ui
 
 void admin_take(struct control *c, struct letter *letter)
 {
-    take(c, letter, 0, 0);
+    take(c, letter, 0, 0, NULL);
+}
+
+void admin_sized(struct control *c, const struct sizes *sizes)
+{
+    take(c, sizes->letter, sizes->until_ms, sizes->newcomer_ms, sizes);
 }
 
 void admin_look(struct admin *a, struct control *c)
@@ -476,7 +551,7 @@ void admin_look(struct admin *a, struct control *c)
     a->waits = NULL; /* plans that must wait longer are added again */
     for (; wait; wait = next) {
         next = wait->next;
-        take(c, wait->letter, wait->until_ms, wait->newcomer_ms);
+        take(c, wait->letter, wait->until_ms, wait->newcomer_ms, NULL);
         free(wait);
     }
 }
@@ -511,7 +586,7 @@ void admin_ring_kept(struct admin *a, struct control *c)
     for (o = take_beaten(a, c); o; o = next) {
         next = o->next;
         if (loop_now_ms(&c->loop) < o->until_ms)
-            take(c, o->letter, o->until_ms, 0);
+            take(c, o->letter, o->until_ms, 0, NULL);
         else
             question_refuse(c, o->letter, ERR_DEADLINE, (struct slice){0});
         planned_free(o->planned);

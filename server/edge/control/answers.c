@@ -34,7 +34,10 @@ static void tell_members(struct control *c, struct letter *letter)
 
 void question_take(struct control *c, struct letter *letter)
 {
-    list_append(&c->questions, &letter->link);
+    if (letter->u.question.is_tour)
+        sizes_toured(c, letter);
+    else
+        list_append(&c->questions, &letter->link);
 }
 
 void question_next(struct control *c)

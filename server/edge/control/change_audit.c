@@ -4,6 +4,7 @@
 
 #include "proto/tls/secret.h"
 #include "server/core/access/access_change.h"
+#include "server/core/placement/cuts.h"
 #include "server/edge/control/control.h"
 #include "server/edge/security/audit.h"
 
@@ -39,18 +40,28 @@ static void say_word(struct words *w, const char *before, struct slice bytes)
 
 /* ---- the cluster --------------------------------------------------------------------------- */
 
-static void say_plan(struct words *w, const struct wire_plan_request *plan)
+static void say_plan(struct words *w, const struct control *c, const struct wire_plan_request *plan)
 {
     static const char *const verbs[] = {[CHANGE_ADD] = " add ",
                                         [CHANGE_DRAIN] = " drain ",
                                         [CHANGE_REMOVE] = " remove ",
                                         [CHANGE_WEIGHT] = " weight ",
-                                        [CHANGE_REPLACE] = " replace "};
+                                        [CHANGE_REPLACE] = " replace ",
+                                        [CHANGE_TAG] = " tag ",
+                                        [CHANGE_UNTAG] = " untag ",
+                                        [CHANGE_PIN] = " partitions pin ",
+                                        [CHANGE_OPEN] = " partitions open ",
+                                        [CHANGE_DROP] = " partitions drop "};
 
     say(w, "commit");
     for (size_t i = 0; i < plan->n_changes; i++) {
         const struct wire_change *change = &plan->changes[i];
 
+        if (change->kind >= CHANGE_TAG) {
+            say(w, "%s%s", verbs[change->kind],
+                cuts_show_change(c->decided ? ring_wire(c->decided) : NULL, change).s);
+            continue;
+        }
         say_word(w, verbs[change->kind], change->node);
         if (change->kind == CHANGE_REPLACE)
             say_word(w, " ", change->by);
@@ -72,17 +83,41 @@ static void say_job(struct words *w, const struct wire_request *req)
         say(w, " of job %u", req->u.job.number);
 }
 
+static void say_layout(struct words *w, const struct wire_layout *layout)
+{
+    say(w, " by %s",
+        layout->scheme <= SCHEME_HASH ? scheme_name((enum scheme)layout->scheme) : "?");
+    if (layout->tag.len)
+        say_word(w, " on ", layout->tag);
+    if (layout->replicas)
+        say(w, " replicas %u", layout->replicas);
+    if (layout->parts)
+        say(w, " parts %u", layout->parts);
+    for (size_t i = 0; i < layout->n_listed; i++)
+        say_word(w,
+                 i                     ? ","
+                 : layout->only_listed ? " only listed "
+                                       : " listed ",
+                 layout->listed[i]);
+    for (size_t i = 0; i < layout->n_at; i++)
+        say_word(w, i ? "," : " at ", layout->at[i]);
+}
+
 static void say_bucket(struct words *w, const struct wire_bucket_request *req)
 {
     static const char *const verbs[] = {[BUCKET_CREATE] = "bucket create ",
                                         [BUCKET_SET] = "bucket set ",
-                                        [BUCKET_DROP] = "bucket drop "};
+                                        [BUCKET_DROP] = "bucket drop ",
+                                        [BUCKET_CREATE_OWN] = "bucket create "};
+    bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
     say_word(w, verbs[req->order], req->bucket.name);
-    if (req->order == BUCKET_CREATE && req->bucket.kind == BUCKET_STRONG)
+    if (creates && req->bucket.kind == BUCKET_STRONG)
         say(w, " strong");
-    if (req->order == BUCKET_SET || (req->order == BUCKET_CREATE && req->bucket.ttl_ms))
+    if (req->order == BUCKET_SET || (creates && req->bucket.ttl_ms))
         say(w, " ttl %" PRIu64 "ms", req->bucket.ttl_ms);
+    if (req->layout)
+        say_layout(w, req->layout);
 }
 
 /* ---- the access value ---------------------------------------------------------------------- */
@@ -167,7 +202,7 @@ static void say_change(struct words *w, const struct control *c, const struct wi
                        struct arena *arena)
 {
     if (req->op == OP_PLAN)
-        say_plan(w, &req->u.plan);
+        say_plan(w, c, &req->u.plan);
     else if (req->op == OP_JOB)
         say_job(w, req);
     else if (req->op == OP_UPGRADE)

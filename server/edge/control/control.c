@@ -475,6 +475,7 @@ void control_deinit(struct control *c)
     register_driver_deinit(&c->ring_register);
     rebalancer_driver_deinit(&c->rebalancer);
     admin_deinit(&c->admin, c);
+    sizes_deinit(c);
     access_orders_deinit(&c->access_orders, c);
     letters_free(&c->questions);
     ring_unref(c->ring);

@@ -19,6 +19,7 @@
 #include "server/edge/control/ring_keeper.h"
 #include "server/edge/control/ring_shelf.h"
 #include "server/edge/control/scrub.h"
+#include "server/edge/control/sizes.h"
 #include "server/edge/control/tls_watch.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
@@ -53,6 +54,7 @@ struct control {
     struct register_driver ring_register;
     struct rebalancer_driver rebalancer;
     struct admin admin;
+    struct sizes_driver sizes;
     struct access_orders access_orders;
     struct cut_off_driver cut_off;
     struct scrub scrub;

@@ -33,6 +33,13 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         if (from)
             lineage_driver_recv(c, from, &msg->u.position);
         break;
+    case PEER_SIZES:
+    case PEER_SIZES_REPLY:
+        if (from)
+            sizes_recv(c, node, msg);
+        break;
+    case PEER_REACH:
+    case PEER_REACH_REPLY:
     case PEER_REPORT:
     case PEER_REPORT_REPLY:
     case PEER_MARK:

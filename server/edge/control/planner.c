@@ -8,18 +8,23 @@
  * here; plan_make finds all other faults. Making a plan changes nothing, so anybody may ask for one
  * at any time.
  *
- * The size of a partition is an estimate: the bytes of the members that are up, divided evenly over
- * their slots. Members that are down are left out: their load may be unknown, or their slots
- * replaced.
+ * The holders of a bucket's own partition tell its size (sizes.h). That of a shared one is an
+ * estimate: the other bytes of the members that are up, divided evenly over their slots. Members
+ * that are down are left out: their load may be unknown, or their slots replaced.
  */
 #include "server/edge/control/planner.h"
 
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/number.h"
+#include "proto/wire_copy.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/placement/cuts.h"
 #include "server/core/placement/refusal.h"
+#include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/maps.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +34,9 @@ struct work {
     struct control *c;
     struct planned *out;
     const struct wire_plan_request *request;
+    const struct sizes *sizes;
     struct plan_input in;
+    struct wire_change *edits;
     struct plan_change *changes;
     struct plan_state *states;
     uint64_t *partition_bytes;
@@ -201,6 +208,10 @@ static int take_change(struct work *w, const struct wire_change *change)
     const struct wire_member *member;
     int rc;
 
+    if (change->kind >= CHANGE_TAG) {
+        w->edits[w->in.n_edits++] = *change;
+        return 0;
+    }
     *to = (struct plan_change){.kind = kind_of(change->kind), .weight = change->weight};
     if (change->kind != CHANGE_ADD) {
         member = find_member(w, change->node);
@@ -237,10 +248,19 @@ static void look_at_members(struct work *w)
         is_counted[i] = verdict_is_up(view.state) && view.load.n_bytes > 0;
         n_bytes += is_counted[i] ? view.load.n_bytes : 0;
     }
-    for (size_t i = 0; i < (size_t)ring->n_partitions * ring->n_slots; i++)
-        n_slots += ring->slot_state[i] == SLOT_READY && is_counted[ring->slot_member[i]];
-    for (uint32_t i = 0; i < ring->n_partitions; i++)
-        w->partition_bytes[i] = n_slots ? n_bytes / n_slots : 0;
+    for (uint32_t p = 0; p < ring->n_partitions; p++) {
+        const struct wire_size *size = sizes_of(w->sizes, ring, p);
+
+        w->partition_bytes[p] = size ? size->n_bytes : 0;
+    }
+    for (size_t i = 0; i < (size_t)ring->n_partitions * ring->n_slots; i++) {
+        if (ring->slot_state[i] != SLOT_READY || !is_counted[ring->slot_member[i]])
+            continue;
+        n_slots += i / ring->n_slots < wire_ring_n_shared(ring);
+        n_bytes = minus_u64(n_bytes, w->partition_bytes[i / ring->n_slots]);
+    }
+    for (uint32_t p = 0; p < wire_ring_n_shared(ring); p++)
+        w->partition_bytes[p] = n_slots ? n_bytes / n_slots : 0;
 }
 
 /* ---- as it was asked for ------------------------------------------------------------------- */
@@ -258,7 +278,8 @@ static void say(char *text, size_t *len, const char *word, struct slice name)
 /* "add n4 n5, drain n2". */
 static int describe(struct work *w)
 {
-    static const char *const verbs[] = {"", "add", "drain", "remove", "weight", "replace"};
+    static const char *const verbs[] = {"",    "add",   "drain", "remove", "weight", "replace",
+                                        "tag", "untag", "pin",   "open",   "drop"};
     const struct wire_plan_request *r = w->request;
     char *text = arena_alloc(&w->out->arena, LIMIT_JOB_TEXT_BYTES + 1);
     char weight[16];
@@ -270,9 +291,13 @@ static int describe(struct work *w)
         say(text, &len, "balance", slice_str(""));
     for (size_t i = 0; i < r->n_changes; i++) {
         const struct wire_change *change = &r->changes[i];
-        bool same = i > 0 && r->changes[i - 1].kind == change->kind;
+        bool same = i > 0 && r->changes[i - 1].kind == change->kind && change->kind < CHANGE_TAG;
 
         say(text, &len, i == 0 ? "" : same ? " " : ", ", slice_str(""));
+        if (change->kind >= CHANGE_TAG) {
+            say(text, &len, verbs[change->kind], slice_str(cuts_show_change(wire_of(w), change).s));
+            continue;
+        }
         say(text, &len, same ? "" : verbs[change->kind], change->node);
         if (change->kind == CHANGE_REPLACE)
             say(text, &len, " by", change->by);
@@ -384,16 +409,51 @@ static int tell_steps(struct work *w)
     return 0;
 }
 
+/* A drop is told by the ring that still has its partitions. */
+static int tell_intervals(struct work *w)
+{
+    const struct plan *plan = &w->out->plan;
+    bool drops = w->in.n_edits > 0 && w->edits[0].kind == CHANGE_DROP;
+    const struct wire_ring *ring = drops ? wire_of(w) : &plan->edited;
+    struct wire_interval *list = arena_alloc(&w->out->arena, (ring->n_rows + 1) * sizeof(*list));
+    bool is_moved[LIMIT_PARTITIONS_MAX] = {false};
+
+    if (!list)
+        return -ERR_NO_MEMORY;
+    w->out->told.intervals = list;
+    for (size_t i = 0; i < plan->n_steps; i++)
+        is_moved[plan->steps[i].partition] = true;
+    for (size_t i = 0; i < ring->n_bounds && !plan->why; i++) {
+        uint32_t p = ring->bounds[i].partition;
+
+        if (p && (is_moved[p] || (plan->is_named && plan->is_named[p])))
+            list[w->out->told.n_intervals++] = maps_interval(ring, i, w->sizes);
+    }
+    return 0;
+}
+
+/* Of the shared ring. */
 static uint32_t n_replicas(const struct ring *ring)
 {
     struct ring_entry entry;
     uint32_t most = 0;
 
-    for (uint32_t p = 0; p < ring_wire(ring)->n_partitions; p++) {
+    for (uint32_t p = 0; p < wire_ring_n_shared(ring_wire(ring)); p++) {
         ring_lookup(ring, p, &entry);
         most = entry.n_counted > most ? entry.n_counted : most;
     }
     return most;
+}
+
+static uint32_t n_replicas_after(const struct work *w)
+{
+    const struct plan *plan = &w->out->plan;
+    uint32_t most = n_replicas(w->out->ring);
+
+    for (const struct plan_step *s = plan->steps; s < plan->steps + plan->n_steps; s++)
+        if (!ring_row(w->out->ring, s->partition) && s->slot >= most)
+            most = s->slot + 1;
+    return wire_of(w)->n_rows ? most : plan->n_slots;
 }
 
 /* Reports the running job that the plan replaces. The new job inherits its rate limits. */
@@ -405,7 +465,7 @@ static void tell_replaced(struct work *w)
     size_t n_dropped = wire_of(w)->n_steps - plan->n_kept;
 
     told->rate = PLANNER_RATE;
-    if (!job)
+    if (!job || plan->at_once)
         return;
     told->replaces = job;
     told->replaces_moved = job->n_steps > n_dropped ? job->n_steps - (uint32_t)n_dropped : 0;
@@ -422,11 +482,17 @@ static int tell(struct work *w)
     told->n_bytes = plan->bytes;
     told->lower_bound = plan->lower_bound;
     told->n_replicas_before = n_replicas(w->out->ring);
-    told->n_replicas_after = plan->n_slots;
+    told->n_replicas_after = n_replicas_after(w);
     told->zone_member = plan->zone_cost_member == PLAN_NONE ? 0 : 1 + plan->zone_cost_member;
     told->zone_permille = plan->zone_cost_permille;
     told->left_moves = plan->left_moves;
+    told->at_once = plan->at_once;
+    w->out->warning = slice_str(plan->warning ? plan->warning : "");
+    told->warnings = &w->out->warning;
+    told->n_warnings = plan->warning && !plan->why;
     tell_replaced(w);
+    if (rc == 0)
+        rc = tell_intervals(w);
     if (rc == 0)
         rc = refuse_suspects(w);
     if (rc == 0)
@@ -435,6 +501,24 @@ static int tell(struct work *w)
 }
 
 /* ---- the whole ----------------------------------------------------------------------------- */
+
+/* A plan outlives the request, and borrows tags and bounds from it. */
+static int keep_request(struct work *w)
+{
+    struct wire_request *copy = arena_alloc(&w->out->arena, sizeof(*copy));
+    struct copier copier = {0};
+
+    if (!copy)
+        return -ERR_NO_MEMORY;
+    *copy = (struct wire_request){.op = OP_PLAN, .u.plan = *w->request};
+    wire_request_copy(&copier, copy);
+    copier = (struct copier){.at = arena_alloc(&w->out->arena, copier.len + 1)};
+    if (!copier.at)
+        return -ERR_NO_MEMORY;
+    wire_request_copy(&copier, copy);
+    w->request = &copy->u.plan;
+    return 0;
+}
 
 static int prepare(struct work *w)
 {
@@ -446,10 +530,13 @@ static int prepare(struct work *w)
     w->states = arena_alloc(arena, (n + ring->n_members) * sizeof(*w->states));
     w->partition_bytes = arena_alloc(arena, ring->n_partitions * sizeof(uint64_t));
     w->refusals = arena_alloc(arena, LIMIT_REFUSALS_MAX * sizeof(*w->refusals));
-    if (!w->changes || !w->states || !w->partition_bytes || !w->refusals)
+    w->edits = arena_alloc(arena, (n + 1) * sizeof(*w->edits));
+    if (!w->changes || !w->states || !w->partition_bytes || !w->refusals || !w->edits ||
+        keep_request(w) < 0)
         return -ERR_NO_MEMORY;
     w->in = (struct plan_input){.ring = w->out->ring,
                                 .changes = w->changes,
+                                .edits = w->edits,
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes};
     w->out->told.epoch = ring->epoch;
@@ -470,10 +557,11 @@ static int make(struct work *w)
     return rc < 0 ? rc : tell(w);
 }
 
-int planner_make(struct control *c, const struct wire_plan_request *request, struct planned **ret)
+int planner_make(struct control *c, const struct wire_plan_request *request,
+                 const struct sizes *sizes, struct planned **ret)
 {
     struct planned *p = c->serving ? calloc(1, sizeof(*p)) : NULL;
-    struct work w = {.c = c, .out = p, .request = request};
+    struct work w = {.c = c, .out = p, .request = request, .sizes = sizes};
     int rc;
 
     if (!p)

@@ -5,6 +5,7 @@
 #include "server/core/placement/plan.h"
 
 struct control;
+struct sizes;
 
 /* Room for a plan of the largest ring, and for its description to the client. */
 #define PLANNER_ARENA_BYTES (64u << 20)
@@ -19,12 +20,14 @@ struct planned {
     struct plan plan;
     struct wire_plan_result told;
     struct slice text; /* "add n4 n5": at most LIMIT_JOB_TEXT_BYTES */
-    size_t n_missing;  /* refusals that only say that a new node is not up yet */
+    struct slice warning;
+    size_t n_missing; /* refusals that only say that a new node is not up yet */
 };
 
-/* Plans the changes against the ring that is served. 0, -ERR_NOT_READY without one, -ERR_NO_MEMORY.
- * Give it back with planned_free, which accepts NULL. */
-int planner_make(struct control *c, const struct wire_plan_request *request, struct planned **ret);
+/* Plans the changes against the ring that is served; `sizes` may be NULL. 0, -ERR_NOT_READY without
+ * one, -ERR_NO_MEMORY. Give it back with planned_free, which accepts NULL. */
+int planner_make(struct control *c, const struct wire_plan_request *request,
+                 const struct sizes *sizes, struct planned **ret);
 void planned_free(struct planned *p);
 
 #endif

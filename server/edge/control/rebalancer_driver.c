@@ -75,6 +75,7 @@ static void carry_out(struct rebalancer_driver *j)
             begin_mark(j, e->level);
             break;
         case REBALANCER_ASK_WORKERS:
+            sizes_ask_workers(c);
             break;
         case REBALANCER_DONE:
             j->on_done(c, e);
@@ -175,6 +176,13 @@ static void begin_mark(struct rebalancer_driver *j, uint32_t level)
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling)
 {
     struct rebalancer_event event = {.type = REBALANCER_FILLING, .u.filling = *filling};
+
+    feed(j, &event);
+}
+
+void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_reached *workers)
+{
+    struct rebalancer_event event = {.type = REBALANCER_WORKERS, .u.workers = *workers};
 
     feed(j, &event);
 }

@@ -160,7 +160,8 @@ static int judge(const struct control *c, struct arena *arena,
         return -ERR_NO_MEMORY;
     ret->verdict = v.state;
     ret->text = slice_of(text, verdict_text(&v, text, LIMIT_ERROR_TEXT_BYTES));
-    ret->n_partitions = v.n_partitions;
+    ret->n_partitions = wire_ring_n_shared(ring_wire(c->ring));
+    ret->n_own_partitions = v.n_partitions - ret->n_partitions;
     ret->n_replicas = v.n_replicas;
     ret->n_up = v.n_up;
     memcpy(ret->n_by_live, v.n_by_live, sizeof(ret->n_by_live));
@@ -196,7 +197,7 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
                                        .level_possible = levels_possible(c)};
     n = judge(c, arena, members, ret);
     if (n == 0)
-        n = trouble_list(ret, !ring_job(c->ring), arena, problems);
+        n = trouble_list(ret, wire, !ring_job(c->ring), arena, problems);
     if (n < 0)
         return n;
     ret->n_problems = (size_t)n;

@@ -89,6 +89,7 @@ struct letter {
             struct blob *request;   /* the packed request; NULL: the flags below describe it */
             bool members;           /* asks for the ring; false: for a status */
             bool ring;              /* the status is to include the ring */
+            bool is_tour;           /* control's own question: `counts` is a struct tour */
             uint64_t epoch;         /* of the ring that the counts are of */
             struct blob *counts;    /* of records: see counts.c; or NULL */
             struct asker asker;

@@ -7,7 +7,8 @@
  * with a table to fill in. Counting reads a summary of 8 KiB per partition, plus one disk lookup
  * for each record not yet in the data file: usually milliseconds, at worst seconds. So it runs only
  * on request, in slices, with a time limit. Partitions smaller than the range of one summary would
- * need a full scan and are not counted.
+ * need a full scan and are not counted. A status counts the shared ring; the partitions of buckets
+ * are counted by a tour (tour.h), which takes the same way.
  *
  * Counts may include writes that are not durable yet, so they do not tell what survives a crash.
  */
@@ -16,6 +17,7 @@
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/tree.h"
+#include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>
 
@@ -36,7 +38,7 @@ static struct table *table_of(const struct letter *letter)
 /* For this ring. NULL: no memory, or nothing to be counted. */
 static struct blob *table_new(const struct ring *ring)
 {
-    size_t n = ring_wire(ring)->n_partitions;
+    size_t n = wire_ring_n_shared(ring_wire(ring));
     struct blob *table =
         n <= STORE_ZONES ? blob_new(sizeof(struct table) + 3 * n * sizeof(uint64_t)) : NULL;
 
@@ -67,7 +69,7 @@ static void tell_buckets(const struct table *t, const struct wire_ring *ring,
 void counts_of(const struct letter *letter, const struct ring *ring,
                struct wire_bucket_status *buckets, struct wire_status_result *ret)
 {
-    uint32_t n = ring_wire(ring)->n_partitions;
+    uint32_t n = wire_ring_n_shared(ring_wire(ring));
     const struct table *t;
 
     if (!letter->u.question.counts || letter->u.question.epoch != ring_epoch(ring))
@@ -97,7 +99,7 @@ static bool is_ours(const struct worker_loop *wl, uint32_t partition)
 /* leaves: room for those of a partition. */
 static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leaves, struct table *t)
 {
-    uint32_t n = ring_wire(wl->ring)->n_partitions;
+    uint32_t n = wire_ring_n_shared(ring_wire(wl->ring));
     struct store_range range = ring_range(wl->ring, partition);
     struct store *s = wl->node->store;
     struct store_info info;
@@ -125,6 +127,17 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
     t->vnodes[2 * n + partition] = tree_digest(leaves, ring_n_leaves(wl->ring));
 }
 
+/* A new ring does no harm here: a row keeps its number, and each size names its area. */
+static bool count_rows(struct worker_loop *wl, struct tour *tour, uint64_t until_ns)
+{
+    const struct wire_ring *ring = ring_wire(wl->ring);
+    struct counts *c = &wl->counts;
+
+    while (c->at < ring->n_rows && uv_hrtime() < until_ns)
+        tour_count(wl, tour, wire_ring_n_shared(ring) + c->at++);
+    return c->at >= ring->n_rows || loop_now_ms(&wl->loop) >= c->until_ms;
+}
+
 /* Counts for one slice. Returns true when this worker is finished with the first question. */
 static bool count_slice(struct worker_loop *wl)
 {
@@ -132,15 +145,18 @@ static bool count_slice(struct worker_loop *wl)
     const struct letter *letter = list_entry(c->letters.next, struct letter, link);
     uint64_t until_ns = uv_hrtime() + COUNTS_SLICE_US * 1000ull, *leaves;
 
+    if (wl->ring && tour_of(letter))
+        return count_rows(wl, tour_of(letter), until_ns);
     if (!wl->ring || ring_epoch(wl->ring) != letter->u.question.epoch)
         return true;
     leaves = malloc(ring_n_leaves(wl->ring) * sizeof(*leaves));
     if (!leaves)
         return true; /* the remaining partitions get no count */
-    while (c->at < ring_wire(wl->ring)->n_partitions && uv_hrtime() < until_ns)
+    while (c->at < wire_ring_n_shared(ring_wire(wl->ring)) && uv_hrtime() < until_ns)
         count_one(wl, c->at++, leaves, table_of(letter));
     free(leaves);
-    return c->at == ring_wire(wl->ring)->n_partitions || loop_now_ms(&wl->loop) >= c->until_ms;
+    return c->at == wire_ring_n_shared(ring_wire(wl->ring)) ||
+           loop_now_ms(&wl->loop) >= c->until_ms;
 }
 
 /* ---- the way ------------------------------------------------------------------------------- */
@@ -196,8 +212,11 @@ void counts_ask(struct worker_loop *wl, struct letter *letter)
 void counts_take(struct worker_loop *wl, struct letter *letter)
 {
     struct counts *c = &wl->counts;
+    struct tour *tour = tour_of(letter);
 
-    if (wl->closing || c->n_letters == COUNTS_WAITING_MAX) {
+    if (tour)
+        tour_visit(wl, tour);
+    if (wl->closing || c->n_letters == COUNTS_WAITING_MAX || (tour && !tour->counts)) {
         pass_on(wl, letter);
         return;
     }

@@ -310,7 +310,7 @@ static int list_of(const struct wire_member_status *members, size_t n, struct ar
 {
     struct wire_status_result status = {.members = members, .n_members = n};
 
-    return trouble_list(&status, true, arena, out);
+    return trouble_list(&status, NULL, true, arena, out);
 }
 
 /* While all writes still work. */
@@ -405,7 +405,7 @@ static void nodes_that_have_all_moved_are_told_how_they_meet(void **state)
     members[0].member.peer_address = slice_str("10.0.9.1:7401");
     members[1].heard_ms = members[2].heard_ms = 0;
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_text(got[0].advice,
                 "start quoitd on n2, or repair the network between it and the others; if the "
                 "machine is gone: quoit admin replace n2 NEW --dry-run. If quoitd runs there, at a "
@@ -414,7 +414,7 @@ static void nodes_that_have_all_moved_are_told_how_they_meet(void **state)
                                "path to 10.0.0.14:7401. If quoitd runs there, at a new address: "
                                "start it again with --join 10.0.9.1:7401");
     members[1].heard_ms = 1;
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_text(got[0].advice,
                 "start quoitd on n2, or repair the network between it and the others; if the "
                 "machine is gone: quoit admin replace n2 NEW --dry-run");
@@ -513,7 +513,7 @@ static void who_is_not_reached_is_told_by_whom(void **state)
     members[0].member.id = status.node_id;
     members[1].load.flags = members[2].load.flags = LOAD_UNREACHED;
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_int_equal(got[1].kind, PROBLEM_UNREACHED);
     assert_int_equal(got[1].member, 2);
     assert_text(got[1].text, "n1 does not reach n2 at 10.0.0.14:7401, which others say is up");
@@ -532,14 +532,14 @@ static void who_was_to_leave_is_not_forgotten(void **state)
     members[0].member.weight = members[1].member.weight = 0;
     members[0].n_slots = members[1].n_slots = 464;
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, false, &arena, got), 1); /* a job sees to it */
+    assert_int_equal(trouble_list(&status, NULL, false, &arena, got), 1); /* a job sees to it */
     assert_text(got[0].advice, "start quoitd on n2; if the machine is gone: quoit admin remove n2");
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_text(got[1].text, "n1 was to leave, and still has 464 slots");
     assert_text(got[1].advice,
                 "quoit admin drain n1 goes on emptying it, quoit admin weight n1 1 keeps it");
     members[0].n_slots = 0;
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     arena_deinit(&arena);
 }
 
@@ -552,8 +552,8 @@ static void what_a_cancelled_job_has_left_unfinished_is_told(void **state)
 
     members[0].n_joining = members[1].n_joining = 6;
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, false, &arena, got), 1);
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, false, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_int_equal(got[1].kind, PROBLEM_UNFINISHED);
     assert_text(got[1].text,
                 "n1 still has to rebuild 6 lost replicas, but no job is doing that work");
@@ -574,7 +574,7 @@ static void a_lost_disk_is_told_from_a_node_that_is_away(void **state)
 
     candidates[1].member.id = (struct wire_id){{0xab, 0xcd, 0xef}};
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_text(
         got[0].advice,
         "start quoitd on n1, or repair the network between it and the others; if the machine is "
@@ -612,13 +612,13 @@ static void a_member_of_another_version_is_told_from_one_that_is_down(void **sta
     members[1].is_foreign = true;
     members[1].software = slice_str("quoitd 0.1.0");
     arena_init(&arena, 64u << 10);
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_DOWN);
     assert_text(got[0].text, "n2 runs quoitd 0.1.0, which the version of n1 does not talk to: it "
                              "counts as down");
     assert_text(got[0].advice, "stop quoitd on n2, and start the version there that runs on n1");
     members[0].voter = members[1].voter = true; /* one of two: it cannot decide alone */
-    assert_int_equal(trouble_list(&status, true, &arena, got), 2);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_int_equal(got[0].kind, PROBLEM_VOTERS);
     assert_text(got[0].advice, "go on with the upgrade of the others");
     arena_deinit(&arena);
@@ -655,14 +655,14 @@ static void fewer_voters_than_there_should_be_are_told(void **state)
 
     arena_init(&arena, 64u << 10);
     members[1].voter = true;
-    assert_int_equal(trouble_list(&status, false, &arena, got), 0); /* a job sees to it */
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, false, &arena, got), 0); /* a job sees to it */
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_VOTERS);
     assert_text(got[0].text, "only 1 member votes, and 3 should: if most voters are lost, nodes "
                              "cannot be added, drained or replaced");
     assert_text(got[0].advice, "quoit admin balance chooses more voters");
     members[0].voter = members[2].voter = true;
-    assert_int_equal(trouble_list(&status, true, &arena, got), 0);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 0);
     arena_deinit(&arena);
 }
 
@@ -677,23 +677,23 @@ static void fewer_replicas_than_there_could_be_are_told(void **state)
     arena_init(&arena, 64u << 10);
     members[0].n_slots = 64;
     members[1].n_slots = 10;
-    assert_int_equal(trouble_list(&status, false, &arena, got), 0); /* a job sees to it */
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, false, &arena, got), 0); /* a job sees to it */
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_UNFINISHED);
     assert_int_equal(got[0].member, 0);
     assert_text(got[0].text,
                 "there are 74 of 128 replicas, and no job is creating the missing replicas");
     assert_text(got[0].advice, "quoit admin balance");
     members[1].state = MEMBER_DOWN; /* none is made before it is back */
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_DOWN);
     members[1].state = MEMBER_ALIVE;
     members[0].member.weight = 0; /* the other will have them all, once each */
-    assert_int_equal(trouble_list(&status, true, &arena, got), 1);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_LEAVING);
     members[0].member.weight = 1;
     members[1].n_slots = 64;
-    assert_int_equal(trouble_list(&status, true, &arena, got), 0);
+    assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 0);
     arena_deinit(&arena);
 }
 

@@ -1,0 +1,186 @@
+/* trouble_pins: what is wrong with pins, and with partitions that were opened. See trouble.h.
+ *
+ * Each kind is told once, by its first partition and a count of the others.
+ */
+#include "server/core/membership/trouble.h"
+
+#include "proto/chars.h"
+#include "proto/number.h"
+#include "server/core/membership/verdict.h"
+#include "server/core/placement/cuts.h"
+#include "server/core/placement/spread.h"
+
+#include <stdio.h>
+
+struct words {
+    char text[LIMIT_ERROR_TEXT_BYTES], advice[LIMIT_ERROR_TEXT_BYTES];
+};
+
+static struct slice tag_of(const struct wire_ring *ring, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(ring, partition);
+
+    return row ? row->tag : (struct slice){0};
+}
+
+static uint32_t n_fit(const struct wire_ring *ring, uint32_t partition)
+{
+    return spread_n_fit(ring->members, ring->n_members, tag_of(ring, partition));
+}
+
+uint64_t trouble_own_replicas(const struct wire_ring *ring)
+{
+    uint64_t n = 0;
+
+    for (uint32_t p = wire_ring_n_shared(ring); p < ring->n_partitions; p++) {
+        uint32_t n_slots = 0, n_wanted = wire_ring_replicas(ring, p);
+
+        for (uint32_t s = 0; s < ring->n_slots; s++)
+            n_slots += ring->slot_state[(size_t)p * ring->n_slots + s] != SLOT_NONE;
+        n += n_slots < n_wanted ? max_u64(n_slots, min_u32(n_wanted, n_fit(ring, p))) : n_slots;
+    }
+    return n;
+}
+
+/* ---- what is so ---------------------------------------------------------------------------- */
+
+/* A holder that must not have the partition; or NULL. */
+static const struct wire_member *find_misfit(const struct wire_ring *ring, uint32_t partition)
+{
+    size_t first = (size_t)partition * ring->n_slots;
+
+    for (size_t at = first; at < first + ring->n_slots; at++)
+        if (ring->slot_state[at] != SLOT_NONE &&
+            !spread_fits(&ring->members[ring->slot_member[at]], tag_of(ring, partition)))
+            return &ring->members[ring->slot_member[at]];
+    return NULL;
+}
+
+static uint32_t n_needed(const struct wire_ring *ring, uint32_t partition)
+{
+    return spread_n_needed(ring->members, ring->n_members, wire_ring_replicas(ring, partition));
+}
+
+static bool is_unkept(const struct wire_ring *ring, uint32_t partition)
+{
+    return tag_of(ring, partition).len && n_fit(ring, partition) < n_needed(ring, partition);
+}
+
+static bool is_unmet(const struct wire_ring *ring, uint32_t partition)
+{
+    return find_misfit(ring, partition) && !is_unkept(ring, partition);
+}
+
+static bool waits(const struct wire_ring *ring, uint32_t partition)
+{
+    return wire_ring_row(ring, partition) && wire_ring_row(ring, partition)->waits_for;
+}
+
+/* While all members are well, a wait lasts a few milliseconds, and is no problem. */
+static const struct wire_member *find_silent(const struct wire_status_result *status)
+{
+    for (size_t i = 0; i < status->n_members; i++)
+        if (!verdict_is_up(status->members[i].state) ||
+            (status->members[i].load.flags & (LOAD_HANGS | LOAD_UNREACHED)))
+            return &status->members[i].member;
+    return NULL;
+}
+
+/* ---- in words ------------------------------------------------------------------------------ */
+
+static size_t bound_of(const struct wire_ring *ring, uint32_t partition)
+{
+    size_t at = 0;
+
+    while (ring->bounds[at].partition != partition)
+        at++;
+    return at;
+}
+
+static void tell_unkept(const struct wire_ring *ring, uint32_t partition, struct words *w)
+{
+    struct cuts_text tag = cuts_show(tag_of(ring, partition));
+    uint32_t n = n_fit(ring, partition);
+
+    chars_append(w->text, sizeof(w->text), " is pinned to %s, which %u %s, and %u should", tag.s, n,
+                 n == 1 ? "node has" : "nodes have", n_needed(ring, partition));
+    snprintf(w->advice, sizeof(w->advice),
+             "quoit admin tag NODE %s, then quoit admin balance; or end the pin: quoit admin "
+             "partitions pin %s --on any",
+             tag.s, cuts_show_keys(ring, bound_of(ring, partition)).s);
+}
+
+static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct words *w)
+{
+    struct slice tag = tag_of(ring, partition);
+
+    chars_append(w->text, sizeof(w->text), " still lies on %s, which %s%s, and no job is moving it",
+                 cuts_show(find_misfit(ring, partition)->name).s,
+                 tag.len ? "lacks its tag " : "is to hold only what is pinned to it",
+                 cuts_show(tag).s);
+    snprintf(w->advice, sizeof(w->advice), "quoit admin balance");
+}
+
+static void tell_waits(const struct wire_member *silent, struct words *w)
+{
+    struct cuts_text name = cuts_show(silent->name);
+
+    chars_append(w->text, sizeof(w->text),
+                 " was opened, and takes no write until %s has heard of that", name.s);
+    snprintf(w->advice, sizeof(w->advice),
+             "bring %s back; if it is lost for good: quoit admin remove %s", name.s, name.s);
+}
+
+/* Returns the number of problems that it has written to *ret, 0 or 1, or -ERR_NO_MEMORY. */
+static int tell(enum wire_problem_kind kind, bool (*is_so)(const struct wire_ring *, uint32_t),
+                const struct wire_ring *ring, const struct wire_member *silent, struct arena *arena,
+                struct wire_problem *ret)
+{
+    const char *text, *advice;
+    uint32_t first = 0, n = 0;
+    struct words w;
+
+    for (uint32_t p = ring->n_partitions; p-- > 0;)
+        if (is_so(ring, p)) {
+            first = p;
+            n++;
+        }
+    if (n == 0)
+        return 0;
+    snprintf(w.text, sizeof(w.text), "%s",
+             wire_ring_row(ring, first)
+                 ? cuts_show_cut(ring, cuts_at(ring, bound_of(ring, first))).s
+                 : "a partition of the shared ring");
+    if (kind == PROBLEM_PIN_UNKEPT)
+        tell_unkept(ring, first, &w);
+    else if (kind == PROBLEM_PIN_UNMET)
+        tell_unmet(ring, first, &w);
+    else
+        tell_waits(silent, &w);
+    if (n > 1)
+        chars_append(w.text, sizeof(w.text), " (and %u more like it)", n - 1);
+    text = chars_keep(arena, slice_str(w.text));
+    advice = chars_keep(arena, slice_str(w.advice));
+    if (!text || !advice)
+        return -ERR_NO_MEMORY;
+    *ret =
+        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
+    return 1;
+}
+
+int trouble_list_pins(const struct wire_status_result *status, const struct wire_ring *ring,
+                      bool idle, struct arena *arena, struct wire_problem *out)
+{
+    const struct wire_member *silent = find_silent(status);
+    int n = 0, r = silent ? tell(PROBLEM_OPENING, waits, ring, silent, arena, out) : 0;
+
+    if (r >= 0) {
+        n += r;
+        r = tell(PROBLEM_PIN_UNKEPT, is_unkept, ring, NULL, arena, &out[n]);
+    }
+    if (r >= 0 && idle) {
+        n += r;
+        r = tell(PROBLEM_PIN_UNMET, is_unmet, ring, NULL, arena, &out[n]);
+    }
+    return r < 0 ? r : n + r;
+}

@@ -1,0 +1,61 @@
+/* sizes: how large the partitions of buckets are, as their holders tell. Control thread. See
+ * sizes.c. */
+#ifndef QUOIT_EDGE_SIZES_H
+#define QUOIT_EDGE_SIZES_H
+
+#include "server/core/value/ring.h"
+#include "server/edge/worker/counts.h"
+
+struct control;
+struct letter;
+
+/* Longest wait for the members' answers: the time that counting may take, and some for the way. */
+#define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
+/* Tours that count at one time; further requests get no answer. */
+#define SIZES_TOURS_MAX 16u
+
+enum sizes_node {
+    SIZES_UNHEARD = 0,
+    SIZES_AWAITED,
+    SIZES_UNTIDY,
+    SIZES_TIDY
+};
+
+/* The answers to one question. */
+struct sizes {
+    struct sizes *next;
+    uint64_t id, epoch, wait_ms;
+    struct letter *letter;          /* the client's question that waits for them */
+    uint64_t until_ms, newcomer_ms; /* of that question (admin.c) */
+    uint32_t n_awaited;
+    uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
+    uint32_t n_shared, n_rows;
+    struct wire_size rows[]; /* the largest that a holder has told; area 0: none has */
+};
+
+struct sizes_driver {
+    struct sizes *asked;
+    uint64_t last_id;
+    uint32_t n_tours;
+    bool is_reaching; /* a tour for the rebalancer is under way */
+    bool has_timer;
+    uv_timer_t timer;
+};
+
+/* Asks the members that are up about a bucket, or with 0 about all. Takes the letter, and gives it
+ * back by admin_sized. False: no memory, and the letter is not taken. */
+bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64_t until_ms,
+               uint64_t newcomer_ms);
+/* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
+const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ring *ring,
+                                 uint32_t partition);
+
+/* PEER_SIZES and PEER_SIZES_REPLY. */
+void sizes_recv(struct control *c, uint32_t node, const struct wire_peer *msg);
+/* Carries out REBALANCER_ASK_WORKERS. */
+void sizes_ask_workers(struct control *c);
+/* A tour has come back. Takes the letter. */
+void sizes_toured(struct control *c, struct letter *letter);
+void sizes_deinit(struct control *c);
+
+#endif
