@@ -259,7 +259,7 @@ struct comparison {
 struct antientropy {
     uint64_t round_ms; /* 0: off */
     uint32_t load_bytes;
-    uint32_t n_partitions, n_slots;
+    uint32_t n_partitions, n_shared, n_slots;
     struct pair *pairs; /* [n_partitions * n_slots] */
     uint32_t cursor;    /* is looked at next */
     struct missed missed;

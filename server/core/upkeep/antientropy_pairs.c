@@ -80,29 +80,52 @@ static int own_slot(const struct worker *w, const struct ring_entry *entry)
 
 /* ---- events -------------------------------------------------------------------------------- */
 
+/* A table for the ring's partitions and slots, with the pairs that we have; NULL: no memory. */
+static struct pair *pairs_new(struct worker *w, const struct wire_ring *ring)
+{
+    struct pair *pairs = calloc((size_t)ring->n_partitions * ring->n_slots, sizeof *pairs);
+
+    for (uint32_t p = 0; pairs && p < ring->n_partitions; p++)
+        for (uint32_t s = 0; s < ring->n_slots; s++) {
+            const struct pair *held = pair_of(w, p, s);
+            struct pair *pair = &pairs[(size_t)p * ring->n_slots + s];
+
+            if (held)
+                *pair = *held;
+            else
+                pair->due_ms = w->now_ms + prng_below(&w->prng, w->antientropy->round_ms);
+        }
+    return pairs;
+}
+
 void antientropy_recv_ring(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
     const struct wire_ring *ring = ring_wire(w->ring);
+    struct pair *pairs;
 
     missed_look_who_is_gone(w);
+    if (a->n_shared != wire_ring_n_shared(ring)) {
+        antientropy_forget(w); /* numbers of partitions and leaves mean something else now */
+        a->n_partitions = 0;
+    }
     if (a->n_partitions == ring->n_partitions && a->n_slots == ring->n_slots &&
         (a->pairs || a->round_ms == 0))
         return;
-    antientropy_forget(w); /* numbers of partitions, slots and leaves mean something else now */
-    missed_forget(a);
+    pairs = a->round_ms ? pairs_new(w, ring) : NULL;
+    if (!pairs)
+        antientropy_forget(w); /* retried with the next ring */
     free(a->pairs);
-    a->pairs = NULL;
+    a->pairs = pairs;
     a->n_partitions = ring->n_partitions;
+    a->n_shared = wire_ring_n_shared(ring);
     a->n_slots = ring->n_slots;
     a->cursor = 0;
     a->look_ms = w->now_ms;
     a->n_pairs_differ = 0;
-    if (a->round_ms == 0)
-        return;
-    a->pairs = calloc(n_pairs(a), sizeof *a->pairs); /* NULL: retried with the next ring */
     for (size_t i = 0; a->pairs && i < n_pairs(a); i++)
-        a->pairs[i].due_ms = w->now_ms + prng_below(&w->prng, a->round_ms);
+        a->n_pairs_differ += a->pairs[i].differs;
+    missed_sort(w);
 }
 
 /* Calls fn for each pair of a slot of this worker with a slot of that node. */
@@ -164,27 +187,31 @@ void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool
     set_differs(w->antientropy, p, !equal);
 }
 
-/* Calls fn for each pair of this worker's slots in the range. */
+/* Calls fn for each pair of this worker's slot of the partition. */
+static void each_pair_of(struct worker *w, uint32_t partition,
+                         void (*fn)(struct worker *w, struct pair *p))
+{
+    struct ring_entry entry;
+    int own;
+
+    if (!pair_of(w, partition, 0) || !owned(w, partition))
+        return;
+    ring_lookup(w->ring, partition, &entry);
+    own = own_slot(w, &entry);
+    for (uint32_t s = 0; own >= 0 && s < entry.n_slots; s++)
+        if (s != (uint32_t)own && entry.slots[s].state == SLOT_READY)
+            fn(w, pair_at(w, partition, s));
+}
+
+/* The same for the partitions in a range of tokens. A row lies at the last token of its band. */
 static void each_pair_in(struct worker *w, struct store_range range,
                          void (*fn)(struct worker *w, struct pair *p))
 {
-    struct antientropy *a = w->antientropy;
-    struct ring_entry entry;
-    uint32_t last;
+    for (uint32_t p = 0; p < w->antientropy->n_partitions; p++) {
+        struct store_range its = ring_range(w->ring, p);
 
-    if (!a->pairs)
-        return;
-    last = ring_partition(w->ring, range.last);
-    for (uint32_t p = ring_partition(w->ring, range.first); p <= last && p < a->n_partitions; p++) {
-        int own;
-
-        if (!owned(w, p))
-            continue;
-        ring_lookup(w->ring, p, &entry);
-        own = own_slot(w, &entry);
-        for (uint32_t s = 0; own >= 0 && s < entry.n_slots; s++)
-            if (s != (uint32_t)own && entry.slots[s].state == SLOT_READY)
-                fn(w, pair_at(w, p, s));
+        if (its.first <= range.last && its.last >= range.first)
+            each_pair_of(w, p, fn);
     }
 }
 
@@ -215,7 +242,7 @@ static void may_have_missed(struct worker *w, struct pair *p)
 
 void antientropy_missed_puts(struct worker *w)
 {
-    each_pair_in(w, (struct store_range){0, UINT64_MAX}, may_have_missed);
+    each_pair_in(w, (struct store_range){.last = UINT64_MAX}, may_have_missed);
 }
 
 static void may_lack(struct worker *w, struct pair *p)
@@ -232,7 +259,7 @@ static void may_lack(struct worker *w, struct pair *p)
 
 void antientropy_refused_put(struct worker *w, uint32_t partition)
 {
-    each_pair_in(w, ring_range(w->ring, partition), may_lack);
+    each_pair_of(w, partition, may_lack);
 }
 
 uint32_t antientropy_n_behind(const struct worker *w)

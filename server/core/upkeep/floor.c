@@ -9,7 +9,8 @@
  * not have finished, and replaying the log may have brought records back. Zones without such
  * records cost nothing.
  *
- * A ring with another number of partitions starts from the stored facts. No such ring is made yet;
+ * A ring with more rows keeps all floors where they are: store operations point at them. One with
+ * another number of shared partitions starts those from the stored facts. No such ring is made yet;
  * code that splits partitions must write the facts of the new partitions first.
  */
 #include "server/core/upkeep/floor.h"
@@ -33,12 +34,33 @@ static uint64_t floor_cookie(enum floor_work work, uint32_t partition, uint64_t 
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
+static struct floor *floor_at(const struct floors *fl, uint32_t partition)
+{
+    uint32_t row = partition - fl->n_shared;
+
+    return partition < fl->n_shared ? &fl->list[partition]
+                                    : &fl->blocks[row / FLOOR_BLOCK][row % FLOOR_BLOCK];
+}
+
 struct floor *floor_of(const struct worker *w, uint32_t partition)
 {
     const struct floors *fl = w->floors;
-    struct floor *f = partition < fl->n ? &fl->list[partition] : NULL;
+    struct floor *f =
+        partition < fl->n_shared || partition < fl->n ? floor_at(fl, partition) : NULL;
 
     return f && f->incarnation ? f : NULL;
+}
+
+uint64_t floors_legacy_high(const struct worker *w)
+{
+    uint64_t high = 0;
+
+    for (uint32_t p = w->floors->n_shared; p < w->floors->n; p++) {
+        const struct floor *f = floor_at(w->floors, p);
+
+        high = f->promised.high > high ? f->promised.high : high;
+    }
+    return high;
 }
 
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition)
@@ -82,7 +104,7 @@ void floors_look(struct worker *w)
 
 /* ---- rings --------------------------------------------------------------------------------- */
 
-/* Makes a table for n partitions. The old one is kept: store operations may still point into it. */
+/* Makes a table for n shared partitions. The old one is kept: store operations may still point into it. */
 static int new_shape(struct worker *w, uint32_t n)
 {
     struct floors *fl = w->floors;
@@ -96,21 +118,51 @@ static int new_shape(struct worker *w, uint32_t n)
     }
     *older = *fl;
     fl->list = list;
-    fl->n = n;
+    memset(fl->blocks, 0, sizeof fl->blocks);
+    fl->n = fl->n_shared = n;
     fl->older = older;
     fl->n_due = 0;
     return 0;
 }
 
+/* Makes room for all partitions of the ring. 0 or -ERR_NO_MEMORY. */
+static int grow(struct worker *w, const struct wire_ring *ring)
+{
+    struct floors *fl = w->floors;
+
+    if (fl->n_shared != wire_ring_n_shared(ring) && new_shape(w, wire_ring_n_shared(ring)) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i * FLOOR_BLOCK < ring->n_rows; i++) {
+        if (!fl->blocks[i])
+            fl->blocks[i] = calloc(FLOOR_BLOCK, sizeof *fl->blocks[i]);
+        if (!fl->blocks[i])
+            return -ERR_NO_MEMORY;
+    }
+    fl->n = ring->n_partitions > fl->n ? ring->n_partitions : fl->n;
+    return 0;
+}
+
+/* Raises a row's legacy. `kept` is the part of the promise that is durable. */
+static void inherit(struct floor *f, struct purge_floor opened, struct promise promised,
+                    struct promise kept)
+{
+    f->opened = purge_floor_max(f->opened, opened);
+    f->promised = promise_max(f->promised, promised);
+    f->written = f->kept = promise_max(f->kept, kept);
+}
+
 static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
 {
     struct floors *fl = w->floors;
-    struct floor *f = &fl->list[partition];
+    struct floor *f = floor_at(fl, partition), before;
 
     if (f->incarnation == incarnation)
         return;
+    before = *f;
     fl->n_due -= wants_to_close(f) + f->purge;
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
+    if (partition >= fl->n_shared)
+        inherit(f, before.opened, promise_max(before.promised, before.written), before.kept);
     /* A random start, so that a round which remembers the count from before a restart sees a
      * change. */
     if (incarnation)
@@ -137,7 +189,8 @@ static void want_dropped_purged(struct worker *w, struct floor *f)
 
 void floor_purge_dropped(struct worker *w, uint32_t partition)
 {
-    want_dropped_purged(w, floor_of(w, partition));
+    if (partition < w->floors->n_shared) /* a row goes with its bucket: tidy.h */
+        want_dropped_purged(w, floor_of(w, partition));
 }
 
 /* True if the slot's floors forget anything. */
@@ -152,7 +205,7 @@ void floor_purge(struct worker *w, uint32_t partition)
 
     if (f && has_floor(f))
         want_purge(w, f, FLOOR_LOOKS);
-    want_dropped_purged(w, f);
+    floor_purge_dropped(w, partition);
 }
 
 bool floor_is_purging(const struct worker *w, uint32_t partition)
@@ -184,14 +237,15 @@ void floor_looked(struct worker *w, uint32_t partition, const struct store_info 
 
 static void take_fact(struct worker *w, const struct floor_fact *fact)
 {
-    struct floor *f = floor_of(w, fact->partition);
+    struct floor *f = fact->partition < w->floors->n ? floor_at(w->floors, fact->partition) : NULL;
+    bool is_ours = f && f->fresh && f->incarnation && f->incarnation == fact->incarnation;
 
-    if (!f || !f->fresh || f->incarnation != fact->incarnation)
+    if (is_ours || (f && fact->partition >= w->floors->n_shared && (f->fresh || !f->incarnation)))
+        inherit(f, fact->opened, fact->promise, fact->promise);
+    if (!is_ours)
         return;
-    f->opened = fact->opened;
     f->closed = fact->closed;
     f->sealed_for = fact->sealed_for;
-    f->promised = f->written = f->kept = fact->promise;
     f->noted = true;
     if (has_floor(f))
         want_purge(w, f, FLOOR_LOOKS);
@@ -205,18 +259,18 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
     uint64_t n_dropped = bucket_ids_count(ring_wire(ring)->dropped);
     bool drops = n_dropped > fl->n_dropped;
 
-    if (fl->n != n && new_shape(w, n) < 0)
+    if (grow(w, ring_wire(ring)) < 0)
         return -ERR_NO_MEMORY;
-    for (uint32_t p = 0; p < n; p++)
+    for (uint32_t p = 0; p < fl->n; p++)
         enter(w, p,
-              ring_owner(ring, p, w->n_workers) == w->index
+              p < n && ring_owner(ring, p, w->n_workers) == w->index
                   ? ring_home(ring, p, w->node).incarnation
                   : 0);
     for (size_t i = 0; i < n_facts; i++)
         take_fact(w, &facts[i]);
     fl->n_dropped = n_dropped;
-    for (uint32_t p = 0; p < n; p++) {
-        fl->list[p].fresh = false;
+    for (uint32_t p = 0; p < fl->n; p++) {
+        floor_at(fl, p)->fresh = false;
         if (drops)
             floor_purge_dropped(w, p);
     }
@@ -229,7 +283,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 static struct store_op *write_fact(struct worker *w, uint32_t partition, struct purge_floor closed,
                                    uint64_t cookie, struct effects *out)
 {
-    const struct floor *f = &w->floors->list[partition];
+    const struct floor *f = floor_at(w->floors, partition);
     struct blob *bytes = blob_new(FLOOR_FACT_BYTES_MAX + STORE_META_NAME_MAX + 1);
     struct effect *e;
     size_t len;
@@ -252,7 +306,7 @@ static struct store_op *write_fact(struct worker *w, uint32_t partition, struct 
 
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
 {
-    const struct floor *f = &w->floors->list[partition];
+    const struct floor *f = floor_at(w->floors, partition);
 
     return write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out) != NULL;
 }
@@ -260,7 +314,7 @@ bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct ef
 /* A fact that only raises `high` refuses nothing, so earlier merges need not be stored first. */
 bool floor_note_promise(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
 {
-    const struct floor *f = &w->floors->list[partition];
+    const struct floor *f = floor_at(w->floors, partition);
     struct store_op *op =
         write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out);
 
@@ -272,7 +326,7 @@ bool floor_note_promise(struct worker *w, uint32_t partition, uint64_t cookie, s
 bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, uint64_t cookie,
                 struct effects *out)
 {
-    struct floor *f = &w->floors->list[partition];
+    struct floor *f = floor_at(w->floors, partition);
 
     if (floor.expiry_ms > f->opened.expiry_ms && (!f->purge || f->dropped_only)) {
         want_purge(w, f, FLOOR_LOOKS);
@@ -358,7 +412,7 @@ void floors_recv_stored(struct worker *w, const struct event *in)
 
 static void begin_close(struct worker *w, uint32_t partition, struct effects *out)
 {
-    struct floor *f = &w->floors->list[partition];
+    struct floor *f = floor_at(w->floors, partition);
 
     if (f->writing.hlc || !drop_requests(w, partition))
         return; /* retried when that write or merge is done */
@@ -370,7 +424,7 @@ static void begin_close(struct worker *w, uint32_t partition, struct effects *ou
 static void begin_purge(struct worker *w, uint32_t partition, struct effects *out)
 {
     struct floors *fl = w->floors;
-    struct floor *f = &fl->list[partition];
+    struct floor *f = floor_at(fl, partition);
     struct effect *e;
 
     if (fl->purging)
@@ -398,7 +452,7 @@ bool floors_drain(struct worker *w, struct effects *out)
     fl->look_ms = fl->n_due > 0 ? w->now_ms + FLOOR_AGAIN_MS : UINT64_MAX;
     for (uint32_t i = 0, first = fl->next; i < fl->n && fl->n_due > 0; i++) {
         uint32_t p = (first + i) % fl->n;
-        struct floor *f = &fl->list[p];
+        struct floor *f = floor_at(fl, p);
 
         /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
         if (!wants_to_close(f) && (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
@@ -437,6 +491,8 @@ void floors_deinit(struct worker *w)
 
     while (fl) {
         older = fl->older;
+        for (size_t i = 0; i < LIMIT_PARTITIONS_MAX / FLOOR_BLOCK; i++)
+            free(fl->blocks[i]);
         free(fl->list);
         free(fl);
         fl = older;

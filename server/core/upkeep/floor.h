@@ -28,6 +28,11 @@
  * and one that was filled without those records becomes READY only in a ring that has the drop. So
  * each slot removes them on its own, whoever is away.
  *
+ * A row of a bucket with its own partitions (proto/order.h) may be freed and used again. Its
+ * opened floor and its promise, the *legacy*, pass from each slot that this node has had in it to
+ * the next, so the row's fact never falls. A closed floor does not pass on. A slot that is born
+ * empty needs no fact, and serves at once.
+ *
  * A worker has the floors of the partitions that it owns. Private to server/core, except for the
  * facts (floor_facts.h).
  */
@@ -45,6 +50,8 @@
 /* Pause between the opening of a floor and the hollowing of its records. Most floors are closed
  * within it, and their records are then removed without being rewritten first. */
 #define FLOOR_HOLLOW_MS 2000u
+/* Floors of rows are allocated this many at a time, and never move. */
+#define FLOOR_BLOCK 64u
 /* A purge misses tombstones that were still in memory, on their way to disk. The slot checks for
  * such leftovers up to this many times, at the turns of purge.h. */
 #define FLOOR_LOOKS 3u
@@ -71,8 +78,9 @@ struct floor {
 };
 
 struct floors {
-    uint32_t n;
-    struct floor *list;   /* [n], by partition */
+    uint32_t n, n_shared; /* partitions: all, and those of the shared ring */
+    struct floor *list;   /* [n_shared], by partition */
+    struct floor *blocks[LIMIT_PARTITIONS_MAX / FLOOR_BLOCK]; /* of the partitions after those */
     struct floors *older; /* the table of an earlier shape: store operations may point into it */
     uint32_t n_due;       /* slots that wait to close, plus slots that wait to purge */
     uint64_t look_ms;     /* when to search for those; UINT64_MAX: after the next change */
@@ -91,6 +99,9 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 /* The floors of our slot; NULL if this worker does not own the partition, or the node has no
  * slot. */
 struct floor *floor_of(const struct worker *w, uint32_t partition);
+/* The latest strong stamp that a slot of this worker has taken in any row, also one that has ended
+ * or was there before a restart. */
+uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it is not frozen, closing or sealed. */

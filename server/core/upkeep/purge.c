@@ -135,7 +135,8 @@ bool purge_round_holds(const struct worker *w, const struct purge_round *r)
 {
     struct ring_entry e;
 
-    if (w->purge->n != ring_wire(w->ring)->n_partitions)
+    if (w->purge->n_shared != wire_ring_n_shared(ring_wire(w->ring)) ||
+        r->partition >= ring_wire(w->ring)->n_partitions)
         return false;
     ring_lookup(w->ring, r->partition, &e);
     if (e.fence != r->entry.fence || e.n_slots != r->entry.n_slots ||
@@ -360,6 +361,7 @@ void purge_round_open(struct worker *w, struct purge_round *r)
     r->floor = purge_next_floor(w, r->partition);
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = 0;
+    r->n_all = ring_row(w->ring, r->partition) ? 1 : ring_n_leaves(w->ring);
     memset(r->slots, 0, sizeof r->slots);
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;

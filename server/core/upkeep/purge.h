@@ -124,9 +124,9 @@ struct purge_turn {
 };
 
 struct purge {
-    uint64_t age_ms;   /* 0: no rounds are made */
-    uint64_t trust_ms; /* time for which the clock must have been steady to set a moment */
-    uint32_t n;        /* partitions */
+    uint64_t age_ms;      /* 0: no rounds are made */
+    uint64_t trust_ms;    /* time for which the clock must have been steady to set a moment */
+    uint32_t n, n_shared; /* partitions: all, and those of the shared ring */
     struct purge_turn *turns;
     uint32_t cursor;
     uint64_t look_ms; /* for the next turn */

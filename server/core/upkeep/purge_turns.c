@@ -152,7 +152,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
     r->question = ++w->purge->n_questions;
     e->u.info.cookie = id_make(OWNER_PURGE, r->question);
     e->u.info.range = ring_range(w->ring, r->partition);
-    if (e->u.info.range.last - e->u.info.range.first < zone)
+    if (!ring_row(w->ring, r->partition) && e->u.info.range.last - e->u.info.range.first < zone)
         e->u.info.range =
             (struct store_range){e->u.info.range.first & ~zone, e->u.info.range.first | zone};
 }
@@ -290,47 +290,56 @@ static void end_all(struct worker *w)
     pu->n_rounds = 0;
 }
 
-/* Sets up the rounds, and gives each partition a turn at a random time within an age. */
-static void take_shape(struct worker *w, uint32_t n)
+/* Sets up the rounds for a shared ring of n partitions, and forgets all turns. False: no memory. */
+static bool take_shape(struct worker *w, uint32_t n)
 {
     struct purge *pu = w->purge;
-    uint32_t n_leaves = ring_n_leaves(w->ring);
+    size_t n_leaves = ring_n_leaves(w->ring);
 
-    pu->n = n;
-    pu->n_rounds = n < PURGE_ROUNDS ? n : PURGE_ROUNDS;
-    for (uint32_t i = 0; i < pu->n_rounds; i++) {
-        pu->rounds[i].differs = pu->differs + (size_t)i * n_leaves;
-        pu->rounds[i].n_all = n_leaves;
-    }
-    pu->cursor = 0;
+    end_all(w);
+    free(pu->turns);
+    free(pu->differs);
+    pu->turns = NULL;
+    pu->n = pu->n_shared = pu->cursor = 0;
+    pu->differs = calloc(PURGE_ROUNDS * n_leaves, sizeof *pu->differs);
+    if (!pu->differs)
+        return false;
+    pu->n_shared = n;
+    pu->n_rounds = PURGE_ROUNDS;
+    for (uint32_t i = 0; i < pu->n_rounds; i++)
+        pu->rounds[i].differs = pu->differs + i * n_leaves;
+    return true;
+}
+
+/* Gives each new partition a turn at a random time within an age. False: no memory. */
+static bool add_turns(struct worker *w, uint32_t n)
+{
+    struct purge *pu = w->purge;
+    struct purge_turn *turns = realloc(pu->turns, n * sizeof *turns);
+
+    if (!turns)
+        return false;
+    pu->turns = turns;
+    for (; pu->n < n; pu->n++)
+        turns[pu->n] =
+            (struct purge_turn){.due_ms = ring_owner(w->ring, pu->n, w->n_workers) == w->index
+                                              ? w->now_ms + prng_below(&w->prng, pu->age_ms)
+                                              : UINT64_MAX};
     pu->look_ms = w->now_ms;
-    for (uint32_t i = 0; i < n; i++)
-        pu->turns[i].due_ms = ring_owner(w->ring, i, w->n_workers) == w->index
-                                  ? w->now_ms + prng_below(&w->prng, pu->age_ms)
-                                  : UINT64_MAX;
+    return true;
 }
 
 int purge_recv_ring(struct worker *w)
 {
     struct purge *pu = w->purge;
-    uint32_t n = ring_wire(w->ring)->n_partitions;
-    size_t n_places = n < PURGE_ROUNDS ? n : PURGE_ROUNDS;
+    const struct wire_ring *ring = ring_wire(w->ring);
+    uint32_t n_shared = wire_ring_n_shared(ring);
+    bool afresh = pu->n_shared != n_shared || pu->n > ring->n_partitions;
 
-    if (pu->age_ms == 0 || (pu->turns && pu->n == n))
+    if (pu->age_ms == 0 || (!afresh && pu->n == ring->n_partitions))
         return 0;
-    end_all(w);
-    free(pu->turns);
-    free(pu->differs);
-    pu->turns = calloc(n, sizeof *pu->turns);
-    pu->differs = calloc(n_places * ring_n_leaves(w->ring), sizeof *pu->differs);
-    if (!pu->turns || !pu->differs) {
-        free(pu->turns);
-        free(pu->differs);
-        pu->turns = NULL;
-        pu->differs = NULL;
+    if ((afresh && !take_shape(w, n_shared)) || !add_turns(w, ring->n_partitions))
         return -ERR_NO_MEMORY;
-    }
-    take_shape(w, n);
     purge_room_changed(w);
     return 0;
 }

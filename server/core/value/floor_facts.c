@@ -10,6 +10,9 @@
  * because a node holds at most one slot of a partition, and writes for a new incarnation only after
  * the ring that names it is on disk. A name per incarnation would add a fact for every slot that
  * the node ever held, and a store can take thousands of facts, not millions.
+ *
+ * The fact of a row is read whatever its incarnation, also if the node has no slot there: it holds
+ * the row's legacy (upkeep/floor.h).
  */
 #include "server/core/value/floor_facts.h"
 #include "server/core/value/ring.h"
@@ -51,31 +54,40 @@ static struct floor_fact unpack(struct slice bytes, uint32_t partition)
                                .promise = {numbers[6], numbers[7]}};
 }
 
-int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact)
+/* Reads the partition's fact, of any incarnation. 1 if there is one, 0, or a negative error. */
+static int read_any(struct store *store, uint32_t queue, uint32_t partition, struct floor_fact *ret)
 {
     char name[STORE_META_NAME_MAX + 1];
-    struct floor_fact found = {0};
     struct buf value;
     int r;
 
     buf_init(&value);
-    r = store->ops->meta_get(store, queue, floor_fact_name(fact->partition, name), &value);
+    r = store->ops->meta_get(store, queue, floor_fact_name(partition, name), &value);
     if (r == 0 && value.len != FLOOR_FACT_BYTES && value.len != FLOOR_FACT_BYTES_TIMED &&
         value.len != FLOOR_FACT_BYTES_MAX)
         r = -ERR_CORRUPT;
     if (r == 0)
-        found = unpack(buf_slice(&value), fact->partition);
+        *ret = unpack(buf_slice(&value), partition);
     buf_deinit(&value);
-    if (r != 0 || found.incarnation != fact->incarnation)
+    return r < 0 ? r : r == 0;
+}
+
+int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact)
+{
+    struct floor_fact found = {0};
+    int r = read_any(store, queue, fact->partition, &found);
+
+    if (r <= 0 || found.incarnation != fact->incarnation)
         return r < 0 ? r : 0;
     *fact = found;
     return 1;
 }
 
-static bool is_known(const struct ring *held, uint32_t partition, uint32_t n_partitions,
+static bool is_known(const struct ring *held, const struct ring *ring, uint32_t partition,
                      uint32_t node, uint64_t incarnation)
 {
-    return held && ring_wire(held)->n_partitions == n_partitions &&
+    return held && wire_ring_n_shared(ring_wire(held)) == wire_ring_n_shared(ring_wire(ring)) &&
+           partition < ring_wire(held)->n_partitions &&
            ring_home(held, partition, node).incarnation == incarnation;
 }
 
@@ -91,12 +103,13 @@ int floor_facts_read(struct store *store, uint32_t queue, const struct ring *rin
     for (uint32_t p = 0; p < n_partitions; p++) {
         struct floor_fact fact = {.partition = p,
                                   .incarnation = ring_home(ring, p, node).incarnation};
+        bool is_row = ring_row(ring, p) != NULL;
         int r;
 
-        if (!fact.incarnation || ring_owner(ring, p, n_workers) != worker ||
-            is_known(held, p, n_partitions, node, fact.incarnation))
+        if ((!fact.incarnation && !is_row) || ring_owner(ring, p, n_workers) != worker ||
+            is_known(held, ring, p, node, fact.incarnation))
             continue;
-        r = floor_fact_read(store, queue, &fact);
+        r = is_row ? read_any(store, queue, p, &fact) : floor_fact_read(store, queue, &fact);
         if (r < 0)
             return r;
         if (r > 0)
