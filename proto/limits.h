@@ -44,6 +44,9 @@
  * to 4 KiB. */
 #define LIMIT_COMPARE_ARCS 64u
 #define LIMIT_COMPARE_PARTS (16u * LIMIT_COMPARE_ARCS)
+/* Parts of a row's interval in one COMPARE_REPLY. Few: at each bound the asker has to read some
+ * hundreds of records, which costs more than a further request. */
+#define LIMIT_COMPARE_SUMS 8u
 /* Leaves in one PULL, and records that its sender lists as already held (24 KiB). */
 #define LIMIT_PULL_LEAVES 256u
 #define LIMIT_PULL_KNOWN 1024u

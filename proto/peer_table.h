@@ -51,6 +51,7 @@ enum peer_role {
     X(REGISTER_ACCEPT_REPLY, CONTROL, REPLY, NONE)                                                 \
     X(FILL, WORKER, REQUEST, FILL_REPLY)                                                           \
     X(FILL_REPLY, WORKER, REPLY, NONE)                                                             \
+    X(PASS, WORKER, NOTICE, NONE)                                                                  \
     X(REPORT, CONTROL, REQUEST, REPORT_REPLY)                                                      \
     X(REPORT_REPLY, CONTROL, REPLY, NONE)                                                          \
     X(MARK, CONTROL, REQUEST, MARK_REPLY)                                                          \

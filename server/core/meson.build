@@ -35,6 +35,7 @@ core_lib = static_library('core', [
   'strong/round.c', 'strong/route.c', 'strong/rule.c', 'strong/strong.c', 'strong/term.c',
   'strong/verdict.c',
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',
+  'upkeep/antientropy_row.c', 'upkeep/fill_pass.c', 'upkeep/interval.c', 'upkeep/tidy_rows.c',
   'upkeep/antientropy_pull.c', 'upkeep/fill.c', 'upkeep/fill_pace.c', 'upkeep/floor.c',
   'upkeep/heal.c', 'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/tidy.c',
   'value/admission.c', 'value/amount.c', 'value/buckets.c', 'value/clock.c',

@@ -209,7 +209,7 @@ bool short_way_stored(struct worker *w, const struct store_done *done, struct ef
         return false;
     p = pending_of(w, done->cookie);
     if (!p || p->kind != PENDING_PUT || p->from.kind != ADDR_SELF || id_owner(p->id) != OWNER_OP ||
-        done->outcome != OUTCOME_STORED)
+        done->outcome != OUTCOME_STORED || p->to_pass)
         return false;
     op = op_of_message(w, p->id, &slot);
     if (!op || op->stage != STAGE_WRITE || w->now_ms >= op->deadline_ms ||

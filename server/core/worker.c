@@ -50,6 +50,15 @@ static void recv_missed(struct worker *w, struct addr from, const struct wire_pe
     antientropy_missed_puts(w);
 }
 
+static void recv_notice(struct worker *w, struct addr from, const struct wire_peer *msg,
+                        struct effects *out)
+{
+    if (msg->type == PEER_MISSED)
+        recv_missed(w, from, msg, out);
+    else if (msg->type == PEER_PASS)
+        fill_recv_pass(w, from, msg, out);
+}
+
 static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
                           struct effects *out)
 {
@@ -107,8 +116,8 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
     uint64_t until_ms = until_ms_of(w, msg, waited_ms);
 
     worker_adopt_time(w, msg->hlc, out);
-    if (msg->type == PEER_MISSED)
-        recv_missed(w, from, msg, out);
+    if (peer_table[msg->type].role == PEER_IS_NOTICE)
+        recv_notice(w, from, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
         recv_reply(w, from, node, msg, owner, out);
     else if (msg->type != PEER_LEAD)
@@ -189,7 +198,10 @@ static bool drain_resting(struct worker *w, struct effects *out)
             break;
         if (!worker_room(w, out))
             return false;
-        replica_purge_go_on(w, p, out);
+        if (p->kind == PENDING_PURGE)
+            replica_purge_go_on(w, p, out);
+        else
+            replica_compare_go_on(w, p, out);
         drain_self(w, out);
     }
     return true;
@@ -425,6 +437,9 @@ static void recv_scanned(struct worker *w, const struct event *in, struct effect
     case OWNER_HEAL:
         heal_recv_scanned(w, in);
         break;
+    case OWNER_TIDY:
+        tidy_recv_scanned(w, in);
+        break;
     default: /* the others do not scan */
         break;
     }
@@ -436,6 +451,16 @@ static void recv_leaves(struct worker *w, const struct event *in, struct effects
         antientropy_recv_leaves(w, in, out);
     else
         replica_leaves(w, in, out);
+}
+
+static void recv_summed(struct worker *w, const struct event *in, struct effects *out)
+{
+    if (id_owner(in->u.summed.cookie) == OWNER_COMPARISON)
+        antientropy_recv_summed(w, in, out);
+    else if (id_owner(in->u.summed.cookie) == OWNER_PURGE)
+        purge_recv_cut(w, in);
+    else
+        replica_summed(w, in, out);
 }
 
 static void recv_info(struct worker *w, const struct event *in)
@@ -494,6 +519,9 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_LEAVES:
         recv_leaves(w, in, out);
+        break;
+    case EVENT_SUMMED:
+        recv_summed(w, in, out);
         break;
     case EVENT_INFO:
         recv_info(w, in);
@@ -667,6 +695,7 @@ void worker_stats(const struct worker *w, struct worker_stats *ret)
     ret->inflight_bytes = w->inflight_bytes;
     ret->n_pairs_differ = w->antientropy->n_pairs_differ;
     ret->n_behind = antientropy_n_behind(w);
+    ret->n_untidy = tidy_n_left(w);
     ret->n_damaged = heal_n_damaged(w);
     strong_measure(w, ret);
 }

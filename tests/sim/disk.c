@@ -15,11 +15,13 @@
 struct read {
     uint64_t cookie, token, until_ms;
     uint32_t worker;
-    bool scan, leaves, info, made;
+    bool scan, leaves, info, sum, made;
     struct blob *bytes; /* key: partition, sort; or the cursor and bounds of a scan */
     struct key key;
     struct store_range range;
     struct store_scan what;
+    struct sum_order order;
+    struct store_bound low, high; /* of an interval in one of those three */
     uint32_t cap;
     int error; /* once made */
     struct state state;
@@ -302,6 +304,14 @@ static uint64_t read_delay(struct world *w, const struct node *n)
     return sim_chance(w, 700) ? 0 : sim_delay(w, MS + n->disk.read_us);
 }
 
+static void keep_interval(struct read *r, struct store_range *range)
+{
+    store_bound_set(&r->low, range->low);
+    store_bound_set(&r->high, range->high);
+    range->low = store_bound_slice(&r->low);
+    range->high = store_bound_slice(&r->high);
+}
+
 void disk_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
 {
     struct read *r = calloc(1, sizeof(*r));
@@ -313,15 +323,21 @@ void disk_read(struct world *w, struct node *n, uint32_t worker, const struct ef
     r->scan = e->type == EFFECT_SCAN;
     r->leaves = e->type == EFFECT_LEAVES;
     r->info = e->type == EFFECT_INFO;
-    if (r->info) {
+    r->sum = e->type == EFFECT_SUM;
+    if (r->sum) {
+        r->order = e->u.sum;
+        keep_interval(r, &r->order.range);
+    } else if (r->info) {
         r->cookie = e->u.info.cookie;
         r->range = e->u.info.range;
+        keep_interval(r, &r->range);
     } else if (r->leaves) {
         r->cookie = e->u.leaves.cookie;
         r->range = e->u.leaves.range;
     } else if (r->scan) {
         r->cookie = e->u.scan.cookie;
         r->what = e->u.scan.what;
+        keep_interval(r, &r->what.range);
         r->cap = 1 + (uint32_t)sim_below(w, SIM_PAGE_MAX);
         r->cap = r->cap < e->u.scan.n_max ? r->cap : e->u.scan.n_max;
         r->bytes = blob_new(r->what.cursor.len + r->what.low.len + r->what.high.len);
@@ -390,6 +406,15 @@ static void leaves(struct world *w, struct node *n, const struct read *r)
         s->ops->read_end(s, r->worker);
 }
 
+static void sum(struct world *w, struct node *n, const struct read *r)
+{
+    struct summed result;
+    struct event in = {.type = EVENT_SUMMED, .u.summed = {r->order.cookie, 0, &result}};
+
+    in.u.summed.error = summed_read(n->disk.store, r->worker, &r->order, &result);
+    node_step(w, n, r->worker, &in);
+}
+
 static void info(struct world *w, struct node *n, const struct read *r)
 {
     struct store *s = n->disk.store;
@@ -456,9 +481,11 @@ static void make_read(struct world *w, struct node *n, struct item *item)
     struct read *r = item->read;
     struct store *s = n->disk.store;
 
-    if (r->scan || r->leaves || r->info) {
+    if (r->scan || r->leaves || r->info || r->sum) {
         if (r->scan)
             scan(w, n, r);
+        else if (r->sum)
+            sum(w, n, r);
         else if (r->info)
             info(w, n, r);
         else

@@ -84,6 +84,7 @@ static void carry_out(struct world *w, struct node *n, uint32_t worker)
         case EFFECT_GET:
         case EFFECT_SCAN:
         case EFFECT_LEAVES:
+        case EFFECT_SUM:
         case EFFECT_INFO:
             disk_read(w, n, worker, e);
             break;

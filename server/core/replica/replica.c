@@ -101,6 +101,10 @@ void pending_free(struct worker *w, struct pending *p)
     p->bytes = NULL;
     worker_bury(w, pull_job_end(p->pull));
     p->pull = NULL;
+    if (p->to_pass) {
+        worker_bury(w, p->to_pass);
+        p->to_pass = NULL;
+    }
     p->kind = PENDING_FREE;
     p->generation++;
     p->next_free = w->pendings_free;
@@ -108,11 +112,18 @@ void pending_free(struct worker *w, struct pending *p)
     w->pendings_used--;
 }
 
+void pending_rest(struct worker *w, struct pending *p)
+{
+    p->rest_ms = w->now_ms + SUMS_REST_MS;
+    list_append(&w->resting, &p->gated);
+}
+
 void replica_deinit(struct worker *w)
 {
     for (uint32_t i = 0; w->pendings && i < w->pendings_high; i++)
         if (w->pendings[i].kind != PENDING_FREE) {
             blob_unref(w->pendings[i].bytes);
+            blob_unref(w->pendings[i].to_pass);
             blob_unref(pull_job_end(w->pendings[i].pull));
         }
 }
@@ -386,6 +397,8 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
             return;
         }
     }
+    if (floor && floor->passes_on)
+        p->to_pass = fill_keep_put(msg);
     e = worker_emit(out, EFFECT_STORE);
     e->u.store.type = STORE_OP_MERGE;
     e->u.store.cookie = pending_cookie(w, p);
@@ -614,7 +627,7 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
         return;
     err = pending_check_read(w, p, in->u.got.error);
     if (err == ERR_CORRUPT) {
-        heal_token(w, p->token);
+        heal_token(w, p->replica.partition, p->token);
         pending_tell_damaged(w, p, out);
     }
     if (pending_gives_up(w, p, err, out))
@@ -696,7 +709,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         return;
     }
     if (done->error == -ERR_CORRUPT) {
-        heal_token(w, p->token);
+        heal_token(w, p->replica.partition, p->token);
         pending_tell_damaged(w, p, out);
     }
     if (done->error == -ERR_NO_SPACE) {
@@ -711,6 +724,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
+    if (p->to_pass && done->outcome == OUTCOME_STORED)
+        fill_pass_on(w, p, out);
     if ((done->outcome == OUTCOME_STORED || done->outcome == OUTCOME_DUPLICATE) && p->counts &&
         p->header.kind != STATE_STRONG)
         kept_note(w, &p->replica, p->token, p->header.version);

@@ -36,7 +36,8 @@ struct pending {
     /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE, SCAN: the request.
      * Gated: the bytes of the reply. */
     struct blob *bytes;
-    struct state header; /* PUT: its state without the value */
+    struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_pass.c) */
+    struct state header;  /* PUT: its state without the value */
     struct promise
         promise;           /* PROMISE: what is being written. GET, BRIEF: the leader's term, or 0 */
     uint32_t bucket;       /* GET, BRIEF, SCAN */
@@ -91,6 +92,8 @@ struct pending *pending_of(struct worker *w, uint64_t cookie);
 /* After the request's deadline: frees it without a reply. Else, if err is not 0: as pending_refuse.
  * False: neither, and the request goes on. */
 bool pending_gives_up(struct worker *w, struct pending *p, int err, struct effects *out);
+/* Lets a long read rest for SUMS_REST_MS, in worker.resting. */
+void pending_rest(struct worker *w, struct pending *p);
 /* Answers with an error, and frees. */
 void pending_refuse(struct worker *w, struct pending *p, int err, struct effects *out);
 /* Sends the reply, or gates it until lsn is durable. Its bytes must lie in p->bytes. */
@@ -148,6 +151,9 @@ bool pending_accept_is_kept(const struct worker *w, const struct pending *p);
 void replica_compare(struct worker *w, struct addr from, const struct wire_peer *msg,
                      struct effects *out);
 void replica_leaves(struct worker *w, const struct event *in, struct effects *out);
+void replica_summed(struct worker *w, const struct event *in, struct effects *out);
+/* Resumes the sums of a row after their rest. */
+void replica_compare_go_on(struct worker *w, struct pending *p, struct effects *out);
 
 /* replica_purge.c */
 void replica_purge(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -157,6 +163,8 @@ void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *ou
 void replica_purge_stored(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
 void replica_purge_leaves(struct worker *w, struct pending *p, const struct event *in,
+                          struct effects *out);
+void replica_purge_summed(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
 void replica_purge_scanned(struct worker *w, struct pending *p, const struct event *in,
                            struct effects *out);

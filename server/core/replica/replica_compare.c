@@ -3,9 +3,13 @@
  * The first request, about the whole partition, reads our tree. For a while, the following requests
  * about its parts are answered from that copy. So a descent sees our slot at one moment, and the
  * tree, which takes milliseconds to read under load, is read once.
+ *
+ * A row has no tree. The interval that a request names is cut and summed anew each time
+ * (upkeep/interval.h).
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
@@ -13,8 +17,16 @@
 struct compare_ask {
     uint64_t digest, salt;
     uint32_t slot, bits, n_arcs;
-    bool fills; /* the asker is being filled: it holds nothing that we could lack */
+    bool fills;    /* the asker is being filled: it holds nothing that we could lack */
+    bool is_first; /* it is about the whole partition */
     uint32_t arcs[LIMIT_COMPARE_ARCS];
+};
+
+/* The same in a row, with the progress and the reply. */
+struct row_ask {
+    struct compare_ask ask;
+    struct sums sums;
+    struct wire_sum told[LIMIT_COMPARE_SUMS];
 };
 
 /* 0, or the error to answer with. */
@@ -49,28 +61,34 @@ static struct blob *parts_of(const struct worker *w, const struct compare_ask *a
     return blob;
 }
 
+/* Begins the reply. digest: ours, of the whole partition. True: the asker is to get the parts. */
+static bool begin_reply(struct worker *w, const struct pending *p, const struct compare_ask *ask,
+                        uint64_t digest, struct wire_peer *reply)
+{
+    const struct floor *floor = floor_of(w, p->replica.partition);
+
+    replica_reply_init(w, reply, PEER_COMPARE_REPLY, p->id, &p->replica, 0);
+    reply->u.compare_reply.closed = floor_closed(w, p->replica.partition);
+    if (ask->fills && floor)
+        reply->u.compare_reply.promise = floor->promised;
+    reply->u.compare_reply.digest = digest;
+    if (ask->is_first && !ask->fills)
+        antientropy_heard(w, p->replica.partition, ask->slot, digest == ask->digest);
+    reply->u.compare_reply.later = ask->is_first && !ask->fills && digest != ask->digest &&
+                                   antientropy_is_busy(w, p->replica.partition, ask->slot);
+    return !ask->is_first || (digest != ask->digest && !reply->u.compare_reply.later);
+}
+
 static void answer(struct worker *w, struct pending *p, const struct compare_ask *ask,
                    const struct tree_view *v, struct effects *out)
 {
     const uint64_t *leaves = (const uint64_t *)(const void *)v->leaves->data;
+    uint64_t digest = tree_digest(leaves, (uint32_t)(v->leaves->len / sizeof *leaves));
     struct wire_peer reply;
-    const struct floor *floor = floor_of(w, p->replica.partition);
     struct blob *parts = NULL;
     size_t n = 0;
 
-    replica_reply_init(w, &reply, PEER_COMPARE_REPLY, p->id, &p->replica, 0);
-    reply.u.compare_reply.closed = floor_closed(w, p->replica.partition);
-    if (ask->fills && floor)
-        reply.u.compare_reply.promise = floor->promised;
-    reply.u.compare_reply.digest = tree_digest(leaves, (uint32_t)(v->leaves->len / sizeof *leaves));
-    if (ask->bits == 0 && !ask->fills)
-        antientropy_heard(w, p->replica.partition, ask->slot,
-                          reply.u.compare_reply.digest == ask->digest);
-    reply.u.compare_reply.later = ask->bits == 0 && !ask->fills &&
-                                  reply.u.compare_reply.digest != ask->digest &&
-                                  antientropy_is_busy(w, p->replica.partition, ask->slot);
-    if (ask->bits ||
-        (reply.u.compare_reply.digest != ask->digest && !reply.u.compare_reply.later)) {
+    if (begin_reply(w, p, ask, digest, &reply)) {
         parts = parts_of(w, ask, leaves, &n);
         if (!parts) {
             pending_refuse(w, p, ERR_NO_MEMORY, out);
@@ -84,6 +102,86 @@ static void answer(struct worker *w, struct pending *p, const struct compare_ask
     pending_answer(w, p, &reply, v->lsn, out);
 }
 
+/* ---- rows ---------------------------------------------------------------------------------- */
+
+static struct row_ask *row_ask_of(const struct pending *p)
+{
+    return (struct row_ask *)(void *)p->bytes->data;
+}
+
+static void begin_row(struct worker *w, struct pending *p, const struct compare_ask *ask,
+                      const struct wire_peer *msg, struct effects *out)
+{
+    struct store_range interval;
+    struct row_ask *row;
+
+    if (!interval_in(w, p->replica.partition, msg->u.compare.low, msg->u.compare.high, &interval)) {
+        pending_refuse(w, p, ERR_BAD_REQUEST, out);
+        return;
+    }
+    p->bytes = blob_new(sizeof *row);
+    if (!p->bytes) {
+        pending_refuse(w, p, ERR_NO_MEMORY, out);
+        return;
+    }
+    row = row_ask_of(p);
+    row->ask = *ask;
+    row->ask.is_first = msg->u.compare.low.len == 0;
+    sums_init(&row->sums, interval, fill_is_sealed(w, p->replica.partition));
+    row->sums.cuts = true;
+    sums_emit(&row->sums, pending_cookie(w, p), out);
+}
+
+static void answer_row(struct worker *w, struct pending *p, struct effects *out)
+{
+    struct row_ask *row = row_ask_of(p);
+    const struct sums *sums = &row->sums;
+    struct wire_peer reply;
+
+    for (uint32_t i = 0; i < sums->n; i++)
+        row->told[i] =
+            (struct wire_sum){.low = i ? store_bound_slice(&sums->bounds[i]) : (struct slice){0},
+                              .digest = sums->digests[i]};
+    if (begin_reply(w, p, &row->ask, tree_digest(sums->digests, sums->n), &reply)) {
+        reply.u.compare_reply.sums = row->told;
+        reply.u.compare_reply.n_sums = sums->n;
+    }
+    pending_answer(w, p, &reply, sums->lsn, out);
+}
+
+void replica_compare_go_on(struct worker *w, struct pending *p, struct effects *out)
+{
+    list_remove(&p->gated);
+    sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
+}
+
+void replica_summed(struct worker *w, const struct event *in, struct effects *out)
+{
+    struct pending *p = pending_of(w, in->u.summed.cookie);
+    enum sums_next next;
+    int err;
+
+    if (!p)
+        return;
+    if (p->kind == PENDING_PURGE) {
+        replica_purge_summed(w, p, in, out);
+        return;
+    }
+    err = in->u.summed.error ? -in->u.summed.error : pending_check(w, p);
+    if (pending_gives_up(w, p, err, out))
+        return;
+    antientropy_charge(w, (uint32_t)in->u.summed.result->work);
+    next = sums_take(&row_ask_of(p)->sums, in->u.summed.result);
+    if (next == SUMS_DONE)
+        answer_row(w, p, out);
+    else if (next == SUMS_REST)
+        pending_rest(w, p);
+    else
+        sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
+}
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
 void replica_compare(struct worker *w, struct addr from, const struct wire_peer *msg,
                      struct effects *out)
 {
@@ -94,6 +192,7 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
                               .slot = msg->u.compare.slot,
                               .bits = msg->u.compare.bits,
                               .fills = fills,
+                              .is_first = msg->u.compare.bits == 0,
                               .n_arcs = (uint32_t)msg->u.compare.n_arcs};
     const struct tree_view *v;
     struct pending *p;
@@ -105,6 +204,10 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
     p = err ? NULL : pending_new(w, PENDING_COMPARE, from, msg);
     if (!p) {
         replica_refuse(w, from, msg, err ? err : ERR_OVERLOADED, out);
+        return;
+    }
+    if (ring_row(w->ring, msg->replica.partition)) {
+        begin_row(w, p, &ask, msg, out);
         return;
     }
     if (ask.n_arcs)

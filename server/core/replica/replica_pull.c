@@ -24,6 +24,7 @@ struct pull_job {
     bool deletions;             /* send only records without a value */
     uint32_t at, end, n_leaves; /* leaves at .. end - 1 are being scanned */
     struct place after, until, looked;
+    struct place low, high; /* in a row: the interval that is its leaf */
     const uint32_t *leaves;
     const struct wire_known *known; /* by hash */
     bool *had;                      /* per entry of `known`: we have that version or a newer one */
@@ -90,6 +91,8 @@ static struct pull_job *job_new(const struct wire_peer *msg)
                          : LIMIT_SCAN_PAGE_BYTES;
     place_set(&job->after, msg->u.pull.after);
     place_set(&job->until, msg->u.pull.until);
+    place_set(&job->low, msg->u.pull.low);
+    place_set(&job->high, msg->u.pull.high);
     return job;
 }
 
@@ -207,6 +210,10 @@ static void emit_scan(struct worker *w, struct pending *p, struct slice cursor, 
 
     e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, job->leaves[job->at],
                                            job->leaves[job->end - 1]);
+    if (job->low.len > 0) {
+        e->u.scan.what.range.low = place_slice(&job->low);
+        e->u.scan.what.range.high = place_slice(&job->high);
+    }
     e->u.scan.what.bytes_max = job->bytes_max;
 }
 
@@ -231,7 +238,8 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
     size_t n = msg->u.pull.n_leaves;
     struct pending *p;
 
-    if (n == 0 || msg->u.pull.leaves[n - 1] >= ring_n_leaves(w->ring)) {
+    if (n == 0 || !interval_has_leaf(w, msg->replica.partition, msg->u.pull.low, msg->u.pull.high,
+                                     msg->u.pull.leaves[n - 1])) {
         replica_refuse(w, from, msg, ERR_BAD_REQUEST, out);
         return;
     }

@@ -10,6 +10,8 @@
  * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
  * those would enter without showing in the list or the count.
  *
+ * In a row, a LIST names one interval, which the store sums in turns (upkeep/interval.h).
+ *
  * In digests of records, those that floor_hides count as absent, because one slot may have removed
  * them and another not yet.
  */
@@ -22,7 +24,6 @@
 /* A LIST reads this many records in one go (some milliseconds), then rests for about as long. A
  * leaf may be of any size, and this thread has other work. */
 #define PURGE_LOOKED_MAX 4096u
-#define PURGE_REST_MS 4u
 
 /* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
@@ -34,6 +35,7 @@ struct purge_ask {
     struct place after; /* the scan continues after this key */
     uint32_t leaves[LIMIT_PULL_LEAVES];
     uint64_t digests[LIMIT_PULL_LEAVES];
+    struct sums sums; /* in a row; otherwise it has no parts */
 };
 
 static struct purge_ask *ask_of(struct pending *p)
@@ -132,15 +134,46 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
         read_leaf(w, p, out);
     } else {
         ask->n_looked = 0;
-        p->rest_ms = w->now_ms + PURGE_REST_MS;
-        list_append(&w->resting, &p->gated);
+        pending_rest(w, p);
     }
+}
+
+static void read_interval(struct worker *w, struct pending *p, const struct wire_peer *msg,
+                          struct store_range interval, struct effects *out)
+{
+    struct purge_ask *ask = ask_of(p);
+
+    sums_init(&ask->sums, interval, false);
+    ask->sums.filters = msg->u.purge.n_leaves > 0;
+    ask->sums.filter = (struct store_filter){ask->floor, ask->closed};
+    sums_emit(&ask->sums, pending_cookie(w, p), out);
+}
+
+void replica_purge_summed(struct worker *w, struct pending *p, const struct event *in,
+                          struct effects *out)
+{
+    const struct summed *result = in->u.summed.result;
+    struct purge_ask *ask = ask_of(p);
+    int err = check_again(w, p, in->u.summed.error);
+
+    if (err == ERR_CORRUPT && result)
+        heal_record(w, store_bound_slice(&result->sum.rest));
+    if (err)
+        pending_refuse(w, p, err, out);
+    else if (sums_take(&ask->sums, result) == SUMS_DONE)
+        answer(w, p, ask->entered, ask->sums.digests, 1, ask->sums.lsn, out);
+    else
+        pending_rest(w, p);
 }
 
 void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out)
 {
     list_remove(&p->gated);
-    if (!pending_gives_up(w, p, 0, out))
+    if (pending_gives_up(w, p, 0, out))
+        return;
+    if (ask_of(p)->sums.n > 0)
+        sums_emit(&ask_of(p)->sums, pending_cookie(w, p), out);
+    else
         read_leaf(w, p, out);
 }
 
@@ -157,7 +190,8 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
     const struct floor *f = floor_of(w, msg->replica.partition);
     size_t n_leaves = msg->u.purge.n_leaves;
 
-    if (!f || (n_leaves > 0 && msg->u.purge.leaves[n_leaves - 1] >= ring_n_leaves(w->ring)))
+    if (!f || !interval_has_leaf(w, msg->replica.partition, msg->u.purge.low, msg->u.purge.high,
+                                 n_leaves > 0 ? msg->u.purge.leaves[n_leaves - 1] : 0))
         return ERR_BAD_REQUEST;
     /* The driver has not heard of the move yet. The new slot may have fetched a value whose
      * tombstone all others are about to forget (purge.h). A floor that was agreed before may still
@@ -187,6 +221,7 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
 {
     struct floor *f = floor_of(w, msg->replica.partition);
     struct purge_ask *ask = ask_of(p);
+    struct store_range interval;
 
     ask->entered = f->entered;
     switch (msg->u.purge.step) {
@@ -197,7 +232,9 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
             pending_refuse(w, p, ERR_NO_MEMORY, out);
         return;
     case PURGE_LIST:
-        if (ask->n)
+        if (interval_in(w, msg->replica.partition, msg->u.purge.low, msg->u.purge.high, &interval))
+            read_interval(w, p, msg, interval, out);
+        else if (ask->n)
             read_leaf(w, p, out);
         else
             read_all(w, p, out);

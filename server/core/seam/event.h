@@ -32,6 +32,7 @@
 #define QUOIT_CORE_EVENT_H
 
 #include "proto/wire.h"
+#include "server/core/seam/summed.h"
 #include "server/core/value/clock.h"
 #include "storage/store.h"
 
@@ -76,6 +77,7 @@ enum event_type {
     EVENT_GOT,       /* done: EFFECT_GET */
     EVENT_SCANNED,   /* done: EFFECT_SCAN */
     EVENT_LEAVES,    /* done: EFFECT_LEAVES */
+    EVENT_SUMMED,    /* done: EFFECT_SUM */
     EVENT_INFO,      /* done: EFFECT_INFO */
     EVENT_DAMAGED,   /* a record of ours fails its checksum: heal.h */
     EVENT_REMADE,    /* wrong leaves of our hash tree were rebuilt: antientropy.h */
@@ -152,6 +154,11 @@ struct event {
         struct {
             uint64_t cookie;
             int error;
+            const struct summed *result; /* may be NULL with an error */
+        } summed;
+        struct {
+            uint64_t cookie;
+            int error;
             struct store_info info;
         } info;
         struct {
@@ -179,6 +186,7 @@ enum effect_type {
     EFFECT_GET,       /* read a key -> EVENT_GOT */
     EFFECT_SCAN,      /* read a page -> EVENT_SCANNED */
     EFFECT_LEAVES,    /* read leaves of the hash tree -> EVENT_LEAVES */
+    EFFECT_SUM,       /* cut or sum an interval of a row -> EVENT_SUMMED */
     EFFECT_INFO,      /* count the records of a range -> EVENT_INFO */
     EFFECT_PURGE,     /* remove what is deleted, expired or dropped -> EVENT_STORED */
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
@@ -228,6 +236,7 @@ struct effect {
             uint64_t cookie;
             struct store_range range; /* whole leaves */
         } leaves;
+        struct sum_order sum;
         struct {
             uint64_t cookie;
             struct store_range range;

@@ -44,6 +44,8 @@
       "Partitions of which all replicas let their tombstones go, driven from here.")               \
     X(n_purges_abandoned, counter, "quoit_purge_rounds_abandoned_total",                           \
       "Purge rounds that were abandoned; they are retried.")                                       \
+    X(n_untidy, gauge, "quoit_partitions_untidy",                                                  \
+      "Partitions of buckets, moved or dropped, of which this node may still have records.")       \
     X(n_healed, counter, "quoit_repair_healed_records_total",                                      \
       "Damaged records that were healed from other replicas.")                                     \
     X(n_damaged, gauge, "quoit_repair_damaged_records", "Damaged records that wait to be healed.") \

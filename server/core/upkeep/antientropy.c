@@ -29,21 +29,28 @@
  *              '--- are known ---> [REST] --> [SCAN] --> [GATE] --> PULL --> [MERGE]
  *                                     ^------------ more leaves ----------------'
  *
- * REST and SCAN may repeat.
+ * REST and SCAN may repeat. In a row, SUM follows LEAVES at once and follows each COMPARE, and after
+ * each pull the descent goes on (antientropy_row.c).
  */
 #define NEXT_PULL                                                                                  \
     (1u << COMPARISON_REST | 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL)
 
 static const uint16_t moves[] = {
     [COMPARISON_FREE] = 1u << COMPARISON_LEAVES,
-    [COMPARISON_LEAVES] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_LEAVES] =
+        1u << COMPARISON_SUM | 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_SUM] =
+        1u << COMPARISON_SUM | 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
     [COMPARISON_GATE] = 1u << COMPARISON_COMPARE | 1u << COMPARISON_PULL | 1u << COMPARISON_FREE,
-    [COMPARISON_COMPARE] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_COMPARE] =
+        1u << COMPARISON_SUM | 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
     [COMPARISON_SCAN] = 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL |
                         1u << COMPARISON_FREE,
     [COMPARISON_REST] = NEXT_PULL | 1u << COMPARISON_FREE,
-    [COMPARISON_PULL] = 1u << COMPARISON_MERGE | NEXT_PULL | 1u << COMPARISON_FREE,
-    [COMPARISON_MERGE] = NEXT_PULL | 1u << COMPARISON_DRAIN | 1u << COMPARISON_FREE,
+    [COMPARISON_PULL] =
+        1u << COMPARISON_COMPARE | 1u << COMPARISON_MERGE | NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_MERGE] =
+        1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_DRAIN | 1u << COMPARISON_FREE,
     [COMPARISON_DRAIN] = 1u << COMPARISON_FREE,
 };
 
@@ -142,7 +149,8 @@ static void comparison_free(struct worker *w, struct comparison *s)
     pull_free(w, s);
     worker_bury(w, s->leaves);
     worker_bury(w, s->arcs_blob);
-    s->leaves = s->arcs_blob = NULL;
+    worker_bury(w, s->row);
+    s->leaves = s->arcs_blob = s->row = NULL;
     if (n_merging > 0) {
         s->pull.n_merging = n_merging;
         comparison_move(s, COMPARISON_DRAIN);
@@ -196,7 +204,7 @@ void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *ms
 
 /* ---- descending ---------------------------------------------------------------------------- */
 
-static void ask_compare(struct worker *w, struct comparison *s, struct effects *out)
+void comparison_ask_parts(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct wire_peer msg = {.type = PEER_COMPARE};
     uint32_t left = s->n_arcs - s->at;
@@ -208,7 +216,10 @@ static void ask_compare(struct worker *w, struct comparison *s, struct effects *
     s->salt = prng_next(&w->prng) | 1;
     msg.u.compare.salt = s->salt;
     s->n_asked = left < LIMIT_COMPARE_ARCS ? left : LIMIT_COMPARE_ARCS;
-    if (s->n_arcs > 0) {
+    if (s->n_arcs > 0 && s->row) {
+        msg.u.compare.low = row_interval(s).low;
+        msg.u.compare.high = row_interval(s).high;
+    } else if (s->n_arcs > 0) {
         msg.u.compare.bits = s->bits;
         msg.u.compare.arcs = s->arcs + s->at;
         msg.u.compare.n_arcs = s->n_asked;
@@ -225,19 +236,28 @@ void comparison_gate(struct worker *w, struct comparison *s, enum comparison_sta
         s->gate_stage = (uint8_t)stage;
         return;
     }
-    if (stage == COMPARISON_COMPARE)
-        ask_compare(w, s, out);
-    else
+    if (stage == COMPARISON_COMPARE) {
+        comparison_ask_parts(w, s, out);
+    } else if (stage == COMPARISON_PULL) {
         pull_ask(w, s, out);
+    } else {
+        s->whole = true;
+        comparison_end(w, s, COMPARISON_DIFFERED);
+    }
 }
 
 static void start(struct worker *w, struct comparison *s, struct effects *out)
 {
-    struct effect *e = worker_emit(out, EFFECT_LEAVES);
+    struct effect *e;
 
     comparison_move(s, COMPARISON_LEAVES);
     s->begun_ms = w->now_ms;
     w->antientropy->n_comparisons++;
+    if (ring_row(w->ring, s->partition)) {
+        row_start(w, s, out);
+        return;
+    }
+    e = worker_emit(out, EFFECT_LEAVES);
     e->u.leaves.cookie = comparison_cookie(w, s, 0);
     e->u.leaves.range = ring_range(w->ring, s->partition);
 }
@@ -368,7 +388,7 @@ static void descend(struct worker *w, struct comparison *s, struct effects *out)
     uint32_t *arcs = s->arcs;
 
     if (s->at < s->n_arcs) {
-        ask_compare(w, s, out);
+        comparison_ask_parts(w, s, out);
         return;
     }
     s->arcs = s->next;
@@ -380,7 +400,7 @@ static void descend(struct worker *w, struct comparison *s, struct effects *out)
     if (s->whole) /* the difference has gone meanwhile */
         comparison_end(w, s, COMPARISON_DIFFERED);
     else if (s->bits < TREE_LEAF_BITS)
-        ask_compare(w, s, out);
+        comparison_ask_parts(w, s, out);
     else
         pull_start(w, s, out);
 }
@@ -404,6 +424,10 @@ static void recv_compare_reply(struct worker *w, struct comparison *s, const str
     }
     if (root && (msg->u.compare_reply.later || !comparison_may_repair(w, s))) {
         comparison_end(w, s, COMPARISON_DIFFERED);
+        return;
+    }
+    if (s->row) {
+        row_recv_parts(w, s, msg, out);
         return;
     }
     r = root ? recv_root(w, s, msg) : recv_arcs(s, msg);
@@ -500,12 +524,16 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
             return false;
         comparison_gate(w, s, (enum comparison_stage)s->gate_stage, out);
         return true;
+    case COMPARISON_SUM:
     case COMPARISON_REST:
         if (s->until_ms > w->now_ms)
             return true;
         if (!worker_room(w, out))
             return false;
-        pull_go_on(w, s, out);
+        if (s->stage == COMPARISON_SUM)
+            row_sum(w, s, out);
+        else
+            pull_go_on(w, s, out);
         return true;
     case COMPARISON_COMPARE:
     case COMPARISON_PULL:
@@ -602,7 +630,7 @@ uint64_t antientropy_deadline_ms(const struct worker *w)
     for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && a->n_comparisons > 0; i++) {
         const struct comparison *s = &a->comparisons[i];
         bool waits = s->stage == COMPARISON_REST || s->stage == COMPARISON_COMPARE ||
-                     s->stage == COMPARISON_PULL;
+                     s->stage == COMPARISON_PULL || s->stage == COMPARISON_SUM;
 
         if (waits && s->until_ms < at_ms)
             at_ms = s->until_ms;
@@ -634,6 +662,7 @@ void antientropy_deinit(struct worker *w)
             continue;
         blob_unref(s->leaves);
         blob_unref(s->arcs_blob);
+        blob_unref(s->row);
         blob_unref(s->pull.blob);
         blob_unref(s->pull.items);
         blob_unref(s->pull.known_blob);

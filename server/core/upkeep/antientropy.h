@@ -9,6 +9,7 @@
  *   antientropy_pairs.c    which pair is compared next, and when
  *   antientropy_missed.c   the order of pairs after a node's return
  *   antientropy_pull.c     the part of a comparison that fetches records
+ *   antientropy_row.c      the descent in a row, which has intervals in place of a tree
  *   replica_compare.c      the other side: replies to COMPARE
  *   replica_pull.c         the other side: replies to PULL
  *
@@ -18,6 +19,7 @@
 #define QUOIT_CORE_ANTIENTROPY_H
 
 #include "server/core/seam/core.h"
+#include "server/core/upkeep/interval.h"
 #include "server/core/value/tree.h"
 #include <assert.h>
 
@@ -173,6 +175,7 @@ struct missed {
 enum comparison_stage {
     COMPARISON_FREE,
     COMPARISON_LEAVES,  /* reads its own leaves */
+    COMPARISON_SUM,     /* reads its own digests of a row's parts; rests until until_ms */
     COMPARISON_GATE,    /* waits until what its next request reveals is durable */
     COMPARISON_COMPARE, /* asked for parts */
     COMPARISON_SCAN,    /* reads its own records of leaves that differ */
@@ -222,7 +225,7 @@ struct pull {
 
 struct comparison {
     uint8_t stage;
-    uint8_t gate_stage; /* GATE: the stage that follows, COMPARE or PULL */
+    uint8_t gate_stage; /* GATE: the stage that follows: COMPARE, PULL or FREE */
     uint32_t generation;
     uint32_t partition, own_slot, slot, node, fence;
     uint64_t own_incarnation, incarnation;
@@ -247,6 +250,8 @@ struct comparison {
     uint64_t digest;     /* own, of the partition */
     uint64_t salt;       /* of the present request */
     struct blob *leaves; /* own */
+    struct blob *row;    /* the descent in a row; NULL on the shared ring */
+    uint32_t leaf;       /* 0: the only leaf of a row */
     struct blob *arcs_blob;
     uint32_t bits;         /* level of arcs */
     uint32_t *arcs, *next; /* arcs that differ, at this level and at the next */
@@ -295,6 +300,7 @@ void antientropy_refused_put(struct worker *w, uint32_t partition);
 /* Our records in the range have changed without a write: compare them at once. */
 void antientropy_range_changed(struct worker *w, struct store_range range);
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out);
+void antientropy_recv_summed(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_scanned(struct worker *w, const struct event *in, struct effects *out);
 void antientropy_recv_stored(struct worker *w, const struct event *in);
 /* The leader's answer about a fetched strong record: the version chosen, unless `error`. */
@@ -373,9 +379,12 @@ void comparison_move(struct comparison *s, enum comparison_stage to);
 /* True if both slots, the fence version and our closed floor are unchanged since the comparison
  * began, and our slot may take records in. */
 bool comparison_holds(const struct worker *w, const struct comparison *s);
-/* Sends the request of `stage` (COMPARE or PULL), as soon as what it reveals is durable. */
+/* Sends the request of `stage` (COMPARE or PULL), as soon as what it reveals is durable. With
+ * FREE it ends the comparison then, as complete. */
 void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
                      struct effects *out);
+/* Sends the next COMPARE. */
+void comparison_ask_parts(struct worker *w, struct comparison *s, struct effects *out);
 void comparison_end(struct worker *w, struct comparison *s, enum comparison_end end);
 /* Frees a comparison in DRAIN after its last merge. */
 void comparison_drained(struct worker *w, struct comparison *s);
@@ -385,6 +394,17 @@ struct comparison *comparison_of_cookie(struct worker *w, uint64_t cookie, uint3
 /* Fills the envelope and sends it. */
 void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *msg,
                     struct effects *out);
+
+/* antientropy_row.c */
+void row_start(struct worker *w, struct comparison *s, struct effects *out);
+/* The part that is being compared or pulled. */
+struct store_range row_interval(const struct comparison *s);
+/* Reads on in the stage SUM. */
+void row_sum(struct worker *w, struct comparison *s, struct effects *out);
+void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_peer *msg,
+                    struct effects *out);
+/* The present part needs nothing more: goes on with the next, or ends. */
+void row_part_done(struct worker *w, struct comparison *s, struct effects *out);
 
 /* antientropy_pull.c. Begins to pull; s->arcs holds the leaves that differ. */
 void pull_start(struct worker *w, struct comparison *s, struct effects *out);

@@ -299,6 +299,10 @@ void antientropy_hint(struct worker *w, uint32_t partition, uint32_t slot, const
 
     if (!p)
         return;
+    if (ring_row(w->ring, partition)) { /* its one leaf is no hint */
+        antientropy_heard(w, partition, slot, false);
+        return;
+    }
     if (!h) {
         h = &a->hints[a->next_hint];
         a->next_hint = (a->next_hint + 1) % ANTIENTROPY_HINTS;
@@ -377,10 +381,11 @@ static uint64_t again_ms(struct worker *w, const struct pair *p, const struct co
 }
 
 /* Counts a complete comparison. After enough of them we have caught up, even if new writes keep the
- * two slots from being equal. */
-static void note_whole(struct pair *p)
+ * two slots from being equal. One of a row overlooks nothing, and counts as FILL_WHOLE. */
+static void note_whole(struct pair *p, const struct comparison *s)
 {
-    if (++p->n_whole >= ANTIENTROPY_WHOLE)
+    p->n_whole += s->row ? FILL_WHOLE : 1;
+    if (p->n_whole >= ANTIENTROPY_WHOLE)
         p->urgent = p->ours = false;
 }
 
@@ -409,7 +414,7 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
     if (end == COMPARISON_DIFFERED)
         set_differs(a, p, true);
     if (s->whole && !s->failed && (p->urgent || p->ours))
-        note_whole(p);
+        note_whole(p, s);
     if (antientropy_is_full(w)) { /* try again after the pause; this does not count as in vain */
         set_due(a, p, a->full_until_ms);
         return;

@@ -54,9 +54,7 @@ static uint32_t index_of_token(const struct worker *w, const struct comparison *
 
 static bool knows_nothing_of(const struct comparison *s, uint32_t index)
 {
-    const uint64_t *leaves = (const uint64_t *)(const void *)s->leaves->data;
-
-    return leaves[s->arcs[index]] == 0;
+    return !s->row && ((const uint64_t *)(const void *)s->leaves->data)[s->arcs[index]] == 0;
 }
 
 static bool may_take(const struct pull *p, uint32_t index, uint32_t n_arcs)
@@ -70,8 +68,9 @@ static void emit_scan(struct worker *w, struct comparison *s, struct effects *ou
     struct effect *e = worker_emit_scan(out, comparison_cookie(w, s, 0), place_slice(&p->scanned));
 
     comparison_move(s, COMPARISON_SCAN);
-    e->u.scan.what.range =
-        ring_leaf_range(w->ring, s->partition, s->arcs[p->scan_at], s->arcs[p->scan_end - 1]);
+    e->u.scan.what.range = s->row ? row_interval(s)
+                                  : ring_leaf_range(w->ring, s->partition, s->arcs[p->scan_at],
+                                                    s->arcs[p->scan_end - 1]);
 }
 
 /* Scans the next run of adjacent leaves, or sends the request if it has all its leaves. */
@@ -110,7 +109,8 @@ void pull_start(struct worker *w, struct comparison *s, struct effects *out)
     struct pull *p = &s->pull;
 
     s->differs = true;
-    p->known_blob = blob_new(LIMIT_PULL_KNOWN * sizeof *p->known);
+    if (!p->known_blob)
+        p->known_blob = blob_new(LIMIT_PULL_KNOWN * sizeof *p->known);
     if (!p->known_blob) {
         comparison_end(w, s, COMPARISON_FAILED);
         return;
@@ -231,6 +231,10 @@ void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint64_t spent_us = *share_of(w, s);
 
+    if (s->pull.at >= s->n_arcs && s->row) {
+        row_part_done(w, s, out);
+        return;
+    }
     if (s->pull.at >= s->n_arcs) {
         s->whole = true;
         comparison_end(w, s, COMPARISON_DIFFERED);
@@ -287,7 +291,7 @@ void antientropy_recv_scanned(struct worker *w, const struct event *in, struct e
         emit_scan(w, s, out);
         return;
     }
-    if (in->u.scanned.error) {
+    if (in->u.scanned.error || (s->row && !comparison_holds(w, s))) { /* its keys may be gone */
         comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
@@ -323,6 +327,10 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
     msg.u.pull.n_leaves = p->end - p->at;
     msg.u.pull.after = place_slice(&p->after);
     msg.u.pull.until = place_slice(&p->until);
+    if (s->row) {
+        msg.u.pull.low = row_interval(s).low;
+        msg.u.pull.high = row_interval(s).high;
+    }
     msg.u.pull.known = p->known;
     msg.u.pull.n_known = p->n_known;
     msg.u.pull.filling = s->filling;

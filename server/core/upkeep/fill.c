@@ -223,6 +223,14 @@ bool fill_takes_puts(const struct worker *w, uint32_t partition)
     return f && !f->moves && f->stage >= FILL_STAGE_COPY;
 }
 
+bool fill_takes_passed(const struct worker *w, uint32_t partition, uint64_t incarnation)
+{
+    const struct fill *f = fill_of(w, partition);
+
+    return f && f->moves && f->incarnation == incarnation && f->stage >= FILL_STAGE_COPY &&
+           f->stage <= FILL_STAGE_FINAL;
+}
+
 /* ---- asking -------------------------------------------------------------------------------- */
 
 static bool may_ask(const struct worker *w, const struct ring_entry *e, uint32_t slot)
@@ -370,6 +378,8 @@ void fill_recv_stored(struct worker *w, const struct event *in)
     struct fill *f = fill_of(w, partition);
     int error = in->u.stored.error;
 
+    if (partition & FILL_COOKIE_PASSED)
+        w->fills->n_landing[partition & ~FILL_COOKIE_PASSED]--;
     if (!f || !f->asked || !floor ||
         in->u.stored.cookie != cookie_of(partition, floor->incarnation))
         return;
@@ -437,7 +447,10 @@ static bool may_compare(struct worker *w, const struct fill *f, struct compariso
     s->skips_sources = !f->moves && n_sources(f, &e) + 1 < e.n_counted;
     s->n_read = f->n_read[slot];
     /* A fill whose source is sealed has read all leaves already, perhaps before a restart. */
-    s->reads = f->stage == FILL_STAGE_COPY && s->n_read < ring_n_leaves(w->ring);
+    s->reads = f->stage == FILL_STAGE_COPY &&
+               s->n_read < (ring_row(w->ring, f->partition) ? 1 : ring_n_leaves(w->ring));
+    if (s->reads && slot == f->read_slot)
+        s->pull.after = f->read_up_to;
     return true;
 }
 
@@ -472,6 +485,20 @@ static bool has_joined(const struct worker *w, const struct fill *f)
     return count_whole(f, &e) >= n_sources(f, &e);
 }
 
+/* True if a complete comparison leaves no doubt that the source has nothing more. */
+static bool is_proof(const struct fill *f, const struct comparison *s)
+{
+    return s->row && !s->reads && (s->sealed || !f->moves);
+}
+
+/* True if a MOVE may seal its source after this complete comparison. A row that further comparisons
+ * bring no closer is sealed too: the alternative is a MOVE without end. */
+static bool has_caught_up(const struct worker *w, const struct fill *f, const struct comparison *s)
+{
+    return s->n_pulled <= FILL_FEW_RECORDS || w->now_ms - s->begun_ms <= FILL_QUICK_MS ||
+           (s->row && f->n_whole[s->slot] >= FILL_WHOLE);
+}
+
 void fill_compared(struct worker *w, const struct comparison *s, bool equal, bool whole)
 {
     struct fill *f = fill_of(w, s->partition);
@@ -486,7 +513,11 @@ void fill_compared(struct worker *w, const struct comparison *s, bool equal, boo
     }
     if (s->reads && !s->young) /* nothing was left out */
         f->n_read[s->slot] = s->n_read + s->pull.at;
-    if (equal)
+    if (s->reads && !s->young && s->row) {
+        f->read_slot = s->slot;
+        f->read_up_to = s->pull.after;
+    }
+    if (equal || (whole && is_proof(f, s)))
         f->n_whole[s->slot] = FILL_WHOLE;
     else if (whole && f->n_whole[s->slot] < FILL_WHOLE)
         f->n_whole[s->slot]++;
@@ -497,8 +528,7 @@ void fill_compared(struct worker *w, const struct comparison *s, bool equal, boo
                  : has_joined(w, f))
         fill_enter(w, f, f->floors_changed ? FILL_STAGE_TAKE : FILL_STAGE_READY);
     else if (f->moves && f->stage == FILL_STAGE_COPY &&
-             (equal || (whole && (s->n_pulled <= FILL_FEW_RECORDS ||
-                                  w->now_ms - s->begun_ms <= FILL_QUICK_MS))))
+             (equal || (whole && has_caught_up(w, f, s))))
         fill_enter(w, f, FILL_STAGE_WAIT);
 }
 
@@ -574,7 +604,8 @@ static bool is_stuck(const struct worker *w, const struct fill *f)
  * wipe. */
 static bool is_something_on_its_way(const struct worker *w, uint32_t partition)
 {
-    return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition);
+    return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition) ||
+           w->fills->n_landing[partition] > 0;
 }
 
 static void go_on(struct worker *w, struct fill *f, struct effects *out)

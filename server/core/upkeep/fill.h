@@ -38,6 +38,10 @@
  * replicas or more, a replacement takes only those that their leader finds chosen
  * (antientropy_pull.c).
  *
+ * A row (proto/order.h) is compared by full digests, so one complete comparison is proof enough. It
+ * may be too large to catch up with by comparing. So the source of its MOVE also passes its writes
+ * on (fill_pass.c).
+ *
  * A sealed slot serves again only when the ring shows that the move was given up: then nobody can
  * take over as the incarnation for which it was sealed. Private to server/core.
  */
@@ -105,6 +109,11 @@ struct comparison;
 /* Delay before the first adjustment, which takes that baseline from the sources' first replies. Any
  * later, the latency that the filling itself causes would pass for the baseline. */
 #define FILL_CALM_AFTER_MS 50u
+/* Most records of one row that were passed on and are not stored yet: a tenth of a second of the
+ * fastest writes. Further ones are dropped. */
+#define FILL_LANDING_MAX 16384u
+/* Marks the cookie of such a record, beside its partition. */
+#define FILL_COOKIE_PASSED (1u << 31)
 /* Interval of progress reports to control while nothing changes. */
 #define FILL_TELL_MS 1000u
 
@@ -138,6 +147,8 @@ struct fill {
     uint64_t sealed_ms;  /* MOVE: since when the source may be sealed; 0: it is not */
     uint8_t n_whole[LIMIT_SLOTS_MAX]; /* complete comparisons, per source slot */
     uint32_t n_read[LIMIT_SLOTS_MAX]; /* leading leaves that were pulled, per source slot */
+    uint32_t read_slot;               /* row: the source that was pulled from last */
+    struct place read_up_to;          /* row: how far that has come */
     uint8_t told;                     /* enum wire_fill_phase */
     uint64_t told_ms;
     uint64_t pause_us;
@@ -161,6 +172,7 @@ struct fills {
     bool was_vain;                   /* the last hush was refused, or ran out of time */
     uint32_t next_seal;              /* index in `list` that is sealed first */
     uint64_t turn_ms;                /* when fill_take_turns is due */
+    uint16_t n_landing[LIMIT_PARTITIONS_MAX]; /* passed records that the store has not finished */
 };
 
 int fill_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -202,8 +214,18 @@ uint64_t fill_bytes_per_s(struct worker *w);
 /* True if an operator has limited that rate. */
 bool fill_is_limited(const struct worker *w);
 
-/* replica_fill.c: handles requests of nodes that fill a slot from ours. */
+/* True if a MOVE of the partition is filling that incarnation here, and is not complete. */
+bool fill_takes_passed(const struct worker *w, uint32_t partition, uint64_t incarnation);
+
+/* fill_pass.c. fill_keep_put copies a put for pending.to_pass; NULL: no memory. Call fill_pass_on
+ * when it is stored. */
 struct pending;
+struct blob *fill_keep_put(const struct wire_peer *put);
+void fill_pass_on(struct worker *w, const struct pending *p, struct effects *out);
+void fill_recv_pass(struct worker *w, struct addr from, const struct wire_peer *msg,
+                    struct effects *out);
+
+/* replica_fill.c: handles requests of nodes that fill a slot from ours. */
 void replica_fill(struct worker *w, struct addr from, const struct wire_peer *msg,
                   struct effects *out);
 void replica_fill_stored(struct worker *w, struct pending *p, const struct event *in,

@@ -251,6 +251,14 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
         want_purge(w, f, FLOOR_LOOKS);
 }
 
+static bool is_source(const struct worker *w, const struct ring *ring, uint32_t partition)
+{
+    const struct ring_move *move = ring_move(ring, partition);
+    struct ring_home home = ring_home(ring, partition, w->node);
+
+    return move && home.stay == STAY_READY && home.slot == move->slot;
+}
+
 int floors_recv_ring(struct worker *w, const struct ring *ring, const struct floor_fact *facts,
                      size_t n_facts)
 {
@@ -271,6 +279,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
     fl->n_dropped = n_dropped;
     for (uint32_t p = 0; p < fl->n; p++) {
         floor_at(fl, p)->fresh = false;
+        floor_at(fl, p)->passes_on = p >= fl->n_shared && p < n && is_source(w, ring, p);
         if (drops)
             floor_purge_dropped(w, p);
     }

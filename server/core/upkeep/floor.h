@@ -74,6 +74,7 @@ struct floor {
     /* What the slot has promised to leaders (../replica/replica_promise.c): in force; given to the
      * store; durable. */
     struct promise promised, written, kept;
+    bool passes_on;          /* it is the source of a row's MOVE: fill_pass.c */
     bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
 };
 

@@ -44,7 +44,8 @@
  *            ^  ^      | too few                                | error
  *            |  '------+----------------------------------------'
  *            v
- *            FIND the key, if only its token is known
+ *            FIND the key, if only its token is known. In a row the token tells no place, so FIND
+ *            repeats for each page of the row
  */
 static const uint16_t moves[] = {
     [HEAL_FREE] = 1u << HEAL_WAIT,
@@ -133,7 +134,8 @@ static uint64_t replies_count_until_ms(const struct heals *all, uint64_t token)
     return until_ms > all->unseen_until_ms ? until_ms : all->unseen_until_ms;
 }
 
-static struct heal *heal_new(struct worker *w, uint64_t token, struct slice store_key)
+static struct heal *heal_new(struct worker *w, uint32_t partition, uint64_t token,
+                             struct slice store_key)
 {
     struct heals *all = w->heals;
 
@@ -147,7 +149,7 @@ static struct heal *heal_new(struct worker *w, uint64_t token, struct slice stor
             continue;
         *h = (struct heal){.generation = generation,
                            .token = token,
-                           .partition = ring_partition(w->ring, token),
+                           .partition = partition,
                            .ask_from_ms = replies_count_until_ms(all, token)};
         all->n++;
         return h;
@@ -156,51 +158,55 @@ static struct heal *heal_new(struct worker *w, uint64_t token, struct slice stor
     return NULL;
 }
 
-/* True if the key hashes to its stored token. Otherwise the key itself is damaged: the other slots
- * would refuse a request for it in this partition, and their record would be stored where no read
- * looks for it. */
-static bool is_of_its_token(const struct worker *w, struct slice store_key)
+/* The partition and token of a store key; RING_CLOSED if its row is gone, or if the key does not
+ * hash to its stored token. Then the key itself is damaged: the other slots would refuse a request
+ * for it in this partition, and their record would be stored where no read looks for it. */
+static struct ring_place place_of(const struct worker *w, struct slice store_key)
 {
+    struct ring_place nowhere = {.partition = RING_CLOSED}, place;
     uint64_t token;
     struct key key;
 
-    return w->ring && store_cursor_decode(store_key, &token, &key) == 0 &&
-           ring_token(w->ring, &key) == token;
+    if (!w->ring || store_cursor_decode(store_key, &token, &key) < 0)
+        return nowhere;
+    place = ring_locate(w->ring, &key);
+    return place.token == token ? place : nowhere;
 }
 
 /* Heals only begin in heal_drain: the caller that meets the damage may have no room for effects. */
-void heal_token(struct worker *w, uint64_t token)
+void heal_token(struct worker *w, uint32_t partition, uint64_t token)
 {
-    struct heal *h = heal_new(w, token, (struct slice){0});
+    struct heal *h = heal_new(w, partition, token, (struct slice){0});
 
     if (h)
         heal_move(h, HEAL_WAIT);
 }
 
-void heal_record(struct worker *w, struct slice store_key)
+/* source: as in struct heal. */
+static void heal_key(struct worker *w, struct slice store_key, uint32_t source)
 {
+    struct ring_place place = place_of(w, store_key);
     struct heal *h;
 
-    if (!is_of_its_token(w, store_key))
-        return; /* the store removes it */
-    h = heal_new(w, store_cursor_token(store_key), store_key);
+    if (place.partition == RING_CLOSED)
+        return; /* the store removes it, or tidying does */
+    h = heal_new(w, place.partition, place.token, store_key);
     if (!h)
         return;
     memcpy(h->store_key, store_key.data, store_key.len);
     h->store_key_len = store_key.len;
+    h->source = source;
     heal_move(h, HEAL_WAIT);
+}
+
+void heal_record(struct worker *w, struct slice store_key)
+{
+    heal_key(w, store_key, 0);
 }
 
 void heal_fetch(struct worker *w, struct slice store_key, uint32_t slot)
 {
-    struct heal *h = heal_new(w, store_cursor_token(store_key), store_key);
-
-    if (!h)
-        return;
-    memcpy(h->store_key, store_key.data, store_key.len);
-    h->store_key_len = store_key.len;
-    h->source = 1 + slot;
-    heal_move(h, HEAL_WAIT);
+    heal_key(w, store_key, 1 + slot);
 }
 
 void heal_freeze(struct worker *w, uint32_t partition)
@@ -237,10 +243,12 @@ bool heal_is_merging(const struct worker *w, uint32_t partition)
 
 static void find(struct worker *w, struct heal *h, struct effects *out)
 {
-    struct effect *e = worker_emit_scan(out, heal_cookie(w, h), (struct slice){0});
+    struct effect *e = worker_emit_scan(out, heal_cookie(w, h), store_bound_slice(&h->sought));
 
     heal_move(h, HEAL_FIND);
-    e->u.scan.what.range = (struct store_range){h->token, h->token};
+    e->u.scan.what.range = ring_row(w->ring, h->partition)
+                               ? ring_range(w->ring, h->partition)
+                               : (struct store_range){.first = h->token, .last = h->token};
 }
 
 /* The scan stops at a damaged record and names it. */
@@ -248,11 +256,23 @@ void heal_recv_scanned(struct worker *w, const struct event *in)
 {
     struct heal *h = heal_of_cookie(w, in->u.scanned.cookie);
     const struct store_page *page = in->u.scanned.page;
+    bool is_damaged = in->u.scanned.error == -ERR_CORRUPT && page && page->cursor_len > 0;
+    struct ring_place place = {.partition = RING_CLOSED};
 
     if (!h || h->stage != HEAL_FIND)
         return;
-    if (in->u.scanned.error != -ERR_CORRUPT || !page || page->cursor_len == 0 ||
-        !is_of_its_token(w, slice_of(page->cursor, page->cursor_len))) {
+    if (is_damaged)
+        place = place_of(w, slice_of(page->cursor, page->cursor_len));
+    if (place.token != h->token && ring_row(w->ring, h->partition) &&
+        (is_damaged || (!in->u.scanned.error && page && page->more))) {
+        store_bound_set(&h->sought, slice_of(page->cursor, page->cursor_len));
+        if (is_damaged)
+            heal_record(w, store_bound_slice(&h->sought));
+        heal_move(h, HEAL_WAIT);
+        h->until_ms = w->now_ms + HEAL_PAGE_MS;
+        return;
+    }
+    if (!is_damaged || place.partition == RING_CLOSED) {
         heal_end(w, h); /* whole by now, beyond help, or behind whole records: met again later */
         return;
     }
@@ -306,6 +326,7 @@ static void ask(struct worker *w, struct heal *h, struct effects *out)
     ring_lookup(w->ring, h->partition, &h->entry);
     own = ring_entry_slot(&h->entry, w->node);
     if (own < 0 || h->source > h->entry.n_slots ||
+        place_of(w, heal_key_slice(h)).partition != h->partition ||
         store_cursor_decode(heal_key_slice(h), &h->token, &key) < 0 ||
         (answers_needed(h) >= h->entry.n_ready && !ring_has_dropped(w->ring, key.bucket))) {
         heal_end(w, h); /* not ours any more, or too few slots */

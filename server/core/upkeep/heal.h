@@ -13,6 +13,8 @@
 /* Pause before a retry after too few replies. It doubles each time, up to the maximum. */
 #define HEAL_AGAIN_MS 2000u
 #define HEAL_AGAIN_MAX_MS 300000u
+/* Pause between two pages of a row in which a damaged record is sought. */
+#define HEAL_PAGE_MS 2u
 /* Deadlines of recent replies, by token: 32 KiB. Tokens that share an entry share the latest
  * deadline, so on a busy worker each heal waits for about one deadline. */
 #define HEAL_DEADLINES 4096u
@@ -34,7 +36,8 @@ struct heal {
     struct purge_floor closed; /* our closed purge floor when it asked */
     uint64_t token;
     uint8_t store_key[STORE_CURSOR_BYTES_MAX];
-    size_t store_key_len; /* 0: not known yet */
+    size_t store_key_len;      /* 0: not known yet */
+    struct store_bound sought; /* row: up to where the key has been sought */
     uint64_t until_ms;
     uint64_t ask_from_ms; /* before this a coordinator may count a reply from before the damage */
     struct ring_entry entry;        /* as asked */
@@ -73,7 +76,7 @@ static inline void heal_note_page(struct worker *w, uint64_t until_ms)
  * or the slot has just come from another node. */
 void heal_note_unseen_replies(struct worker *w);
 /* Heals a damaged record of which only the token is known. */
-void heal_token(struct worker *w, uint64_t token);
+void heal_token(struct worker *w, uint32_t partition, uint64_t token);
 /* Heals the damaged record with this store key. */
 void heal_record(struct worker *w, struct slice store_key);
 /* Fetches a record from `slot`, because a purge floor refused its write-back. */

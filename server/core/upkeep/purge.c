@@ -31,11 +31,14 @@
  *
  *   INFO <--> IDLE --a round is worth it--> WAITING <--> ASKED (repeats)
  *              ^----- closed or abandoned -----'-----------'
+ *
+ * In a row, ASKED may go to WAITING by way of CUT.
  */
 static const uint16_t moves[] = {
     [PURGE_IDLE] = 1u << PURGE_INFO | 1u << PURGE_WAITING,
     [PURGE_INFO] = 1u << PURGE_IDLE,
-    [PURGE_ASKED] = 1u << PURGE_ASKED | 1u << PURGE_WAITING | 1u << PURGE_IDLE,
+    [PURGE_CUT] = 1u << PURGE_WAITING | 1u << PURGE_IDLE,
+    [PURGE_ASKED] = 1u << PURGE_CUT | 1u << PURGE_ASKED | 1u << PURGE_WAITING | 1u << PURGE_IDLE,
     [PURGE_WAITING] = 1u << PURGE_ASKED | 1u << PURGE_IDLE,
 };
 
@@ -52,6 +55,16 @@ static uint64_t question_of(const struct purge_round *r, uint32_t slot)
 
 _Static_assert(LIMIT_SLOTS_MAX <= 8, "a slot's number fits into three bits of a question");
 
+struct purge_row {
+    struct descent descent;
+    struct sums cut;
+};
+
+static struct purge_row *row_of(const struct purge_round *r)
+{
+    return (struct purge_row *)(void *)r->row->data;
+}
+
 /* ---- ends ---------------------------------------------------------------------------------- */
 
 static void forget_lists(struct worker *w, struct purge_round *r)
@@ -65,6 +78,8 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
     struct purge *pu = w->purge;
 
     forget_lists(w, r);
+    worker_bury(w, r->row);
+    r->row = NULL;
     w->stats.n_purge_rounds += closed;
     w->stats.n_purges_abandoned += !closed && !r->opens_only;
     if (closed || r->opens_only)
@@ -78,7 +93,7 @@ static uint32_t answer_ms(const struct worker *w, const struct purge_round *r)
 {
     uint32_t half_ms = (uint32_t)(w->purge->age_ms / 2);
 
-    if (r->step != PURGE_LIST || r->n_leaves == 0)
+    if (r->step != PURGE_LIST || (r->n_leaves == 0 && !r->row))
         return PURGE_ANSWER_MS;
     return half_ms > PURGE_LIST_MS ? half_ms : PURGE_LIST_MS;
 }
@@ -107,6 +122,10 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
     if (r->step == PURGE_LIST) {
         msg.u.purge.leaves = r->leaves;
         msg.u.purge.n_leaves = r->n_leaves;
+    }
+    if (r->step == PURGE_LIST && r->row) {
+        msg.u.purge.low = descent_interval(&row_of(r)->descent).low;
+        msg.u.purge.high = descent_interval(&row_of(r)->descent).high;
     }
     worker_send(w, to, &msg, NULL, out);
 }
@@ -263,6 +282,8 @@ static void again(struct worker *w, struct purge_round *r, bool afresh)
     if (afresh) {
         r->step = PURGE_LIST;
         r->n_leaves = 0;
+        if (r->row)
+            descent_init(&row_of(r)->descent, ring_range(w->ring, r->partition));
         for (uint32_t i = 0; i < r->entry.n_slots; i++)
             r->slots[i].listed = false;
     }
@@ -282,6 +303,52 @@ static void note_differing(struct purge_round *r)
     r->n_leaves = k;
 }
 
+/* Takes the lists of a row's present part. False: that was the last, and all slots agree. */
+static bool descend(struct worker *w, struct purge_round *r, struct effects *out)
+{
+    struct purge_row *row = row_of(r);
+
+    if (!r->differs[0]) {
+        descent_done(&row->descent);
+        r->n_leaves = 0;
+        if (descent_next(&row->descent) == PART_NOTHING)
+            return false;
+        ask_all(w, r, out);
+    } else if (r->n_leaves == 0) {
+        purge_round_move(r, PURGE_CUT);
+        sums_init(&row->cut, descent_interval(&row->descent), false);
+        row->cut.cuts = true;
+        sums_emit(&row->cut, id_make(OWNER_PURGE, r->question), out);
+    } else if (++r->n_quick < PURGE_QUICK_TRIES) {
+        ask_all(w, r, out);
+    } else {
+        again(w, r, false);
+    }
+    return true;
+}
+
+void purge_recv_cut(struct worker *w, const struct event *in)
+{
+    struct purge_round *r = w->purge->rounds, *end = r + w->purge->n_rounds;
+    enum part_need needs[LIMIT_COMPARE_SUMS];
+
+    while (r < end &&
+           (r->stage != PURGE_CUT || id_make(OWNER_PURGE, r->question) != in->u.summed.cookie))
+        r++;
+    if (r == end)
+        return;
+    for (uint32_t i = 0; i < LIMIT_COMPARE_SUMS; i++)
+        needs[i] = PART_COMPARE;
+    if (!in->u.summed.error)
+        sums_take(&row_of(r)->cut, in->u.summed.result);
+    if (!descent_split(&row_of(r)->descent, &row_of(r)->cut, needs))
+        note_differing(r); /* DETAIL */
+    r->n_quick = 0;
+    purge_round_move(r, PURGE_WAITING);
+    r->until_ms = w->now_ms;
+    purge_note_due(w);
+}
+
 static void decide_list(struct worker *w, struct purge_round *r, struct effects *out)
 {
     bool whole = r->n_leaves == 0;
@@ -290,6 +357,8 @@ static void decide_list(struct worker *w, struct purge_round *r, struct effects 
         again(w, r, true);
         return;
     }
+    if (r->row && descend(w, r, out))
+        return;
     if (r->n_differ == 0) {
         r->step = PURGE_FREEZE;
         ask_all(w, r, out);
@@ -358,10 +427,16 @@ struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition)
 
 void purge_round_open(struct worker *w, struct purge_round *r)
 {
+    if (ring_row(w->ring, r->partition)) {
+        r->row = blob_new(sizeof(struct purge_row));
+        if (!r->row)
+            return; /* at its next turn */
+        descent_init(&row_of(r)->descent, ring_range(w->ring, r->partition));
+    }
     r->floor = purge_next_floor(w, r->partition);
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = 0;
-    r->n_all = ring_row(w->ring, r->partition) ? 1 : ring_n_leaves(w->ring);
+    r->n_all = r->row ? 1 : ring_n_leaves(w->ring);
     memset(r->slots, 0, sizeof r->slots);
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;

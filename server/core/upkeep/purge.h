@@ -25,6 +25,10 @@
  * again for the leaves that differed. An agreement on a leaf holds as long as nothing at or below
  * the floor enters, whatever is written above it.
  *
+ * A row has no leaves. There LIST descends (interval.h): an interval that differs is cut, and its
+ * parts are listed one after the other. Only a part that is too small to cut is listed in DETAIL. So
+ * a round reads few records, also where writes above the floor lie everywhere.
+ *
  * The age only keeps floors out of the way of writes in flight. For tombstones, safety depends
  * neither on it nor on any clock being right. So the age is much shorter where a node has no space
  * for puts: a small record's tombstone is nearly as large as the record, and a user who deletes to
@@ -72,6 +76,9 @@
 /* Pause before slots that differed or were busy are asked again, and the number of such retries. */
 #define PURGE_AGAIN_MS 500u
 #define PURGE_TRIES 10u
+/* DETAIL lists of a row's part that follow each other without that pause: a write in flight may
+ * have replaced a record below the floor on some slots only. */
+#define PURGE_QUICK_TRIES 3u
 /* Most leaves that are listed in detail: more than writes in flight explain. */
 #define PURGE_DIFFER_MAX LIMIT_PULL_LEAVES
 /* Rounds that one worker drives at a time. Each waits for three syncs and a busy peer, so this
@@ -86,6 +93,7 @@
 enum purge_stage {
     PURGE_IDLE,
     PURGE_INFO,   /* counts of the partition are on their way */
+    PURGE_CUT,    /* the store cuts an interval that differs */
     PURGE_ASKED,  /* all slots have been asked for `step` */
     PURGE_WAITING /* asks for `step` at until_ms */
 };
@@ -115,6 +123,8 @@ struct purge_round {
     uint32_t n_all;    /* leaves of a partition */
     uint32_t n_leaves; /* asked for in detail; 0: all */
     uint32_t leaves[PURGE_DIFFER_MAX];
+    struct blob *row; /* the descent in a row; NULL on the shared ring */
+    uint32_t n_quick; /* DETAIL lists of its present part */
 };
 
 struct purge_turn {
@@ -142,6 +152,7 @@ void purge_deinit(struct worker *w);
 /* 0 or -ERR_NO_MEMORY */
 int purge_recv_ring(struct worker *w);
 void purge_recv_info(struct worker *w, const struct event *in);
+void purge_recv_cut(struct worker *w, const struct event *in);
 void purge_recv_reply(struct worker *w, const struct wire_peer *msg);
 /* A node is full, or not any more. */
 void purge_room_changed(struct worker *w);

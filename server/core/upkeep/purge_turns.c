@@ -360,8 +360,10 @@ void purge_deinit(struct worker *w)
 
     if (!pu)
         return;
-    for (uint32_t i = 0; i < PURGE_ROUNDS; i++)
+    for (uint32_t i = 0; i < PURGE_ROUNDS; i++) {
         blob_unref(pu->rounds[i].reference);
+        blob_unref(pu->rounds[i].row);
+    }
     free(pu->turns);
     free(pu->differs);
     free(pu);

@@ -10,14 +10,22 @@
  *
  *   IDLE --due--> COUNT --records, or an error--> WIPE --> IDLE
  *                   '------------- no records --------------^
+ *
+ * and for one band at a time:
+ *
+ *   IDLE --due--> SEEK --a record--> FOUND --left behind--> CLEAR
+ *     ^---- none --' ^------ ours -----'----------------------'
  */
 static const uint16_t moves[] = {
-    [TIDY_IDLE] = 1u << TIDY_COUNT,
+    [TIDY_IDLE] = 1u << TIDY_COUNT | 1u << TIDY_SEEK,
     [TIDY_COUNT] = 1u << TIDY_WIPE | 1u << TIDY_IDLE,
     [TIDY_WIPE] = 1u << TIDY_IDLE,
+    [TIDY_SEEK] = 1u << TIDY_FOUND | 1u << TIDY_IDLE,
+    [TIDY_FOUND] = 1u << TIDY_SEEK | 1u << TIDY_CLEAR,
+    [TIDY_CLEAR] = 1u << TIDY_SEEK | 1u << TIDY_IDLE,
 };
 
-static void tidy_move(struct tidy *t, enum tidy_stage to)
+void tidy_move(struct tidy *t, enum tidy_stage to)
 {
     assert(moves[t->stage] & 1u << to);
     t->stage = (uint8_t)to;
@@ -34,25 +42,40 @@ static void look_at(struct tidy *t, uint64_t at_ms)
     t->look_ms = at_ms < t->look_ms ? at_ms : t->look_ms;
 }
 
+/* Makes room for all partitions of the ring. Without memory, the next ring begins afresh. */
+static void grow(struct tidy *t, const struct wire_ring *ring, bool afresh)
+{
+    uint32_t n_kept = afresh ? 0 : t->n;
+    uint64_t *due_ms = calloc(ring->n_partitions, sizeof *due_ms);
+
+    if (due_ms && n_kept > 0)
+        memcpy(due_ms, t->due_ms, n_kept * sizeof *due_ms);
+    free(t->due_ms);
+    t->due_ms = due_ms;
+    t->n = due_ms ? ring->n_partitions : 0;
+    t->n_shared = due_ms ? wire_ring_n_shared(ring) : 0;
+}
+
 void tidy_recv_ring(struct worker *w, const struct ring *held)
 {
     struct tidy *t = w->tidy;
-    uint32_t n = ring_wire(w->ring)->n_partitions;
-    bool afresh = t->n != n;
+    const struct wire_ring *ring = ring_wire(w->ring);
+    bool afresh = t->n_shared != wire_ring_n_shared(ring) || t->n > ring->n_partitions;
 
-    if (afresh) {
-        free(t->due_ms);
-        t->due_ms = calloc(n, sizeof *t->due_ms);
-        t->n = t->due_ms ? n : 0; /* no memory: retried with the next ring */
-    }
+    if (afresh || t->n != ring->n_partitions)
+        grow(t, ring, afresh);
     for (uint32_t p = 0; p < t->n; p++) {
-        if (!is_left_behind(w, p))
+        if (p >= t->n_shared)
+            tidy_note_row(w, afresh ? NULL : held, p);
+        else if (!is_left_behind(w, p))
             t->due_ms[p] = 0;
         else if (afresh || (held && ring_home(held, p, w->node).stay != STAY_NONE))
             t->due_ms[p] = w->now_ms + TIDY_GRACE_MS;
         if (t->due_ms[p] && t->stage == TIDY_IDLE) /* else choose() finds it afterwards */
             look_at(t, t->due_ms[p]);
     }
+    if (t->bands_due && t->stage == TIDY_IDLE)
+        look_at(t, w->now_ms);
 }
 
 /* Finishes with the present partition, unless its slot has come and gone again meanwhile. again_ms:
@@ -85,6 +108,8 @@ void tidy_recv_stored(struct worker *w, int error)
 {
     if (w->tidy->stage == TIDY_WIPE)
         next(w, error ? TIDY_AGAIN_MS : 0);
+    else if (w->tidy->stage == TIDY_CLEAR)
+        tidy_cleared(w, error);
 }
 
 static void count(struct worker *w, struct effects *out)
@@ -117,6 +142,17 @@ static void choose(struct worker *w, struct effects *out)
     struct tidy *t = w->tidy;
 
     t->look_ms = UINT64_MAX;
+    for (uint32_t p = t->n_shared; p < t->n; p++)
+        if (t->due_ms[p] && t->due_ms[p] <= w->now_ms) {
+            t->bands_due |= (uint64_t)1 << ring_row(w->ring, p)->band;
+            t->due_ms[p] = 0;
+        }
+    if (t->bands_due && t->sweep_ms <= w->now_ms) {
+        tidy_sweep(w, out);
+        return;
+    }
+    if (t->bands_due)
+        look_at(t, t->sweep_ms);
     for (uint32_t p = 0; p < t->n; p++) {
         if (t->due_ms[p] && t->due_ms[p] <= w->now_ms) {
             t->partition = p;
@@ -140,6 +176,8 @@ bool tidy_drain(struct worker *w, struct effects *out)
         wipe(w, out);
     else if (t->stage == TIDY_IDLE)
         choose(w, out);
+    else if (t->stage == TIDY_SEEK || t->stage == TIDY_FOUND)
+        tidy_sweep_on(w, out);
     return true;
 }
 

@@ -20,7 +20,7 @@ void dones_deinit(struct dones *d)
 {
     for (uint32_t i = 0; i < d->n; i++) {
         free(d->ring[(d->head + i) % DONES_MAX].page);
-        free(d->ring[(d->head + i) % DONES_MAX].leaves);
+        free(d->ring[(d->head + i) % DONES_MAX].digests);
     }
     free(d->ring);
     free(d->spare);
@@ -34,7 +34,7 @@ struct done *dones_add(struct dones *d, enum event_type type)
     struct done *done = &d->ring[(d->head + d->n++) % DONES_MAX];
     done->event.type = type;
     done->page = NULL;
-    done->leaves = NULL;
+    done->digests = NULL;
     return done;
 }
 
@@ -59,6 +59,8 @@ size_t peer_payload(const struct wire_peer *msg)
         return records_size(msg->u.scan_reply.records, msg->u.scan_reply.n_records);
     if (msg->type == PEER_PULL_REPLY)
         return records_size(msg->u.pull_reply.records, msg->u.pull_reply.n_records);
+    if (msg->type == PEER_PASS)
+        return msg->u.pass.record.state.value.len;
     if (msg->type == PEER_LEAD)
         return msg->u.lead.value.len + msg->u.lead.update.if_value.len;
     if (msg->type == PEER_LEAD_REPLY)
@@ -134,9 +136,9 @@ void dones_release(struct dones *d, struct done *done)
         d->spare = done->page;
     else
         free(done->page);
-    free(done->leaves);
+    free(done->digests);
     done->page = NULL;
-    done->leaves = NULL;
+    done->digests = NULL;
 }
 
 struct scan_page *dones_page(struct dones *d)

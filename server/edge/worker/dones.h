@@ -29,7 +29,7 @@ struct refusal {
 struct done {
     struct event event;
     struct scan_page *page; /* SCANNED: what the event points at, or NULL */
-    uint64_t *leaves;       /* LEAVES: what the event points at, or NULL */
+    void *digests;          /* LEAVES, SUMMED: what the event points at, or NULL */
     struct refusal refusal; /* PEER: the source of the event's message */
 };
 
@@ -41,7 +41,7 @@ struct dones {
 
 int dones_init(struct dones *d); /* 0 or -ERR_NO_MEMORY */
 void dones_deinit(struct dones *d);
-/* Appends an entry. Its type is set, page and leaves are NULL, the rest is undefined. */
+/* Appends an entry. Its type is set, page and digests are NULL, the rest is undefined. */
 struct done *dones_add(struct dones *d, enum event_type type);
 /* Queues an OVERLOADED reply to our own request, as if `from` on that node had sent it. */
 void dones_refuse(struct dones *d, const struct addr *from, uint32_t node,

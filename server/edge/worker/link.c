@@ -38,7 +38,7 @@ bool link_send(struct link *link, const struct wire_peer *msg)
     if (!conn_out(&link->conn))
         return false;
     if (conn_unsent(&link->conn) > LINK_OUT_BYTES_MAX &&
-        (peer_asks_slot(msg->type) ||
+        (peer_asks_slot(msg->type) || msg->type == PEER_PASS ||
          (read_reply && peer_payload(msg) > CONN_ANSWER_SMALL_BYTES))) {
         log_warn(link->conn.loop->log, "a peer reads messages too slowly: some are refused",
                  "worker=%u", link->wl->index);

@@ -103,7 +103,7 @@ static struct letter *sibling_letter(struct worker_loop *wl, uint32_t to,
     if (payload <= CONN_ANSWER_SMALL_BYTES) /* bounded by the number of requests */
         return letter_peer(wl->index, msg, owner);
     bool crowded = atomic_load(on_the_way) > MAILBOX_PAYLOAD_MAX;
-    if (crowded && peer_asks_slot(msg->type))
+    if (crowded && (peer_asks_slot(msg->type) || msg->type == PEER_PASS))
         return NULL;
     if (crowded && peer_reply_is_refusable(msg)) {
         peer_refusal(msg, ERR_OVERLOADED, &refusal);
@@ -373,13 +373,27 @@ static void run_leaves(struct worker_loop *wl, const struct effect *e)
         wl->read = true;
     }
     struct done *done = dones_add(&wl->dones, EVENT_LEAVES);
-    done->leaves = leaves;
+    done->digests = leaves;
     done->event.u.leaves.cookie = e->u.leaves.cookie;
     done->event.u.leaves.error = error;
     done->event.u.leaves.leaves = leaves;
     done->event.u.leaves.n = n;
     done->event.u.leaves.lsn = lsn;
     done->event.u.leaves.cost_us = (uint32_t)((uv_hrtime() - begin_ns) / 1000);
+}
+
+static void run_sum(struct worker_loop *wl, const struct effect *e)
+{
+    struct summed *result = malloc(sizeof *result);
+    int error =
+        result ? summed_read(wl->node->store, wl->index, &e->u.sum, result) : -ERR_NO_MEMORY;
+    struct done *done = dones_add(&wl->dones, EVENT_SUMMED);
+
+    wl->read = true;
+    done->digests = result;
+    done->event.u.summed.cookie = e->u.sum.cookie;
+    done->event.u.summed.error = error;
+    done->event.u.summed.result = result;
 }
 
 static void run_info(struct worker_loop *wl, const struct effect *e)
@@ -669,6 +683,9 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             break;
         case EFFECT_LEAVES:
             run_leaves(wl, e);
+            break;
+        case EFFECT_SUM:
+            run_sum(wl, e);
             break;
         case EFFECT_INFO:
             run_info(wl, e);

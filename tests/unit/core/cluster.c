@@ -120,6 +120,18 @@ static void read_leaves(struct cluster *c, uint32_t node, const struct effect *e
     cluster_step(c, node, &in);
 }
 
+static void read_sum(struct cluster *c, uint32_t node, const struct effect *e)
+{
+    static struct summed result;
+    struct event in = {.type = EVENT_SUMMED};
+
+    in.u.summed.cookie = e->u.sum.cookie;
+    in.u.summed.error = summed_read(c->stores[node], 0, &e->u.sum, &result);
+    in.u.summed.result = &result;
+    before_read(c, node, e->type, e->u.sum.cookie);
+    cluster_step(c, node, &in);
+}
+
 static void read_page(struct cluster *c, uint32_t node, const struct effect *e)
 {
     static struct wire_record items[LIMIT_SCAN_PAGE_RECORDS];
@@ -222,6 +234,8 @@ static void carry_out(struct cluster *c, uint32_t node, const struct effect *lis
     for (uint32_t i = 0; i < n; i++) {
         if (list[i].type == EFFECT_LEAVES)
             read_leaves(c, node, &list[i]);
+        if (list[i].type == EFFECT_SUM)
+            read_sum(c, node, &list[i]);
         if (list[i].type == EFFECT_SCAN)
             read_page(c, node, &list[i]);
         if (list[i].type == EFFECT_GET)

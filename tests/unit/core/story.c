@@ -136,6 +136,9 @@ static bool note_effect(struct story *s, const struct effect *e)
         s->leaves = e->u.leaves.cookie;
         note(s, "leaves");
         break;
+    case EFFECT_SUM:
+        note(s, "sum");
+        break;
     case EFFECT_INFO:
         note(s, "info");
         break;

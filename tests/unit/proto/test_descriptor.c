@@ -110,7 +110,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__peer__rumour__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__profile__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__compare__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__peer__compare_reply__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__peer__compare_reply__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__peer__pull__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__peer__pull_reply__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__purge__descriptor), 1);

@@ -730,6 +730,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_int_equal(a->u.pull_reply.client_ms, b->u.pull_reply.client_ms);
         break;
     case PEER_MISSED:
+    case PEER_PASS: /* test_rows_fill.c */
         break;
     case PEER_RING_ASK:
         assert_true(a->u.ring_ask_hash == b->u.ring_ask_hash);
