@@ -183,7 +183,10 @@ UNIT_MUTANTS = [
      "floor_open(w, msg->replica.partition, msg->u.purge.floor, OWNER_NONE, out);\n"
      "        break;"),
     ("floors are forgotten at a restart", "server/core",
-     "f->opened = fact->opened;\n    f->closed = fact->closed;", ""),
+     "        inherit(f, fact->opened, fact->promise, fact->promise);\n"
+     "    if (!is_ours)\n        return;\n    f->closed = fact->closed;",
+     "        inherit(f, f->opened, fact->promise, fact->promise);\n"
+     "    if (!is_ours)\n        return;"),
     ("lists of a purge round that differ are taken for equal", "server/core",
      "if (r->n_differ == 0) {", "if (true) {"),
     ("what enters during a purge round is not noticed", "server/core",

@@ -104,7 +104,7 @@ void floors_look(struct worker *w)
 
 /* ---- rings --------------------------------------------------------------------------------- */
 
-/* Makes a table for n shared partitions. The old one is kept: store operations may still point into it. */
+/* A table for n shared partitions. The old one is kept: store operations may point into it. */
 static int new_shape(struct worker *w, uint32_t n)
 {
     struct floors *fl = w->floors;
