@@ -16,6 +16,7 @@ foreach name, r : {
   'job': ['core/job_rig.c', '', core_dep],
   'fill': ['core/fill_scene.c', 'cluster', core_dep],
   'round': ['core/round.c', 'cluster', core_dep],
+  'row': ['core/row_scene.c', 'fill', core_dep],
   'scan': ['core/scan_scene.c', 'cluster', core_dep],
   'strong': ['core/strong_scene.c', 'cluster', core_dep],
 }
@@ -127,6 +128,8 @@ unit_tests = {
     'fill': rigs['fill'],
     'fill_faults': rigs['fill'],
     'fill_pace': rigs['fill'],
+    'row_fill': rigs['row'],
+    'row_upkeep': rigs['row'],
     'short_way': rigs['fill'],
     'strong_edges': rigs['strong'],
     'strong_five': declare_dependency(sources: 'core/cluster.c', compile_args: '-DCLUSTER_NODES=5u',

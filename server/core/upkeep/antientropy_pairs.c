@@ -384,7 +384,7 @@ static uint64_t again_ms(struct worker *w, const struct pair *p, const struct co
  * two slots from being equal. One of a row overlooks nothing, and counts as FILL_WHOLE. */
 static void note_whole(struct pair *p, const struct comparison *s)
 {
-    p->n_whole += s->row ? FILL_WHOLE : 1;
+    p->n_whole = (uint8_t)(p->n_whole + (s->row ? FILL_WHOLE : 1));
     if (p->n_whole >= ANTIENTROPY_WHOLE)
         p->urgent = p->ours = false;
 }
