@@ -175,8 +175,7 @@ UNIT_MUTANTS = [
     ("what is damaged in a new slot is never replaced", "server/core",
      ".heal = s->filling != 0", ".heal = false"),
     ("a new slot is filled without reading all of the old one", "server/core",
-     "s->reads = f->stage == FILL_STAGE_COPY && s->n_read < ring_n_leaves(w->ring);",
-     "s->reads = false;"),
+     "s->reads = f->stage == FILL_STAGE_COPY &&", "s->reads = false &&"),
     ("a floor is said to be open before it is on disk", "server/core",
      "if (!floor_open(w, msg->replica.partition, msg->u.purge.floor, pending_cookie(w, p), out))\n"
      "            pending_refuse(w, p, ERR_NO_MEMORY, out);\n        return;",

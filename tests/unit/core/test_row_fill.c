@@ -132,6 +132,7 @@ static void what_was_passed_on_for_another_move_is_not_taken(void **state)
     struct row_scene s;
     struct wire_peer msg = {.type = PEER_PASS};
     struct event e = {.type = EVENT_PEER, .u.peer = {.from = {.kind = ADDR_LINK}, .msg = &msg}};
+    struct event again = e;
 
     begin_move(&s, BUCKET_LWW);
     msg.u.pass.record =
@@ -140,7 +141,7 @@ static void what_was_passed_on_for_another_move_is_not_taken(void **state)
     cluster_step(s.c, TO, &e);
     cluster_assert_holds(s.c, TO, row_key(&s, N), NULL);
     msg.replica.incarnation = MOVED;
-    cluster_step(s.c, TO, &e);
+    cluster_step(s.c, TO, &again);
     cluster_assert_holds(s.c, TO, row_key(&s, N), "");
     cluster_free(s.c);
 }

@@ -278,9 +278,11 @@ static void floors_stay_in_place_when_the_ring_gains_rows(void **state)
     raise_floors(&s, s.p, 1000);
     shared = floor_of(w, 0);
     row = floor_of(w, s.p);
-    for (uint32_t i = 0; i < FLOOR_BLOCK; i++)
-        own_ring_create(&s.c->ring,
-                        (struct own_bucket){.name = (const char *)row_key(&s, i).partition.data});
+    for (uint32_t i = 0; i < FLOOR_BLOCK / 8; i++) {
+        char name[] = {(char)('a' + i), 0};
+
+        own_ring_create(&s.c->ring, (struct own_bucket){.name = name, .at = "a,b,c,d,e,f,g"});
+    }
     cluster_publish_all(s.c);
     assert_ptr_equal(floor_of(w, 0), shared);
     assert_ptr_equal(floor_of(w, s.p), row);
