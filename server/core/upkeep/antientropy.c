@@ -29,8 +29,8 @@
  *              '--- are known ---> [REST] --> [SCAN] --> [GATE] --> PULL --> [MERGE]
  *                                     ^------------ more leaves ----------------'
  *
- * REST and SCAN may repeat. In a row, SUM follows LEAVES at once and follows each COMPARE, and after
- * each pull the descent goes on (antientropy_row.c).
+ * REST and SCAN may repeat. In a row, SUM follows LEAVES at once and follows each COMPARE, and
+ * after each pull the descent goes on (antientropy_row.c).
  */
 #define NEXT_PULL                                                                                  \
     (1u << COMPARISON_REST | 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL)

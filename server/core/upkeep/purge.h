@@ -26,8 +26,8 @@
  * the floor enters, whatever is written above it.
  *
  * A row has no leaves. There LIST descends (interval.h): an interval that differs is cut, and its
- * parts are listed one after the other. Only a part that is too small to cut is listed in DETAIL. So
- * a round reads few records, also where writes above the floor lie everywhere.
+ * parts are listed one after the other. Only a part that is too small to cut is listed in DETAIL.
+ * So a round reads few records, also where writes above the floor lie everywhere.
  *
  * The age only keeps floors out of the way of writes in flight. For tombstones, safety depends
  * neither on it nor on any clock being right. So the age is much shorter where a node has no space

@@ -148,7 +148,7 @@ static uint32_t find_row(struct worker *w)
     return RING_CLOSED;
 }
 
-/* True if the row's records stay for now. Those found after a start get their grace from then on. */
+/* True if the row's records stay for now. Those found after a start get a new grace. */
 static bool stays(struct worker *w, uint32_t partition)
 {
     struct tidy *t = w->tidy;
