@@ -722,7 +722,7 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
 /* A clock that is not trusted makes no stamp, and may be far ahead. */
 uint64_t worker_own_high(const struct worker *w)
 {
-    return worker_clock(w);
+    return floors_legacy_high(w);
 }
 
 uint64_t worker_clock(const struct worker *w)

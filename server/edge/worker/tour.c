@@ -34,7 +34,7 @@ void tour_visit(struct worker_loop *wl, struct tour *t)
     t->workers.epoch = min_u64(t->workers.epoch, wl->ring ? ring_epoch(wl->ring) : 0);
     t->workers.hlc = max_u64(t->workers.hlc, worker_clock(wl->core));
     t->workers.high = max_u64(t->workers.high, worker_own_high(wl->core));
-    t->is_untidy |= false;
+    t->is_untidy |= stats.n_untidy > 0;
 }
 
 void tour_count(struct worker_loop *wl, struct tour *t, uint32_t partition)

@@ -207,16 +207,16 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
     ASSERT_NUMBERS(quoit__member__descriptor, {"id", 1}, {"name", 2}, {"client_address", 3},
                    {"peer_address", 4}, {"zone", 5}, {"weight", 6}, {"tags", 7}, {"is_only", 8});
-    ASSERT_NUMBERS(quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
-                   {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8},
-                   {"hello_reply", 9}, {"scan", 14}, {"scan_reply", 15}, {"form", 16},
-                   {"gossip", 17}, {"compare", 18}, {"compare_reply", 19}, {"pull", 20},
-                   {"pull_reply", 21}, {"purge", 22}, {"purge_reply", 23}, {"ring_ask", 24},
-                   {"ring_reply", 25}, {"register_prepare", 26}, {"register_prepare_reply", 27},
-                   {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30},
-                   {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
-                   {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38},
-                   {"promise", 39}, {"promise_reply", 40}, {"position", 41});
+    ASSERT_NUMBERS(
+        quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
+        {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8}, {"hello_reply", 9},
+        {"scan", 14}, {"scan_reply", 15}, {"form", 16}, {"gossip", 17}, {"compare", 18},
+        {"compare_reply", 19}, {"pass", 51}, {"pull", 20}, {"pull_reply", 21}, {"purge", 22},
+        {"purge_reply", 23}, {"ring_ask", 24}, {"ring_reply", 25}, {"register_prepare", 26},
+        {"register_prepare_reply", 27}, {"register_accept", 28}, {"register_accept_reply", 29},
+        {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
+        {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
+        {"promise_reply", 40}, {"position", 41});
     ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
@@ -230,17 +230,19 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__ring_patch__descriptor, {"from", 1}, {"from_hash", 2},
                    {"patch", 3});
     ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3},
-                   {"floor_expiry_ms", 4});
+                   {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6});
+    ASSERT_NUMBERS(quoit__peer__sum__descriptor, {"low", 1}, {"digest", 2});
+    ASSERT_NUMBERS(quoit__peer__pass__descriptor, {"record", 1});
     ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2});
     ASSERT_NUMBERS(quoit__peer__compare__descriptor, {"slot", 1}, {"digest", 2}, {"bits", 3},
-                   {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7},
-                   {"closed_expiry_ms", 8});
+                   {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7}, {"closed_expiry_ms", 8},
+                   {"low", 9}, {"high", 10});
     ASSERT_NUMBERS(quoit__peer__compare_reply__descriptor, {"digest", 1}, {"parts", 2},
                    {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5}, {"promised", 6},
-                   {"high", 7});
+                   {"high", 7}, {"sums", 8});
     ASSERT_NUMBERS(quoit__peer__pull__descriptor, {"slot", 1}, {"quiet_ms", 2}, {"leaves", 3},
                    {"after", 4}, {"until", 5}, {"known", 6}, {"filling", 7}, {"bytes_max", 8},
-                   {"deletions", 9});
+                   {"deletions", 9}, {"low", 10}, {"high", 11});
     ASSERT_NUMBERS(quoit__peer__pull_reply__descriptor, {"records", 1}, {"cursor", 2}, {"young", 3},
                    {"client_ms", 4}, {"damaged", 5});
     ASSERT_NUMBERS(quoit__peer__replica__descriptor, {"partition", 1}, {"slot", 2},
