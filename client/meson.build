@@ -16,7 +16,7 @@ foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
 endforeach
 
 libquoit_sources = files(
-  'library/partitions.c',
+  'library/partitions.c', 'library/explain.c', 'library/maps.c', 'library/pieces.c',
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
   'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/hot.c', 'library/iter.c',
   'library/kinds.c', 'library/many.c', 'library/mark.c', 'library/session_strong.c',

@@ -65,13 +65,20 @@ int prefixes_append(struct buf *list, struct slice prefix)
     return rc < 0 ? rc : buf_append_slice(list, prefix);
 }
 
+bool prefixes_next(struct slice *list, struct slice *ret)
+{
+    struct slice len;
+
+    return slice_take(list, 2, &len) &&
+           slice_take(list, (size_t)len.data[0] << 8 | len.data[1], ret);
+}
+
 bool prefixes_have(struct slice list, struct slice key)
 {
-    size_t len;
+    struct slice prefix;
 
-    for (size_t at = 0; at < list.len; at += 2 + len) {
-        len = (size_t)list.data[at] << 8 | list.data[at + 1];
-        if (slice_begins(key, slice_of(list.data + at + 2, len)))
+    while (prefixes_next(&list, &prefix)) {
+        if (slice_begins(key, prefix))
             return true;
     }
     return false;

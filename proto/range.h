@@ -37,6 +37,8 @@ struct slice range_prefix_end(struct slice prefix, uint8_t *out);
 
 /* prefix.len <= LIMIT_KEY_BYTES. 0 or -ERR_NO_MEMORY. */
 int prefixes_append(struct buf *list, struct slice prefix);
+/* Takes the first prefix off the list. False: it is empty. */
+bool prefixes_next(struct slice *list, struct slice *ret);
 /* True if the key begins with one of the prefixes. */
 bool prefixes_have(struct slice list, struct slice key);
 

@@ -592,6 +592,31 @@ static void place_owner(struct quoit *q, const struct route_owner *from, struct 
     memcpy(to->id, m->id.b, WIRE_ID_BYTES);
 }
 
+/* These two return the number of owners, or -ERR_NOT_READY. */
+static int place_in_ring(const struct route *route, const struct key *key, struct quoit_place *ret,
+                         struct route_owner owners[LIMIT_SLOTS_MAX])
+{
+    ret->token = route_token(route, key);
+    ret->epoch = route_ring(route)->epoch;
+    ret->n_partitions = route_ring(route)->n_partitions;
+    ret->partition = route_partition(route, ret->token);
+    return (int)route_owners(route, ret->partition, owners);
+}
+
+static int place_in_map(const struct session *s, const struct key *key, struct quoit_place *ret,
+                        struct route_owner owners[LIMIT_SLOTS_MAX])
+{
+    const struct map *map = maps_find(&s->maps, key->bucket);
+    const struct map_interval *interval = map ? map_locate(map, s->route, key, &ret->token) : NULL;
+
+    if (!interval)
+        return -ERR_NOT_READY;
+    ret->epoch = map->epoch;
+    ret->n_partitions = map_n_partitions(map);
+    ret->partition = interval->partition;
+    return (int)map_owners(map, interval, owners);
+}
+
 int quoit_locate(struct quoit *q, const void *key, size_t key_len,
                  const struct quoit_options *options, struct quoit_place *ret)
 {
@@ -610,12 +635,12 @@ int quoit_locate(struct quoit *q, const void *key, size_t key_len,
         return r;
     if (!q->session.route)
         return -ERR_NOT_READY;
+    r = bucket_is_own(k.bucket) ? place_in_map(&q->session, &k, &out, owners)
+                                : place_in_ring(q->session.route, &k, &out, owners);
+    if (r < 0)
+        return r;
+    n = (uint32_t)r;
     arena_reset(&q->place, 64u << 10);
-    out.token = route_token(q->session.route, &k);
-    out.epoch = route_ring(q->session.route)->epoch;
-    out.n_partitions = route_ring(q->session.route)->n_partitions;
-    out.partition = route_partition(q->session.route, out.token);
-    n = route_owners(q->session.route, out.partition, owners);
     for (slot = 0; slot < LIMIT_SLOTS_MAX; slot++) {
         for (i = 0; i < n; i++) {
             if (owners[i].slot == slot)

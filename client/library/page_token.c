@@ -6,7 +6,7 @@
 #include "proto/tls/base64.h"
 
 #define HEAD_BYTES 11u
-#define SPAN_BYTES 8u /* without the bytes of its position */
+#define SPAN_BYTES 8u /* of a span or a piece, without the bytes of its position and bounds */
 #define CHECKSUM_BYTES 4u
 
 uint32_t page_token_hash(uint32_t hash, struct slice bytes)
@@ -14,6 +14,12 @@ uint32_t page_token_hash(uint32_t hash, struct slice bytes)
     for (size_t i = 0; i < bytes.len; i++)
         hash = (hash ^ bytes.data[i]) * 0x01000193u;
     return hash;
+}
+
+void page_token_deinit(struct page_token *token)
+{
+    spans_deinit(&token->spans);
+    pieces_deinit(&token->pieces);
 }
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -25,27 +31,46 @@ static void put_number(struct buf *b, uint32_t number, unsigned n_bytes)
     b->len += n_bytes;
 }
 
+static void put_bound(struct buf *b, struct slice bound)
+{
+    put_number(b, (uint32_t)bound.len, 2);
+    buf_append_slice(b, bound);
+}
+
+static void put_position(struct buf *b, struct slice bytes, uint16_t key_len)
+{
+    put_number(b, (uint32_t)bytes.len, 2);
+    if (bytes.len > 0)
+        put_number(b, key_len, 2);
+    buf_append_slice(b, bytes);
+}
+
 static int pack(const struct page_token *token, struct buf *b)
 {
+    const struct piece *pieces = token->pieces.list;
     size_t size = HEAD_BYTES + CHECKSUM_BYTES;
 
     for (size_t i = 0; i < token->spans.n; i++)
         size += SPAN_BYTES + token->spans.list[i].position.len;
+    for (size_t i = 0; i < token->pieces.n; i++)
+        size += SPAN_BYTES + pieces[i].span.low.len + pieces[i].span.high.len + pieces[i].at.len;
     if (buf_reserve(b, size) < 0)
         return -ERR_NO_MEMORY;
-    put_number(b, PAGE_TOKEN_FORMAT, 1);
+    put_number(b, token->pieces.n ? PAGE_TOKEN_PIECES : PAGE_TOKEN_FORMAT, 1);
     put_number(b, token->query_hash, 4);
     put_number(b, token->cluster_hash, 4);
-    put_number(b, token->n_partitions, 2);
+    put_number(b, token->pieces.n ? token->n_done : token->n_partitions, 2);
     for (size_t i = 0; i < token->spans.n; i++) {
         const struct span *span = &token->spans.list[i];
 
         put_number(b, span->first, 2);
         put_number(b, span->last, 2);
-        put_number(b, span->position.len, 2);
-        if (span->position.len > 0)
-            put_number(b, span->position.key_len, 2);
-        buf_append(b, span->position.bytes, span->position.len);
+        put_position(b, slice_of(span->position.bytes, span->position.len), span->position.key_len);
+    }
+    for (size_t i = 0; i < token->pieces.n; i++) {
+        put_bound(b, pieces[i].span.low);
+        put_bound(b, pieces[i].span.high);
+        put_position(b, pieces[i].at, pieces[i].key_len);
     }
     return 0;
 }
@@ -96,27 +121,54 @@ static uint32_t take_number(struct slice *s, unsigned n_bytes)
                                           : UINT32_MAX;
 }
 
+static bool take_position(struct slice *s, struct position *ret)
+{
+    uint32_t len = take_number(s, 2), key_len = len ? take_number(s, 2) : 0;
+    struct slice bytes;
+
+    if (len > (key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES) || key_len > len ||
+        !slice_take(s, len, &bytes))
+        return false;
+    position_at_cursor(ret, bytes);
+    ret->key_len = (uint16_t)key_len;
+    return true;
+}
+
 static int take_span(struct slice *s, struct page_token *token)
 {
     const struct spans *before = &token->spans;
-    uint32_t first = take_number(s, 2), last = take_number(s, 2), len = take_number(s, 2);
-    uint32_t key_len = len ? take_number(s, 2) : 0;
+    uint32_t first = take_number(s, 2), last = take_number(s, 2);
     struct position position;
 
     if (first > last || last >= token->n_partitions ||
-        (before->n > 0 && first <= before->list[before->n - 1].last))
+        (before->n > 0 && first <= before->list[before->n - 1].last) ||
+        !take_position(s, &position))
         return -ERR_BAD_REQUEST;
-    if (len > s->len || len > (key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES) || key_len > len)
-        return -ERR_BAD_REQUEST;
-    position_at_cursor(&position, slice_of(s->data, len));
-    position.key_len = (uint16_t)key_len;
-    *s = slice_of(s->data + len, s->len - len);
     return spans_add(&token->spans, first, last, &position);
+}
+
+static bool take_bound(struct slice *s, struct slice *ret)
+{
+    uint32_t len = take_number(s, 2);
+
+    return len <= LIMIT_KEY_BYTES && slice_take(s, len, ret);
+}
+
+static int take_piece(struct slice *s, struct page_token *token)
+{
+    struct position position;
+    struct order_span span;
+
+    if (token->pieces.n == PIECES_MAX || !take_bound(s, &span.low) || !take_bound(s, &span.high) ||
+        order_span_is_empty(span) || !take_position(s, &position))
+        return -ERR_BAD_REQUEST;
+    return pieces_add(&token->pieces, span, &position);
 }
 
 static int unpack(struct slice s, struct page_token *token)
 {
     struct slice checksum;
+    uint32_t format;
     int r = 0;
 
     if (s.len < HEAD_BYTES + CHECKSUM_BYTES)
@@ -125,10 +177,18 @@ static int unpack(struct slice s, struct page_token *token)
     checksum = slice_of(s.data + s.len, CHECKSUM_BYTES);
     if (take_number(&checksum, CHECKSUM_BYTES) != page_token_hash(PAGE_TOKEN_HASH_FIRST, s))
         return -ERR_BAD_REQUEST;
-    if (take_number(&s, 1) != PAGE_TOKEN_FORMAT)
+    format = take_number(&s, 1);
+    if (format != PAGE_TOKEN_FORMAT && format != PAGE_TOKEN_PIECES)
         return -ERR_FORMAT;
     token->query_hash = take_number(&s, 4);
     token->cluster_hash = take_number(&s, 4);
+    if (format == PAGE_TOKEN_PIECES) {
+        token->n_done = (uint16_t)take_number(&s, 2);
+        do
+            r = take_piece(&s, token);
+        while (r == 0 && s.len > 0);
+        return r;
+    }
     token->n_partitions = take_number(&s, 2);
     if (token->n_partitions > LIMIT_PARTITIONS_MAX || (token->n_partitions > 0 && s.len == 0))
         return -ERR_BAD_REQUEST;
@@ -147,7 +207,7 @@ int page_token_read(const char *text, struct page_token *ret)
         r = unpack(buf_slice(&bytes), &token);
     buf_deinit(&bytes);
     if (r < 0) {
-        spans_deinit(&token.spans);
+        page_token_deinit(&token);
         return r;
     }
     *ret = token;

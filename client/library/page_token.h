@@ -11,25 +11,40 @@
  *        2  length of the position; if it is not 0:  2  length of its key, then its bytes
  *     4  checksum of all bytes before
  *
+ * A query across keys in a bucket with partitions of its own has format PAGE_TOKEN_PIECES. It names
+ * no partition, so it outlives changes of the map. After the two hashes it has:
+ *
+ *     2  pieces that are finished
+ *     for each piece that is left:
+ *        2  length of its low bound, then its bytes; the same for its high bound
+ *        its position, as above
+ *     4  checksum of all bytes before
+ *
  * A token is untrusted input. The checksum finds damage, not forgery: a forged token that passes
  * the checks is a position like any other in the records that its query may read anyway.
  */
 #ifndef QUOIT_CLIENT_PAGE_TOKEN_H
 #define QUOIT_CLIENT_PAGE_TOKEN_H
 
-#include "client/library/span.h"
+#include "client/library/pieces.h"
 
 #define PAGE_TOKEN_FORMAT 1u
-/* Length of the longest text: each partition is a span with the longest position. */
+#define PAGE_TOKEN_PIECES 2u
+/* Length of the longest text: each piece has the longest bounds and position. */
 #define PAGE_TOKEN_TEXT_MAX                                                                        \
-    ((15 + (size_t)LIMIT_PARTITIONS_MAX * (8 + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
+    ((15 + (size_t)PIECES_MAX * (8 + 2 * LIMIT_KEY_BYTES + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
 #define PAGE_TOKEN_HASH_FIRST 0x811c9dc5u
 
 struct page_token {
     uint32_t query_hash, cluster_hash;
     uint32_t n_partitions;
     struct spans spans; /* at least one, unless n_partitions is 0 */
+    /* With pieces, it has format PAGE_TOKEN_PIECES, and n_partitions is 0. */
+    struct pieces pieces;
+    uint16_t n_done;
 };
+
+void page_token_deinit(struct page_token *token);
 
 /* Continues a hash (FNV-1a) that began with PAGE_TOKEN_HASH_FIRST. It is part of the format. */
 uint32_t page_token_hash(uint32_t hash, struct slice bytes);
@@ -38,7 +53,7 @@ uint32_t page_token_hash(uint32_t hash, struct slice bytes);
 int page_token_write(const struct page_token *token, struct buf *out);
 /* Its last step: appends the checksum to a token's bytes, and makes their text. */
 int page_token_seal(struct buf *bytes, struct buf *out);
-/* 0, and the caller owns ret->spans; -ERR_BAD_REQUEST: damaged; -ERR_FORMAT: of a later version;
+/* 0, and the caller owns *ret; -ERR_BAD_REQUEST: damaged; -ERR_FORMAT: of a later version;
  * -ERR_NO_MEMORY. */
 int page_token_read(const char *text, struct page_token *ret);
 

@@ -28,22 +28,28 @@ static int read_range(struct query *query, const struct quoit_query *asked)
                           .from = slice_of(asked->from, asked->from_len),
                           .to = slice_of(asked->to, asked->to_len),
                           .reverse = asked->reverse};
+    struct order_span keys = {slice_of(asked->start, asked->start_len),
+                              slice_of(asked->end, asked->end_len)};
     uint8_t end[LIMIT_KEY_BYTES];
     int r;
 
     /* each by itself, so that no sum can wrap */
     if (range.key.len > LIMIT_KEY_BYTES || prefix.len > LIMIT_KEY_BYTES - range.key.len ||
-        range.from.len > LIMIT_KEY_BYTES || range.to.len > LIMIT_KEY_BYTES)
+        range.from.len > LIMIT_KEY_BYTES || range.to.len > LIMIT_KEY_BYTES ||
+        keys.low.len > LIMIT_KEY_BYTES || keys.high.len > LIMIT_KEY_BYTES)
         return -ERR_KEY_TOO_LARGE;
     if (range.key.len > 0)
         narrow(&range, prefix, end);
     else
         range.prefix = prefix;
-    r = range_check(&range);
+    r = range_check_in(query->bucket, &range);
     if (r < 0)
         return r;
     query->range = range_copy(&range, query->bytes);
-    query->is_empty = range.to.len > 0 && slice_compare(range.from, range.to) >= 0;
+    query->keys = order_span_copy(keys, &query->keys_bytes);
+    query->span = order_span_of(query->bucket, range.prefix, keys, &query->span_bytes);
+    query->is_empty = order_span_is_empty((struct order_span){range.from, range.to}) ||
+                      order_span_is_empty(keys) || order_span_is_empty(query->span);
     return 0;
 }
 
@@ -55,13 +61,22 @@ static uint32_t hash_number(uint32_t hash, size_t number)
     return page_token_hash(hash, slice_of(bytes, sizeof(bytes)));
 }
 
-static uint32_t hash_query(const struct range *range, uint32_t bucket)
+static uint32_t hash_part(uint32_t hash, struct slice part)
 {
+    return page_token_hash(hash_number(hash, part.len), part);
+}
+
+/* Start and end count only if they are set, because released tokens have a hash without them. */
+static uint32_t hash_query(const struct query *query)
+{
+    const struct range *range = &query->range;
     const struct slice parts[] = {range->key, range->prefix, range->from, range->to};
-    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, bucket ? bucket : BUCKET_DEFAULT);
+    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, query->bucket);
 
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        hash = page_token_hash(hash_number(hash, parts[i].len), parts[i]);
+        hash = hash_part(hash, parts[i]);
+    if (!order_span_is_all(query->keys))
+        hash = hash_part(hash_part(hash, query->keys.low), query->keys.high);
     return hash_number(hash, range->reverse);
 }
 
@@ -76,7 +91,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
         return wrong(ret_why, "the page token was made by a newer version of quoit");
     if (r < 0)
         return r;
-    if (query->token.query_hash != hash ||
+    if (query->token.query_hash != hash || (query->token.pieces.n > 0) != query_has_pieces(query) ||
         (query->token.n_partitions == 1) != (query->range.key.len > 0))
         return wrong(ret_why, "the page token belongs to another query: bucket, key, prefix, "
                               "bounds and direction must stay the same");
@@ -90,26 +105,32 @@ int query_init(struct query *query, const struct quoit_query *theirs, uint32_t b
     struct quoit_query asked;
     int r;
 
-    *query = (struct query){0};
+    *query = (struct query){.bucket = bucket ? bucket : BUCKET_DEFAULT};
     if (!theirs || !sized_valid(theirs))
         return wrong(ret_why, WIRE_MALFORMED "the size of struct quoit_query was not set");
     if (!sized_read(&asked, sizeof(asked), theirs))
         return wrong(ret_why, WIRE_MALFORMED
                      "query: a field is set that this version of libquoit does not know");
+    if (asked.key_len > 0 && (asked.start_len > 0 || asked.end_len > 0))
+        return wrong(ret_why, WIRE_MALFORMED "query: start and end bound keys, so they do not go "
+                                             "with a key; its sort keys have from and to");
     r = read_range(query, &asked);
     if (r == -ERR_BAD_REQUEST)
-        return wrong(ret_why, WIRE_MALFORMED "query: reverse needs a key");
+        return wrong(ret_why, WIRE_MALFORMED "query: reverse needs a key, or a range bucket: the "
+                                             "keys of other buckets have no order");
     *ret_why = err_text(r < 0 ? r : -ERR_NO_MEMORY);
     if (r < 0)
         return r;
     query->keys_only = asked.keys_only;
     query->limit = asked.limit;
     query->deadline_ms = asked.deadline_ms;
-    query->token.query_hash = hash_query(&query->range, bucket);
-    return asked.page ? read_token(query, asked.page, ret_why) : 0;
+    query->token.query_hash = hash_query(query);
+    if (asked.page)
+        return read_token(query, asked.page, ret_why);
+    return query_has_pieces(query) ? pieces_add(&query->token.pieces, query->span, NULL) : 0;
 }
 
 void query_deinit(struct query *query)
 {
-    spans_deinit(&query->token.spans);
+    page_token_deinit(&query->token);
 }

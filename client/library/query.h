@@ -10,14 +10,25 @@
 #include "proto/range.h"
 
 struct query {
-    struct range range; /* points into `bytes`, so a query must not be moved */
-    bool is_empty;      /* no sort key lies within the bounds */
+    uint32_t bucket;
+    /* These three point into the query, so it must not be moved. */
+    struct range range;
+    struct order_span keys; /* start and end */
+    struct order_span span; /* the order keys in which its keys lie */
+    bool is_empty;          /* no key, or no sort key, lies within the bounds */
     bool keys_only, has_token;
     uint64_t limit, deadline_ms;
     /* The program's token, or one of the whole query. Its query_hash is this query's. */
     struct page_token token;
     uint8_t bytes[2 * LIMIT_KEY_BYTES];
+    struct order_room keys_bytes, span_bytes;
 };
+
+/* True if it goes across keys in a bucket with partitions of its own: its token then has pieces. */
+static inline bool query_has_pieces(const struct query *query)
+{
+    return bucket_is_own(query->bucket) && query->range.key.len == 0;
+}
 
 /* 0, -ERR_NO_MEMORY, -ERR_KEY_TOO_LARGE or -ERR_BAD_REQUEST. On failure *ret_why is a static
  * sentence. query_deinit accepts a query that has failed. */

@@ -70,6 +70,7 @@ void reader_free(struct reader *r)
         return;
     session_withdraw(&r->q->session, r);
     walk_deinit(&r->walk);
+    pieces_deinit(&r->pieces);
     query_deinit(&r->query);
     buf_deinit(&r->token);
     buf_deinit(&r->unheard);
@@ -81,11 +82,46 @@ struct walk_config reader_config(const struct reader *r)
     uint64_t now_ms = client_uv_clock(), ms = r->query.deadline_ms;
 
     return (struct walk_config){.range = r->query.range,
+                                .keys = r->query.keys,
+                                .pieces = query_has_pieces(&r->query) ? &r->pieces : NULL,
                                 .limit = r->query.limit,
                                 .deadline_ms =
                                     ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER,
                                 .timeout_ms = r->options.timeout_ms,
                                 .bytes_max = r->q->config.max_bytes};
+}
+
+/* True if the program waits for some keys in their order. One select may bring them all. */
+static bool is_brisk(const struct reader *r)
+{
+    const struct walk_config *config = &r->walk.config;
+
+    return bucket_scheme(r->query.bucket) == SCHEME_RANGE && config->gives != GIVES_COUNT &&
+           (walk_limit_is_small(config->limit) || !order_span_is_all(r->query.span));
+}
+
+/* The pieces are cut once, so that both walks of a range delete have the same. */
+static int begin_pieces(struct reader *r)
+{
+    const struct map *map = maps_find(&r->q->session.maps, r->query.bucket);
+    uint32_t n_done = r->query.token.n_done;
+    struct spans todo = {0};
+    int e = 0;
+
+    if (map || is_brisk(r) || r->pieces.n > 0)
+        r->ring = READER_RING_SETTLED;
+    if (r->ring != READER_RING_SETTLED || r->query.is_empty)
+        return 0;
+    if (is_brisk(r) && walk_limit_is_small(r->walk.config.limit))
+        map = NULL;
+    if (r->pieces.n == 0)
+        e = pieces_cut(&r->query.token.pieces, map, r->query.range.reverse, &r->pieces);
+    if (e == 0)
+        e = pieces_to_spans(&r->pieces, n_done, &todo);
+    if (e == 0)
+        e = walk_begin(&r->walk, n_done + (uint32_t)r->pieces.n, &todo);
+    spans_deinit(&todo);
+    return e;
 }
 
 /* Begins the walk if its number of partitions is known by now. */
@@ -94,6 +130,8 @@ static int begin(struct reader *r)
     const struct route *route = r->q->session.route;
     uint32_t n = r->query.range.key.len ? 1 : r->query.token.n_partitions;
 
+    if (query_has_pieces(&r->query))
+        return begin_pieces(r);
     if (route || r->query.range.key.len)
         r->ring = READER_RING_SETTLED;
     if (n == 0 && route)
@@ -163,8 +201,11 @@ static int ask_ring(struct reader *r)
 {
     struct session_request req = {
         .wire.op = OP_RING, .flags = r->options.flags, .take = take_ring, .told = r};
-    int e = reader_submit(r, &req);
+    int e;
 
+    if (query_has_pieces(&r->query))
+        req.wire = (struct wire_request){.op = OP_MAP, .u.map.bucket = r->query.bucket};
+    e = reader_submit(r, &req);
     if (e == 0)
         r->ring = READER_RING_ASKED;
     return e;
@@ -270,6 +311,24 @@ void reader_progress(struct reader *r, struct quoit_progress *ret)
     }
 }
 
+/* Turns the spans of a token into pieces. Before the walk has begun, all are left. */
+static int name_pieces(const struct reader *r, struct page_token *token)
+{
+    const struct page_token *given = &r->query.token;
+    bool reverse = r->query.range.reverse;
+    uint32_t n_done = token->n_partitions - spans_n_partitions(&token->spans);
+    int e;
+
+    if (token->n_partitions == 0) {
+        token->n_done = given->n_done;
+        return pieces_cut(&given->pieces, NULL, reverse, &token->pieces);
+    }
+    token->n_done = (uint16_t)(n_done < UINT16_MAX ? n_done : UINT16_MAX);
+    e = pieces_left(&r->pieces, given->n_done, &token->spans, reverse, &token->pieces);
+    spans_deinit(&token->spans);
+    return e;
+}
+
 int reader_token(struct reader *r, struct quoit_progress *ret)
 {
     const struct page_token *given = &r->query.token;
@@ -283,10 +342,11 @@ int reader_token(struct reader *r, struct quoit_progress *ret)
         return 0;
     e = walk_left(&r->walk, &token.spans);
     if (e == 0 && (token.spans.n > 0 || token.n_partitions == 0)) {
-        e = page_token_write(&token, &r->token);
+        e = query_has_pieces(&r->query) ? name_pieces(r, &token) : 0;
+        e = e < 0 ? e : page_token_write(&token, &r->token);
         ret->page = e == 0 ? (const char *)r->token.data : NULL;
     }
-    spans_deinit(&token.spans);
+    page_token_deinit(&token);
     return e;
 }
 

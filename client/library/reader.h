@@ -1,6 +1,7 @@
 /* reader: runs a query on a handle. Sends the requests that its walk asks for, and polls.
  *
  * The query of a bucket first needs the ring, for the number of partitions; that of a key does not.
+ * In a bucket with partitions of its own it fetches the map instead, if that is worth the wait.
  * Requests are submitted only in reader_poll, never in a callback, so a reader is idle between the
  * program's calls. Reading ahead stops at half of the handle's max_requests: the other half stays
  * free for the program, and for the pages that other readers are waiting for.
@@ -28,6 +29,7 @@ struct reader {
     struct quoit *q;
     struct quoit_options options; /* with the handle's defaults filled in */
     struct query query;
+    struct pieces pieces; /* those of the query's token, as they are read; none: not cut yet */
     struct walk walk;
     enum reader_ring ring;
     const char *refusal; /* why the token does not fit the cluster; static, or NULL */

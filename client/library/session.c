@@ -120,6 +120,7 @@ void session_deinit(struct session *s)
     free(s->slots);
     free(s->member_target);
     route_free(s->route);
+    maps_deinit(&s->maps);
     pool_deinit(&s->pool);
     login_wipe(&s->login);
     *s = (struct session){0};
@@ -454,6 +455,21 @@ void session_ring_want(struct session *s, uint64_t now_ms)
     }
 }
 
+/* A map takes the slot that is kept for the ring. The next request for its bucket tries again. */
+static void map_want(struct session *s, uint64_t now_ms, uint32_t bucket)
+{
+    struct session_request req = {.wire = {.op = OP_MAP, .u.map.bucket = bucket},
+                                  .timeout_ms = SESSION_RING_TIMEOUT_MS,
+                                  .flags = SESSION_INTERNAL};
+
+    if (s->config.direct || s->ring_fetching ||
+        !maps_is_due(&s->maps, bucket, route_ring(s->route), now_ms))
+        return;
+    s->ring_fetching = true;
+    if (submit(s, now_ms, &req) < 0)
+        s->ring_fetching = false;
+}
+
 bool session_has_room(const struct session *s, size_t bytes)
 {
     /* a request of any size is taken when it is alone */
@@ -483,6 +499,8 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     }
     if (!s->route && ++s->n_submitted >= SESSION_ROUTE_AFTER)
         session_ring_want(s, now_ms);
+    else if (bucket_is_own(wire->key.bucket) && s->route && wire->op != OP_MAP)
+        map_want(s, now_ms, wire->key.bucket);
     return 0;
 }
 

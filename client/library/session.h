@@ -43,6 +43,7 @@
 #include "client/library/hot.h"
 #include "client/library/kinds.h"
 #include "client/library/login.h"
+#include "client/library/maps.h"
 #include "client/library/mark.h"
 #include "client/library/pool.h"
 #include "client/library/route.h"
@@ -103,6 +104,8 @@
 #define SESSION_NO_RANGES                                                                          \
     "the node runs an older quoitd, which has no scans of ranges and no range deletes: upgrade "   \
     "every node"
+#define SESSION_NO_SELECTS                                                                         \
+    "the node runs an older quoitd, which has no scans from a start to an end: upgrade every node"
 #define SESSION_NO_UPDATES                                                                         \
     "the node runs an older quoitd, which has no strong buckets: upgrade every node, then run "    \
     "`quoit admin upgrade 3`"
@@ -124,7 +127,7 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
-    SESSION_INTERNAL = 1 << 16,     /* the handle's own fetch of the ring */
+    SESSION_INTERNAL = 1 << 16,     /* the handle's own fetch of the ring or of a map */
     SESSION_PAGE = 1 << 17,         /* a query's page: it is no reason to refuse a large request */
     SESSION_HASTY = 1 << 18,        /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
     SESSION_PATIENT = 1 << 19,      /* NO_QUORUM: retried until the time-out */
@@ -192,6 +195,7 @@ struct session {
     struct pool pool;
     struct route *route;
     uint32_t *member_target; /* of the route: member index -> target */
+    struct maps maps;
     struct session_slot *slots;
     uint32_t n_slots, n_used; /* slots from n_used on have never been taken */
     struct pool_list free, wait, done;

@@ -156,6 +156,7 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
     free(s->member_target);
     s->route = route;
     s->member_target = map;
+    maps_follow(&s->maps, ring);
     kinds_note_ring(&s->kinds, ring);
     strong_note_kinds(s);
     if (ring->epoch > s->epoch_seen)
@@ -247,6 +248,8 @@ static const char *why_unsupported(const struct session_slot *r)
         return SESSION_NO_UPDATES;
     if (since == LEVEL_ACCESS)
         return LOGIN_NO_USERS;
+    if (req->op == OP_SCAN && req->u.scan.select)
+        return SESSION_NO_SELECTS;
     if ((req->op == OP_SCAN && req->u.scan.is_range) || slot_has_stamp(r))
         return SESSION_NO_RANGES;
     if (since == LEVEL_BUCKETS || (req->op == OP_PUT && wire_life_is_set(&req->u.life)) ||
@@ -367,6 +370,9 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     if (r->wire.op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
         pool_unready(&s->pool, r->conn, now_ms);
+    if (r->wire.op == OP_MAP && bucket_is_own(r->wire.u.map.bucket))
+        maps_note(&s->maps, r->wire.u.map.bucket, res->u.map,
+                  s->route ? route_ring(s->route) : NULL);
     if (r->wire.op == OP_BUCKET)
         note_buckets(s, &res->u.bucket);
     if (r->wire.op == OP_ACCESS)

@@ -31,6 +31,52 @@ struct candidates {
     uint32_t n;
 };
 
+/* A partition of a bucket stands in this file as OWN_PARTITION | index of its map << OWN_BITS |
+ * index of its interval. */
+#define OWN_PARTITION (1u << 30)
+#define OWN_BITS 20u
+
+_Static_assert(LIMIT_INTERVALS_MAX <= 1u << OWN_BITS &&
+                   LIMIT_BUCKETS_MAX <= OWN_PARTITION >> OWN_BITS,
+               "both indices fit");
+
+static uint32_t own_partition_of(const struct session *s, struct session_slot *r,
+                                 const struct key *key)
+{
+    const struct map *map = maps_find(&s->maps, key->bucket);
+    const struct map_interval *in = NULL;
+
+    if (map && key->partition.len > 0)
+        in = map_locate(map, s->route, key, &r->token);
+    else if (map && r->wire.u.scan.select && (in = map_aim(map, s->route, &r->wire.u.scan)))
+        r->token = order_token(in->band, in->area, 0);
+    r->has_token = in && in->partition;
+    if (!r->has_token)
+        return UINT32_MAX;
+    return OWN_PARTITION | (uint32_t)(map - s->maps.list) << OWN_BITS |
+           (uint32_t)(in - map->intervals);
+}
+
+static uint32_t owners_of(const struct session *s, uint32_t partition,
+                          struct route_owner ret[LIMIT_SLOTS_MAX])
+{
+    const struct map *map;
+
+    if (partition < OWN_PARTITION)
+        return route_owners(s->route, partition, ret);
+    map = &s->maps.list[(partition - OWN_PARTITION) >> OWN_BITS];
+    return map_owners(map, &map->intervals[partition & ((1u << OWN_BITS) - 1)], ret);
+}
+
+static uint32_t primary_of(const struct session *s, uint32_t partition)
+{
+    struct route_owner owners[LIMIT_SLOTS_MAX];
+
+    if (partition < OWN_PARTITION)
+        return route_primary(s->route, partition);
+    return owners_of(s, partition, owners) > 0 ? owners[0].member : UINT32_MAX;
+}
+
 static uint32_t partition_of(const struct session *s, struct session_slot *r)
 {
     const struct wire_scan_request *scan = &r->wire.u.scan;
@@ -38,11 +84,13 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
 
     if (r->wire.op == OP_SCAN && scan->range.key.len > 0)
         key.partition = scan->range.key;
-    else if (r->wire.op == OP_SCAN)
+    else if (r->wire.op == OP_SCAN && !bucket_is_own(key.bucket))
         return scan->n_partitions == route_ring(s->route)->n_partitions ? scan->partition
                                                                         : UINT32_MAX;
-    else if (!op_has_key(r->wire.op))
+    else if (!op_touches_records(r->wire.op))
         return UINT32_MAX;
+    if (bucket_is_own(key.bucket))
+        return own_partition_of(s, r, &key);
     r->token = route_token(s->route, &key);
     r->has_token = true;
     return route_partition(s->route, r->token);
@@ -68,7 +116,7 @@ static void candidates_fill(struct session *s, uint32_t partition, struct candid
 
     c->n = 0;
     if (partition != UINT32_MAX)
-        n = route_owners(s->route, partition, owners);
+        n = owners_of(s, partition, owners);
     for (i = 0; i < n; i++)
         candidate_add(c, s->member_target[owners[i].member]);
     for (i = 0; i < s->pool.n_configured; i++)
@@ -323,7 +371,7 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
     if (hot_is_written(&s->hot, r->token, now_ms) &&
         (r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) == KINDS_STRONG))
         return POOL_NONE;
-    n = route_owners(s->route, partition, owners);
+    n = owners_of(s, partition, owners);
     if (n < 2)
         return POOL_NONE;
     target = s->member_target[owners[hot_turn(&s->hot, r->token, s->config.seed, n)].member];
@@ -355,7 +403,7 @@ static uint32_t choose_in_company(struct session *s, const struct session_slot *
     if (s->dirty_head == POOL_NONE || r->wire.op != OP_GET || r->conn != POOL_NONE ||
         r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) != KINDS_OTHER)
         return primary;
-    n = route_owners(s->route, partition, owners);
+    n = owners_of(s, partition, owners);
     for (uint32_t i = 0; n > 1 && i < n; i++) {
         uint32_t target = s->member_target[owners[i].member];
         uint32_t conn = target == POOL_NONE ? POOL_NONE : conn_for(s, r, target);
@@ -380,7 +428,7 @@ uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_
         if (conn != POOL_NONE)
             return conn;
         /* the usual case, without a list */
-        member = route_primary(s->route, partition);
+        member = primary_of(s, partition);
         if (member != UINT32_MAX && s->member_target[member] != POOL_NONE) {
             conn = conn_for(s, r, s->member_target[member]);
             if (conn_good(s, r, conn, now_ms))

@@ -6,12 +6,9 @@
 
 void walk_init(struct walk *w, const struct walk_config *config)
 {
-    /* A small limit may be met by the first partition, so the window starts narrow. */
-    bool is_small = config->limit > 0 && config->limit <= LIMIT_SCAN_PAGE_RECORDS;
-
     *w = (struct walk){.config = *config,
                        .patience.timeout_ms = config->timeout_ms,
-                       .window = is_small ? 1 : WALK_WINDOW,
+                       .window = walk_limit_is_small(config->limit) ? 1 : WALK_WINDOW,
                        .expected_bytes = LIMIT_SCAN_PAGE_BYTES};
     if (w->config.bytes_max > WALK_BYTES_MAX)
         w->config.bytes_max = WALK_BYTES_MAX;

@@ -15,6 +15,8 @@
  * pages are used up; a FAILED one becomes a gap then. So what is left of the query is always the
  * gaps, the head from its last record on, and the partitions behind it.
  *
+ * In a bucket with partitions of its own, the walk's partitions are pieces (pieces.h).
+ *
  * Memory: pages take at most bytes_max, plus the head's present and next page. The size of a page
  * is not known before it comes, so one that does not fit is dropped and asked for again later.
  */
@@ -24,6 +26,7 @@
 #include "client/library/gaps.h"
 #include "client/library/page.h"
 #include "client/library/patience.h"
+#include "client/library/pieces.h"
 
 #define WALK_WINDOW 16u                    /* partitions that are read at a time */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */
@@ -33,7 +36,9 @@
 #define WALK_TOO_LATE "the deadline of the query has passed"
 
 struct walk_config {
-    struct range range; /* borrowed */
+    struct range range;          /* borrowed */
+    struct order_span keys;      /* start and end; borrowed */
+    const struct pieces *pieces; /* its last partitions; borrowed. NULL: it reads no pieces */
     enum wire_gives gives;
     bool every_replica;
     bool probes;          /* asks each partition for its smallest first page only */
@@ -89,7 +94,8 @@ struct walk {
 
 struct walk_ask {
     struct lane *lane;
-    struct wire_scan_request scan; /* borrows from the walk */
+    struct wire_scan_request scan; /* borrows from the walk, and from `select` */
+    struct wire_selection select;
     struct patience_request request;
 };
 
@@ -127,6 +133,12 @@ void walk_abandon(struct walk *w, int code, struct slice text);
 int walk_outcome(const struct walk *w);
 /* Appends all that has not been taken to an empty list. 0 or -ERR_NO_MEMORY. */
 int walk_left(const struct walk *w, struct spans *ret);
+
+/* A small limit may be met by the first partition. */
+static inline bool walk_limit_is_small(uint64_t limit)
+{
+    return limit > 0 && limit <= LIMIT_SCAN_PAGE_RECORDS;
+}
 
 /* The i-th lane of the window. */
 static inline struct lane *walk_lane(struct walk *w, uint32_t i)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/library/walk.h"
+#include "proto/cursor.h"
 
 /* Factor by which the limit of a request grows after a short page: a node counts deleted records
  * against the limit too, and a long run of them must not take a round trip for every few. */
@@ -52,7 +53,7 @@ static struct wire_scan_request request_of(const struct walk *w, const struct la
 
     if (w->config.probes)
         scan.limit = 1;
-    if (w->config.range.key.len == 0) {
+    if (w->config.range.key.len == 0 && !w->config.pieces) {
         scan.partition = lane->partition;
         scan.n_partitions = w->n_partitions;
     }
@@ -63,6 +64,25 @@ static struct wire_scan_request request_of(const struct walk *w, const struct la
         scan.cursor = slice_of(at->bytes, at->len);
     }
     return scan;
+}
+
+/* A request that needs no select stays one that older nodes know. */
+static void add_selection(const struct walk *w, struct walk_ask *ask)
+{
+    const struct pieces *pieces = w->config.pieces;
+
+    ask->select =
+        (struct wire_selection){.key_start = w->config.keys.low, .key_end = w->config.keys.high};
+    if (pieces) {
+        const struct piece *piece =
+            &pieces->list[pieces->n - (w->n_partitions - ask->lane->partition)];
+
+        ask->select.low = piece->span.low;
+        ask->select.high = piece->span.high;
+        ask->select.probes = w->config.probes;
+    }
+    if (pieces || !order_span_is_all(w->config.keys))
+        ask->scan.select = &ask->select;
 }
 
 bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret)
@@ -81,6 +101,7 @@ bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret)
         *ret = (struct walk_ask){.lane = lane,
                                  .scan = request_of(w, lane, limit - n_had),
                                  .request = patience_request(&w->patience, now_ms, is_ahead)};
+        add_selection(w, ret);
         return true;
     }
     return false;
@@ -117,6 +138,13 @@ static void note_failure(struct lane *lane, int code, struct slice text)
     snprintf(lane->text, sizeof(lane->text), "%.*s", (int)text.len, (const char *)text.data);
 }
 
+static bool ends_partition(const struct page *page)
+{
+    struct cursor cursor;
+
+    return cursor_read(page->cursor, &cursor) && cursor.kind == CURSOR_BOUND;
+}
+
 static void keep_page(struct walk *w, struct lane *lane, struct page *page)
 {
     if (lane->first)
@@ -128,10 +156,11 @@ static void keep_page(struct walk *w, struct lane *lane, struct page *page)
     lane->n_records += page->n_left;
     lane->dropped_bytes = 0;
     w->bytes += page->bytes;
-    if (page->n_left < lane->limit)
+    if (page->n_left < lane->limit && !ends_partition(page))
         lane->limit_least = SHORT_PAGE_FACTOR * lane->limit;
     position_at_cursor(&lane->next, page->cursor);
-    if (page->cursor.len == 0 || w->config.probes)
+    /* a piece may hold several partitions, and the cursor of a probe leads to the next */
+    if (page->cursor.len == 0 || (w->config.probes && !w->config.pieces))
         lane->state = LANE_DONE;
 }
 

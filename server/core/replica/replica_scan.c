@@ -1,9 +1,9 @@
 /* replica_scan: a slot's page for a scan. It is one read of the store, which bounds its work.
  *
  * The records of one partition key lie together, so the store reads just the range, in either
- * direction. For a whole partition it reads all records, and those outside the range are dropped
- * here. The reply's cursor says how far the store has read, so a page without records still moves
- * the scan on.
+ * direction. So it does with the store keys that a select names. Otherwise it reads all records of
+ * the partition. Those outside the range are dropped here. The reply's cursor says how far the
+ * store has read, so a page without records still moves the scan on.
  *
  * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
  * slot may have missed them, and its older value would win the merge.
@@ -51,13 +51,38 @@ static void narrow_to_key(const struct pending *p, struct store_scan *what)
     struct scan_wish *wish = wish_of(p);
     struct key key = {p->bucket, wish->range.key, wish->range.from};
 
-    what->range = (struct store_range){p->token, p->token};
+    if (!bucket_is_own(p->bucket))
+        what->range = (struct store_range){.first = p->token, .last = p->token};
     what->reverse = wish->range.reverse;
     what->low = slice_of(wish->low, store_cursor_encode(p->token, &key, wish->low));
     key.sort = wish->range.to;
     what->high = slice_of(wish->high, store_cursor_encode(p->token, &key, wish->high));
     if (wish->range.to.len == 0)
         what->high = range_prefix_end(what->high, wish->high);
+}
+
+static void narrow_to_select(const struct pending *p, const struct wire_scan *scan,
+                             struct store_scan *what)
+{
+    struct scan_wish *wish = wish_of(p);
+
+    slice_put(wish->low, scan->low);
+    slice_put(wish->high, scan->high);
+    what->reverse = wish->range.reverse;
+    what->low = slice_of(wish->low, scan->low.len);
+    what->high = slice_of(wish->high, scan->high.len);
+}
+
+/* 0, or why no page can be read for the request. */
+static int refusal_of(const struct wire_scan *scan)
+{
+    const struct range *range = &scan->range;
+    struct key longest = {scan->bucket, range->key,
+                          range->from.len > range->to.len ? range->from : range->to};
+
+    if (scan->is_unknown)
+        return ERR_UNSUPPORTED;
+    return range->key.len > 0 && order_key_fault(&longest) ? ERR_BAD_REQUEST : 0;
 }
 
 void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -68,7 +93,12 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     uint32_t bytes = msg->u.scan.page_bytes;
     struct effect *e;
     struct pending *p;
+    int err = refusal_of(&msg->u.scan);
 
+    if (err) {
+        replica_refuse(w, from, msg, err, out);
+        return;
+    }
     if (key.partition.len && !replica_locate(w, from, msg, &key, out, &token))
         return;
     p = pending_new(w, PENDING_SCAN, from, msg);
@@ -87,9 +117,12 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     e->u.scan.what.range = ring_range(w->ring, msg->replica.partition);
     if (bytes && bytes < LIMIT_SCAN_PAGE_BYTES)
         e->u.scan.what.bytes_max = bytes;
-    if (key.partition.len == 0)
+    if (key.partition.len > 0)
+        narrow_to_key(p, &e->u.scan.what);
+    else if (msg->u.scan.is_range && msg->u.scan.low.len > 0)
+        narrow_to_select(p, &msg->u.scan, &e->u.scan.what);
+    else
         return;
-    narrow_to_key(p, &e->u.scan.what);
     if (msg->u.scan.limit && msg->u.scan.limit < LIMIT_SCAN_PAGE_RECORDS)
         e->u.scan.n_max = msg->u.scan.limit;
 }

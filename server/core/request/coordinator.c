@@ -135,7 +135,8 @@ static bool awaits_links(const struct worker *w, const struct op *op)
 
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
-    if (op_is_own(op) && !own_begins(w, op, out))
+    if (bucket_is_own(op->key.bucket) &&
+        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : own_begins(w, op, out)))
         return;
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
@@ -450,7 +451,8 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
         return;
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
         return;
-    if (op_is_own(op) && !own_goes_on(w, op, out))
+    if (bucket_is_own(op->key.bucket) &&
+        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : own_goes_on(w, op, out)))
         return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)

@@ -12,10 +12,20 @@
  *
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
+ *
+ * In a bucket with partitions of its own, scan_aim.h chooses the partition. In a list or hash
+ * bucket the keys that a user may not read lie among its own. Its page is then filled in several
+ * rounds, so that neither the page's end nor its cursor depends on them. Only after SCAN_ROUNDS_MAX
+ * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
  */
 #include "server/core/request/expiry.h"
+#include "server/core/request/own.h"
+#include "server/core/request/scan_aim.h"
 #include "server/core/request/scan_patch.h"
 #include "server/core/value/records.h"
+
+/* Rounds of one page: 8 MiB of each slot, and too few for op.round to wrap. */
+#define SCAN_ROUNDS_MAX 32u
 
 /* ---- the request --------------------------------------------------------------------------- */
 
@@ -46,10 +56,12 @@ static struct key after_key_of(const struct wire_request *req)
 const char *scan_wrong(const struct worker *w, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
-    uint32_t n_partitions = ring_wire(w->ring)->n_partitions;
+    uint32_t n_partitions = wire_ring_n_shared(ring_wire(w->ring));
     struct key after = after_key_of(req);
     bool of_key = scan->range.key.len > 0;
 
+    if (bucket_is_own(req->key.bucket))
+        return scan_aim_wrong(req);
     if (!of_key && scan->n_partitions != n_partitions)
         return WIRE_MALFORMED "n_partitions is not that of the cluster's ring";
     if (!of_key && scan->partition >= n_partitions)
@@ -77,54 +89,132 @@ static struct slice keep_cursor(const struct worker *w, const struct wire_reques
     return slice_of(to, req->u.scan.cursor.len);
 }
 
+static struct order_span keys_of(const struct wire_scan_request *scan)
+{
+    return scan->select ? (struct order_span){scan->select->key_start, scan->select->key_end}
+                        : (struct order_span){0};
+}
+
+static void take_place(const struct worker *w, struct op *op, const struct wire_request *req)
+{
+    struct ring_place place = {.partition = req->u.scan.partition};
+
+    if (op->scan.range.key.len > 0)
+        place = ring_locate(w->ring, &op->key);
+    op->token = place.token;
+    op->partition = place.partition;
+    op->scan.cursor = keep_cursor(w, req, op->bytes->data);
+}
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_aim) == 0,
+               "the bytes of a blob are aligned for an aim");
+
 int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
-    size_t only_at = STORE_CURSOR_BYTES_MAX + range_bytes(&scan->range);
+    bool is_own = bucket_is_own(req->key.bucket);
+    size_t range_at = is_own ? sizeof(struct scan_aim) : STORE_CURSOR_BYTES_MAX;
+    struct order_span keys = keys_of(scan);
+    uint8_t *at;
 
-    op->bytes = blob_new(only_at + scan->only.len);
+    op->scan = (struct op_scan){.is_screened = scan->is_screened && (!is_own || scan->only.len > 0),
+                                .page_bytes = at_most(scan->page_bytes, LIMIT_SCAN_PAGE_BYTES),
+                                .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
+                                .gives = scan->gives,
+                                .is_range = scan->is_range};
+    op->bytes = blob_new(range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len +
+                         keys.high.len);
     if (!op->bytes)
         return -ERR_NO_MEMORY;
-    slice_put(op->bytes->data + only_at, scan->only);
     op->charged = op->bytes->len + sizeof *op / 4;
     w->inflight_bytes += op->charged;
-    op->scan = (struct op_scan){
-        .cursor = keep_cursor(w, req, op->bytes->data),
-        .range = range_copy(&scan->range, op->bytes->data + STORE_CURSOR_BYTES_MAX),
-        .is_screened = scan->is_screened,
-        .only = slice_of(op->bytes->data + only_at, scan->only.len),
-        .page_bytes = at_most(scan->page_bytes, LIMIT_SCAN_PAGE_BYTES),
-        .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
-        .gives = scan->gives,
-        .is_range = scan->is_range};
+    op->scan.range = range_copy(&scan->range, op->bytes->data + range_at);
+    at = op->bytes->data + range_at + range_bytes(&scan->range);
+    op->scan.only = slice_keep(&at, scan->only);
+    op->scan.keys.low = slice_keep(&at, keys.low);
+    op->scan.keys.high = slice_keep(&at, keys.high);
     op->key = (struct key){.bucket = req->key.bucket, .partition = op->scan.range.key};
-    struct ring_place place = scan->range.key.len
-                                  ? ring_locate(w->ring, &op->key)
-                                  : (struct ring_place){.partition = scan->partition};
-    op->token = place.token;
-    op->partition = place.partition;
     if (scan->every_replica)
         op->all_until_ms = op->begun_ms + (op->deadline_ms - op->begun_ms + 1) / 2;
+    if (!is_own) {
+        take_place(w, op, req);
+        return 0;
+    }
+    op->scan.aim = (struct scan_aim *)(void *)op->bytes->data;
+    scan_aim_init(op->scan.aim, req);
+    op->scan.aim->charged = op->charged;
+    op->partition = RING_CLOSED;
+    op->token = 0;
     return 0;
+}
+
+bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
+{
+    struct wire_response res = {0};
+    uint32_t partition = op->partition;
+    uint64_t token = op->token;
+    int err;
+
+    if (op->scan.aim->epoch == ring_epoch(w->ring))
+        return true;
+    err = scan_aim(w, op);
+    if (!err && op->partition != RING_CLOSED) {
+        if (op->partition != partition || op->token != token)
+            op->entry.fence = 0; /* no row has it, so a new round begins */
+        return true;
+    }
+    if (err)
+        res.error = (struct wire_error){
+            .code = err,
+            .text = slice_str(err == ERR_UNKNOWN_BUCKET ? err_text(err) : own_closed_text(err)),
+            .retryable = err_retryable(err)};
+    else
+        res.type = RESULT_SCAN;
+    op_reply(w, op, &res, out);
+    return false;
 }
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
+/* True if the slots' pages may hold keys that the client must not learn of. */
+static bool meets_hidden(const struct op *op)
+{
+    return op->scan.is_screened && bucket_scheme(op->key.bucket) != SCHEME_RANGE;
+}
+
+/* True if the client gets nearly all records that a slot reads, so that its limit can be the
+ * slot's. */
+static bool wants_all(const struct op *op)
+{
+    const struct op_scan *scan = &op->scan;
+    enum scheme scheme = bucket_scheme(op->key.bucket);
+
+    if (meets_hidden(op) || scan->range.from.len > 0 || scan->range.to.len > 0)
+        return false;
+    return scheme == SCHEME_RANGE || (order_span_is_all(scan->keys) &&
+                                      (scheme == SCHEME_LIST || scan->range.prefix.len == 0));
+}
+
 static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
+    const struct scan_aim *aim = op->scan.aim;
     struct wire_peer msg;
 
     msg.type = PEER_SCAN;
-    msg.u.scan.cursor = op->scan.cursor;
-    /* A slot counts hidden records too: small pages would let the client count them one by one. */
-    msg.u.scan.page_bytes = op->scan.is_screened ? LIMIT_SCAN_PAGE_BYTES : op->scan.page_bytes;
-    msg.u.scan.bucket = op->key.bucket;
-    msg.u.scan.is_range = op->scan.is_range;
-    msg.u.scan.brief = op->scan.gives != GIVES_VALUES;
-    msg.u.scan.limit = op->scan.is_range ? op->scan.limit : 0;
-    msg.u.scan.range = op->scan.range;
-    msg.u.scan.is_unknown = false;
-    msg.u.scan.low = msg.u.scan.high = (struct slice){0};
+    msg.u.scan = (struct wire_scan){
+        .cursor = op->scan.cursor,
+        /* A slot counts hidden records too: small pages would let the client count them. */
+        .page_bytes = meets_hidden(op) ? LIMIT_SCAN_PAGE_BYTES : op->scan.page_bytes,
+        .bucket = op->key.bucket,
+        .is_range = op->scan.is_range,
+        .brief = op->scan.gives != GIVES_VALUES,
+        .limit = op->scan.is_range ? op->scan.limit : 0,
+        .range = op->scan.range};
+    if (aim && op->scan.range.key.len == 0) {
+        msg.u.scan.low = aim->asked.low;
+        msg.u.scan.high = aim->asked.high;
+        msg.u.scan.limit = aim->probes ? 1 : wants_all(op) ? op->scan.limit : 0;
+    }
     op_ask(w, op, slot, &msg, out);
 }
 
@@ -151,6 +241,15 @@ static bool has_enough(const struct worker *w, const struct op *op)
 
 /* ---- replying ------------------------------------------------------------------------------ */
 
+static void ask_again(struct worker *w, struct op *op, struct effects *out)
+{
+    op->round++;
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_DONE || op->slots[i].phase == PHASE_ASKED)
+            op->slots[i].phase = PHASE_IDLE;
+    read_review(w, op, scan_ask, out);
+}
+
 /* See get_contradiction in coordinator_get.c. */
 static void scan_contradiction(struct worker *w, struct op *op, struct effects *out)
 {
@@ -160,11 +259,42 @@ static void scan_contradiction(struct worker *w, struct op *op, struct effects *
         return;
     }
     op->reread = true;
-    op->round++;
-    for (uint32_t i = 0; i < op->entry.n_slots; i++)
-        if (op->slots[i].phase == PHASE_DONE || op->slots[i].phase == PHASE_ASKED)
-            op->slots[i].phase = PHASE_IDLE;
-    read_review(w, op, scan_ask, out);
+    ask_again(w, op, out);
+}
+
+static bool needs_another_round(const struct worker *w, const struct op *op,
+                                const struct scan_merged *page)
+{
+    return op->scan.aim && meets_hidden(op) && page->is_short &&
+           op->scan.aim->n_rounds < SCAN_ROUNDS_MAX &&
+           w->now_ms < op->begun_ms + (op->deadline_ms - op->begun_ms) / 4;
+}
+
+/* Keeps the page in place of the slots' pages, and asks for what lies behind it. */
+static void read_on(struct worker *w, struct op *op, const struct scan_merged *page,
+                    struct effects *out)
+{
+    struct scan_aim *aim = op->scan.aim;
+
+    worker_bury(w, op->scan.kept);
+    op->scan.kept = records_copy(page->records, page->n, NULL, &aim->kept);
+    aim->n_kept = page->n;
+    aim->n_rounds++;
+    aim->unheard |= slots_unheard(op);
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        worker_bury(w, op->scans[i].blob);
+        op->scans[i] = (struct scan_answer){0};
+    }
+    w->inflight_bytes -= op->charged - aim->charged;
+    op->charged = aim->charged;
+    if (!op->scan.kept || !op_charge(w, op, op->scan.kept->len)) {
+        op_reply_error(w, op, op->scan.kept ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
+        return;
+    }
+    scan_aim_move(aim, slice_of(page->cursor, page->cursor_len));
+    op->reread = false;
+    if (scan_goes_on(w, op, out))
+        ask_again(w, op, out);
 }
 
 /* The bytes of a reply, which last until the next step. */
@@ -176,7 +306,7 @@ struct scan_room {
 
 static struct scan_room *room_new(struct worker *w, const struct op *op)
 {
-    size_t n = 0;
+    size_t n = op->scan.aim ? op->scan.aim->n_kept : 0;
     struct blob *blob;
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
@@ -194,6 +324,7 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
     struct wire_response res = {.type = RESULT_SCAN};
     struct scan_room *room = room_new(w, op);
     struct scan_merged page;
+    uint32_t unheard;
 
     if (!room) {
         op_reply_error(w, op, ERR_NO_MEMORY, out);
@@ -209,11 +340,16 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
         scan_contradiction(w, op, out);
         return;
     }
+    if (needs_another_round(w, op, &page)) {
+        read_on(w, op, &page, out);
+        return;
+    }
     if (page.n_places > 0) {
         scan_patch_start(w, op, &page, out);
         return;
     }
-    op_name_nodes(w, op, op->all_until_ms ? slots_unheard(op) : 0, room->unheard);
+    unheard = slots_unheard(op) | (op->scan.aim ? op->scan.aim->unheard : 0);
+    op_name_nodes(w, op, op->all_until_ms ? unheard : 0, room->unheard);
     res.u.scan.records = page.records;
     res.u.scan.n_records = op->scan.gives == GIVES_COUNT ? 0 : page.n;
     res.u.scan.count = op->scan.gives == GIVES_COUNT ? (uint32_t)page.n : 0;

@@ -180,9 +180,11 @@ void op_free(struct worker *w, struct op *op)
     list_remove(&op->sharing);
     worker_bury(w, op->bytes);
     worker_bury(w, op->value);
-    if (op->kind == OP_SCAN)
+    if (op->kind == OP_SCAN) {
+        worker_bury(w, op->scan.kept);
         for (uint32_t s = 0; s < op->entry.n_slots; s++)
             worker_bury(w, op->scans[s].blob);
+    }
     w->inflight_bytes -= op->charged;
     w->ops_used--;
     if (op_writes((enum wire_op)op->kind)) {

@@ -10,6 +10,7 @@
 #ifndef QUOIT_CORE_OP_H
 #define QUOIT_CORE_OP_H
 
+#include "proto/order_span.h"
 #include "server/core/seam/core.h"
 
 /* Time after which a get that fetches a value also asks another slot. The value may be large. */
@@ -102,6 +103,8 @@ struct scan_answer {
     struct slice cursor;      /* last store key that the slot has looked at; empty: all */
 };
 
+struct scan_aim;
+
 /* What a scan asks for. Its bytes lie in op.bytes. */
 struct op_scan {
     struct slice cursor;
@@ -110,7 +113,10 @@ struct op_scan {
     struct slice only;
     uint32_t page_bytes, limit; /* of the page; never 0 */
     enum wire_gives gives;
-    bool is_range; /* the slots leave out what is not wanted */
+    bool is_range;          /* the slots leave out what is not wanted */
+    struct order_span keys; /* partition keys; the coordinator leaves out the others */
+    struct scan_aim *aim;   /* NULL on the shared ring */
+    struct blob *kept;      /* holds the records of earlier rounds; not in op.bytes */
 };
 
 /* Who gets the reply of an operation on a strong key. */
@@ -322,6 +328,9 @@ void get_forget(struct worker *w, struct op *op);
 const char *scan_wrong(const struct worker *w, const struct wire_request *req);
 /* Copies what the request asks for into the operation. 0 or -ERR_NO_MEMORY. */
 int scan_take(struct worker *w, struct op *op, const struct wire_request *req);
+/* For a scan with an aim (scan_aim.h), before it takes its entry from the ring: finds its partition
+ * anew. False: it has ended. */
+bool scan_goes_on(struct worker *w, struct op *op, struct effects *out);
 void scan_start(struct worker *w, struct op *op, struct effects *out);
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                struct effects *out);

@@ -3,11 +3,12 @@
  */
 #include "server/core/request/scan_merge.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/scan_aim.h"
 #include "server/core/value/records.h"
 
 /* A position in the order of store keys (storage/record.h). */
 struct scan_place {
-    uint64_t token;
+    uint64_t token;        /* in a bucket with its own partitions only the hash counts */
     const struct key *key; /* NULL: none */
 };
 
@@ -29,11 +30,31 @@ struct merger {
     struct wire_record place; /* the key that the leader has to read, as the page gets it */
 };
 
+/* The order within one area. */
+static int own_order(const struct scan_place *a, const struct scan_place *b)
+{
+    const struct key *x = a->key, *y = b->key;
+    int c = 0;
+
+    if (bucket_scheme(x->bucket) != SCHEME_RANGE) {
+        c = slice_compare(order_first_part(x->bucket, x->partition),
+                          order_first_part(x->bucket, y->partition));
+        if (c == 0 && order_hash(a->token) != order_hash(b->token))
+            c = order_hash(a->token) < order_hash(b->token) ? -1 : 1;
+        if (c == 0 && x->partition.len != y->partition.len)
+            c = x->partition.len < y->partition.len ? -1 : 1;
+    }
+    c = c ? c : slice_compare(x->partition, y->partition);
+    return c ? c : slice_compare(x->sort, y->sort);
+}
+
 static int place_order(const struct scan_place *a, const struct scan_place *b)
 {
     const struct key *x = a->key, *y = b->key;
     int c;
 
+    if (bucket_is_own(x->bucket))
+        return own_order(a, b);
     if (a->token != b->token)
         return a->token < b->token ? -1 : 1;
     if (x->bucket != y->bucket)
@@ -57,7 +78,10 @@ static void head_set(const struct merger *m, struct scan_head *head, const struc
     if (!head->record)
         return;
     head->place.key = &to->key;
-    head->place.token = m->op->scan.range.key.len ? m->op->token : ring_token(m->w->ring, &to->key);
+    head->place.token =
+        m->op->scan.range.key.len || bucket_scheme(to->key.bucket) == SCHEME_RANGE
+            ? m->op->token
+            : token_of(&ring_wire(m->w->ring)->space, to->key.bucket, to->key.partition);
 }
 
 /* Takes a slot's page into the merge. coordinator_scan.c has checked its cursor. */
@@ -165,11 +189,13 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
     return &m->place;
 }
 
-/* True if the client's user may not read the key. */
+/* True if the client does not want the key, or its user may not read it. */
 static bool is_hidden(const struct merger *m, const struct key *key)
 {
     const struct op_scan *scan = &m->op->scan;
 
+    if (!order_span_is_all(scan->keys) && !order_span_has(scan->keys, key->partition))
+        return true;
     return scan->is_screened &&
            (key->bucket != m->op->key.bucket ||
             (scan->only.len > 0 && !prefixes_have(scan->only, key->partition)));
@@ -233,14 +259,40 @@ static const struct scan_place *merge_run(struct merger *m)
     return &m->horizon;
 }
 
+size_t scan_cursor_after(const struct worker *w, const struct key *key, uint8_t *to)
+{
+    if (bucket_is_own(key->bucket))
+        return cursor_write(&(struct cursor){CURSOR_RECORD, *key}, to).len;
+    return store_cursor_encode(ring_token(w->ring, key), key, to);
+}
+
+static void take_kept(struct merger *m, const struct scan_aim *aim)
+{
+    for (size_t i = 0; i < aim->n_kept; i++) {
+        m->page->records[m->page->n++] = aim->kept[i];
+        m->page->n_places += aim->kept[i].state.kind == STATE_NONE;
+        m->bytes += record_bytes(&aim->kept[i]);
+    }
+}
+
 void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page)
 {
+    const struct scan_aim *aim = op->scan.aim;
     struct merger m = {.w = w, .op = op, .page = page};
     const struct scan_place *end;
 
-    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+    if (aim)
+        take_kept(&m, aim);
+    for (uint32_t i = 0; i < op->entry.n_slots && !(aim && aim->probes); i++)
         if (op->slots[i].phase == PHASE_DONE)
             merge_open(&m, i);
     end = merge_run(&m);
-    page->cursor_len = end->key ? store_cursor_encode(end->token, end->key, page->cursor) : 0;
+    page->is_short = end->key && !page_is_full(&m);
+    /* Whether the slots have more would tell of hidden keys. */
+    if (aim && op->scan.is_screened && page_is_full(&m))
+        end = &m.last;
+    if (end->key)
+        page->cursor_len = scan_cursor_after(w, end->key, page->cursor);
+    else
+        page->cursor_len = aim ? cursor_write(&aim->beyond, page->cursor).len : 0;
 }

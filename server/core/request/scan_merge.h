@@ -29,11 +29,15 @@ struct scan_merged {
     uint8_t *cursor;   /* the caller's, STORE_CURSOR_BYTES_MAX */
     size_t cursor_len; /* 0: the range is done */
     uint32_t n_places; /* of the n records: those that the leader has to read */
+    bool is_short;     /* it is not full, and the slots have more */
     bool dead;         /* a live record lies below the floor of a slot that lacks it */
     bool unjudged;     /* a record has a moment, and this node has no time to go by */
 };
 
-/* Merges the pages of the slots that are DONE. The records borrow from these pages. */
+/* Writes the cursor with which a client goes on after a record, and returns its length. */
+size_t scan_cursor_after(const struct worker *w, const struct key *key, uint8_t *to);
+/* Merges the pages of the slots that are DONE, behind the records that the scan's aim has kept. The
+ * records borrow from these. */
 void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page);
 
 #endif

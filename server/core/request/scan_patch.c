@@ -67,7 +67,7 @@ static void patch_reply(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     if (n < patch->n)
-        patch->cursor_len = encode_key(w, &patch->records[n - 1].key, patch->cursor);
+        patch->cursor_len = scan_cursor_after(w, &patch->records[n - 1].key, patch->cursor);
     for (size_t i = 0; i < n; i++)
         if (patch->records[i].state.kind != STATE_NONE)
             patch->records[n_live++] = patch->records[i];

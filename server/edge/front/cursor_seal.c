@@ -1,6 +1,8 @@
-/* cursor_seal: see cursor_seal.h. The zeros hide the length of the key, within 64 bytes. */
+/* cursor_seal: see cursor_seal.h. The zeros hide the length of the key: within 64 bytes on the
+ * shared ring, and wholly in a bucket with partitions of its own. */
 #include "server/edge/front/cursor_seal.h"
 
+#include "proto/cursor.h"
 #include "proto/tls/secret.h"
 #include <assert.h>
 
@@ -24,10 +26,12 @@ int cursor_seal(const uint8_t key[ACCESS_SECRET_BYTES], struct slice cursor,
 {
     uint8_t plain[PLAIN_BYTES_MAX] = {(uint8_t)(cursor.len >> 8), (uint8_t)cursor.len};
     size_t len = (LENGTH_BYTES + cursor.len + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
+    struct cursor own;
     int rc;
 
     assert(cursor.len > 0 && cursor.len <= LIMIT_OPEN_CURSOR_BYTES);
-    len = len < sizeof(plain) ? len : sizeof(plain);
+    if (len > sizeof(plain) || cursor_read(cursor, &own))
+        len = sizeof(plain);
     memcpy(plain + LENGTH_BYTES, cursor.data, cursor.len);
     rc = secret_seal(key, slice_of(plain, len), to, to + HEAD_BYTES);
     if (rc < 0)

@@ -6,6 +6,7 @@
  */
 #include "server/edge/front/door_impl.h"
 
+#include "proto/cursor.h"
 #include "server/core/value/buckets.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
@@ -71,12 +72,15 @@ static bool may_read(const struct door *d, const struct key *key)
     return d->user && access_has(d->user, RIGHT_READ, key->bucket, key->partition);
 }
 
-/* A cursor that cannot be decoded names no key; the core refuses it. */
+/* A cursor that cannot be decoded names no key; the core refuses it. Nor does a bound. */
 static bool names_hidden_key(const struct door *d, struct slice cursor)
 {
+    struct cursor own;
     uint64_t token;
     struct key key;
 
+    if (cursor_read(cursor, &own))
+        return own.kind == CURSOR_RECORD && !may_read(d, &own.key);
     return cursor.len > 0 && store_cursor_decode(cursor, &token, &key) == 0 && !may_read(d, &key);
 }
 
