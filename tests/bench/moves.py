@@ -12,13 +12,16 @@ share.
                processors, then four
     weight     the same with four nodes from the start: the last has an eighth of what the others
                have, and gets as much. This is what copying costs, without that of a fourth node
+    row        all keys lie in one partition of a range bucket. One of its slots moves to the fourth
+               node beside constant puts to random keys (--rate), which change every part of it all
+               the time
 
 Printed beside: slots that were moved and the least that any plan could have moved; the 99th
 percentile of the time for which a slot on its way was served by nobody; and how long the machine
 itself stood still (standstill.py, as root): no request is faster than that.
 
     tests/bench/moves.py [--build build] [--keys 1000000] [--value-size 1000] [--replicas 1]
-                         [--only alone] [--percent 50] [--directory DIR]
+                         [--only alone] [--percent 50] [--rate 5000] [--directory DIR]
 """
 import argparse
 import json
@@ -47,7 +50,7 @@ class Nodes:
         ports = free_ports(12)
         self.clients, self.peers, self.http = ports[:4], ports[4:8], ports[8:]
         self.first = range(n)
-        self.processes = []
+        self.processes, self.loads = [], []
 
     def __enter__(self):
         peers = ",".join(f"127.0.0.1:{self.peers[i]}" for i in self.first)
@@ -59,7 +62,7 @@ class Nodes:
         return self
 
     def __exit__(self, *_):
-        for p in self.processes:
+        for p in self.loads + self.processes:
             p.kill()
             p.wait()
 
@@ -113,6 +116,25 @@ def load(c, options, *more):
     return c.json("bench", "--keys", options.keys, "--value-size", options.value_size, *more)
 
 
+def load_beside(c, options, rate, *more):
+    """Starts an open loop, which runs until stop_load."""
+    ends = ",".join(f"127.0.0.1:{p}" for p in c.clients[:3])
+    beside = subprocess.Popen([str(c.build / "client/quoit"), "-q", "-e", ends, "-o", "json",
+                               "bench", "--no-load", "--keys", str(options.keys), "--value-size",
+                               str(options.value_size), "--rate", str(rate),
+                               "--warmup", f"{WARMUP_S}s", "--duration", "600s",
+                               "--depth", str(DEPTH), *map(str, more)],
+                              stdout=subprocess.PIPE, text=True)
+    c.loads.append(beside)
+    time.sleep(WARMUP_S)
+    return beside
+
+
+def stop_load(beside):
+    beside.send_signal(2)
+    return json.loads(beside.communicate()[0])
+
+
 def tell(c, options, plan, job):
     seconds = (job["ended_ms"] - job["begun_ms"]) / 1000
     slots = len(plan["steps"])
@@ -149,18 +171,10 @@ def loaded(c, options, how=("add", "n4")):
         before = load(c, options, *still)
     if len(c.processes) == 3:
         c.join()
-    ends = ",".join(f"127.0.0.1:{p}" for p in c.clients[:3])
-    beside = subprocess.Popen([str(c.build / "client/quoit"), "-q", "-e", ends, "-o", "json",
-                               "bench", "--no-load", "--keys", str(options.keys), "--value-size",
-                               str(options.value_size), "--rate", str(rate),
-                               "--warmup", f"{WARMUP_S}s", "--duration", "600s",
-                               "--depth", str(DEPTH), *map(str, mix)],
-                              stdout=subprocess.PIPE, text=True)
-    time.sleep(WARMUP_S)
+    beside = load_beside(c, options, rate, *mix)
     with Standstill() as machine_during:
         told = c.fill(*how)
-    beside.send_signal(2)
-    during = json.loads(beside.communicate()[0])
+    during = stop_load(beside)
     tell(c, options, *told)
     after = load(c, options, *still)
     print(f"    {rate:,} requests/s, {options.percent} % of the peak: p99 "
@@ -175,6 +189,24 @@ def weight(c, options):
     loaded(c, options, ("weight", "n4", WEIGHT))
 
 
+def row(c, options):
+    for i in range(options.replicas):
+        c.quoit("admin", "tag", f"n{i + 1}", "big", "--yes")
+    c.quoit("admin", "bucket", "create", "big", "--by", "range", "--on", "big")
+    load(c, options, "-b", "big", "--duration", "0.1s", "--warmup", "0s", "--reads", 100,
+         "--clients", 16, "--depth", 16)
+    c.settle()
+    beside = load_beside(c, options, options.rate, "-b", "big", "--reads", 0, "--clients", 16)
+    plan, job = c.fill("tag", "n4", "big", "untag", "n1", "big")
+    during = stop_load(beside)
+    seconds = (job["ended_ms"] - job["begun_ms"]) / 1000
+    moved = options.keys * (options.value_size + KEY_BYTES) / 1e6
+    print(f"    {len(plan['steps'])} slot of {moved:,.0f} MB in {seconds:.1f} s: "
+          f"{moved / seconds:,.0f} MB/s; its pause: {c.pause_us(plan) / 1000:.1f} ms\n"
+          f"    {during['ops_per_s']:,.0f} puts/s: p99 {during['p99_us'] / 1000:.1f} ms; "
+          f"{during['errors']} of {during['ops'] + during['errors']:,} failed", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -182,19 +214,21 @@ def main():
     parser.add_argument("--keys", default=1000000, type=int)
     parser.add_argument("--value-size", default=1000, type=int)
     parser.add_argument("--replicas", default=1, type=int)
-    parser.add_argument("--only", default="alone,loaded,weight")
+    parser.add_argument("--only", default="alone,loaded,weight,row")
     parser.add_argument("--percent", default=50, type=int, help="of the peak that clients ask for")
+    parser.add_argument("--rate", default=5000, type=int, help="puts per second in the case row")
     parser.add_argument("--directory", type=Path,
                         help="where the nodes have their data; in memory (/dev/shm) they do not "
                              "wait for one and the same disk")
     options = parser.parse_args()
     options.directory = options.directory or options.build
-    for case in (alone, loaded, weight):
+    for case in (alone, loaded, weight, row):
         if case.__name__ not in options.only.split(","):
             continue
         print(f"  {case.__name__}", flush=True)
         with tempfile.TemporaryDirectory(prefix="quoit-moves-", dir=options.directory) as own, \
-                Nodes(options.build, own, options.replicas, 4 if case is weight else 3) as c:
+                Nodes(options.build, own, options.replicas,
+                      4 if case in (weight, row) else 3) as c:
             case(c, options)
 
 

@@ -7,7 +7,8 @@
  * (server/core/upkeep/heal.h). A rebuilt summary is enough for the replicas to see what is missing.
  *
  * After each start the round begins in a random zone, so that a node that is restarted every few
- * hours still covers all zones.
+ * hours still covers all zones. But one zone holds all rows of its band (proto/order.h), which may
+ * take hours. So a position among them is noted in a fact, and the next start goes on from there.
  */
 #include "server/edge/control/scrub.h"
 
@@ -17,6 +18,9 @@
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
 
+#define SCRUB_FACT "scrub"
+#define SCRUB_COOKIE 6u /* nobody waits for it */
+#define ZONE_TOKENS (UINT64_MAX / STORE_ZONES + 1)
 #define PAUSE_MIN_MS 1u
 /* Longest pause with the automatic rate. It keeps nearly empty zones from being slow, and a small
  * store, which may be larger in a minute, from pausing long after one full slice. */
@@ -91,6 +95,45 @@ static void begin_round(struct scrub *s)
     s->round_began_ms = loop_now_ms(&s->control->loop);
 }
 
+/* ---- the position among rows --------------------------------------------------------------- */
+
+/* after: a store key, or empty. A note that is lost only makes a start begin elsewhere. */
+static void note(struct scrub *s, struct slice after)
+{
+    (void)ring_keeper_submit(s->control, SCRUB_FACT, after, SCRUB_COOKIE);
+    s->has_note = after.len > 0;
+}
+
+static void note_if_due(struct scrub *s)
+{
+    struct slice after = slice_of(s->at.after, s->at.after_len);
+    uint64_t now_ms = loop_now_ms(&s->control->loop);
+    bool is_in_rows = store_key_is_own(after);
+
+    if (is_in_rows && now_ms - s->noted_ms < SCRUB_NOTE_MS)
+        return;
+    s->noted_ms = now_ms;
+    if (is_in_rows || s->has_note)
+        note(s, is_in_rows ? after : (struct slice){0});
+}
+
+/* A note is used once. Otherwise a node that is restarted before each new note would read the same
+ * records for ever. */
+static void take_note(struct scrub *s)
+{
+    struct buf after;
+
+    buf_init(&after);
+    if (store_read_fact(store_of(s), queue_of(s), SCRUB_FACT, &after) == 0 &&
+        after.len <= sizeof(s->at.after) && store_key_is_own(buf_slice(&after))) {
+        s->at.zone = (uint32_t)(store_cursor_token(buf_slice(&after)) / ZONE_TOKENS);
+        s->at.after_len = after.len;
+        slice_put(s->at.after, buf_slice(&after));
+        note(s, (struct slice){0});
+    }
+    buf_deinit(&after);
+}
+
 /* ---- telling ------------------------------------------------------------------------------- */
 
 static void tell_bad(const struct scrub *s, const struct store_scrub *found)
@@ -126,7 +169,7 @@ static void report_bad(const struct scrub *s, const struct store_scrub *found)
 static void report_remade(const struct scrub *s, uint32_t zone)
 {
     struct control *c = s->control;
-    uint64_t first = (uint64_t)zone * (UINT64_MAX / STORE_ZONES + 1);
+    uint64_t first = zone * ZONE_TOKENS;
     struct event event = {.type = EVENT_REMADE,
                           .u.remade.range = {first, first + UINT64_MAX / STORE_ZONES}};
 
@@ -198,6 +241,7 @@ void scrub_woken(struct scrub *s)
     store->ops->read_end(store, queue_of(s));
     s->asked = false;
     s->at = found->next;
+    note_if_due(s);
     count(&s->round, found);
     count(&s->total, found);
     tell(s, found);
@@ -227,8 +271,10 @@ void scrub_start(struct scrub *s, struct control *c)
     s->timer.data = s;
     if (s->stopped)
         return;
-    s->first_zone = (uint32_t)(prng_next(&c->loop.prng) % STORE_ZONES);
-    s->at.zone = s->first_zone;
+    s->at.zone = (uint32_t)(prng_next(&c->loop.prng) % STORE_ZONES);
+    take_note(s);
+    s->first_zone = s->at.zone;
+    s->noted_ms = loop_now_ms(&c->loop);
     begin_round(s);
     pause_for(s, pause_after(s, SCRUB_SLICE_COST_BYTES));
 }

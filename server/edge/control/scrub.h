@@ -21,6 +21,9 @@ struct control;
 #define SCRUB_RECORD_COST_BYTES 64u
 /* Pause after a slice that failed for lack of room or memory. */
 #define SCRUB_RETRY_MS 60000u
+/* Interval at which a position among the records of rows is noted on disk: a restart repeats a
+ * hundredth of a round at most. */
+#define SCRUB_NOTE_MS 600000u
 /* The end of a round is logged if the round took at least this long, or found damage. */
 #define SCRUB_TELL_ROUND_MS 600000u
 
@@ -36,6 +39,8 @@ struct scrub {
     struct store_scrub found; /* scratch */
     uint32_t first_zone;      /* of the round; it varies, because restarts may be frequent */
     uint64_t round_began_ms;
+    uint64_t noted_ms; /* when the position was last noted, or was last outside rows */
+    bool has_note;     /* the fact may hold a position */
     struct scrub_counts round, total;
     uint64_t n_rounds;
     bool asked, stopped;

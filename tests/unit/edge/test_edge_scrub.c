@@ -14,26 +14,53 @@ struct rig {
     struct control control;
     struct node node;
     struct store store;
-    int error; /* of the next slices */
+    int error;                /* of the next slices */
+    struct store_bound after; /* where the next slices end; empty: among hashed records */
+    struct store_bound fact;
 };
+
+static struct rig *rig_of(struct store *s)
+{
+    return (struct rig *)((char *)s - offsetof(struct rig, store));
+}
 
 /* Every slice is one in the middle of a zone, in which no record is wrong. */
 static bool told_scrubbed(struct store *s, uint32_t queue, struct store_scrub *ret)
 {
-    const struct rig *r = (struct rig *)((char *)s - offsetof(struct rig, store));
+    const struct rig *r = rig_of(s);
 
     *ret = (struct store_scrub){.next.after_len = 1,
                                 .error = r->error,
                                 .n_records = SLICE_RECORDS,
                                 .n_bytes = SCRUB_SLICE_BYTES};
+    if (r->after.len > 0) {
+        ret->next.after_len = r->after.len;
+        memcpy(ret->next.after, r->after.bytes, r->after.len);
+    }
     return true;
+}
+
+static int told_submit(struct store *s, uint32_t queue, const struct store_op *ops, size_t n,
+                       uint64_t *ret_lsn)
+{
+    store_bound_set(&rig_of(s)->fact, ops[0].value);
+    *ret_lsn = 1;
+    return 0;
+}
+
+static int told_meta_get(struct store *s, uint32_t queue, struct slice name, struct buf *out)
+{
+    return buf_append_slice(out, store_bound_slice(&rig_of(s)->fact));
 }
 
 static void told_read_end(struct store *s, uint32_t queue)
 {
 }
 
-static const struct store_ops told_ops = {.scrubbed = told_scrubbed, .read_end = told_read_end};
+static const struct store_ops told_ops = {.submit = told_submit,
+                                          .meta_get = told_meta_get,
+                                          .scrubbed = told_scrubbed,
+                                          .read_end = told_read_end};
 
 static void nothing(struct loop *l)
 {
@@ -41,13 +68,14 @@ static void nothing(struct loop *l)
 
 static const struct loop_hooks hooks = {nothing, nothing, nothing};
 
-static struct rig *rig_new(uint64_t rate, uint64_t used_bytes)
+static struct rig *rig_start(uint64_t rate, uint64_t used_bytes, struct slice fact)
 {
     struct loop_limits limits = {60000, 60000, 60000, 0};
     struct rig *r = calloc(1, sizeof(*r));
 
     assert_non_null(r);
     r->store.ops = &told_ops;
+    store_bound_set(&r->fact, fact);
     r->node.store = &r->store;
     r->node.config.given.scrub_rate = rate != RATE_NOT_GIVEN;
     r->node.config.scrub_rate = rate != RATE_NOT_GIVEN ? rate : 0;
@@ -57,6 +85,11 @@ static struct rig *rig_new(uint64_t rate, uint64_t used_bytes)
     assert_int_equal(loop_init(&r->control.loop, 0, &hooks, &limits, &r->node.log), 0);
     scrub_start(&r->control.scrub, &r->control);
     return r;
+}
+
+static struct rig *rig_new(uint64_t rate, uint64_t used_bytes)
+{
+    return rig_start(rate, used_bytes, (struct slice){0});
 }
 
 static void rig_free(struct rig *r)
@@ -147,6 +180,28 @@ static void parts_that_cannot_be_read_are_counted(void **state)
     rig_free(r);
 }
 
+static void a_start_goes_on_once_from_a_position_among_rows(void **state)
+{
+    struct rig *r = rig_new(RATE_NOT_GIVEN, 0), *next;
+    struct slice after = store_bound_encode(2, BUCKET_OWN + 1, 1, slice_str("k"), r->after.bytes);
+
+    r->after.len = after.len;
+    pause_after_a_slice(r);
+    assert_int_equal(r->fact.len, 0);
+    r->control.scrub.noted_ms -= SCRUB_NOTE_MS;
+    pause_after_a_slice(r);
+    next = rig_start(RATE_NOT_GIVEN, 0, store_bound_slice(&r->fact));
+    assert_int_equal(next->control.scrub.at.zone, 3 * STORE_ZONES / ORDER_BANDS - 1);
+    assert_true(slice_equal(
+        slice_of(next->control.scrub.at.after, next->control.scrub.at.after_len), after));
+    assert_int_equal(next->fact.len, 0);
+    r->after.len = 0;
+    pause_after_a_slice(r);
+    assert_int_equal(r->fact.len, 0);
+    rig_free(next);
+    rig_free(r);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -154,6 +209,7 @@ int main(void)
         cmocka_unit_test(the_pace_follows_the_store_within_a_round),
         cmocka_unit_test(a_rate_that_was_set_holds_whatever_is_stored),
         cmocka_unit_test(without_a_rate_nothing_is_asked),
+        cmocka_unit_test(a_start_goes_on_once_from_a_position_among_rows),
         cmocka_unit_test(parts_that_cannot_be_read_are_counted),
     };
     return cmocka_run_group_tests_name("edge_scrub", tests, NULL, NULL);

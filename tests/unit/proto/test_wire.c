@@ -579,6 +579,15 @@ static void assert_numbers(const uint32_t *a, size_t n, const uint32_t *b, size_
         assert_int_equal(a[i], b[i]);
 }
 
+static void assert_sums(const struct wire_peer *a, const struct wire_peer *b)
+{
+    assert_int_equal(a->u.compare_reply.n_sums, b->u.compare_reply.n_sums);
+    for (size_t i = 0; i < a->u.compare_reply.n_sums; i++) {
+        assert_slice(a->u.compare_reply.sums[i].low, b->u.compare_reply.sums[i].low);
+        assert_true(a->u.compare_reply.sums[i].digest == b->u.compare_reply.sums[i].digest);
+    }
+}
+
 static void assert_pull(const struct wire_peer *a, const struct wire_peer *b)
 {
     assert_int_equal(a->u.pull.slot, b->u.pull.slot);
@@ -586,6 +595,8 @@ static void assert_pull(const struct wire_peer *a, const struct wire_peer *b)
     assert_numbers(a->u.pull.leaves, a->u.pull.n_leaves, b->u.pull.leaves, b->u.pull.n_leaves);
     assert_slice(a->u.pull.after, b->u.pull.after);
     assert_slice(a->u.pull.until, b->u.pull.until);
+    assert_slice(a->u.pull.low, b->u.pull.low);
+    assert_slice(a->u.pull.high, b->u.pull.high);
     assert_int_equal(a->u.pull.n_known, b->u.pull.n_known);
     assert_true(a->u.pull.filling == b->u.pull.filling);
     assert_int_equal(a->u.pull.bytes_max, b->u.pull.bytes_max);
@@ -694,12 +705,15 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_true(a->u.compare.salt == b->u.compare.salt);
         assert_floor(a->u.compare.closed, b->u.compare.closed);
         assert_true(a->u.compare.filling == b->u.compare.filling);
+        assert_slice(a->u.compare.low, b->u.compare.low);
+        assert_slice(a->u.compare.high, b->u.compare.high);
         assert_numbers(a->u.compare.arcs, a->u.compare.n_arcs, b->u.compare.arcs,
                        b->u.compare.n_arcs);
         break;
     case PEER_COMPARE_REPLY:
         assert_true(a->u.compare_reply.digest == b->u.compare_reply.digest);
         assert_int_equal(a->u.compare_reply.later, b->u.compare_reply.later);
+        assert_sums(a, b);
         assert_floor(a->u.compare_reply.closed, b->u.compare_reply.closed);
         assert_true(a->u.compare_reply.promise.term == b->u.compare_reply.promise.term);
         assert_true(a->u.compare_reply.promise.high == b->u.compare_reply.promise.high);
@@ -712,6 +726,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_PURGE:
         assert_int_equal(a->u.purge.step, b->u.purge.step);
         assert_floor(a->u.purge.floor, b->u.purge.floor);
+        assert_slice(a->u.purge.low, b->u.purge.low);
+        assert_slice(a->u.purge.high, b->u.purge.high);
         assert_numbers(a->u.purge.leaves, a->u.purge.n_leaves, b->u.purge.leaves,
                        b->u.purge.n_leaves);
         break;
@@ -730,7 +746,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_int_equal(a->u.pull_reply.client_ms, b->u.pull_reply.client_ms);
         break;
     case PEER_MISSED:
-    case PEER_PASS: /* test_rows_fill.c */
+    case PEER_PASS: /* core/test_row_fill.c */
         break;
     case PEER_RING_ASK:
         assert_true(a->u.ring_ask_hash == b->u.ring_ask_hash);

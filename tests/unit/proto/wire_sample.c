@@ -534,6 +534,7 @@ static void sample_compares(struct wire_peer *out)
     static const uint32_t arcs[] = {0, 7, 31}, parts[] = {0, 0xffffffffu, 5};
     static const uint32_t leaves[] = {0, 1, 1023};
     static const struct wire_known known[] = {{1, {2, 3}}, {UINT64_MAX, {UINT64_MAX, 1}}};
+    static const struct wire_sum sums[] = {{.digest = 5}, {.low = {(const uint8_t *)"m", 1}}};
 
     out[0].type = PEER_COMPARE;
     out[0].u.compare.slot = 2;
@@ -544,6 +545,8 @@ static void sample_compares(struct wire_peer *out)
     out[1].u.compare.salt = 0x123456789abcdef1u;
     out[1].u.compare.arcs = arcs;
     out[1].u.compare.n_arcs = 3;
+    out[1].u.compare.low = SLICE("low");
+    out[1].u.compare.high = SLICE("high");
     out[1].u.compare.filling = 1ull << 41;
     out[2].type = PEER_COMPARE_REPLY;
     out[2].u.compare_reply.digest = 77;
@@ -551,6 +554,8 @@ static void sample_compares(struct wire_peer *out)
     out[2].u.compare_reply.closed = (struct purge_floor){0x770000u, 0x76u};
     out[2].u.compare_reply.parts = parts;
     out[2].u.compare_reply.n_parts = 3;
+    out[2].u.compare_reply.sums = sums;
+    out[2].u.compare_reply.n_sums = 2;
     out[3].type = PEER_PULL;
     out[3].u.pull.slot = 1;
     out[3].u.pull.quiet_ms = 5000;
@@ -558,6 +563,8 @@ static void sample_compares(struct wire_peer *out)
     out[3].u.pull.n_leaves = 3;
     out[3].u.pull.after = SLICE("after");
     out[3].u.pull.until = SLICE("until");
+    out[3].u.pull.low = SLICE("low");
+    out[3].u.pull.high = SLICE("high");
     out[3].u.pull.known = known;
     out[3].u.pull.n_known = 2;
     out[3].u.pull.filling = 1ull << 42;
@@ -585,6 +592,8 @@ static void sample_purges(struct wire_peer *out)
     out[1].u.purge.floor = (struct purge_floor){UINT64_MAX, LIMIT_EXPIRES_MS};
     out[1].u.purge.leaves = leaves;
     out[1].u.purge.n_leaves = 3;
+    out[1].u.purge.low = SLICE("low");
+    out[1].u.purge.high = SLICE("high");
     out[2].type = PEER_PURGE_REPLY;
     out[2].u.purge_reply.entered = 9;
     out[2].u.purge_reply.digests = digests;
