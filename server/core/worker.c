@@ -719,12 +719,12 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
     return clock_is_off(&w->clock, wall_ms);
 }
 
-/* A clock that is not trusted makes no stamp, and may be far ahead. */
 uint64_t worker_own_high(const struct worker *w)
 {
     return floors_legacy_high(w);
 }
 
+/* A clock that is not trusted makes no stamp, and may be far ahead. */
 uint64_t worker_clock(const struct worker *w)
 {
     return clock_is_trusted(&w->clock) ? clock_next(&w->clock, w->wall_ms) : w->clock.last;

@@ -1042,7 +1042,7 @@ def a_copy_of_an_earlier_version_says_nothing_about_the_node():
             template = {**member, "cluster_id": b""}
             equal(hello(one, boot=identity["boot"] + 1, **template)[0], UNSUPPORTED)
             equal(software(), before)
-            equal([n.most for n in c.call(upgrade={}).nodes], [4, 4])
+            equal([n.most for n in c.call(upgrade={}).nodes], [5, 5])
             equal(hello(one, boot=identity["boot"] + 1, **member)[0], UNSUPPORTED)
             check(b"earlier" in software(), "the node itself")
         for node in cluster.nodes:

@@ -69,6 +69,8 @@ static void look_at_partitions(const struct ring *ring, const struct verdict_mem
         ring_lookup(ring, p, &entry);
         look_at(&entry, wanted, members, ret);
         wanted = entry.n_ready > wanted ? entry.n_ready : wanted;
+        if (p + 1 == wire_ring_n_shared(wire))
+            ret->lacks_most = ret->n_no_quorum > ret->n_partitions / 2;
         if (row)
             ret->is_uneven |= wanted != ret->n_replicas;
         else if (wanted > ret->n_replicas)

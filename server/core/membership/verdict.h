@@ -31,6 +31,7 @@ struct verdict {
     uint32_t n_full;    /* partitions all of whose replicas are live */
     uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* [i]: partitions with i live replicas */
     uint32_t n_no_quorum, n_no_write;        /* partitions */
+    bool lacks_most;                         /* most of the shared ring has no quorum */
     uint32_t n_joining;                      /* slots that a job fills */
     uint32_t n_behind;                       /* members that are back and may lack writes */
 };

@@ -105,14 +105,14 @@ static enum MHD_Result get_health(struct http *h, struct MHD_Connection *conn)
     return say(conn, MHD_HTTP_OK, "ok\n");
 }
 
-/* True if more than half of the partitions have no quorum from here, as on a node that is cut off.
- * A few partitions without a quorum must not count: all nodes would be unready, although they serve
- * the other partitions. */
+/* True if more than half of the shared ring has no quorum from here, as on a node that is cut off.
+ * A few partitions without a quorum must not count, nor the many of a bucket whose nodes are down:
+ * all nodes would be unready, although they serve the other partitions. */
 static bool lacks_quorum(const struct control *c)
 {
     struct verdict v;
 
-    return status_judge(c, &v) == 0 && v.n_no_quorum > v.n_partitions / 2;
+    return status_judge(c, &v) == 0 && v.lacks_most;
 }
 
 const char *http_not_ready(const struct control *c)

@@ -1,5 +1,6 @@
 /* test_own_rings: which rings with buckets' own partitions may follow each other, and what a
  * recovery makes of them. The bucket has the rows FIRST and FIRST + 1, cut at "m". */
+#include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
@@ -265,6 +266,26 @@ static void numbers_jump_no_further_than_their_bits_allow(void **state)
     assert_int_equal(ring_wire(s->held)->next_bucket, 1u << BUCKET_NUMBER_BITS);
 }
 
+/* ---- readiness ----------------------------------------------------------------------------- */
+
+static void a_bucket_whose_node_is_down_makes_no_other_node_unready(void **state)
+{
+    struct scene *s = *state;
+    struct verdict_member seen[CLUSTER_NODES] = {
+        {.state = MEMBER_DOWN}, {.state = MEMBER_ALIVE}, {.state = MEMBER_ALIVE}};
+    struct verdict verdict;
+
+    for (char name[] = "a"; name[0] < 'k'; name[0]++)
+        own_ring_create(&s->c->ring, (struct own_bucket){
+                                         .name = name, .at = "1,2,3,4,5,6,7,8,9", .replicas = 1});
+    verdict_of(s->c->ring, seen, &verdict);
+    assert_true(verdict.n_no_quorum > verdict.n_partitions / 2);
+    assert_false(verdict.lacks_most);
+    seen[1].state = MEMBER_DOWN;
+    verdict_of(s->c->ring, seen, &verdict);
+    assert_true(verdict.lacks_most);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -283,6 +304,7 @@ int main(void)
         TEST(a_recovery_on_the_wrong_node_is_mended_by_one_on_the_right_node),
         TEST(recovery_keeps_free_rows_and_renews_waits),
         TEST(numbers_jump_no_further_than_their_bits_allow),
+        TEST(a_bucket_whose_node_is_down_makes_no_other_node_unready),
     };
 
     return cmocka_run_group_tests_name("own_rings", tests, NULL, NULL);
