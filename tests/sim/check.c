@@ -30,7 +30,7 @@
  *
  * expiry.c adds what must hold of records that expire, and of buckets that are dropped.
  * scans_check.c and scans_delete.c add what must hold of ranges. Keys of a strong bucket have
- * the rules of strong_check.c.
+ * the rules of strong_check.c. parts_check.c adds those of pins, drops and opens.
  */
 #include "tests/sim/sim.h"
 
@@ -60,10 +60,31 @@ uint32_t check_partition(const struct world *w, uint32_t key)
     char text[16];
     struct key k;
 
+    if (w->parts)
+        return parts_partition(w, key);
     if (w->scans)
         return scans_partition(w, key);
     k = client_key(w, key, text);
     return ring_partition(w->rings[0], ring_token(w->rings[0], &k));
+}
+
+uint64_t check_token(const struct world *w, uint32_t key)
+{
+    char text[16];
+    struct key k = client_key(w, key, text);
+
+    return w->parts ? parts_token(w, key) : ring_token(w->rings[0], &k);
+}
+
+bool check_is_dropped(const struct world *w, uint32_t key)
+{
+    return expiry_is_dropped(w, key) || parts_is_closed(w, key);
+}
+
+/* A scanner's page is judged key by key. */
+static bool is_void(const struct world *w, const struct call *c)
+{
+    return !(c->scanner && c->op == OP_SCAN) && parts_is_void(w, c->key, c->era, c->node);
 }
 
 uint64_t check_call_of_value(struct slice value)
@@ -116,6 +137,20 @@ const struct written *check_written(const struct world *w, struct version v, uin
     return find_written(&w->history, v, key);
 }
 
+void check_forget(struct world *w, uint32_t key)
+{
+    struct history *h = &w->history;
+
+    for (size_t i = 0; i < h->cap_written; i++)
+        if (h->written[i].key == key)
+            h->written[i].key = SIM_KEYS_MAX; /* it keeps its place in the table */
+    h->floor[key] = h->tombstone[key] = (struct version){0};
+    w->rotten[key] = false;
+    w->linear.first[key] = 0;
+    for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++)
+        w->tenures[check_partition(w, key)][s].known[key] = (struct version){0};
+}
+
 static void note_written(struct world *w, uint32_t key, const struct state *state, uint64_t value)
 {
     struct history *h = &w->history;
@@ -164,6 +199,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
         return;
     }
     c = &w->history.calls[value];
+    parts_check_put(w, value);
     expiry_check_stored(w, c, &op->state);
     if (c->until && op->state.version.hlc > c->until)
         sim_fail(w, "call %llu has a version that is %llu ms past its time",
@@ -180,6 +216,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
 void check_started(struct world *w, struct call *c)
 {
     c->floor = w->history.floor[c->key];
+    c->era = parts_era(w, c->key);
 }
 
 /* A call may count a slot that held the version when it was asked, and whose record went bad and
@@ -271,6 +308,8 @@ static uint32_t needed(const struct world *w, const struct worker *worker, const
     struct ring_entry e;
     uint32_t n;
 
+    if (c->scanner && c->op == OP_SCAN && bucket_is_own(expiry_bucket(w, c->key)))
+        return 1; /* at least: the page may be of any row */
     ring_lookup(worker_ring(worker), check_partition(w, c->key), &e);
     n = e.n_counted;
     return level == LEVEL_ONE ? 1 : level == LEVEL_ALL ? n : n / 2 + 1;
@@ -287,7 +326,7 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
         return;
     }
     w->stats.covers[COVER_UNJUDGED] += res->error.code == ERR_CLOCK && !is_write(c);
-    if (res->error.code)
+    if (res->error.code || is_void(w, c))
         return;
     expiry_check_reply(w, n, worker, id, needed(w, n->workers[worker], c), res);
     scans_check_reply(w, n->workers[worker], id, res);
@@ -453,7 +492,9 @@ void check_answer(struct world *w, uint64_t id, const struct wire_response *res)
     if (res->error.code == 0 && w->demanding && expiry_is_dropped(w, c->key))
         sim_fail(w, "call %llu succeeds in a dropped bucket", (unsigned long long)id);
     if (res->error.code == 0) {
-        if (is_write(c))
+        if (is_void(w, c))
+            parts_check_void(w, id, res);
+        else if (is_write(c))
             check_write(w, id, c, res->u.write.version);
         else if (c->op == OP_GET)
             check_get(w, id, c, &res->u.get);
@@ -491,7 +532,7 @@ void check_tenure(struct world *w, const struct node *n, uint32_t worker,
     if (msg->error || (msg->type != PEER_GET_REPLY && msg->type != PEER_PUT_REPLY &&
                        msg->type != PEER_SCAN_REPLY))
         return;
-    if (token_worker(token_partition_first(r->partition, SIM_PARTITIONS), n->n_workers) != worker)
+    if (!node_is_owner(w, n, worker, r->partition))
         return; /* passes on what the owner has said */
     t = &w->tenures[r->partition][r->slot];
     if (r->fence == t->fence && r->incarnation < t->incarnation)
@@ -524,7 +565,7 @@ void check_forgotten(struct world *w, const struct node *n, uint32_t partition)
 /* Durably, or it is deleted there for good, perhaps by something newer. */
 static bool has(const struct world *w, uint32_t node, uint32_t key, struct version v)
 {
-    return expiry_is_dropped(w, key) || !older(w->nodes[node].disk.shadow.durable[key], v) ||
+    return check_is_dropped(w, key) || !older(w->nodes[node].disk.shadow.durable[key], v) ||
            !older(hidden(w, key, closed_at(w, node, key)), v);
 }
 
@@ -562,8 +603,7 @@ void check_tidy(struct world *w)
     for (uint32_t key = 0; key < w->n_keys; key++)
         for (uint32_t i = 0; i < w->n_nodes; i++) {
             uint32_t p = check_partition(w, key);
-            uint64_t first = token_partition_first(p, SIM_PARTITIONS);
-            struct store_range range = {first, first + (UINT64_MAX / SIM_PARTITIONS)};
+            struct store_range range = ring_range(rings_newest(w), p);
             struct store *s = w->nodes[i].disk.store;
             struct store_info info;
 
@@ -601,7 +641,7 @@ void check_converged(struct world *w)
         struct version newest = {0};
         struct ring_entry e;
 
-        if (expiry_is_dropped(w, key))
+        if (check_is_dropped(w, key))
             continue;
         ring_lookup(ring, check_partition(w, key), &e);
         for (uint32_t s = 0; s < e.n_slots; s++) {

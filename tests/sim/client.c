@@ -21,23 +21,28 @@ struct key client_key(const struct world *w, uint32_t key, char text[16])
         return scans_key(w, key);
     if (strong_has(w, key))
         return strong_key(w, key);
-    snprintf(text, 16, "key-%u", key);
+    if (w->parts) /* two keys for each first part */
+        snprintf(text, 16, "%c:k-%u", "agnt"[key / 2 % 4], key);
+    else
+        snprintf(text, 16, "key-%u", key);
     return (struct key){.bucket = expiry_bucket(w, key), .partition = slice_str(text)};
 }
 
 int client_key_index(const struct world *w, const struct key *key)
 {
+    char text[16];
     uint32_t i;
 
     if (w->scans)
         return scans_key_index(w, key);
-    if (key->bucket == SIM_BUCKET_STRONG)
+    if (key->bucket == parts_bucket(w, SIM_BUCKET_STRONG))
         return strong_key_index(w, key);
-    if (key->partition.len != 5 || key->sort.len != 0 ||
-        memcmp(key->partition.data, "key-", 4) != 0)
+    if (key->partition.len != 5 || key->sort.len != 0)
         return -1;
     i = key->partition.data[4] - '0';
-    return i < w->n_keys && key->bucket == expiry_bucket(w, i) ? (int)i : -1;
+    if (i >= w->n_keys || !slice_equal(key->partition, client_key(w, i, text).partition))
+        return -1;
+    return key->bucket == expiry_bucket(w, i) ? (int)i : -1;
 }
 
 /* The call's number in decimal, padded: says who wrote it, and takes one blob or many. */
@@ -89,8 +94,13 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
     }
     if (c->op == OP_SCAN) {
         req->key.bucket = expiry_bucket(w, c->key);
-        req->u.scan.partition = c->partition;
-        req->u.scan.n_partitions = SIM_PARTITIONS;
+        if (bucket_is_own(req->key.bucket)) {
+            req->u.scan.is_range = true;
+            req->u.scan.range.key = client_key(w, c->key, key_text).partition;
+        } else {
+            req->u.scan.partition = c->partition;
+            req->u.scan.n_partitions = SIM_PARTITIONS;
+        }
         req->u.scan.page_bytes = c->whole ? 0 : 1 + (uint32_t)sim_below(w, 300);
         return;
     }
@@ -209,8 +219,9 @@ void client_draw_deadline(struct world *w, struct call *call)
     if (!w->demanding)
         return;
     call->deadline_us = 3 * SECOND;
-    call->must_succeed =
-        !in_the_way(w, call) && !has_bad_stamp(w, call) && !expiry_is_dropped(w, call->key);
+    call->must_succeed = !in_the_way(w, call) && !has_bad_stamp(w, call) &&
+                         !expiry_is_dropped(w, call->key) &&
+                         (call->op != OP_PUT || !parts_is_closed(w, call->key));
 }
 
 void client_act(struct world *w, uint32_t index)

@@ -10,6 +10,8 @@
  * shares no code with the stores' merge, so that acknowledgements can be checked against it. */
 #include "tests/sim/sim.h"
 
+#include "storage/record.h"
+
 #include <stdlib.h>
 
 struct read {
@@ -59,14 +61,14 @@ static void shadow_add(struct shadow *s, struct shadow_op op)
 
 static void shadow_submit(struct shadow *s, uint64_t lsn, uint32_t key, struct version version)
 {
-    shadow_add(s, (struct shadow_op){.lsn = lsn, .key = key, .version = version});
+    shadow_add(s, (struct shadow_op){.lsn = lsn, .keys = 1ull << key, .version = version});
     raise(&s->current[key], version);
 }
 
-static void forget(struct world *w, struct version *versions, uint32_t partition)
+static void forget(struct world *w, struct version *versions, uint64_t keys)
 {
     for (uint32_t key = 0; key < w->n_keys; key++)
-        if (check_partition(w, key) == partition)
+        if (keys >> key & 1)
             versions[key] = (struct version){0};
 }
 
@@ -75,10 +77,10 @@ static void shadow_sync(struct world *w, struct shadow *s, uint64_t lsn)
     size_t n = 0;
 
     while (n < s->n_ops && s->ops[n].lsn <= lsn) {
-        if (s->ops[n].key == SIM_KEYS_MAX)
-            forget(w, s->durable, s->ops[n].partition);
-        else
-            raise(&s->durable[s->ops[n].key], s->ops[n].version);
+        if (version_is_none(s->ops[n].version))
+            forget(w, s->durable, s->ops[n].keys);
+        else if (s->ops[n].keys)
+            raise(&s->durable[__builtin_ctzll(s->ops[n].keys)], s->ops[n].version);
         n++;
     }
     if (n == 0)
@@ -92,6 +94,18 @@ static void shadow_crash(struct world *w, struct shadow *s, uint64_t keep)
     shadow_sync(w, s, keep);
     s->n_ops = 0;
     memcpy(s->current, s->durable, sizeof(s->current));
+}
+
+void disk_forget(struct node *n, uint32_t key)
+{
+    struct disk *d = &n->disk;
+
+    d->shadow.current[key] = d->shadow.durable[key] = (struct version){0};
+    for (size_t i = 0; i < d->shadow.n_ops; i++)
+        d->shadow.ops[i].keys &= ~(1ull << key);
+    d->rotten[key] = false;
+    d->lost[key] = (struct lost){0};
+    d->purged[key] = 0;
 }
 
 /* ---- writing ----------------------------------------------------------------------------- */
@@ -177,6 +191,8 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
         sim_fail(w, "%s was given a key that nobody wrote", n->name);
         return false;
     }
+    if (!parts_check_stored(w, n, (uint32_t)key, op))
+        return true;
     if (op->heal && room)
         heal(w, n, (uint32_t)key);
     room = room && !d->rotten[key];
@@ -425,26 +441,51 @@ static void info(struct world *w, struct node *n, const struct read *r)
     node_step(w, n, r->worker, &in);
 }
 
+static bool covers(const struct world *w, const struct store_range *range, uint32_t key)
+{
+    uint64_t token = check_token(w, key);
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    char text[16];
+    struct key k = client_key(w, key, text);
+    struct slice stored = slice_of(bytes, store_key_encode(token, &k, bytes));
+
+    if (!store_range_is_interval(range))
+        return !bucket_is_own(k.bucket) && range->first <= token && token <= range->last;
+    return bucket_is_own(k.bucket) && slice_compare(range->low, stored) <= 0 &&
+           slice_compare(stored, range->high) < 0;
+}
+
+/* A bit for each key whose present record lies in the range. */
+static uint64_t keys_of(const struct world *w, const struct store_range *range)
+{
+    uint64_t keys = 0;
+
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        keys |= (uint64_t)covers(w, range, key) << key;
+    return keys;
+}
+
 /* A wipe has its place among the operations: a crash may undo it. What is rotten goes with the
  * rest.
  */
-static void shadow_wipe(struct world *w, struct node *n, uint32_t partition)
+static void shadow_wipe(struct world *w, struct node *n, uint64_t keys)
 {
     struct shadow *s = &n->disk.shadow;
 
-    check_forgotten(w, n, partition);
-    forget(w, s->current, partition);
-    shadow_add(s, (struct shadow_op){.lsn = store_mem_last_lsn(n->disk.store),
-                                     .key = SIM_KEYS_MAX,
-                                     .partition = partition});
     for (uint32_t key = 0; key < w->n_keys; key++)
-        if (check_partition(w, key) == partition)
+        if ((keys >> key & 1) && !parts_is_closed(w, key))
+            check_forgotten(w, n, check_partition(w, key));
+    forget(w, s->current, keys);
+    shadow_add(s, (struct shadow_op){.lsn = store_mem_last_lsn(n->disk.store), .keys = keys});
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        if (keys >> key & 1)
             n->disk.rotten[key] = false;
 }
 
 void disk_wipe(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
 {
     struct store *s = n->disk.store;
+    uint64_t keys = keys_of(w, &e->u.wipe.range), others = parts_hash_others(w, n, keys);
     int error = refuses(w, &n->disk, 100)
                     ? -ERR_FULL
                     : s->ops->wipe(s, worker, e->u.wipe.cookie, e->u.wipe.range);
@@ -453,7 +494,11 @@ void disk_wipe(struct world *w, struct node *n, uint32_t worker, const struct ef
         refuse(w, n, worker, &(struct store_op){.cookie = e->u.wipe.cookie}, 1, error);
         return;
     }
-    shadow_wipe(w, n, ring_partition(w->rings[0], e->u.wipe.range.first));
+    sim_trace(w, "%s.%u wipes keys %llx", n->name, worker, (unsigned long long)keys);
+    parts_check_wipe(w, n, worker, keys);
+    if (parts_hash_others(w, n, keys) != others)
+        sim_fail(w, "a wipe of %s has changed a record outside its range", n->name);
+    shadow_wipe(w, n, keys);
     disk_begin_sync(w, n);
 }
 
@@ -461,6 +506,7 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
 {
     struct disk *d = &n->disk;
     struct store *s = n->disk.store;
+    uint64_t keys = keys_of(w, &e->u.purge.range), others = parts_hash_others(w, n, keys);
     int error = refuses(w, d, 100) ? -ERR_FULL
                                    : s->ops->purge(s, worker, e->u.purge.cookie, e->u.purge.range,
                                                    &e->u.purge.what);
@@ -470,8 +516,12 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
         return;
     }
     expiry_check_purge(w, n, &e->u.purge.what);
-    if (e->u.purge.what.closed.hlc)
-        d->purged[ring_partition(w->rings[0], e->u.purge.range.first)] = e->u.purge.what.closed.hlc;
+    parts_check_purge(w, n, worker, keys);
+    if (parts_hash_others(w, n, keys) != others)
+        sim_fail(w, "a purge of %s has changed a record outside its range", n->name);
+    for (uint32_t key = 0; key < w->n_keys && e->u.purge.what.closed.hlc; key++)
+        if (keys >> key & 1)
+            d->purged[key] = e->u.purge.what.closed.hlc;
     w->stats.covers[COVER_PURGED]++;
     disk_begin_sync(w, n);
 }
@@ -513,32 +563,35 @@ static void make_read(struct world *w, struct node *n, struct item *item)
         s->ops->read_end(s, item->worker);
 }
 
-struct state disk_stored(const struct world *w, const struct node *n, uint32_t key)
+int disk_get(const struct world *w, const struct node *n, uint32_t key, uint64_t token,
+             struct state *ret)
 {
     struct store *s = n->disk.store;
     char text[16];
     struct key k = client_key(w, key, text);
-    struct state state = {0};
     uint64_t lsn;
+    int r = s->ops->get(s, 0, token, &k, ret, &lsn);
 
-    if (ring_home(rings_newest(w), check_partition(w, key), n->index).stay != STAY_READY ||
-        s->ops->get(s, 0, ring_token(w->rings[0], &k), &k, &state, &lsn) < 0)
-        state = (struct state){0};
     s->ops->read_end(s, 0);
+    return r;
+}
+
+struct state disk_stored(const struct world *w, const struct node *n, uint32_t key)
+{
+    struct state state = {0};
+
+    if (parts_is_closed(w, key) ||
+        ring_home(rings_newest(w), check_partition(w, key), n->index).stay != STAY_READY ||
+        disk_get(w, n, key, check_token(w, key), &state) < 0)
+        state = (struct state){0};
     return state;
 }
 
 static bool is_rotten(const struct world *w, struct node *n, uint32_t key)
 {
-    struct store *s = n->disk.store;
-    char text[16];
-    struct key k = client_key(w, key, text);
     struct state state;
-    uint64_t lsn;
-    int r = s->ops->get(s, 0, ring_token(w->rings[0], &k), &k, &state, &lsn);
 
-    s->ops->read_end(s, 0);
-    return r == -ERR_CORRUPT;
+    return disk_get(w, n, key, check_token(w, key), &state) == -ERR_CORRUPT;
 }
 
 bool disk_rot(struct world *w, struct node *n, uint32_t key)
@@ -547,11 +600,11 @@ bool disk_rot(struct world *w, struct node *n, uint32_t key)
     char text[16];
     struct key k = client_key(w, key, text);
 
-    if (version_is_none(d->shadow.durable[key]) || expiry_is_dropped(w, key) ||
+    if (version_is_none(d->shadow.durable[key]) || check_is_dropped(w, key) ||
         version_compare(d->shadow.durable[key], d->shadow.current[key]) != 0 ||
-        d->shadow.current[key].hlc <= d->purged[check_partition(w, key)])
+        d->shadow.current[key].hlc <= d->purged[key])
         return false; /* on its way, or nothing is there to go bad */
-    if (store_mem_corrupt(d->store, ring_token(w->rings[0], &k), &k) != 0)
+    if (store_mem_corrupt(d->store, check_token(w, key), &k) != 0)
         sim_fail(w, "%s has no record of a key that its shadow knows", n->name);
     d->rotten[key] = true;
     return true;
@@ -634,7 +687,7 @@ void disk_lose(struct world *w, struct node *n)
     if (n->alive)
         node_crash(w, n);
     sim_trace(w, "%s has lost its disk", n->name);
-    for (uint32_t p = 0; p < SIM_PARTITIONS; p++)
+    for (uint32_t p = 0; p < SIM_ROWS_MAX; p++)
         check_forgotten(w, n, p);
     free(ops);
     n->disk.store->ops->close(n->disk.store);

@@ -17,7 +17,6 @@
 
 #include <stdlib.h>
 
-#define SESSION_TTL_MS 900u
 #define LONG_TTL_MS 3600000u
 
 /* Drift between a verdict and a read, and the grain of clocks. */
@@ -33,30 +32,33 @@ uint32_t expiry_bucket(const struct world *w, uint32_t key)
 {
     static const uint32_t buckets[] = {BUCKET_DEFAULT, SIM_BUCKET_DOOMED, SIM_BUCKET_SESSIONS,
                                        BUCKET_DEFAULT};
+    uint32_t bucket = w->options.expiry ? buckets[key % 4] : BUCKET_DEFAULT;
 
     if (w->scans)
         return scans_key(w, key).bucket;
     if (strong_has(w, key))
-        return SIM_BUCKET_STRONG;
-    return w->options.expiry ? buckets[key % 4] : BUCKET_DEFAULT;
+        bucket = SIM_BUCKET_STRONG;
+    else if (w->parts && bucket == BUCKET_DEFAULT && key != 3)
+        bucket = key == 5 ? SIM_BUCKET_DOOMED : SIM_BUCKET_PLAIN;
+    return parts_bucket(w, bucket);
 }
 
 bool expiry_is_dropped(const struct world *w, uint32_t key)
 {
-    return w->has_dropped && expiry_bucket(w, key) == SIM_BUCKET_DOOMED;
+    return w->has_dropped && expiry_bucket(w, key) == parts_bucket(w, SIM_BUCKET_DOOMED);
 }
 
 void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena)
 {
     const struct wire_bucket_request orders[] = {
         {BUCKET_CREATE, {.name = slice_str("doomed")}},
-        {BUCKET_CREATE, {.name = slice_str("sessions"), .ttl_ms = SESSION_TTL_MS}}};
+        {BUCKET_CREATE, {.name = slice_str("sessions"), .ttl_ms = SIM_SESSION_TTL_MS}}};
     uint32_t id;
 
     if (!w->options.expiry && !w->options.scans && !w->options.strong)
         return;
     first->level = LEVEL_BUCKETS;
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i < 2 && !w->parts; i++)
         if (buckets_change(first, &orders[i], arena, &id) < 0)
             abort();
     if (w->options.expiry && sim_chance(w, 500))
@@ -93,7 +95,8 @@ static uint64_t ttl_of(const struct world *w, const struct call *c)
 {
     if (wire_life_is_set(&c->life))
         return c->life.ttl_ms;
-    return expiry_bucket(w, c->key) == SIM_BUCKET_SESSIONS ? SESSION_TTL_MS : 0;
+    return expiry_bucket(w, c->key) == parts_bucket(w, SIM_BUCKET_SESSIONS) ? SIM_SESSION_TTL_MS
+                                                                            : 0;
 }
 
 void expiry_check_stored(struct world *w, const struct call *c, const struct state *state)

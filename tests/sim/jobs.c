@@ -3,6 +3,7 @@
  *
  *   jobs --seeds 1..400 [--trace]     a range; exit 1 at the first that fails
  *   jobs --twice --seeds 1..20        each must be the same run again
+ *   jobs --partitions --seeds 1..100  with buckets that have partitions of their own: jobs_parts.c
  *
  * The seed is the run. One to five of up to eight nodes are members at first. Operators ask any
  * node to add, drain, remove and replace nodes, to change weights, also while a job is under way,
@@ -26,6 +27,8 @@
  * after another. */
 #define HEALED_MS 120000u
 #define ORDER_MS 3000u
+/* Seeds with --partitions of which some must pin, and open. */
+#define COVERS_PARTS 20u
 
 /* ---- small things ------------------------------------------------------------------------ */
 
@@ -114,7 +117,9 @@ static uint32_t note_plan(struct world *w, const struct sim_node *n, const struc
 
     if (w->n_plans == PLANS_MAX - 1)
         failed("there are too many plans");
-    for (uint32_t p = 0; p < Q; p++)
+    for (uint32_t p = Q; p < ring->n_partitions; p++)
+        noted->area[p] = wire_ring_row(ring, p)->area;
+    for (uint32_t p = 0; p < ring->n_partitions; p++)
         for (uint32_t s = 0; s < ring->n_slots; s++)
             if (ring->slot_state[p * ring->n_slots + s] != SLOT_NONE)
                 noted->holder[p][s] =
@@ -134,7 +139,7 @@ static void commit(struct world *w, struct sim_node *n, const struct plan *plan)
     struct rebalancer_event event = {0};
     char text[24];
 
-    n->plan = note_plan(w, n, plan);
+    n->plan = plan->at_once ? 0 : note_plan(w, n, plan);
     w->totals->n_plans++;
     snprintf(text, sizeof(text), "plan %u", n->plan);
     event.u.order.order = ORDER_COMMIT;
@@ -155,8 +160,9 @@ static bool has_outdated(const struct world *w, const struct sim_node *n,
     return false;
 }
 
-/* Changes: none, one or two. False: it cannot be done. */
-static bool wish_and_commit(struct world *w, struct sim_node *n, uint32_t n_changes)
+/* Changes: none, one or two. edit: NULL, or one more. False: it cannot be done. */
+static bool wish_and_commit(struct world *w, struct sim_node *n, uint32_t n_changes,
+                            const struct wire_change *edit)
 {
     struct plan_state states[NODES_MAX];
     struct plan_change changes[2];
@@ -164,6 +170,8 @@ static bool wish_and_commit(struct world *w, struct sim_node *n, uint32_t n_chan
     struct plan_input in = {.ring = n->ring,
                             .changes = changes,
                             .n_changes = n_changes,
+                            .edits = edit,
+                            .n_edits = edit != NULL,
                             .states = states,
                             .n_states = w->n};
     struct arena arena;
@@ -180,6 +188,10 @@ static bool wish_and_commit(struct world *w, struct sim_node *n, uint32_t n_chan
     if (plan_make(&in, &arena, &plan) < 0)
         abort();
     is_good = plan.n_refusals == 0;
+    w->totals->n_pinned += is_good && edit && edit->kind == CHANGE_PIN;
+    if (w->trace && !is_good)
+        printf("%9.3f a plan is refused: %s\n", (double)w->now_us / 1e3,
+               plan_reason_name(plan.refusals[0].reason));
     if (is_good)
         commit(w, n, &plan);
     arena_deinit(&arena);
@@ -204,6 +216,16 @@ static void raise_level(struct world *w, struct sim_node *n)
     levels_order(w, n, level == 0 || level == 3 ? level : LEVEL_NEW, draw(w, 20, ORDER_MS));
 }
 
+static void edit_partitions(struct world *w, struct sim_node *n)
+{
+    struct wire_change edit = parts_wish(w, n);
+
+    if (chance(w, 10))
+        parts_order_bucket(w, n);
+    else
+        wish_and_commit(w, n, chance(w, 15), &edit);
+}
+
 static void operate(struct world *w)
 {
     struct sim_node *n = &w->nodes[draw(w, 0, w->n - 1)];
@@ -215,10 +237,12 @@ static void operate(struct world *w)
     later(w, draw(w, 1000, 2000 * w->operate_ms), (struct item){.type = ITEM_OPERATE});
     if (!n->r || n->ordered)
         return;
-    if (chance(w, w->raise_percent))
+    if (w->has_parts && chance(w, 50))
+        edit_partitions(w, n);
+    else if (!w->has_parts && chance(w, w->raise_percent))
         raise_level(w, n);
     else if (!job || what >= 100 - w->replace_percent)
-        wish_and_commit(w, n, (uint32_t)draw(w, 0, 2));
+        wish_and_commit(w, n, (uint32_t)draw(w, 0, 2), NULL);
     else if (job->state == JOB_PAUSED)
         order(w, n, what < 80 ? ORDER_RESUME : ORDER_CANCEL);
     else if (what < w->cancel_percent)
@@ -342,8 +366,11 @@ static void form(struct world *w, struct buf *out)
     for (uint32_t i = 0; i < in.n_members; i++)
         members[i] = newcomer(w, i);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
-    if (ring_form(&in, &arena, &ring) < 0 || wire_ring_pack(&ring, out) < 0 ||
-        ring_new(&ring, NULL, NULL, &w->ring) < 0)
+    if (ring_form(&in, &arena, &ring) < 0)
+        abort();
+    if (w->has_parts)
+        parts_form(w, &ring, &arena);
+    if (wire_ring_pack(&ring, out) < 0 || ring_new(&ring, NULL, NULL, &w->ring) < 0)
         abort();
     levels_note(w, &ring, buf_slice(out));
     arena_deinit(&arena);
@@ -377,6 +404,7 @@ static void world_init(struct world *w, uint64_t seed, bool trace, struct totals
     arena_init(&w->arena, WIRE_ARENA_BUDGET_RING);
     w->totals = totals;
     w->trace = trace;
+    w->has_parts = totals->has_parts;
     w->now_us = 1000000;
     w->n = (uint32_t)draw(w, 3, NODES_MAX);
     w->plans = calloc(PLANS_MAX, sizeof(*w->plans));
@@ -459,7 +487,7 @@ static void check_last_job(struct world *w)
     struct sim_node *n = &w->nodes[1];
 
     for (uint32_t k = 0; k < LIMIT_VOTERS_MAX; k++) {
-        if (!wish_and_commit(w, n, 0))
+        if (!wish_and_commit(w, n, 0, NULL))
             failed("the cluster cannot even be balanced when all is well");
         run(w, ORDER_MS, false);
         if (n->ordered || (n->error != 0 && n->error != -ERR_STALE_PLAN))
@@ -504,7 +532,7 @@ static bool is_given_up(const struct world *w, uint32_t index)
 
     if (!ring_job(w->ring) || member < 0 || ring->members[member].weight > 0)
         return false;
-    for (size_t k = 0; k < (size_t)Q * ring->n_slots; k++)
+    for (size_t k = 0; k < (size_t)ring->n_partitions * ring->n_slots; k++)
         if (ring->slot_state[k] == SLOT_READY && (int)ring->slot_member[k] == member &&
             !is_replaced(ring, k))
             return false;
@@ -561,7 +589,10 @@ static void check_liveness(struct world *w)
     run(w, 2 * ORDER_MS, false);
     check_last_job(w);
     check_addresses(w);
-    check_raise(w);
+    if (w->has_parts)
+        parts_check_end(w);
+    else
+        check_raise(w);
 }
 
 static uint64_t run_seed(uint64_t seed, bool trace, void *ctx)
@@ -603,15 +634,19 @@ static void print_totals(const struct totals *t)
     for (int i = 0; i < 64; i++)
         if (t->n_raises[i])
             printf(" %llu %s", (unsigned long long)t->n_raises[i], err_name(i));
+    if (t->has_parts)
+        printf("; %llu pins, %llu rows dropped, %llu opened", (unsigned long long)t->n_pinned,
+               (unsigned long long)t->n_dropped, (unsigned long long)t->n_opened);
     printf("\n");
 }
 
 int main(int argc, char **argv)
 {
-    struct totals totals = {0};
+    struct totals totals = {.has_parts = argc > 1 && strcmp(argv[1], "--partitions") == 0};
 
-    if (!seeds_run(argc, argv, "jobs", run_seed, &totals))
+    if (!seeds_run(argc - totals.has_parts, argv + totals.has_parts, "jobs", run_seed, &totals))
         return 2;
     print_totals(&totals);
-    return 0;
+    return totals.has_parts && totals.n_seeds >= COVERS_PARTS &&
+           !(totals.n_pinned && totals.n_opened);
 }

@@ -12,6 +12,8 @@
 
 #define NODES_MAX 8u
 #define Q 64u
+/* Those, and the partitions of buckets. */
+#define ROWS_MAX 128u
 #define ANY_LIFE UINT32_MAX
 /* Plans of a run. */
 #define PLANS_MAX 1024u
@@ -32,6 +34,8 @@ enum item_type {
     ITEM_CHANGED, /* and is answered; a: outcome */
     ITEM_FILL,    /* a slot comes on; a: incarnation */
     ITEM_MARKED,  /* its directory is marked; a: for which level; b: 1: the disk has refused */
+    ITEM_TAKEN,   /* all its workers have a ring; a: epoch */
+    ITEM_ASKED,   /* they answer the rebalancer */
     ITEM_START,   /* if it is down */
     ITEM_LOOK,    /* who is up? */
     ITEM_GOSSIP,
@@ -67,9 +71,11 @@ struct sim_node {
     bool is_read;
     uint64_t ask_until_ms;
     /* Slots here. */
-    struct sim_fill fills[Q];
+    struct sim_fill fills[ROWS_MAX];
     uint32_t n_fills;
     uint64_t seal_until_ms;
+    /* Its workers (jobs_parts.c). After a start they get no older ring. */
+    uint64_t workers_epoch, ahead;
     /* Its version, and its directory. */
     uint32_t knows;   /* levels up to this one */
     uint32_t marked;  /* for this level, on disk; 0: for none */
@@ -85,10 +91,11 @@ struct sim_node {
 
 /* What a plan leads to. */
 struct sim_plan {
-    bool is_curtailed;                   /* what had not begun was dropped, and the rest goes on */
-    bool lost;                           /* its operator was told that nothing has come of it */
-    uint16_t holder[Q][LIMIT_SLOTS_MAX]; /* 1 + node; 0: none */
-    bool changes[Q][LIMIT_SLOTS_MAX];
+    bool is_curtailed; /* what had not begun was dropped, and the rest goes on */
+    bool lost;         /* its operator was told that nothing has come of it */
+    uint16_t holder[ROWS_MAX][LIMIT_SLOTS_MAX]; /* 1 + node; 0: none */
+    bool changes[ROWS_MAX][LIMIT_SLOTS_MAX];
+    uint32_t area[ROWS_MAX]; /* of a bucket's partition */
 };
 
 /* A decided ring. */
@@ -99,6 +106,7 @@ struct sim_decided {
 };
 
 struct totals {
+    bool has_parts; /* all runs have */
     uint64_t n_seeds, n_events, n_epochs, n_crashes, n_reads, n_anew;
     uint64_t n_plans, n_jobs, n_done, n_cancelled, n_replaced, n_steps[STEP_GROW + 1];
     uint64_t n_errors[64]; /* of orders */
@@ -106,6 +114,7 @@ struct totals {
      * that they do not know; starts of the old version on a marked directory. */
     uint64_t n_raises[64], n_raised, n_outdated, n_kept_out;
     uint64_t n_recovered;
+    uint64_t n_pinned, n_dropped, n_opened; /* plans; rows; rows whose wait has ended */
 };
 
 struct world {
@@ -115,7 +124,7 @@ struct world {
     uint64_t now_us;
     struct prng prng;
     struct arena arena;
-    bool healed, trace;
+    bool healed, trace, has_parts;
     uint32_t side; /* bits: a network cut in two: who is on one side; 0: whole */
     uint32_t gone; /* 1 + the node whose machine is lost; 0: none */
     uint32_t lost_percent, late_percent, fault_ms, operate_ms, most_down, cut_percent,
@@ -181,6 +190,18 @@ void levels_crash(struct world *w, struct sim_node *n);
 void levels_start(struct world *w, struct sim_node *n);
 void levels_order(struct world *w, struct sim_node *n, uint32_t level, uint64_t ms);
 void levels_ordered(struct world *w, struct sim_node *n, const struct rebalancer_effect *e);
+
+/* ---- jobs_parts.c: buckets with partitions of their own */
+void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena);
+/* An edit for a plan. It borrows from the node's ring. */
+struct wire_change parts_wish(struct world *w, const struct sim_node *n);
+void parts_order_bucket(struct world *w, struct sim_node *n);
+/* ITEM_TAKEN or ITEM_ASKED comes later. Does nothing, and draws nothing, in other runs. */
+void parts_tell_workers(struct world *w, const struct sim_node *n, enum item_type type);
+struct wire_reached parts_reached(const struct sim_node *n);
+/* True if the partition is free, or was born or dropped: the rules of slots do not apply. */
+bool parts_check_row(struct world *w, const struct ring *next, uint32_t p);
+void parts_check_end(const struct world *w);
 
 /* ---- jobs_recover.c */
 void recover(struct world *w);

@@ -11,6 +11,8 @@
  *   - a cancelled job leaves no wish behind: members weigh what they did before it;
  *   - a job that is done has brought about what its plan said, and those vote who should;
  *   - an operator who was told that nothing has come of an order finds nothing of it, ever.
+ *
+ * jobs_parts.c adds the rules of buckets with partitions of their own.
  */
 #include "tests/sim/jobs.h"
 
@@ -18,6 +20,7 @@
 #include <stdlib.h>
 
 #include "server/core/value/voters.h"
+#include "tests/sim/edits.h"
 
 uint32_t plan_of(const struct wire_job *job)
 {
@@ -95,8 +98,9 @@ static void check_result(const struct world *w, const struct wire_ring *ring, ui
 
     if (voters_next(ring, NULL).move != VOTERS_STAY)
         failed("the job is done, and others are to vote");
-    for (uint32_t p = 0; plan && !wanted->is_curtailed && p < Q; p++)
-        for (uint32_t s = 0; s < ring->n_slots; s++) {
+    for (uint32_t p = 0; plan && !wanted->is_curtailed && p < ring->n_partitions; p++)
+        for (uint32_t s = 0;
+             s < ring->n_slots && (p < Q || wire_ring_row(ring, p)->area == wanted->area[p]); s++) {
             size_t at = (size_t)p * ring->n_slots + s;
             uint32_t holder = ring->slot_state[at] == SLOT_NONE
                                   ? 0
@@ -202,8 +206,12 @@ void check_decided(struct world *w, struct slice packed)
         failed("a ring must not follow: %s", fault);
     if (filled_at(ring_wire(next)->next_incarnation) >= INCARNATIONS_MAX)
         failed("too many steps are begun");
-    for (uint32_t p = 0; p < Q; p++)
-        check_entry(w, next, p);
+    fault = edits_pin_fault(ring_wire(w->ring), ring_wire(next));
+    if (fault || ring_wire(next)->n_partitions > ROWS_MAX)
+        failed("%s", fault ? fault : "there are too many rows");
+    for (uint32_t p = 0; p < ring_wire(next)->n_partitions; p++)
+        if (!parts_check_row(w, next, p))
+            check_entry(w, next, p);
     check_targets(ring_wire(next));
     check_job(w, ring_wire(w->ring), ring_wire(next));
     note_weights(w, next);

@@ -32,7 +32,7 @@
 #define FIELD_BYTES 6u
 #define DECIDED_MAX (1u << 16)
 
-static uint32_t known = LEVEL_NEW;
+static uint32_t known = LEVEL_PARTITIONS;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -42,7 +42,7 @@ uint32_t level_max(void)
 
 void run_as(const struct sim_node *n)
 {
-    known = n ? n->knows : LEVEL_NEW;
+    known = n ? n->knows : LEVEL_PARTITIONS;
 }
 
 /* ---- fields that this program does not know ------------------------------------------------ */
@@ -277,7 +277,9 @@ void levels_crash(struct world *w, struct sim_node *n)
 
 void levels_start(struct world *w, struct sim_node *n)
 {
-    if (w->healed || n->is_outdated)
+    if (w->has_parts)
+        n->knows = LEVEL_PARTITIONS;
+    else if (w->healed || n->is_outdated)
         n->knows = LEVEL_NEW;
     else if (n->life > 0 && chance(w, w->version_percent))
         n->knows = chance(w, w->new_percent) ? LEVEL_NEW : LEVEL_OLD;

@@ -202,7 +202,8 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
         case REBALANCER_MARK:
             levels_mark(w, n, e->level);
             break;
-        case REBALANCER_ASK_WORKERS: /* may be lost */
+        case REBALANCER_ASK_WORKERS:
+            parts_tell_workers(w, n, ITEM_ASKED);
             break;
         case REBALANCER_DONE:
             check_ordered(w, n, e);
@@ -393,6 +394,7 @@ void node_serve(struct world *w, struct sim_node *n, struct slice packed)
                   (struct register_event){.type = REGISTER_RING, .u.ring = buf_slice(&n->kept)});
     feed(w, n, event);
     follow_ring(w, n);
+    parts_tell_workers(w, n, ITEM_TAKEN);
 }
 
 static void recv_message(struct world *w, struct sim_node *n, const struct item *item)
@@ -406,7 +408,7 @@ static void recv_message(struct world *w, struct sim_node *n, const struct item 
     if (wire_peer_unpack(blob_slice(item->bytes), &arena, &msg) < 0)
         failed("a message cannot be unpacked");
     if (msg.type == PEER_REPORT || msg.type == PEER_REPORT_REPLY || msg.type == PEER_MARK ||
-        msg.type == PEER_MARK_REPLY) {
+        msg.type == PEER_MARK_REPLY || msg.type == PEER_REACH || msg.type == PEER_REACH_REPLY) {
         struct rebalancer_event event = {.type = REBALANCER_MESSAGE};
 
         event.u.message.from = id_of((uint32_t)item->a);
@@ -475,6 +477,13 @@ void node_handle(struct world *w, struct sim_node *n, const struct item *item)
         marked.u.marked.level = (uint32_t)item->a;
         marked.u.marked.error = levels_marked(n, item);
         feed(w, n, marked);
+        break;
+    case ITEM_TAKEN:
+        n->workers_epoch = item->a > n->workers_epoch ? item->a : n->workers_epoch;
+        break;
+    case ITEM_ASKED:
+        feed(w, n,
+             (struct rebalancer_event){.type = REBALANCER_WORKERS, .u.workers = parts_reached(n)});
         break;
     default:
         break;

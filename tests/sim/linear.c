@@ -132,6 +132,7 @@ void linear_seen(struct world *w, const struct call *c, struct version v, uint64
     uint32_t span = span_of(w, c->key, v, value);
     struct span *s = &w->linear.spans[span];
 
+    s->key = c->key + c->era * SIM_KEYS_MAX; /* each era has a line of its own */
     s->blind |= is_blind(&w->linear, v.hlc);
     sim_trace(w, "  which is write %u of key %u", span, c->key);
     s->known_us = w->now_us < s->known_us ? w->now_us : s->known_us;
@@ -186,7 +187,7 @@ void linear_check(struct world *w)
                 w,
                 "%swrite %u of key %u was seen from %.6f to %.6f s, and write %u in between: known "
                 "at %.6f s, asked for at %.6f s",
-                w->one_clock ? "with one clock for all, " : "", last->number, s->key,
+                w->one_clock ? "with one clock for all, " : "", last->number, s->key % SIM_KEYS_MAX,
                 (double)last->known_us / 1e6, (double)last->asked_us / 1e6, s->number,
                 (double)s->known_us / 1e6, (double)s->asked_us / 1e6);
         if (lasts(s) && (!last || last->asked_us < s->asked_us))

@@ -2,13 +2,14 @@
  *
  *   sim --seed N [--trace]        one run, told line by line
  *   sim --seeds A..B              a range
- *   sim --file PATH               one seed a line; # begins a comment
+ *   sim --file PATH               one seed a line, with its options; # begins a comment
  *   sim --minutes M               fresh seeds for so long
  *   --nodes N                     instead of a drawn number
  *   --expiry                      records expire, a bucket is dropped, clocks are judged
  *   --scans                       keys have sort keys; ranges are scanned and deleted
  *   --strong                      some keys lie in a strong bucket
  *   --copies                      the same, and a node's disk goes back to an earlier state
+ *   --partitions                  with any of these: most buckets have partitions of their own
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -103,7 +104,21 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "copies that waited for a witness",
                                                     "copies from before the last start",
                                                     "copies with their memory",
-                                                    "copies that were started unseen"};
+                                                    "copies that were started unseen",
+                                                    "pins",
+                                                    "changes of tags",
+                                                    "orders that the planner refused",
+                                                    "keys dropped",
+                                                    "keys opened again",
+                                                    "slots of rows filled",
+                                                    "keys of rows that a wipe covered",
+                                                    "keys of rows that a purge covered",
+                                                    "records looked for at the end",
+                                                    "pinned records on their nodes at the end",
+                                                    "answers beside a drop or an open",
+                                                    "answers of a closed interval after healing",
+                                                    "scans that go on in another row",
+                                                    "the same in reverse"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -144,6 +159,21 @@ static void run_seed(struct report *r, uint64_t seed)
                (unsigned long long)hash);
 }
 
+static int setting(struct report *r, char **argv, int left);
+
+/* A seed, then options without values, then perhaps a comment. */
+static void run_line(struct report *r, char *line)
+{
+    struct sim_options options = r->options;
+    char *rest;
+    uint64_t seed = strtoull(line, &rest, 10);
+
+    for (char *word = strtok(rest, " \n"); word && setting(r, &word, 1); word = strtok(NULL, " \n"))
+        continue;
+    run_seed(r, seed);
+    r->options = options;
+}
+
 static int run_file(struct report *r, const char *path)
 {
     FILE *f = fopen(path, "r");
@@ -155,7 +185,7 @@ static int run_file(struct report *r, const char *path)
     }
     while (fgets(line, sizeof(line), f))
         if (line[0] >= '0' && line[0] <= '9' && !(r->first && r->n_failed))
-            run_seed(r, strtoull(line, NULL, 10));
+            run_line(r, line);
     fclose(f);
     return 0;
 }
@@ -177,6 +207,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_SCANS 60
 #define COVERS_STRONG 100
 #define COVERS_COPIES 30
+#define COVERS_PARTITIONS 60
 
 enum mode {
     MODE_PLAIN,
@@ -191,7 +222,7 @@ static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCAN
 
 static enum mode mode_of_cover(uint32_t cover)
 {
-    if (cover < COVER_EXPIRED || cover >= COVER_TRACE)
+    if (cover < COVER_EXPIRED || cover >= COVER_PINNED)
         return MODE_PLAIN;
     if (cover >= COVER_STRONG_WROTE)
         return cover >= COVER_COPY_ON_DISK ? MODE_COPIES : MODE_STRONG;
@@ -203,6 +234,21 @@ static enum mode mode_of(const struct report *r)
     if (r->options.strong)
         return r->options.copies ? MODE_COPIES : MODE_STRONG;
     return r->options.scans ? MODE_SCANS : r->options.expiry ? MODE_EXPIRY : MODE_PLAIN;
+}
+
+static bool is_of_partitions(uint32_t cover)
+{
+    return cover >= COVER_PINNED && cover < COVER_TRACE;
+}
+
+/* With --partitions, only its own lines count. */
+static int count_unseen(const struct report *r)
+{
+    int zeros = 0;
+
+    for (uint32_t i = COVER_PINNED; i < (r->options.scans ? COVER_TRACE : COVER_BOUND); i++)
+        zeros += r->stats.covers[i] == 0;
+    return r->n_seeds >= COVERS_PARTITIONS ? zeros : 0;
 }
 
 /* Prints the table; returns how many of its lines are zero. */
@@ -221,6 +267,7 @@ static int summary(const struct report *r)
         const char *text = i < COVER_TRACE ? cover_text[i] : trace_text[i - COVER_TRACE];
 
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
+            (is_of_partitions(i) && !r->options.partitions) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
         zeros += r->stats.covers[i] == 0 && mode_of_cover(i) == mode_of(r);
@@ -246,7 +293,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans | --strong | --copies]\n",
+          "           [--expiry] [--scans | --strong | --copies] [--partitions]\n",
           stderr);
     return 2;
 }
@@ -268,6 +315,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.strong = true;
     if (strcmp(argv[0], "--copies") == 0)
         return r->options.copies = r->options.strong = true;
+    if (strcmp(argv[0], "--partitions") == 0)
+        return r->options.partitions = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -337,7 +386,8 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
+    if (r.options.partitions ? count_unseen(&r) > 0
+                             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");
         return 1;
     }

@@ -100,9 +100,13 @@ void members_change(struct world *w, struct plan *plan, struct wire_member *memb
         }
     if (count_staying(plan) > w->replicas && sim_chance(w, 400)) {
         struct wire_member *m = &members[sim_below(w, plan->n_members)];
+        uint32_t weight = m->weight;
 
         m->weight = 0;
-        sim_trace(w, "%s is to leave", w->nodes[node_by_id(w, &m->id)].name);
+        if (!parts_have_room(w, members, plan->n_members))
+            m->weight = weight;
+        else
+            sim_trace(w, "%s is to leave", w->nodes[node_by_id(w, &m->id)].name);
     }
     shuffle(w, members, plan->n_members);
 }

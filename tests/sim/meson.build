@@ -1,6 +1,7 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'expiry.c',
   'fault.c', 'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
+  'edits.c', 'parts.c', 'parts_check.c', 'parts_orders.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
   'strong_terms.c', 'verdict.c', 'world.c')
@@ -66,8 +67,8 @@ test('sim registers repeats itself', env_exe, suite: 'sim', env: sim_env,
   timeout: sim_timeout, args: [registers_link[0], '--twice', '--seeds', '1001..1010'])
 
 # What changes the cluster: registers and rebalancers. See jobs.c.
-exe = executable('jobs', ['heap.c', 'jobs.c', 'jobs_check.c', 'jobs_levels.c',
-  'jobs_node.c', 'jobs_recover.c', 'seeds.c'],
+exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_check.c', 'jobs_levels.c',
+  'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
 test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

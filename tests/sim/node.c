@@ -29,6 +29,11 @@ uint64_t node_wall_ms(const struct world *w, const struct node *n)
     return WALL_BASE_MS + drifted_us(w, n) / 1000 + (uint64_t)n->skew_ms + w->misled_ms;
 }
 
+bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker, uint32_t partition)
+{
+    return ring_owner(rings_newest(w), partition, n->n_workers) == worker;
+}
+
 /* ---- effects ----------------------------------------------------------------------------- */
 
 static void reply(struct world *w, struct node *n, uint32_t worker, const struct effect *e)

@@ -42,7 +42,7 @@ static void commit(struct world *w, struct job_edit *e, uint32_t keeps)
 {
     const struct wire_ring *ring = ring_wire(e->ring);
     struct wire_member members[SIM_NODES_MAX];
-    bool kept[SIM_PARTITIONS];
+    bool kept[SIM_ROWS_MAX];
     struct plan plan = {.epoch = ring->epoch,
                         .members = members,
                         .n_members = ring->n_members,

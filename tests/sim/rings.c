@@ -17,7 +17,8 @@
 #include "tests/sim/sim.h"
 
 #include "server/core/placement/job.h"
-#include "server/core/value/buckets.h"
+#include "server/core/placement/partitions.h"
+#include "tests/sim/edits.h"
 
 #include <stdlib.h>
 
@@ -30,20 +31,29 @@ struct ring *rings_newest(const struct world *w)
     return w->rings[w->n_rings - 1];
 }
 
+bool rings_have_room(const struct world *w)
+{
+    return w->n_rings < RINGS_OF_FAULTS;
+}
+
 /* ---- the first ring ------------------------------------------------------------------------ */
 
 static void add_ring(struct world *w, const struct wire_ring *wire)
 {
-    if (w->n_rings == SIM_RINGS_MAX) {
-        sim_fail(w, "there is no room for more rings");
+    const char *fault = "it is not sound";
+
+    if (w->n_rings == SIM_RINGS_MAX || wire->n_partitions > SIM_ROWS_MAX) {
+        sim_fail(w, "there is no room for more rings, or rows");
         return;
     }
-    if (ring_new(wire, members_intern, w, &w->rings[w->n_rings]) < 0 ||
-        (w->n_rings > 0 && ring_next_fault(rings_newest(w), w->rings[w->n_rings]))) {
-        sim_fail(w, "a ring of the simulator's own making is refused");
+    if (ring_new(wire, members_intern, w, &w->rings[w->n_rings]) == 0)
+        fault = w->n_rings > 0 ? ring_next_fault(rings_newest(w), w->rings[w->n_rings]) : NULL;
+    if (fault) {
+        sim_fail(w, "a ring of the simulator's own making is refused: %s", fault);
         return;
     }
     w->n_rings++;
+    parts_decided(w);
 }
 
 static int compare_nodes(const void *a, const void *b)
@@ -112,12 +122,13 @@ void rings_init(struct world *w)
 /* One row of the ring that is edited. */
 struct row {
     uint32_t n_counted, n_ready, n_none, none; /* the first slot that is not there */
-    uint32_t held;                             /* a bit per node that has a slot */
+    uint32_t partition;
+    uint32_t held; /* a bit per node that has a slot */
 };
 
 static struct row row_of(const struct world *w, const struct job_edit *e, uint32_t partition)
 {
-    struct row row = {0};
+    struct row row = {.partition = partition};
 
     for (uint32_t s = e->next.n_slots; s-- > 0;) {
         size_t at = (size_t)partition * e->next.n_slots + s;
@@ -195,9 +206,11 @@ static void begin(struct world *w, struct job_edit *e, struct wire_step step)
               (unsigned long long)e->steps[e->next.n_steps - 1].incarnation);
 }
 
-/* Mostly where there is something to lose. */
+/* Mostly where there is something to lose. The rows of a band lie behind its shared partition. */
 static uint32_t some_partition(struct world *w)
 {
+    if (w->parts && sim_chance(w, 150))
+        return order_band(check_token(w, (uint32_t)sim_below(w, w->n_keys)));
     return sim_chance(w, 900) ? check_partition(w, (uint32_t)sim_below(w, w->n_keys))
                               : (uint32_t)sim_below(w, SIM_PARTITIONS);
 }
@@ -210,7 +223,8 @@ static int some_target(struct world *w, const struct job_edit *e, const struct r
     for (uint32_t i = 0; i < e->next.n_members; i++) {
         uint32_t m = (first + i) % (uint32_t)e->next.n_members;
 
-        if (e->next.members[m].weight > 0 && !(row->held >> members_node(w, e, m) & 1))
+        if (e->next.members[m].weight > 0 && !(row->held >> members_node(w, e, m) & 1) &&
+            edits_allow(&e->next, row->partition, &e->next.members[m]))
             return (int)m;
     }
     return -1;
@@ -228,7 +242,9 @@ static void begin_one(struct world *w, struct job_edit *e)
     if (step_of(e, step.partition) >= 0 || to < 0)
         return;
     step.member = (uint32_t)to;
-    if (row.n_none > 0 && sim_chance(w, 500)) {
+    if (row.n_none > 0 &&
+        e->next.n_slots - row.n_none < wire_ring_replicas(&e->next, step.partition) &&
+        sim_chance(w, 500)) {
         step.kind = STEP_GROW;
         step.slot = row.none;
     } else if (e->slot_state[at] != SLOT_READY) {
@@ -258,10 +274,17 @@ static void give_up(struct world *w, struct job_edit *e, size_t i)
         begin_step(w, e, i);
 }
 
+/* True if the tags allow the slot at this place of the table to be where it is. */
+static bool may_stay(const struct job_edit *e, size_t at)
+{
+    return edits_allow(&e->next, (uint32_t)(at / e->next.n_slots),
+                       &e->next.members[e->slot_member[at]]);
+}
+
 /* Slots that were to be replaced, until that was given up. */
 static void resume(struct world *w, struct job_edit *e)
 {
-    for (uint32_t at = 0; at < SIM_PARTITIONS * e->next.n_slots; at++) {
+    for (uint32_t at = 0; at < e->next.n_partitions * e->next.n_slots; at++) {
         struct wire_step step = {.kind = STEP_REPLACE,
                                  .partition = at / (uint32_t)e->next.n_slots,
                                  .slot = at % (uint32_t)e->next.n_slots,
@@ -270,27 +293,30 @@ static void resume(struct world *w, struct job_edit *e)
         if (e->slot_state[at] != SLOT_REPLACING || step_of(e, step.partition) >= 0 ||
             !sim_chance(w, w->healed ? 1000 : 200))
             continue;
-        if (sim_chance(w, 500)) {
+        if (sim_chance(w, 500) || !may_stay(e, at)) {
             struct row row = row_of(w, e, step.partition);
             int to = some_target(w, e, &row);
 
             step.member = to < 0 ? step.member : (uint32_t)to;
         }
-        begin(w, e, step);
+        if (edits_allow(&e->next, step.partition, &e->next.members[step.member]))
+            begin(w, e, step);
     }
 }
 
-/* What whoever is to leave still holds. */
+/* What whoever is to leave still holds, and what lies against the tags. */
 static void drain(struct world *w, struct job_edit *e)
 {
-    for (uint32_t at = 0; at < SIM_PARTITIONS * e->next.n_slots && e->n_left < BEGUN_MAX; at++) {
+    for (uint32_t at = 0; at < e->next.n_partitions * e->next.n_slots && e->n_left < BEGUN_MAX;
+         at++) {
         struct wire_step step = {.kind = STEP_MOVE,
                                  .partition = at / (uint32_t)e->next.n_slots,
                                  .slot = at % (uint32_t)e->next.n_slots};
         struct row row;
         int to;
 
-        if (e->slot_state[at] != SLOT_READY || e->next.members[e->slot_member[at]].weight > 0 ||
+        if (e->slot_state[at] != SLOT_READY ||
+            (e->next.members[e->slot_member[at]].weight > 0 && may_stay(e, at)) ||
             step_of(e, step.partition) >= 0)
             continue;
         row = row_of(w, e, step.partition);
@@ -314,6 +340,7 @@ static void finish(struct world *w, struct job_edit *e, size_t i)
                        members_node(w, e, step.member));
     strong_check_filled(w, members_node(w, e, step.member), &step);
     w->stats.covers[COVER_FINISHED]++;
+    w->stats.covers[COVER_ROW_FILLED] += step.partition >= SIM_PARTITIONS;
     job_finish(e, i);
 }
 
@@ -375,14 +402,14 @@ void rings_publish(struct world *w, uint64_t delay_us)
     }
 }
 
-static void open_edit(struct world *w, struct job_edit *e, struct arena *arena)
+void rings_open_edit(struct world *w, struct job_edit *e, struct arena *arena)
 {
-    arena_init(arena, 4u << 20);
+    arena_init(arena, JOB_ARENA_BUDGET);
     if (job_open(e, rings_newest(w), arena) < 0)
         abort();
 }
 
-static void close_edit(struct world *w, struct job_edit *e, struct arena *arena)
+void rings_close_edit(struct world *w, struct job_edit *e, struct arena *arena)
 {
     if (e->is_edited && !w->failed) {
         add_ring(w, job_close(e));
@@ -399,11 +426,14 @@ void rings_change_bucket(struct world *w, const struct wire_bucket_request *orde
     struct arena arena;
     uint32_t id;
 
-    open_edit(w, &e, &arena);
-    if (buckets_change(&e.next, order, &arena, &id) < 0)
+    rings_open_edit(w, &e, &arena);
+    struct wire_ring next = e.next;
+
+    if (partitions_change_bucket(&(struct partitions_edit){.ring = &next, .arena = &arena}, order,
+                                 &id) < 0 ||
+        job_reopen(&e, &next) < 0)
         abort();
-    e.is_edited = true;
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
 }
 
 void rings_fence(struct world *w)
@@ -411,13 +441,13 @@ void rings_fence(struct world *w)
     struct job_edit e;
     struct arena arena;
 
-    if (w->n_rings >= RINGS_OF_FAULTS)
+    if (!rings_have_room(w))
         return;
-    open_edit(w, &e, &arena);
-    for (uint32_t p = 0; p < SIM_PARTITIONS; p++)
+    rings_open_edit(w, &e, &arena);
+    for (uint32_t p = 0; p < e.next.n_partitions; p++)
         e.fence[p] += (uint32_t)sim_below(w, 2);
     e.is_edited = true;
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
 }
 
 /* Slots may be sealed for a while, or nobody says so. */
@@ -442,7 +472,7 @@ static void begin_more(struct world *w, struct job_edit *e)
     resume(w, e);
     if (w->healed || sim_chance(w, 500))
         drain(w, e);
-    if (!w->healed && !w->lurks && w->n_rings < RINGS_OF_FAULTS && e->n_left < most)
+    if (!w->healed && !w->lurks && rings_have_room(w) && e->n_left < most)
         for (uint64_t n = sim_below(w, 4); n > 0; n--)
             begin_one(w, e);
 }
@@ -452,14 +482,14 @@ void rings_act(struct world *w)
     struct job_edit e;
     struct arena arena;
 
-    open_edit(w, &e, &arena);
+    rings_open_edit(w, &e, &arena);
     orders_act(w, &e);
     settle(w, &e);
     if (orders_state(&e) == JOB_RUNNING)
         begin_more(w, &e);
     members_drop(w, &e);
     orders_end(w, &e);
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
     permit(w);
     sim_push(w, w->now_us + 10 * MS + sim_delay(w, SECOND), (struct item){.type = ITEM_DRIVE});
 }
@@ -467,9 +497,9 @@ void rings_act(struct world *w)
 uint32_t rings_unfinished(const struct world *w)
 {
     const struct wire_ring *ring = ring_wire(rings_newest(w));
-    uint32_t n = (uint32_t)ring->n_steps + members_are_leaving(w);
+    uint32_t n = (uint32_t)ring->n_steps + members_are_leaving(w) + parts_unfinished(w);
 
-    for (uint32_t at = 0; at < SIM_PARTITIONS * ring->n_slots; at++)
+    for (uint32_t at = 0; at < ring->n_partitions * ring->n_slots; at++)
         n += n == 0 && ring->slot_state[at] == SLOT_REPLACING;
     return n;
 }
@@ -482,11 +512,11 @@ void rings_give_up(struct world *w, uint32_t partition)
     struct arena arena;
     int i;
 
-    open_edit(w, &e, &arena);
+    rings_open_edit(w, &e, &arena);
     i = step_of(&e, partition);
-    if (i >= 0 && e.steps[i].incarnation != 0 && w->n_rings < RINGS_OF_FAULTS)
+    if (i >= 0 && e.steps[i].incarnation != 0 && rings_have_room(w))
         give_up(w, &e, (size_t)i);
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
 }
 
 void rings_cancel(struct world *w)
@@ -494,10 +524,10 @@ void rings_cancel(struct world *w)
     struct job_edit e;
     struct arena arena;
 
-    open_edit(w, &e, &arena);
-    if (w->n_rings < RINGS_OF_FAULTS)
+    rings_open_edit(w, &e, &arena);
+    if (rings_have_room(w))
         orders_cancel(w, &e);
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
 }
 
 /* The slot of the partition that the node holds; n_slots: none. */
@@ -523,9 +553,9 @@ int rings_move_away(struct world *w, uint32_t partition, uint32_t node)
     struct row row;
     int to = -1;
 
-    if (w->n_rings >= RINGS_OF_FAULTS)
+    if (!rings_have_room(w))
         return -1;
-    open_edit(w, &e, &arena);
+    rings_open_edit(w, &e, &arena);
     orders_press(w, &e);
     row = row_of(w, &e, partition);
     step.slot = slot_of(w, &e, partition, node);
@@ -536,7 +566,7 @@ int rings_move_away(struct world *w, uint32_t partition, uint32_t node)
         to = (int)members_node(w, &e, step.member);
         begin(w, &e, step);
     }
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
     return to;
 }
 
@@ -549,6 +579,8 @@ static bool may_lose(const struct world *w, const struct job_edit *e, uint32_t n
         struct row row = row_of(w, e, p);
         int step = step_of(e, p);
 
+        if (strong_has(w, key) && parts_is_closed(w, key))
+            return false; /* it may be the last to know the stamps of the dropped row */
         if (!(row.held >> node & 1) ||
             (step >= 0 && members_node(w, e, e->steps[step].member) == node))
             continue; /* or it had not got to count yet */
@@ -571,9 +603,10 @@ static void replace_lost(struct world *w, struct job_edit *e, uint32_t partition
     step.slot = slot_of(w, e, partition, node);
     if (step.slot == e->next.n_slots)
         return;
-    step.member = to >= 0 && sim_chance(w, 700)
-                      ? (uint32_t)to
-                      : e->slot_member[(size_t)partition * e->next.n_slots + step.slot];
+    size_t at = (size_t)partition * e->next.n_slots + step.slot;
+
+    step.member =
+        to >= 0 && (sim_chance(w, 700) || !may_stay(e, at)) ? (uint32_t)to : e->slot_member[at];
     begin(w, e, step);
 }
 
@@ -583,9 +616,9 @@ bool rings_lose_disk(struct world *w, struct node *n)
     struct arena arena;
     bool lost;
 
-    if (w->n_rings >= RINGS_OF_FAULTS || !members_has(w, w->n_rings - 1, n))
+    if (!rings_have_room(w) || !members_has(w, w->n_rings - 1, n))
         return false;
-    open_edit(w, &e, &arena);
+    rings_open_edit(w, &e, &arena);
     orders_press(w, &e);
     lost = may_lose(w, &e, n->index);
     for (uint32_t key = 0; lost && key < w->n_keys; key++) {
@@ -598,7 +631,7 @@ bool rings_lose_disk(struct world *w, struct node *n)
     }
     if (lost)
         disk_lose(w, n);
-    close_edit(w, &e, &arena);
+    rings_close_edit(w, &e, &arena);
     if (lost)
         n->ring = w->n_rings - 1;
     return lost;

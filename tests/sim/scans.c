@@ -7,6 +7,9 @@
  * cursor, or after a record in the middle of its last page, as from a token. Scanners are slow at
  * times, so that slots move and purge floors pass between their requests. They rest while the other
  * clients do.
+ *
+ * With --partitions a scan across keys is a select, whose cursor leads through all rows of the
+ * bucket. For the stamp of a range delete it probes each of them.
  */
 #include "tests/sim/scans.h"
 
@@ -40,7 +43,10 @@ void scans_init(struct world *w)
     w->scans = calloc(1, sizeof(*w->scans));
     if (!w->scans)
         abort();
-    scans_draw_keys(w);
+    if (w->parts)
+        scans_draw_own_keys(w);
+    else
+        scans_draw_keys(w);
     w->scans->wants_values = sim_chance(w, 700);
     w->scans->deleting = sim_chance(w, 500) ? 30 : 200;
     for (uint32_t i = 0; i < SCANS_SCANNERS; i++)
@@ -54,6 +60,17 @@ void scans_free(struct world *w)
     free(w->scans);
 }
 
+void scans_forget(struct world *w, uint32_t key)
+{
+    struct scans_past *past = w->scans ? &w->scans->pasts[key] : NULL;
+
+    if (!past)
+        return;
+    *past = (struct scans_past){.writes = past->writes, .cap_writes = past->cap_writes};
+    for (struct scanner *s = w->scans->scanners; s < w->scans->scanners + SCANS_SCANNERS; s++)
+        s->acked[key] = s->acked_quorum[key] = (struct version){0};
+}
+
 /* ---- queries ----------------------------------------------------------------------------- */
 
 static struct range draw_range(struct world *w, uint32_t key)
@@ -61,10 +78,10 @@ static struct range draw_range(struct world *w, uint32_t key)
     struct slice name = scans_key(w, key).partition;
     struct range range = {0};
 
-    if (sim_chance(w, 600)) {
+    if (sim_chance(w, w->parts ? 250 : 600)) {
         range.key = name;
         range.reverse = sim_chance(w, 500);
-    } else if (sim_chance(w, 600)) {
+    } else if (sim_chance(w, w->parts ? 250 : 600)) {
         range.prefix = slice_of(name.data, 1 + sim_delay(w, 2 * name.len) % name.len);
     }
     if (sim_chance(w, 350))
@@ -72,6 +89,32 @@ static struct range draw_range(struct world *w, uint32_t key)
     if (sim_chance(w, 350))
         range.to = scans_draw_sort(w);
     return range;
+}
+
+/* An order key at which a row may begin. */
+static struct slice draw_order_key(struct world *w, uint32_t bucket)
+{
+    struct slice bound = scans_draw_bound(w);
+
+    if (bucket_scheme(bucket) == SCHEME_RANGE && memchr(bound.data, 0, bound.len))
+        return (struct slice){0};
+    return bound;
+}
+
+static void draw_selection(struct world *w, struct scanner *s)
+{
+    uint32_t bucket = scans_key(w, s->key).bucket;
+
+    s->selects = true;
+    s->page.range.reverse = bucket_scheme(bucket) == SCHEME_RANGE && sim_chance(w, 500);
+    if (sim_chance(w, 350))
+        s->selection.key_start = scans_draw_bound(w);
+    if (sim_chance(w, 350))
+        s->selection.key_end = scans_draw_bound(w);
+    if (bucket_is_own(bucket) && sim_chance(w, 100))
+        s->selection.low = draw_order_key(w, bucket);
+    if (bucket_is_own(bucket) && sim_chance(w, 100))
+        s->selection.high = draw_order_key(w, bucket);
 }
 
 static enum wire_gives draw_gives(struct world *w)
@@ -101,13 +144,18 @@ static void begin_query(struct world *w, struct scanner *s)
                           .key = (uint32_t)sim_below(w, w->n_keys),
                           .level = client_draw_level(w),
                           .place = SCANS_START};
-    s->page.partition = scans_partition(w, s->key);
-    s->page.n_partitions = SIM_PARTITIONS;
+    if (!bucket_is_own(scans_key(w, s->key).bucket)) {
+        s->page.partition = scans_partition(w, s->key);
+        s->page.n_partitions = SIM_PARTITIONS;
+    }
     s->page.gives = deletes ? GIVES_KEYS : draw_gives(w);
-    s->page.is_range = s->page.gives != GIVES_VALUES || sim_chance(w, 850);
+    s->page.is_range = s->page.gives != GIVES_VALUES || w->parts || sim_chance(w, 850);
     if (!s->page.is_range)
         return;
     s->page.range = draw_range(w, s->key);
+    if (w->parts && s->page.range.key.len == 0)
+        draw_selection(w, s);
+    s->selection.probes = deletes && s->selects && s->page.n_partitions == 0;
     s->page.every_replica = deletes || (s->page.gives != GIVES_VALUES && sim_chance(w, 250));
     if (deletes)
         scans_delete_begin(w, s);
@@ -132,6 +180,7 @@ void scans_fill_request(const struct world *w, const struct call *c, struct wire
 
     req->key.bucket = scans_key(w, s->key).bucket;
     req->u.scan = s->page;
+    req->u.scan.select = s->selects ? &s->selection : NULL;
     if (s->page.range.key.len > 0)
         req->u.scan.partition = req->u.scan.n_partitions = 0;
     if (s->stage != SCANNER_STAMP)
@@ -179,6 +228,8 @@ static void send_next(struct world *w, struct scanner *s)
         call.key = (uint32_t)__builtin_ctzll(s->doomed ? s->doomed : s->poisoned);
         call.stamp = s->doomed ? s->stamp : 0;
     }
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        s->eras[key] = parts_era(w, key);
     client_draw_deadline(w, &call);
     s->call = w->history.n_calls;
     client_call(w, SIM_CLIENT_SCANS, call);
@@ -201,6 +252,25 @@ void scans_act(struct world *w, uint32_t index)
 
 /* ---- answers ----------------------------------------------------------------------------- */
 
+static void take_cursor(struct scanner *s, struct slice cursor)
+{
+    s->page.cursor = slice_of(s->cursor, cursor.len);
+    slice_put(s->cursor, cursor);
+}
+
+static void take_time(struct world *w, struct scanner *s, const struct wire_response *res)
+{
+    s->probed = res->now > s->probed ? res->now : s->probed;
+    s->has_unheard |= res->u.scan.unheard.len > 0;
+    if (s->selection.probes)
+        take_cursor(s, res->u.scan.cursor);
+    if (s->page.cursor.len > 0)
+        return;
+    scans_delete_stamp(w, s);
+    s->selection.probes = false;
+    s->stage = SCANNER_PAGES;
+}
+
 static void take_page(struct world *w, struct scanner *s, const struct wire_response *res)
 {
     const struct wire_scan_result *page = &res->u.scan;
@@ -211,9 +281,7 @@ static void take_page(struct world *w, struct scanner *s, const struct wire_resp
     s->n_pages++;
     s->is_at_end = page->cursor.len == 0;
     s->page.after_key = s->page.after_sort = (struct slice){0};
-    s->page.cursor = slice_of(s->cursor, page->cursor.len);
-    if (!s->is_at_end)
-        memcpy(s->cursor, page->cursor.data, page->cursor.len);
+    take_cursor(s, page->cursor);
     if (s->stamp) {
         scans_delete_page(w, s, res);
     } else if (s->page.is_range && page->n_records > 0 && sim_chance(w, 150)) {
@@ -240,14 +308,16 @@ void scans_answer(struct world *w, uint64_t id, const struct wire_response *res)
 
     if (!s)
         return;
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        if (scans_is_void(w, s, key)) /* a range delete may miss it */
+            s->acked[key] = s->acked_quorum[key] = (struct version){0};
     if (!res || res->error.code) {
         s->n_failures += expiry_is_dropped(w, s->key) ? FAILURES_MAX : 1;
     } else if (c->op == OP_DELETE) {
         s->doomed &= ~(1ull << c->key);
         s->poisoned &= ~(1ull << c->key);
     } else if (s->stage == SCANNER_STAMP) {
-        scans_delete_stamp(w, s, res);
-        s->stage = SCANNER_PAGES;
+        take_time(w, s, res);
     } else {
         take_page(w, s, res);
     }

@@ -18,8 +18,9 @@
 #define SCANS_START (-1)
 
 struct scans_key {
-    uint32_t bucket, partition;
-    uint64_t token;
+    uint32_t bucket;
+    uint32_t partition;             /* on the shared ring */
+    uint64_t token;                 /* the same; else it only stands for the partition key */
     uint8_t name[SCANS_NAME_BYTES]; /* the partition key */
     size_t name_len;
     struct slice sort;
@@ -48,6 +49,8 @@ struct scanner {
     uint32_t key; /* some key of the bucket and partition that it reads */
     enum wire_level level;
     struct wire_scan_request page; /* the request for the next page; its range lasts */
+    bool selects;                  /* it is a select, of these keys: */
+    struct wire_selection selection;
     uint8_t cursor[STORE_CURSOR_BYTES_MAX];
     int place; /* of the last key that it has passed: see scans_place */
     bool is_at_end;
@@ -56,11 +59,13 @@ struct scanner {
 
     /* of the page under way, by key */
     struct version floors[SIM_KEYS_MAX]; /* history.floor when it was asked for */
+    uint32_t eras[SIM_KEYS_MAX];         /* the same of parts_era */
     struct version lowest[SIM_KEYS_MAX]; /* lowest live value that a heard slot held throughout */
     bool is_everywhere[SIM_KEYS_MAX];    /* each slot held a live value throughout */
 
     /* of a range delete */
     uint64_t stamp;
+    uint64_t probed; /* the highest time that a partition has told so far */
     bool has_unheard;
     uint64_t judged_ms;                        /* latest time by which its pages judged expiry */
     struct version acked[SIM_KEYS_MAX];        /* as in scans_past, when it began */
@@ -77,16 +82,20 @@ struct scans {
     bool wants_values; /* false: no scan of this run does, so no page of a slot may have one */
     uint32_t deleting; /* per mille of the queries that are range deletes */
     bool is_settled;   /* all slots hold the same, and nothing is written any more */
-    uint64_t refusing[SIM_PARTITIONS]; /* highest purge floor that has refused a write */
+    uint64_t refusing[SIM_ROWS_MAX]; /* highest purge floor that has refused a write */
 };
 
 /* ---- scans_keys.c ---- */
 
 void scans_draw_keys(struct world *w);
+/* Instead, with --partitions. */
+void scans_draw_own_keys(struct world *w);
 /* One of the sort keys that records may have; often one that the key at hand lacks. */
 struct slice scans_draw_sort(struct world *w);
-/* True if the key has the partition key that the scanner reads, or lies in its partition. Its
- * bucket is that of the scanner in both cases. */
+/* Bytes near the partition keys, at which a select may begin or end. */
+struct slice scans_draw_bound(struct world *w);
+/* True if the key has the partition key that the scanner reads, or lies in its partition, or is of
+ * a bucket with its own. Its bucket is that of the scanner in all cases. */
 bool scans_is_near(const struct world *w, const struct scanner *s, uint32_t key);
 /* True if the key lies in the scanner's range. */
 bool scans_wants(const struct world *w, const struct scanner *s, uint32_t key);
@@ -94,7 +103,13 @@ bool scans_wants(const struct world *w, const struct scanner *s, uint32_t key);
  * a place into its key. */
 int scans_place(const struct world *w, const struct scanner *s, int key);
 
+/* The place of the last key that a scan has passed when it goes on at this order key. */
+int scans_place_of_bound(const struct world *w, const struct scanner *s, struct slice bound);
+
 /* ---- scans_check.c ---- */
+
+/* True if the scanner's last call is void for the key. */
+bool scans_is_void(const struct world *w, const struct scanner *s, uint32_t key);
 
 /* Checks a page. Returns the place of its cursor, or world.n_keys if it has none. */
 int scans_check_page(struct world *w, const struct scanner *s, const struct wire_scan_result *page);
@@ -103,7 +118,7 @@ int scans_check_page(struct world *w, const struct scanner *s, const struct wire
 
 /* A range delete begins; has its stamp; has a page; is complete. */
 void scans_delete_begin(struct world *w, struct scanner *s);
-void scans_delete_stamp(struct world *w, struct scanner *s, const struct wire_response *res);
+void scans_delete_stamp(struct world *w, struct scanner *s);
 void scans_delete_page(struct world *w, struct scanner *s, const struct wire_response *res);
 void scans_delete_end(struct world *w, const struct scanner *s);
 /* A worker sends a message. If it opens a floor, late deletes follow. */

@@ -4,7 +4,8 @@
  * scan adjoin, so what holds of each holds of the whole scan. `floor` is as in check.c, taken when
  * the page was asked for.
  *
- *   moves on   the cursor lies beyond the place where the scan stood
+ *   moves on   the cursor lies beyond the place where the scan stood. One at the bound of a row
+ *              may pass no key, but a scan has no more pages than there are keys and rows
  *   ordered    records come in strict order, lie in what the page covers, and lie in the range
  *   bounded    a page keeps its limits on records and bytes
  *   real       a record is a value that was written to its key under that version
@@ -20,11 +21,18 @@
  */
 #include "tests/sim/scans.h"
 
+#include "proto/cursor.h"
+
 #include <stdlib.h>
 
 static bool older(struct version a, struct version b)
 {
     return version_compare(a, b) < 0;
+}
+
+bool scans_is_void(const struct world *w, const struct scanner *s, uint32_t key)
+{
+    return parts_is_void(w, key, s->eras[key], w->history.calls[s->call].node);
 }
 
 /* ---- what was written -------------------------------------------------------------------- */
@@ -96,13 +104,15 @@ static bool is_named(struct slice names, const struct node *n)
 static void look_at_slots(struct world *w, struct scanner *s, const struct worker *worker,
                           struct slice unheard)
 {
-    struct ring_entry e;
-
-    ring_lookup(worker_ring(worker), s->page.partition, &e);
     for (uint32_t key = 0; key < w->n_keys; key++) {
+        struct ring_entry e;
+
         s->lowest[key] = (struct version){0};
-        s->is_everywhere[key] = scans_is_near(w, s, key);
-        for (uint32_t i = 0; i < e.n_slots && scans_is_near(w, s, key); i++) {
+        s->is_everywhere[key] = scans_is_near(w, s, key) && !scans_is_void(w, s, key);
+        if (!s->is_everywhere[key])
+            continue;
+        ring_lookup(worker_ring(worker), scans_partition(w, key), &e);
+        for (uint32_t i = 0; i < e.n_slots; i++) {
             const struct node *n;
             struct version v;
 
@@ -146,6 +156,8 @@ static struct leeway leeway_of(const struct world *w, const struct scanner *s, u
     struct version top = is_exact ? floor : (struct version){UINT64_MAX, UINT64_MAX};
     struct leeway l = {.least = floor, .most = top, .may_omit = version_is_none(floor)};
 
+    if (scans_is_void(w, s, key))
+        return (struct leeway){.may_show = !w->demanding, .may_omit = true};
     if (s->page.every_replica && !is_exact) {
         l.least = (struct version){0};
         l.most = version_is_none(s->lowest[key]) ? top : s->lowest[key];
@@ -170,6 +182,12 @@ static void check_record(struct world *w, const struct scanner *s, uint32_t key,
     struct leeway l = leeway_of(w, s, key);
     unsigned long long id = s->call;
 
+    if (scans_is_void(w, s, key) && !l.may_show)
+        sim_fail(w, "call %llu shows key %u, which is dropped", id, key);
+    else if (scans_is_void(w, s, key) && s->page.gives == GIVES_VALUES)
+        parts_check_shown(w, s->call, key, s->eras[key], state->value);
+    if (scans_is_void(w, s, key))
+        return;
     if (!x || x->deleted || x->expires_ms != state->expires_ms ||
         (s->page.gives == GIVES_VALUES && check_call_of_value(state->value) != x->value))
         sim_fail(w, "call %llu shows what was not written to key %u", id, key);
@@ -185,15 +203,30 @@ static void check_record(struct world *w, const struct scanner *s, uint32_t key,
 
 /* ---- a page ------------------------------------------------------------------------------ */
 
+static int place_of_bound(struct world *w, const struct scanner *s, struct slice bound)
+{
+    int place = scans_place_of_bound(w, s, bound);
+
+    w->stats.covers[s->page.range.reverse ? COVER_BOUND_REVERSE : COVER_BOUND]++;
+    if (s->n_pages > SIM_KEYS_MAX + SIM_ROWS_MAX)
+        sim_fail(w, "call %llu does not move the cursor on", (unsigned long long)s->call);
+    return place > s->place ? place : s->place;
+}
+
 static int place_of_cursor(struct world *w, const struct scanner *s, struct slice cursor)
 {
+    struct cursor c = {0};
     uint64_t token;
-    struct key k;
-    int key;
+    int key = -1;
 
     if (cursor.len == 0)
         return (int)w->n_keys;
-    key = store_cursor_decode(cursor, &token, &k) < 0 ? -1 : scans_key_index(w, &k);
+    if (bucket_is_own(scans_key(w, s->key).bucket)
+            ? cursor_read(cursor, &c)
+            : store_cursor_decode(cursor, &token, &c.key) >= 0)
+        key = scans_key_index(w, &c.key);
+    if (c.kind == CURSOR_BOUND)
+        return place_of_bound(w, s, c.key.partition);
     if (key < 0)
         sim_fail(w, "the cursor of call %llu names no record", (unsigned long long)s->call);
     else if (scans_place(w, s, key) <= s->place)

@@ -67,12 +67,11 @@ static bool may_be_ahead(const struct world *w, const struct written *value)
     return w->enabled[FAULT_BAD_CLOCK] || w->stats.covers[COVER_MISLED];
 }
 
-void scans_delete_stamp(struct world *w, struct scanner *s, const struct wire_response *res)
+void scans_delete_stamp(struct world *w, struct scanner *s)
 {
     const struct version *acked = w->stats.covers[COVER_REPLACE] ? s->acked_quorum : s->acked;
 
-    s->stamp = res->now - 1;
-    s->has_unheard = res->u.scan.unheard.len > 0;
+    s->stamp = s->probed - 1;
     sim_trace(w, "  a range delete has the stamp %llx", (unsigned long long)s->stamp);
     for (uint32_t key = 0; key < w->n_keys && !s->has_unheard; key++)
         if (scans_wants(w, s, key) && acked[key].hlc > s->stamp &&

@@ -10,6 +10,7 @@
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
  *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
  *   copies   a disk goes back to an earlier state
+ *   parts    buckets with partitions of their own (parts.h)
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -35,17 +36,21 @@
 #define SIM_KEYS_MAX 48u
 #define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
 #define SIM_PAGE_MAX 16u      /* records in one read of a store */
-/* The buckets beside the default one, in runs with expiry, scans or strong keys. */
+/* The buckets beside the default one, in runs with expiry, scans or strong keys. With
+ * --partitions these numbers stand for ids: parts_bucket. */
 #define SIM_BUCKET_DOOMED 2u
 #define SIM_BUCKET_SESSIONS 3u
 #define SIM_BUCKET_STRONG 4u
-#define SIM_PARTITIONS 64u
+#define SIM_BUCKET_PLAIN 5u /* only with --partitions */
+#define SIM_PARTITIONS 64u  /* of the shared ring */
+#define SIM_ROWS_MAX 128u   /* those, and the partitions of buckets */
 #define SIM_VALUE_MAX 600u
 #define SIM_NEVER UINT64_MAX
 /* The cluster's clocks start here; the year does not matter. */
 #define WALL_BASE_MS 1700000000000ull
 /* --clock-trust in runs with expiry. */
 #define SIM_TRUST_MS 2000u
+#define SIM_SESSION_TTL_MS 900u
 #define FILL_TURNS_MAX 48u
 #define SIM_RINGS_MAX 512u
 
@@ -163,6 +168,20 @@ enum cover {
     COVER_COPY_EARLIER,
     COVER_COPY_MEMORY,
     COVER_COPY_UNSEEN,
+    COVER_PINNED, /* from here on only in runs with --partitions */
+    COVER_TAGGED,
+    COVER_ORDER_REFUSED,
+    COVER_KEY_DROPPED,
+    COVER_KEY_OPENED,
+    COVER_ROW_FILLED,
+    COVER_ROW_WIPED,
+    COVER_ROW_PURGED,
+    COVER_ROW_TIDY,
+    COVER_PIN_KEPT,
+    COVER_VOID,
+    COVER_CLOSED,
+    COVER_BOUND, /* these two only with scans */
+    COVER_BOUND_REVERSE,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -200,25 +219,27 @@ enum item_type {
     ITEM_POSITION, /* a = count, b = link id << 8 | sending node */
     ITEM_STOPPED,  /* look whether it has become idle */
     /* of the rest of the world */
-    ITEM_START,   /* node */
-    ITEM_CONNECT, /* node -> a */
-    ITEM_TIMEOUT, /* link node -> a with id b: break if still blocked or paused */
-    ITEM_ANSWER,  /* a = call; bytes */
-    ITEM_CLOSED,  /* a = call: its connection broke */
-    ITEM_LATE,    /* a = call: must have been answered */
-    ITEM_CLIENT,  /* a = client */
-    ITEM_PUBLISH, /* node learns of ring a */
-    ITEM_DRIVE,   /* steps begin and end */
-    ITEM_HEARD,   /* the driver hears: a = incarnation, b = enum wire_fill_phase */
-    ITEM_AMBUSH,  /* see ambush.c */
-    ITEM_MISLEAD, /* all clocks are off by a milliseconds */
-    ITEM_DROP,    /* a bucket is dropped */
-    ITEM_FAULT,   /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
-    ITEM_SCANNER, /* a = scanner */
-    ITEM_OVERDUE, /* a = key */
-    ITEM_TASK,    /* clients of strong keys begin tasks */
-    ITEM_ATTEMPT, /* a = task */
-    ITEM_STRIKE   /* node: see strong_ambush.c */
+    ITEM_START,    /* node */
+    ITEM_CONNECT,  /* node -> a */
+    ITEM_TIMEOUT,  /* link node -> a with id b: break if still blocked or paused */
+    ITEM_ANSWER,   /* a = call; bytes */
+    ITEM_CLOSED,   /* a = call: its connection broke */
+    ITEM_LATE,     /* a = call: must have been answered */
+    ITEM_CLIENT,   /* a = client */
+    ITEM_PUBLISH,  /* node learns of ring a */
+    ITEM_DRIVE,    /* steps begin and end */
+    ITEM_HEARD,    /* the driver hears: a = incarnation, b = enum wire_fill_phase */
+    ITEM_AMBUSH,   /* see ambush.c */
+    ITEM_MISLEAD,  /* all clocks are off by a milliseconds */
+    ITEM_DROP,     /* a bucket is dropped */
+    ITEM_FAULT,    /* a = enum fault, b = 0 begin, 1 end; node: which, at the end */
+    ITEM_SCANNER,  /* a = scanner */
+    ITEM_OVERDUE,  /* a = key */
+    ITEM_TASK,     /* clients of strong keys begin tasks */
+    ITEM_ATTEMPT,  /* a = task */
+    ITEM_STRIKE,   /* node: see strong_ambush.c */
+    ITEM_OPERATOR, /* gives an order for partitions */
+    ITEM_REACH     /* members are asked whether they have the ring that rows wait for */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -229,10 +250,9 @@ struct shadow {
     struct version current[SIM_KEYS_MAX], durable[SIM_KEYS_MAX];
     struct shadow_op {
         uint64_t lsn;
-        uint32_t key; /* SIM_KEYS_MAX: of a partition, all are wiped */
-        uint32_t partition;
-        struct version version;
-    } * ops; /* not durable yet, in LSN order */
+        uint64_t keys;          /* a bit for each */
+        struct version version; /* none: they are wiped */
+    } * ops;                    /* not durable yet, in LSN order */
     size_t n_ops, cap_ops;
 };
 
@@ -245,9 +265,9 @@ struct disk {
         struct version version;
         uint64_t healed_us;
     } lost[SIM_KEYS_MAX];
-    uint64_t purged[SIM_PARTITIONS]; /* floor up to which tombstones may be gone */
-    uint64_t sync_us, read_us;       /* extra delay at most */
-    uint64_t refuses_us;             /* it takes nothing until then */
+    uint64_t purged[SIM_KEYS_MAX]; /* floor up to which tombstones may be gone */
+    uint64_t sync_us, read_us;     /* extra delay at most */
+    uint64_t refuses_us;           /* it takes nothing until then */
 };
 
 struct node {
@@ -279,7 +299,7 @@ struct node {
     struct stage { /* of the slots that it fills, as last seen */
         uint64_t incarnation;
         uint8_t stage;
-    } stages[SIM_PARTITIONS];
+    } stages[SIM_ROWS_MAX];
     struct disk disk;
 };
 
@@ -319,6 +339,9 @@ struct call {
     uint32_t n_stored;     /* stores that took its value */
     uint32_t partition;    /* scan */
     uint32_t span;         /* put: its place in linear.spans, once it was seen */
+    uint32_t era;          /* of its key when it started: see parts.h */
+    uint32_t stored_era;   /* put: the even era of the area that it is stored in */
+    bool is_stored;        /* put: some store was asked to keep it */
     bool whole;            /* scan: one page for the partition */
     bool must_succeed;
 };
@@ -396,12 +419,13 @@ struct sim_options {
     uint64_t seed;
     uint32_t n_nodes; /* 0 = drawn */
     bool trace;
-    bool purge;  /* tombstones go in every run, not only in some */
-    bool moves;  /* the same of slots that change hands */
-    bool expiry; /* records expire, buckets are dropped, and clocks are judged */
-    bool scans;  /* keys have sort keys, and ranges of them are read and deleted */
-    bool strong; /* some keys lie in a strong bucket */
-    bool copies; /* the same, and a node's disk goes back to an earlier state */
+    bool purge;      /* tombstones go in every run, not only in some */
+    bool moves;      /* the same of slots that change hands */
+    bool expiry;     /* records expire, buckets are dropped, and clocks are judged */
+    bool scans;      /* keys have sort keys, and ranges of them are read and deleted */
+    bool strong;     /* some keys lie in a strong bucket */
+    bool copies;     /* the same, and a node's disk goes back to an earlier state */
+    bool partitions; /* most keys lie in buckets with partitions of their own */
 };
 
 struct world {
@@ -424,12 +448,13 @@ struct world {
     uint32_t n_rings;
     bool moves;      /* slots change hands */
     bool was_silent; /* a node, for longer than a sealed slot is waited for */
-    struct heard heard[SIM_PARTITIONS];
-    struct tenure tenures[SIM_PARTITIONS][LIMIT_SLOTS_MAX];
+    struct heard heard[SIM_ROWS_MAX];
+    struct tenure tenures[SIM_ROWS_MAX][LIMIT_SLOTS_MAX];
     struct client clients[SIM_CLIENT_STRONG + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
     struct copies *copies;     /* the same */
+    struct parts *parts;       /* the same */
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
     bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
@@ -478,6 +503,9 @@ uint64_t node_wall_ms(const struct world *w, const struct node *n);
 /* Control tells a worker something, in order. */
 void node_tell(struct world *w, struct node *n, uint32_t worker, uint64_t delay_us,
                struct item item);
+/* False for a worker that only passes on what the partition's owner has said. */
+bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker,
+                   uint32_t partition);
 void node_publish(struct world *w, struct node *n, uint32_t ring);
 
 void disk_init(struct world *w, struct node *n);
@@ -498,6 +526,11 @@ bool disk_rot(struct world *w, struct node *n, uint32_t key);
 /* The header of the key's record in a READY slot of the node. STATE_NONE: no slot, no record, or a
  * damaged one. */
 struct state disk_stored(const struct world *w, const struct node *n, uint32_t key);
+/* The store's get of the key's record under this token, without its value. */
+int disk_get(const struct world *w, const struct node *n, uint32_t key, uint64_t token,
+             struct state *ret);
+/* The key has a new area, of which the disk has nothing. */
+void disk_forget(struct node *n, uint32_t key);
 void disk_item(struct world *w, struct node *n, struct item *item);
 void read_free(struct read *r);
 void item_free(struct item *item);
@@ -532,6 +565,11 @@ int client_key_index(const struct world *w, const struct key *key);
 
 /* The keys' partitions. */
 uint32_t check_partition(const struct world *w, uint32_t key);
+uint64_t check_token(const struct world *w, uint32_t key);
+/* True if the key's bucket or its partition is dropped. */
+bool check_is_dropped(const struct world *w, uint32_t key);
+/* The key has a new area, in which nothing was written. */
+void check_forget(struct world *w, uint32_t key);
 void check_started(struct world *w, struct call *c);
 void check_stored(struct world *w, uint32_t node, const struct store_op *op, bool kept);
 /* A node says something to another: its clock, its stamps. */
@@ -620,6 +658,7 @@ uint64_t scans_draw_stamp(struct world *w, uint32_t key);
 void scans_choose(struct world *w);
 void scans_init(struct world *w);
 void scans_free(struct world *w);
+void scans_forget(struct world *w, uint32_t key);
 void scans_note_written(struct world *w, const struct written *x);
 void scans_note_stored(struct world *w, uint32_t node, uint32_t key, const struct store_op *op,
                        bool kept);
@@ -638,6 +677,7 @@ void scans_settle(struct world *w);
 /* Only for runs with strong keys. */
 struct key strong_key(const struct world *w, uint32_t key);
 int strong_key_index(const struct world *w, const struct key *key);
+uint64_t strong_ttl_ms(const struct world *w);
 void strong_act(struct world *w);
 void strong_attempt(struct world *w, uint64_t name);
 void strong_strike(struct world *w, struct node *n);
@@ -656,6 +696,8 @@ void strong_draw_cluster(struct world *w);
 void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *arena);
 void strong_draw_keys(struct world *w);
 void strong_free(struct world *w);
+/* The key's history is checked, and begins anew. */
+void strong_forget(struct world *w, uint32_t key);
 bool strong_has(const struct world *w, uint32_t key);
 /* True if a disk refuses this promise, and takes the operations that come with it. */
 bool strong_refuses_fact(struct world *w, const struct store_op *op);
@@ -685,6 +727,46 @@ void copies_link_up(struct world *w, const struct node *from, const struct node 
 /* A node that has lost its disk keeps its id here, where a real one gets a new id. */
 void copies_accept_loss(struct world *w, const struct node *n);
 void copies_tell(struct world *w);
+
+/* Only for runs with --partitions. */
+uint32_t parts_partition(const struct world *w, uint32_t key);
+uint64_t parts_token(const struct world *w, uint32_t key);
+void parts_act(struct world *w);
+void parts_reach(struct world *w);
+/* A call that began in this era of the key is shown a value of it. */
+void parts_check_shown(struct world *w, uint64_t id, uint32_t key, uint32_t era,
+                       struct slice value);
+/* A void call has succeeded. */
+void parts_check_void(struct world *w, uint64_t id, const struct wire_response *res);
+
+/* These do nothing, and draw nothing, in other runs. parts_init needs the keys. */
+void parts_choose(struct world *w);
+void parts_create(struct world *w);
+void parts_init(struct world *w);
+uint32_t parts_bucket(const struct world *w, uint32_t bucket);
+uint32_t parts_era(const struct world *w, uint32_t key);
+/* True also while its new row waits. */
+bool parts_is_closed(const struct world *w, uint32_t key);
+/* True for a call through the node that began in this era of the key. */
+bool parts_is_void(const struct world *w, uint32_t key, uint32_t era, uint32_t node);
+/* The fewest replicas that a strong key's row has had. */
+uint32_t parts_least_strong(const struct world *w);
+/* True if each partition has enough nodes among these members. */
+bool parts_have_room(const struct world *w, const struct wire_member *members, size_t n);
+/* Rows that wait, keys that are yet to be opened, and slots that lie against the tags. */
+uint32_t parts_unfinished(const struct world *w);
+void parts_decided(struct world *w);
+/* False: the record is of an area that the key has had before. */
+bool parts_check_stored(struct world *w, const struct node *n, uint32_t key,
+                        const struct store_op *op);
+/* A store is asked to keep the value of this call. */
+void parts_check_put(struct world *w, uint64_t id);
+/* keys: a bit for each that the range covers. */
+void parts_check_wipe(struct world *w, const struct node *n, uint32_t worker, uint64_t keys);
+void parts_check_purge(struct world *w, const struct node *n, uint32_t worker, uint64_t keys);
+/* A hash of what the node's store holds of all other keys. */
+uint64_t parts_hash_others(const struct world *w, const struct node *n, uint64_t keys);
+void parts_check_tidy(struct world *w);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);
@@ -732,6 +814,11 @@ bool members_are_leaving(const struct world *w);
 
 void rings_init(struct world *w);
 struct ring *rings_newest(const struct world *w);
+/* False once the rest of SIM_RINGS_MAX is needed for finishing what has begun. */
+bool rings_have_room(const struct world *w);
+/* Begins an edit of the newest ring; decides it if it was edited. */
+void rings_open_edit(struct world *w, struct job_edit *e, struct arena *arena);
+void rings_close_edit(struct world *w, struct job_edit *e, struct arena *arena);
 void rings_fence(struct world *w);
 /* Decides a ring with this change of its buckets. */
 void rings_change_bucket(struct world *w, const struct wire_bucket_request *order);

@@ -92,7 +92,7 @@ void stages_look(struct world *w, struct node *n, uint32_t worker)
 
 void stages_ended(struct world *w, struct node *n, uint64_t incarnation)
 {
-    for (uint32_t p = 0; p < SIM_PARTITIONS; p++)
+    for (uint32_t p = 0; p < SIM_ROWS_MAX; p++)
         if (incarnation && n->stages[p].incarnation == incarnation) {
             note(w, n->stages[p].stage, FILL_STAGE_ENDED);
             n->stages[p] = (struct stage){0};

@@ -35,6 +35,8 @@ uint32_t strong_least_majority(const struct world *w)
 {
     struct ring_entry first;
 
+    if (w->parts)
+        return parts_least_strong(w) / 2 + 1;
     ring_lookup(w->rings[0], 0, &first);
     return first.n_counted / 2 + 1;
 }
@@ -61,15 +63,16 @@ struct strong_past *strong_past_of(const struct world *w, uint32_t key)
     return &w->strong->keys[key - strong_first_key(w)];
 }
 
-static struct key key_of(const struct strong_past *k)
+static struct key key_of(const struct world *w, const struct strong_past *k)
 {
-    return (struct key){
-        .bucket = SIM_BUCKET_STRONG, .partition = slice_str(k->name), .sort = k->sort};
+    return (struct key){.bucket = parts_bucket(w, SIM_BUCKET_STRONG),
+                        .partition = slice_str(k->name),
+                        .sort = k->sort};
 }
 
 struct key strong_key(const struct world *w, uint32_t key)
 {
-    return key_of(strong_past_of(w, key));
+    return key_of(w, strong_past_of(w, key));
 }
 
 int strong_key_index(const struct world *w, const struct key *key)
@@ -87,12 +90,11 @@ int strong_key_index(const struct world *w, const struct key *key)
 /* Searches a partition key that begins with the letter and lies in the partition. */
 static void place(const struct world *w, struct strong_past *k, char letter, uint32_t partition)
 {
-    k->partition = partition;
     for (uint32_t n = 0;; n++) {
         struct key key;
 
         snprintf(k->name, sizeof(k->name), "%c%u", letter, n);
-        key = key_of(k);
+        key = key_of(w, k);
         if (ring_partition(w->rings[0], ring_token(w->rings[0], &key)) == partition)
             return;
     }
@@ -137,6 +139,8 @@ void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *a
         return;
     order.bucket.ttl_ms = w->strong->bucket_ttl_ms = sim_chance(w, 100) ? BUCKET_TTL_MS : 0;
     first->level = LEVEL_STRONG;
+    if (w->parts)
+        return;
     if (buckets_change(first, &order, arena, &id) < 0 || id != SIM_BUCKET_STRONG)
         abort();
 }
@@ -154,8 +158,11 @@ void strong_draw_keys(struct world *w)
     n = w->storm ? 1 : 1 + (uint32_t)sim_below(w, w->is_dense ? 3 : STRONG_KEYS_MAX);
     for (uint32_t i = 0; i < n; i++) {
         s->keys[i].sort = slice_str(sorts[i]);
-        place(w, &s->keys[i], letters[i],
-              check_partition(w, letters[i] == 'c' ? w->n_keys - 1 : 0));
+        if (w->parts)
+            snprintf(s->keys[i].name, STRONG_NAME_BYTES, "%c:s", "agn"[letters[i] - 'a']);
+        else
+            place(w, &s->keys[i], letters[i],
+                  check_partition(w, letters[i] == 'c' ? w->n_keys - 1 : 0));
     }
     w->n_keys += n;
     w->n_strong_keys = n;
@@ -169,6 +176,11 @@ void strong_draw_keys(struct world *w)
     s->is_crowded = w->options.seed % CROWDED_SEEDS == 2;
     strong_ambush_init(w);
     strong_batches_init(w);
+}
+
+uint64_t strong_ttl_ms(const struct world *w)
+{
+    return w->strong->bucket_ttl_ms;
 }
 
 void strong_free(struct world *w)

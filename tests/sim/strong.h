@@ -22,7 +22,6 @@
 struct strong_past {
     char name[STRONG_NAME_BYTES]; /* the partition key */
     struct slice sort;
-    uint32_t partition;
     struct search_history history;
     size_t cap_ops, cap_writes;
     struct search_seen latest; /* the last value that any client was told of */
@@ -40,12 +39,16 @@ struct task {
     uint64_t next_mark;          /* that a refusal has named; 0: none */
     uint32_t node, n_attempts;
     bool is_in_doubt; /* an attempt may have taken effect */
-    bool must_succeed;
+    bool must_succeed, has_ended;
+    bool selects;                   /* a scan of the keys from its own on, or of all in reverse */
+    uint32_t eras[STRONG_KEYS_MAX]; /* of the keys, when it began */
+    uint32_t shown_area;            /* in which a node has shown its write; 0: in none */
 };
 
 /* The process that has sent messages under a term. */
 struct reign {
     uint32_t partition, node, generation, fence;
+    uint32_t area; /* of the partition; 0 on the shared ring */
     uint32_t slot; /* the leader's own; LIMIT_SLOTS_MAX: not known */
     uint32_t ring; /* the newest when it began: an index in world.rings */
     uint64_t term;
@@ -70,7 +73,7 @@ struct strong_run {
     uint64_t late_us;      /* the longest such delay */
     struct reign *reigns;
     size_t n_reigns, cap_reigns;
-    struct pledge pledges[SIM_NODES_MAX][SIM_PARTITIONS];
+    struct pledge pledges[SIM_NODES_MAX][SIM_ROWS_MAX];
 };
 
 /* ---- strong.c ---- */

@@ -24,6 +24,9 @@ struct blob *__wrap_batch_fill(struct worker *worker, struct op *first)
     struct blob *record = __real_batch_fill(worker, first);
     const struct list *queue = &first->strong.key->queue;
 
+    if (record &&
+        first->token != check_token(world, (uint32_t)strong_key_index(world, &first->key)))
+        return record; /* in an area that the key has had before */
     for (struct list *at = queue->next; record && at != queue; at = at->next) {
         const struct op *op = list_entry(at, struct op, strong.in_key);
 

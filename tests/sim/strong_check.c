@@ -6,6 +6,7 @@
  *   real       a read at `one`, and every disk, shows a value only with the version and moment that
  *              it was written with; a stored version stands for one write
  *   durable    when a node answers, the version that it shows is synced on a majority
+ *   once       a write that a node has shown is not done again after a drop and an open
  *   answered   once all is healed, and in runs without faults, every task gets a result
  *
  * check.c's rules `owned`, `answered` and `tidy` hold for these keys too, and so does repair.
@@ -13,6 +14,7 @@
  */
 #include "tests/sim/strong.h"
 
+#include "proto/cursor.h"
 #include "proto/err.h"
 
 #include <inttypes.h>
@@ -42,6 +44,23 @@ static bool has_value(const struct search_write *write, struct search_value valu
            write->value.number == value.number;
 }
 
+static void check_once(struct world *w, uint32_t key, uint64_t request_id)
+{
+    uint32_t area = request_id ? w->strong->tasks[request_id - 1].shown_area : 0;
+
+    if (area && area != order_area(check_token(w, key)))
+        sim_fail(w, "task %" PRIu64 " is done before a drop, and again after the open",
+                 request_id - 1);
+}
+
+static void note_shown(struct world *w, uint32_t key, struct version shown)
+{
+    const struct search_write *write = find_write(strong_past_of(w, key), shown);
+
+    if (w->parts && write && write->request_id)
+        w->strong->tasks[write->request_id - 1].shown_area = order_area(check_token(w, key));
+}
+
 uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state)
 {
     struct strong_past *k = strong_past_of(w, key);
@@ -57,6 +76,7 @@ uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *s
         (!state_is_gone(state) && !strong_read_value(state->value, &write.value)))
         sim_fail(w, "a disk is given a record of key %u that no task wrote", key);
     if (!known) {
+        check_once(w, key, write.request_id);
         h->writes = strong_grow(h->writes, h->n_writes, &k->cap_writes, sizeof(*h->writes));
         h->writes[h->n_writes++] = write;
     } else if (known->request_id != write.request_id ||
@@ -69,6 +89,11 @@ uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *s
 }
 
 /* ---- answers ----------------------------------------------------------------------------- */
+
+static bool is_void(const struct world *w, const struct task *t, uint32_t key)
+{
+    return parts_is_void(w, key, t->eras[key - strong_first_key(w)], t->node);
+}
 
 static void add_op(struct world *w, uint32_t key, struct search_op op)
 {
@@ -122,6 +147,8 @@ static void note_unchanged(struct world *w, const struct task *t, uint32_t key,
     const struct search_write *write = seen.exists ? find_write(k, seen.version) : NULL;
     struct search_op op = t->what;
 
+    if (is_void(w, t, key))
+        return;
     if (seen.exists && (!write || write->deletes || write->expires_ms != seen.expires_ms ||
                         (seen.has_value && !has_value(write, seen.value))))
         sim_fail(w, "task %" PRIu64 " is shown what was not written to key %u", op.name, key);
@@ -204,6 +231,22 @@ static void note_update(struct world *w, const struct task *t, const struct wire
     note_wrote(w, t, op, res->expires_ms, sum.has_value ? &sum.value : NULL);
 }
 
+static bool select_covers(const struct world *w, const struct task *t, struct slice cursor,
+                          uint32_t key)
+{
+    struct key k = strong_key(w, key);
+    uint8_t bytes[ORDER_KEY_BYTES];
+    struct slice order = order_key(k.bucket, k.partition, check_token(w, key), bytes);
+    struct cursor c;
+
+    if (!t->scan.range.reverse && slice_compare(k.partition, strong_key(w, t->key).partition) < 0)
+        return false;
+    if (cursor.len == 0)
+        return true;
+    return cursor_read(cursor, &c) && c.kind == CURSOR_BOUND &&
+           (slice_compare(order, c.key.partition) < 0) != t->scan.range.reverse;
+}
+
 /* True if the page says that the key is absent, given that it has no record of it. */
 static bool covers(const struct world *w, const struct task *t, const struct wire_scan_result *page,
                    uint32_t key)
@@ -212,6 +255,8 @@ static bool covers(const struct world *w, const struct task *t, const struct wir
     struct key k = strong_key(w, key);
     int order;
 
+    if (t->selects)
+        return select_covers(w, t, page->cursor, key);
     if (check_partition(w, key) != check_partition(w, t->key) ||
         (range->key.len && slice_compare(range->key, k.partition) != 0))
         return false;
@@ -250,7 +295,9 @@ void strong_note_result(struct world *w, const struct task *t, const struct wire
     const struct wire_get_result *get = &res->u.get;
     struct search_op op = t->what;
 
-    if (res->error.code) {
+    if (op.kind != UPDATE_GET && is_void(w, t, t->key)) {
+        strong_note_unknown(w, t);
+    } else if (res->error.code) {
         w->stats.covers[COVER_STRONG_NO_SUM]++;
         op.outcome = res->error.code == ERR_OVERFLOW ? SEARCH_OVERFLOW : SEARCH_NOT_NUMBER;
         add_op(w, t->key, op);
@@ -281,6 +328,9 @@ void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
         v = res->u.update.version;
     else if (c->op == OP_PUT)
         v = res->u.write.version;
+    note_shown(w, c->key, c->op == OP_UPDATE ? res->u.update.version : v);
+    if (parts_is_void(w, c->key, c->era, c->node))
+        return;
     if (!version_is_none(v) && check_holders(w, c, turned(v)) < strong_least_majority(w))
         sim_fail(w, "%s answers call %" PRIu64 " with a version that is durable on %u slots only",
                  n->name, id, check_holders(w, c, turned(v)));
@@ -300,17 +350,42 @@ static uint64_t slack_us(const struct world *w)
     return w->one_clock ? 5 * MS : 250 * MS;
 }
 
+static void check_history(struct world *w, uint32_t key)
+{
+    struct search_history *h = &strong_past_of(w, key)->history;
+    enum search_verdict verdict;
+    uint64_t name;
+
+    h->slack_us = slack_us(w);
+    verdict = search_order(h, STEPS_PER_OP * (h->n_ops + 1), &name);
+    if (verdict != SEARCH_FOUND)
+        sim_fail(w, "key %u is not linearizable: no order takes task %" PRIu64 " in%s", key, name,
+                 verdict == SEARCH_OUT_OF_STEPS ? ", within the search's steps" : "");
+}
+
 void strong_check_histories(struct world *w)
 {
-    for (uint32_t key = w->n_keys - w->n_strong_keys; key < w->n_keys && !w->failed; key++) {
-        struct search_history *h = &strong_past_of(w, key)->history;
-        enum search_verdict verdict;
-        uint64_t name;
+    for (uint32_t key = w->n_keys - w->n_strong_keys; key < w->n_keys && !w->failed; key++)
+        check_history(w, key);
+}
 
-        h->slack_us = slack_us(w);
-        verdict = search_order(h, STEPS_PER_OP * (h->n_ops + 1), &name);
-        if (verdict != SEARCH_FOUND)
-            sim_fail(w, "key %u is not linearizable: no order takes task %" PRIu64 " in%s", key,
-                     name, verdict == SEARCH_OUT_OF_STEPS ? ", within the search's steps" : "");
-    }
+/* A write without an answer may belong to the old history, or to the new one. */
+void strong_forget(struct world *w, uint32_t key)
+{
+    struct search_history *h;
+    size_t n = 0;
+
+    if (!strong_has(w, key))
+        return;
+    h = &strong_past_of(w, key)->history;
+    for (const struct task *t = w->strong->tasks; t && t < w->strong->tasks + w->strong->n_tasks;
+         t++)
+        if (t->key == key && !t->has_ended && t->what.kind != UPDATE_GET)
+            strong_note_unknown(w, t);
+    check_history(w, key);
+    for (size_t i = 0; i < h->n_ops; i++)
+        if (h->ops[i].outcome == SEARCH_UNKNOWN && w->strong->tasks[h->ops[i].name].has_ended)
+            h->ops[n++] = h->ops[i];
+    h->n_ops = n;
+    h->n_writes = 0;
 }

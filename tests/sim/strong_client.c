@@ -140,6 +140,12 @@ static void draw_scan(struct world *w, struct task *t)
         t->scan.limit = (uint32_t)sim_below(w, 3);
         return;
     }
+    if (w->parts) {
+        t->selects = t->scan.is_range = true;
+        t->scan.range.reverse =
+            bucket_scheme(strong_key(w, t->key).bucket) == SCHEME_RANGE && sim_chance(w, 500);
+        return;
+    }
     t->scan.partition = check_partition(w, t->key);
     t->scan.n_partitions = SIM_PARTITIONS;
 }
@@ -165,6 +171,8 @@ static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)
     t->what.value = draw_value(w, t->what.name);
     if (op != OP_GET && op != OP_SCAN && sim_chance(w, 850))
         t->what.request_id = t->attempt.id = t->what.name + 1;
+    for (uint32_t i = 0; i < w->n_strong_keys; i++)
+        t->eras[i] = parts_era(w, strong_first_key(w) + i);
     s->n_open++;
     return t;
 }
@@ -174,13 +182,17 @@ static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)
 void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req)
 {
     static char value[SIM_VALUE_MAX], if_value[SIM_VALUE_MAX]; /* until the request is packed */
+    static struct wire_selection selection;
     const struct task *t = &w->strong->tasks[c->task - 1];
     const struct search_op *op = &t->what;
 
-    req->key.bucket = SIM_BUCKET_STRONG;
+    req->key.bucket = strong_key(w, t->key).bucket;
     req->attempt = t->attempt;
     if (t->op == OP_SCAN) {
         req->u.scan = t->scan;
+        selection.key_start =
+            t->scan.range.reverse ? (struct slice){0} : strong_key(w, t->key).partition;
+        req->u.scan.select = t->selects ? &selection : NULL;
         return;
     }
     req->key = strong_key(w, t->key);
@@ -216,13 +228,14 @@ static uint64_t draw_mark(struct world *w)
     return r < 99 ? 1 : UINT64_MAX - sim_below(w, 2);
 }
 
-static void end_task(struct world *w, const struct task *t, const char *how)
+static void end_task(struct world *w, struct task *t, const char *how)
 {
+    t->has_ended = true;
     w->strong->n_open--;
     sim_trace(w, "task %" PRIu64 " ends: %s", t->what.name, how);
 }
 
-static void give_up(struct world *w, const struct task *t)
+static void give_up(struct world *w, struct task *t)
 {
     if (t->must_succeed)
         sim_fail(w, "task %" PRIu64 " is not done after %u attempts although nothing is wrong",
@@ -359,6 +372,9 @@ void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node
 /* A scan meets the damaged records of other keys, too. */
 static bool meets_rot(const struct world *w, const struct task *t)
 {
+    for (uint32_t key = strong_first_key(w); t->selects && key < w->n_keys; key++)
+        if (w->rotten[key])
+            return true;
     return t->op == OP_SCAN ? rings_has_rot(w, check_partition(w, t->key))
                             : t->level != LEVEL_QUORUM && w->rotten[t->key];
 }

@@ -52,17 +52,29 @@ static uint64_t term_of(const struct wire_peer *msg)
     return msg->type == PEER_GET ? msg->term : 0;
 }
 
-static void check_reign(struct world *w, const struct node *n, const struct wire_peer *msg)
+static uint32_t area_of(const struct ring *ring, uint32_t partition)
+{
+    return partition < SIM_PARTITIONS ? 0 : ring_row(ring, partition)->area;
+}
+
+static void check_reign(struct world *w, const struct node *n, uint32_t worker,
+                        const struct wire_peer *msg)
 {
     struct strong_run *s = w->strong;
-    struct reign r = {msg->replica.partition, n->index,       n->generation, msg->replica.fence,
-                      LIMIT_SLOTS_MAX,        w->n_rings - 1, term_of(msg)};
+    struct reign r = {.partition = msg->replica.partition,
+                      .node = n->index,
+                      .generation = n->generation,
+                      .fence = msg->replica.fence,
+                      .area = area_of(worker_ring(n->workers[worker]), msg->replica.partition),
+                      .slot = LIMIT_SLOTS_MAX,
+                      .ring = w->n_rings - 1,
+                      .term = term_of(msg)};
     struct ring_entry e;
 
     for (size_t i = s->n_reigns; i-- > 0;) {
         const struct reign *known = &s->reigns[i];
 
-        if (known->term != r.term || known->partition != r.partition)
+        if (known->term != r.term || known->partition != r.partition || known->area != r.area)
             continue;
         if (known->node != r.node || known->generation != r.generation)
             sim_fail(w, "%s leads term %" PRIx64 ", as a process of n%u has", n->name, r.term,
@@ -76,7 +88,8 @@ static void check_reign(struct world *w, const struct node *n, const struct wire
         if (e.slots[i].node == n->index && e.slots[i].state == SLOT_READY && e.fence == r.fence &&
             n->ring == r.ring)
             r.slot = i;
-    if (!w->moves && count_promises(w, r.partition, r.term) < strong_least_majority(w))
+    if (!w->moves && r.area == area_of(rings_newest(w), r.partition) &&
+        count_promises(w, r.partition, r.term) < strong_least_majority(w))
         sim_fail(w, "%s leads term %" PRIx64 " without a majority", n->name, r.term);
     s->reigns = strong_grow(s->reigns, s->n_reigns, &s->cap_reigns, sizeof(*s->reigns));
     s->reigns[s->n_reigns++] = r;
@@ -110,23 +123,18 @@ static void check_ack(struct world *w, const struct node *n, const struct wire_p
     }
 }
 
-/* False for a worker that passes on what the slot's owner has said. */
-static bool is_owner(const struct node *n, uint32_t worker, const struct wire_peer *msg)
-{
-    return token_worker(token_partition_first(msg->replica.partition, SIM_PARTITIONS),
-                        n->n_workers) == worker;
-}
-
 void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
                        const struct addr *to, const struct wire_peer *msg)
 {
     if (!w->strong)
         return;
     if (to->kind == ADDR_NODE && term_of(msg))
-        check_reign(w, n, msg);
-    if (msg->type == PEER_PROMISE_REPLY && !msg->error && is_owner(n, worker, msg))
+        check_reign(w, n, worker, msg);
+    if (msg->type == PEER_PROMISE_REPLY && !msg->error &&
+        node_is_owner(w, n, worker, msg->replica.partition))
         check_promise(w, n, msg);
-    if (msg->type == PEER_PUT_REPLY && !msg->error && is_owner(n, worker, msg))
+    if (msg->type == PEER_PUT_REPLY && !msg->error &&
+        node_is_owner(w, n, worker, msg->replica.partition))
         check_ack(w, n, msg);
     if (to->kind != ADDR_WORKER)
         strong_ambush_look(w, n, msg);
@@ -170,6 +178,8 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
         (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
         return;
     key = (uint32_t)strong_key_index(w, &op->key);
+    if (op->token != check_token(w, key) || parts_is_closed(w, key))
+        return;
     x = check_written(w, op->state.version, key);
     if (ring_home(worker_ring(n->workers[worker]), check_partition(w, key), n->index).stay !=
             STAY_READY ||
@@ -204,7 +214,7 @@ void strong_check_filled(struct world *w, uint32_t node, const struct wire_step 
         const struct reign *r = &w->strong->reigns[i];
         uint64_t term = r->term;
 
-        if (r->partition != step->partition ||
+        if (r->partition != step->partition || r->area != area_of(rings_newest(w), r->partition) ||
             ring_home(w->rings[r->ring], r->partition, node).incarnation == step->incarnation)
             continue;
         if (step->kind == STEP_MOVE) /* of all slots, only the leader's own has surely promised */

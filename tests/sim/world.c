@@ -170,6 +170,12 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_STRIKE:
         strong_strike(w, &w->nodes[item->node]);
         return;
+    case ITEM_OPERATOR:
+        parts_act(w);
+        return;
+    case ITEM_REACH:
+        parts_reach(w);
+        return;
     default:
         sim_fail(w, "item %d is nobody's", item->type);
         return;
@@ -234,6 +240,7 @@ static void build(struct world *w)
     scans_choose(w);
     strong_choose(w);
     copies_init(w);
+    parts_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -260,8 +267,10 @@ static void build(struct world *w)
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
     rings_init(w);
+    parts_create(w);
     scans_init(w);
     strong_draw_keys(w);
+    parts_init(w);
     fault_init(w);
     verdict_init(w);
     net_init(w);
@@ -343,7 +352,7 @@ static void finish_steps(struct world *w)
         run_until(w, w->now_us + 100 * MS);
     if (rings_unfinished(w) > 0)
         sim_fail(w, "%u steps do not end although everything is healed", rings_unfinished(w));
-    run_until(w, w->now_us + (w->moves ? SECOND : 0)); /* until all know */
+    run_until(w, w->now_us + (w->moves || w->parts ? SECOND : 0)); /* until all know */
     await_leavers(w);
 }
 
@@ -368,6 +377,14 @@ static void await_heals(struct world *w)
 
     while (!w->failed && is_healing(w) && w->now_us < limit_us)
         run_until(w, w->now_us + SECOND);
+}
+
+/* A minute of comparing takes longer than all the rest of a run. */
+static bool is_tidy_awaited(struct world *w)
+{
+    if (w->parts)
+        return !w->compare_ms || sim_chance(w, 100);
+    return w->moves && !w->compare_ms && sim_chance(w, 250);
 }
 
 /* Replicas compare in 12 seconds, or in 20 after a node was silent for long. */
@@ -405,9 +422,10 @@ static void run(struct world *w)
         linear_check(w);
         strong_check_histories(w);
     }
-    if (w->moves && !w->compare_ms && !w->failed && sim_chance(w, 250)) {
+    if (!w->failed && is_tidy_awaited(w)) {
         run_until(w, w->now_us + TIDY_GRACE_MS * MS + 3 * SECOND);
         check_tidy(w);
+        parts_check_tidy(w);
         check_owners(w);
     }
 }
@@ -430,6 +448,7 @@ static void demolish(struct world *w)
     scans_free(w);
     strong_free(w);
     free(w->copies);
+    free(w->parts);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_deinit(w, &w->nodes[i]);
     for (uint32_t i = 0; i < w->n_rings; i++)

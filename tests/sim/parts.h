@@ -1,0 +1,54 @@
+/* parts: `sim --partitions`, which goes with every other mode. Most keys lie in buckets with
+ * partitions of their own, which an operator pins, drops and opens during the faults.
+ *
+ *   parts         where each key lies              parts_check  what must hold
+ *   parts_orders  tags, pins, drops and opens      edits        draws buckets and orders
+ *
+ * A key's *era* counts its drops and opens. It is odd from the ring that drops the key until the
+ * ring that ends the wait of its new row. With that ring the key begins anew: all that the
+ * simulator knows of it is forgotten, and its former records are only waited for to go.
+ *
+ * A call is *void* unless it begins and ends within one even era. While a drop spreads, nodes
+ * disagree on purpose, so a void call has only the rules of parts_check.c. All others have
+ * every rule of their mode.
+ *
+ * sim.h declares what the rest of the simulator calls. This file is private to parts*.c.
+ */
+#ifndef QUOIT_SIM_PARTS_H
+#define QUOIT_SIM_PARTS_H
+
+#include "tests/sim/sim.h"
+
+/* Areas that one key has in a run, at most. */
+#define PARTS_AREAS_MAX 24u
+
+struct home {
+    uint32_t era;
+    uint32_t partition; /* 0 while its interval is closed */
+    uint32_t n_tokens;
+    uint64_t tokens[PARTS_AREAS_MAX]; /* one for each even era; the last is its token */
+    uint32_t holders;                 /* a bit for each node that may store it */
+};
+
+struct parts {
+    uint32_t buckets[SIM_BUCKET_PLAIN + 1]; /* ids, by the number that stands for them */
+    struct home homes[SIM_KEYS_MAX];
+    uint32_t n_homes;   /* 0 until the keys are drawn */
+    uint64_t pause_us;  /* between two orders, at most */
+    uint32_t dropping;  /* per mille of the orders */
+    bool leaves_closed; /* after healing, what is closed of lww buckets stays so */
+    uint32_t least_strong;
+    struct wire_reached reached[SIM_NODES_MAX]; /* what each has told last */
+};
+
+/* ---- parts.c ---- */
+
+/* False for a key of the shared ring. */
+bool parts_has(const struct world *w, uint32_t key);
+
+/* ---- parts_check.c ---- */
+
+/* The newest ring has just been decided, and the homes are still those of the one before. */
+void parts_check_ring(struct world *w);
+
+#endif
