@@ -104,6 +104,7 @@ void antientropy_recv_ring(struct worker *w)
     const struct wire_ring *ring = ring_wire(w->ring);
     struct pair *pairs;
 
+    assert(ring->n_partitions > 0 && ring->n_slots > 0);
     missed_look_who_is_gone(w);
     if (a->n_shared != wire_ring_n_shared(ring)) {
         antientropy_forget(w); /* numbers of partitions and leaves mean something else now */
