@@ -495,6 +495,8 @@ static bool is_proof(const struct fill *f, const struct comparison *s)
  * bring no closer is sealed too: the alternative is a MOVE without end. */
 static bool has_caught_up(const struct worker *w, const struct fill *f, const struct comparison *s)
 {
+    if (s->row && s->reads) /* the first sums of a row are slow: not in the pause */
+        return false;
     return s->n_pulled <= FILL_FEW_RECORDS || w->now_ms - s->begun_ms <= FILL_QUICK_MS ||
            (s->row && f->n_whole[s->slot] >= FILL_WHOLE);
 }
