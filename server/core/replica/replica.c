@@ -724,8 +724,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
-    if (p->to_pass && done->outcome == OUTCOME_STORED)
-        fill_pass_on(w, p, out);
+    if (p->to_pass && done->outcome == OUTCOME_STORED && !replica_check(w, &p->replica, USE_FILL))
+        fill_pass_on(w, &p->replica, p->to_pass, out);
     if ((done->outcome == OUTCOME_STORED || done->outcome == OUTCOME_DUPLICATE) && p->counts &&
         p->header.kind != STATE_STRONG)
         kept_note(w, &p->replica, p->token, p->header.version);

@@ -218,14 +218,15 @@ bool fill_is_limited(const struct worker *w);
 bool fill_takes_passed(const struct worker *w, uint32_t partition, uint64_t incarnation);
 
 /* fill_pass.c. fill_keep_put copies a put for pending.to_pass; NULL: no memory. Call fill_pass_on
- * when it is stored. */
-struct pending;
+ * when it is stored, if the slot is still ours. */
 struct blob *fill_keep_put(const struct wire_peer *put);
-void fill_pass_on(struct worker *w, const struct pending *p, struct effects *out);
+void fill_pass_on(struct worker *w, const struct wire_replica *slot, struct blob *kept,
+                  struct effects *out);
 void fill_recv_pass(struct worker *w, struct addr from, const struct wire_peer *msg,
                     struct effects *out);
 
 /* replica_fill.c: handles requests of nodes that fill a slot from ours. */
+struct pending;
 void replica_fill(struct worker *w, struct addr from, const struct wire_peer *msg,
                   struct effects *out);
 void replica_fill_stored(struct worker *w, struct pending *p, const struct event *in,

@@ -9,7 +9,6 @@
  * still has nothing that its source lacks, so a record that lands after that comparison changes
  * nothing.
  */
-#include "server/core/replica/replica.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/value/records.h"
@@ -24,23 +23,21 @@ struct blob *fill_keep_put(const struct wire_peer *put)
     return records_copy(&record, 1, NULL, &copy);
 }
 
-void fill_pass_on(struct worker *w, const struct pending *p, struct effects *out)
+void fill_pass_on(struct worker *w, const struct wire_replica *slot, struct blob *kept,
+                  struct effects *out)
 {
-    const struct ring_move *move;
-    struct wire_peer msg = {.type = PEER_PASS, .hlc = w->clock.last, .replica = p->replica};
+    const struct ring_move *move = ring_move(w->ring, slot->partition);
+    struct wire_peer msg = {.type = PEER_PASS, .hlc = w->clock.last, .replica = *slot};
     struct addr to = {.kind = ADDR_NODE};
 
-    if (replica_check(w, &p->replica, USE_FILL))
-        return;
-    move = ring_move(w->ring, p->replica.partition);
-    if (!move || move->slot != p->replica.slot || !worker_node_up(w, move->node))
+    if (!move || move->slot != slot->slot || !worker_node_up(w, move->node))
         return;
     to.node = move->node;
-    to.worker = ring_owner(w->ring, p->replica.partition, w->nodes[to.node].n_workers);
+    to.worker = ring_owner(w->ring, slot->partition, w->nodes[to.node].n_workers);
     msg.ring_epoch = ring_epoch(w->ring);
     msg.replica.incarnation = move->incarnation;
-    msg.u.pass.record = *(const struct wire_record *)(const void *)p->to_pass->data;
-    worker_send(w, to, &msg, p->to_pass, out);
+    msg.u.pass.record = *(const struct wire_record *)(const void *)kept->data;
+    worker_send(w, to, &msg, kept, out);
 }
 
 /* ---- the target ---------------------------------------------------------------------------- */
