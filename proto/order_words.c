@@ -54,7 +54,7 @@ static struct edge edge_of(struct slice bound)
     return e;
 }
 
-/* The parts are equal but for rounding. */
+/* The parts are equal but for rounding. From some thousands on, that makes their number vague. */
 static void add_share(struct words *w, uint32_t first, uint32_t end)
 {
     uint64_t width = end > first ? end - first : 1, n = (HASHES + width / 2) / width;

@@ -48,6 +48,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'users': [1, [quoitd, quoit_exe, proto_dir]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
@@ -62,6 +63,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'levels': [2, [quoitd, quoitd_next[0], quoit_exe, meson.project_source_root()]],
       'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
+      'partitioning_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
     if python_dep.found()

@@ -11,6 +11,7 @@ import itertools
 import time
 
 from doors import ADMIN, LOGIN, MONITOR, READ, WRITE, grant, hashed
+from harness import wait_until
 
 PARTITIONS = 1024
 DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
@@ -213,6 +214,53 @@ CLUSTER = [
 ]
 
 
+def create_own(**layout):
+    return {"bucket": {"order": "BUCKET_CREATE_OWN", "bucket": {"name": new_name()},
+                       "layout": layout}}
+
+
+def of_a_list_bucket(kind, commits, keys, **more):
+    """It has the first part `eu`, and all others are closed. Being its admin is not enough."""
+    def make(root):
+        made = create_own(scheme=2, listed=[b"eu"], only_listed=True)
+        number, = (b.id for b in root.call(**made).buckets
+                   if b.name == made["bucket"]["bucket"]["name"])
+        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        change = {"kind": "CHANGE_" + kind, "keys": {"bucket": number, **keys}, **more}
+        return {"plan": {"changes": [change],
+                         "commit_epoch": root.plan(change).epoch if commits else 0}}
+    return make
+
+
+def of_tags(kind, commits):
+    def make(root):
+        change = {"kind": "CHANGE_" + kind, "node": b"n0", "tags": [b"eu"], "only": False}
+        return {"plan": {"changes": [change],
+                         "commit_epoch": root.plan(change).epoch if commits else 0}}
+    return make
+
+
+def map_of_all(root):
+    """An open makes a second ring by itself, which must not be taken for this row's work."""
+    wait_until("all is open", lambda: not any(i.waits for i in root.call(map={}).intervals))
+    return {"map": {"bucket": 0, "details": True}}
+
+
+PARTITIONS_OF_BUCKETS = [
+    Row("bucket, create with a layout", ADMINS,
+        lambda _: create_own(scheme=2, at=[b"m"], listed=[b"eu"], parts=2, replicas=1, tag=b"any")),
+    Row("plan, TAG", MONITORS, of_tags("TAG", False)),
+    *(Row(f"plan, commit {kind}", ADMINS, of_tags(kind, True)) for kind in ("TAG", "UNTAG")),
+    Row("plan, DROP", MONITORS,
+        of_a_list_bucket("DROP", False, {"start": b"a", "end": b"z", "partition": 0})),
+    Row("plan, commit PIN", ADMINS, of_a_list_bucket("PIN", True, {"prefix": b"eu"}, tag=b"any")),
+    Row("plan, commit DROP", ADMINS, of_a_list_bucket("DROP", True, {"prefix": b"eu"})),
+    Row("plan, commit OPEN", ADMINS,
+        of_a_list_bucket("OPEN", True, {"prefix": b"us"}, parts=2, replicas=1)),
+    Row("map", LOGGED_IN, map_of_all),
+]
+
+
 def access(order, **fields):
     return {"access": {"order": "ACCESS_" + order, **fields}}
 
@@ -285,7 +333,7 @@ ACCESS = [
         {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
 ]
 
-TABLE = RECORDS + CLUSTER + ACCESS
+TABLE = RECORDS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
 # Rows that are sent by those in `who` alone: wrong guesses block the address.
 ONLY_BY_THEM = {"join, with a wrong proof"}
 # What no row has, and why that is no gap.

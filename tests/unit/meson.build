@@ -161,6 +161,7 @@ unit_tests = {
   'client': {
     'client_admin': [client_dep, rigs['wire_sample']],
     'client_bench': cli_dep,
+    'client_bounds': cli_dep,
     'client_codes': client_dep,
     'client_finish': [cli_dep, client_dep],
     'client_frame': [cli_dep, client_dep],

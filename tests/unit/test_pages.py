@@ -68,7 +68,8 @@ def readme_leads_to_every_page(root):
 
 
 def symptoms_are_the_words_of_status(root):
-    source = (root / "server/core/membership/trouble.c").read_text(encoding="utf-8")
+    source = "".join(file.read_text(encoding="utf-8")
+                     for file in root.glob("server/core/membership/trouble*.c"))
     sentences = re.sub(r'"\s+"', "", source)
     rows = re.findall(r"^\|.*", prose(root / "docs/troubleshooting.md"), re.M)
     quoted = re.findall(r"\*\*(.+?)\*\*", "\n".join(rows))

@@ -44,6 +44,15 @@ static void no_line_ends_in_padding_and_the_last_column_takes_the_rest(void **st
     expect(&t, "ROLE  RIGHTS     KEYS\n");
 }
 
+static void a_character_takes_one_column(void **state)
+{
+    struct table t = {.columns = {{"A", COLUMN_GROWS}, {"B"}}};
+
+    table_row(&t, "\xc3\xbc\xc3\xbc\t1");
+    table_row(&t, "u\t2");
+    expect(&t, "A   B\n\xc3\xbc\xc3\xbc  1\nu   2\n");
+}
+
 static void a_long_cell_is_cut(void **state)
 {
     struct table t = {.columns = {{"NODE", COLUMN_GROWS, .width_max = 7}, {"N"}}};
@@ -75,6 +84,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_column_grows_or_its_cell_pushes_the_row),
         cmocka_unit_test(no_line_ends_in_padding_and_the_last_column_takes_the_rest),
+        cmocka_unit_test(a_character_takes_one_column),
         cmocka_unit_test(a_long_cell_is_cut),
         cmocka_unit_test(words_are_wrapped_behind_their_label),
     };

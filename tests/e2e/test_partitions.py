@@ -1,0 +1,383 @@
+#!/usr/bin/python3
+"""Buckets with partitions of their own, as an operator meets them: create, tag, pin, open, drop,
+and what plans, jobs and status say of them.
+
+The cases share one cluster, in this order. n0, n1 and n2 hold the shared ring. The nodes from n3 on
+hold only what is pinned to them, so that a job moves a few slots and not a thousand.
+
+    test_partitions.py QUOITD QUOIT ROOT [NAME...]       prints TAP
+"""
+
+import json
+import re
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+from client import load_schemas
+from fake_node import FakeNode
+from harness import check, chosen, equal, has, run_all, wait_until
+from nodes import Nodes
+from terminal import Terminal
+
+QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-partitions-")
+OK, ERROR, USAGE, NOT_FOUND, REFUSED = 0, 1, 2, 3, 9
+SHARED, FAR = ["n0", "n1", "n2"], ["n3", "n4", "n5"]
+
+
+class Cluster(Nodes):
+    def run(self, line, *more, ok=OK, stdin=None):
+        """line: words without blanks. Returns stdout, or after a failure stderr."""
+        p = self.quoit(0, "--timeout", "60s", *line.split(), *more, stdin=stdin)
+        equal(p.returncode, ok, f"`{line}` {more} said {p.stdout + p.stderr!r}; exit code")
+        return p.stderr if ok else p.stdout
+
+    def told(self, line, *more):
+        return json.loads(self.run(line, *more, "-o", "json"))
+
+    def partitions(self, bucket):
+        return {p["keys"]: p for p in self.told(f"admin partitions {bucket}")["partitions"]}
+
+    def holders(self, bucket, keys):
+        return sorted(self.partitions(bucket)[keys]["nodes"])
+
+    def fill(self, bucket, prefix, n):
+        """On all replicas, so that each counts the same."""
+        self.run(f"put -c all -b {bucket} -", stdin="".join(f"{prefix}{i}\tv\n" for i in range(n)))
+
+    def count(self, bucket, prefix):
+        return int(self.run(f"count -c all -b {bucket} {prefix}"))
+
+    def settle(self):
+        """Until the members have one ring, and n0 calls the cluster healthy."""
+        def is_settled():
+            told = self.status(0)
+            return told.get("verdict") == "HEALTHY" and all(
+                self.epoch(int(n["node"][1:])) == told["epoch"] for n in told["nodes"])
+        wait_until("the cluster has settled", is_settled)
+
+    def create(self, line, *more):
+        self.run("admin bucket create " + line, *more)
+        self.settle()
+
+    def candidates(self, n):
+        new = [self.add() for _ in range(n)]
+        for i in new:
+            self.join(i, 0)
+        self.wait_candidates([f"n{i}" for i in new], range(3))
+
+    def tags(self):
+        return {n["node"]: (n["tags"], n["only"]) for n in self.status(0)["nodes"] if n["tags"]}
+
+    def problem(self, kind):
+        found = []
+        wait_until(f"status tells of {kind}", lambda: found.extend(
+            p for p in self.status(0).get("problems", []) if p["kind"] == kind) or found)
+        return found[0]
+
+    def asks(self, line, question, answer):
+        """Returns what a terminal shows up to the question."""
+        with Terminal([QUOIT, "-e", f"{self.host}:{self.clients[0]}", "-t", "60s",
+                       *line.split()]) as terminal:
+            shown = terminal.until(re.escape(question + " [y/N] ").encode())
+            terminal.type(answer + "\r")
+            terminal.ends(OK if answer == "y" else ERROR)
+        return shown
+
+
+def row(screen, *cells):
+    """Cells are patterns."""
+    check(re.search("^ *" + " +".join(cells) + "$", screen, re.M), f"no row {cells} in\n{screen}")
+
+
+def a_bucket_is_cut_as_its_options_say(c):
+    for name, options, keys in [
+        ("orders", "--by range --at g,n,t", [".. g", "g .. n", "n .. t", "t .."]),
+        ("whole", "--by range --kind strong", ["all keys"]),
+        ("halves", "--by list --at m", [".. m", "m .."]),
+        ("thirds", "--by hash --parts 3", ["1/3", "2/3", "3/3"]),
+        ("shop", "--by list --listed b --parts 2 --only-listed",
+         [".. b", "b 1/2", "b 2/2", "after b .."]),
+    ]:
+        c.create(f"{name} {options}")
+        c.run(f"admin bucket create {name} {options}")
+        equal(list(c.partitions(name)), keys, options)
+        equal(c.told(f"admin bucket show {name}")["scheme"], options.split()[1])
+    equal([p["closed"] for p in c.partitions("shop").values()], [True, False, False, True])
+    row(c.run("admin partitions shop"), "-", r"after b \.\.", "-", "-", "-", "closed")
+    equal(re.findall(r"^Bucket (\w+), by", c.run("admin partitions"), re.M),
+          ["orders", "whole", "halves", "shop", "thirds"])
+    has(c.run("ls -b orders --start h --end p --explain"), "2 of 4 partitions")
+
+
+def bounds_of_any_bytes_are_typed_and_shown_as_text(c):
+    c.create("odd --by range --at", "a\\,b,c d,e\\\\f,\x1b[2J,über")
+    told = list(c.partitions("odd").values())
+    equal([p["start"] for p in told], [None, "\x1b[2J", "a,b", "c d", "e\\f", "über"])
+    screen = c.run("admin partitions odd")
+    check("\x1b" not in screen, screen)
+    for keys in "\\x1b[2J .. a,b", 'a,b .. "c d"', "über ..":
+        has(screen, keys)
+    equal(len({line.index("n0 n1 n2") for line in screen.splitlines() if "n0 n1" in line}), 1,
+          f"columns at which the nodes begin in\n{screen}")
+    c.run("admin partitions drop odd --yes --start", "c d", "--end", "e\\f")
+    c.create("raw --by range --hex --at 61,ff80")
+    equal(c.partitions("raw")["\\xff\\x80 .."]["start_b64"], "/4A=")
+    c.run("admin partitions drop raw --yes --hex --start ff80")
+    equal([[keys for keys, p in c.partitions(name).items() if p["closed"]]
+           for name in ("odd", "raw")], [['"c d" .. e\\f'], ["\\xff\\x80 .."]])
+
+
+def nodes_are_added_with_tags_and_get_no_other_data(c):
+    c.candidates(3)
+    c.run("admin add n3 n4 n5 tag n3 far tag n4 far tag n5 far --only --yes")
+    c.settle()
+    equal(c.tags(), {name: (["far"], True) for name in FAR})
+    equal([n["slots"] for n in c.status(0)["nodes"] if n["node"] in FAR], [0, 0, 0])
+    row(c.run("admin status"), "TAGS", r"far \(--only\): n3 n4 n5")
+
+
+def a_tag_needs_no_consent_and_makes_no_job(c):
+    jobs = c.told("admin jobs")["jobs"]
+    for name in FAR:
+        equal(c.run(f"admin tag {name} eu"), f"Done: tag {name} eu.\n")
+    c.run("admin tag n0 ssd old")
+    c.run("admin tag n1 ssd --dry-run")
+    c.settle()
+    equal(c.told("admin jobs")["jobs"], jobs)
+    equal(c.tags(), {"n0": (["old", "ssd"], False), **{n: (["eu", "far"], True) for n in FAR}})
+    row(c.run("admin status n0"), "tags", "old ssd")
+    c.run("admin untag n0 old --yes")
+    wait_until("n0 has lost one tag", lambda: c.tags()["n0"] == (["ssd"], False))
+    c.run("admin untag n0 --yes")
+    wait_until("n0 has no tag", lambda: "n0" not in c.tags())
+
+
+def a_pin_shows_its_plan_asks_and_moves_the_records(c):
+    c.create("users --by list --listed eu,us")
+    c.fill("users", "eu:", 30)
+    c.fill("users", "us:", 20)
+    plan = c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "n")
+    row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "n[012] n[012] n[012] -> n[345] n[345] n[345]")
+    has(plan, "no node with the tag eu is to spare")
+    equal((c.partitions("users")["eu"]["tag"], c.holders("users", "eu")), (None, SHARED))
+    c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "y")
+    c.settle()
+    equal((c.holders("users", "eu"), c.holders("users", "us")), (FAR, SHARED))
+    equal(c.count("users", "eu:"), 30)
+    wait_until("all have tidied", lambda: "\nTidy " in c.run("admin partitions users"))
+    row(c.run("admin partitions users"), r"\d+", "eu", "30", r"\d+ bytes", "eu", "n3 n4 n5")
+
+
+def counts_are_those_of_the_whole_bucket_whichever_node_answers(c):
+    def counts(i):
+        return [(b["records"], b["estimated"]) for b in c.status(i)["buckets"]
+                if b["bucket"] == "users"]
+    for i in 0, 3:
+        wait_until(f"n{i} counts", lambda: counts(i) == [(50, False)])
+    row(c.run("admin bucket list"), "users", r"\d+", "lww", "never", "50", r"\d+ bytes", "list")
+    has(c.run("admin bucket drop users --dry-run"), "deletes 50 records")
+    n_own = sum(not p["closed"] for p in c.told("admin partitions")["partitions"])
+    status = c.status(0)
+    equal((status["partitions"], status["own_partitions"], status["partitions_by_live"]),
+          (1024, n_own, [0, 0, 0, 1024 + n_own]))
+
+
+def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
+    has(c.asks("admin partitions drop users us", "Drop these records?", "n"), "Deletes  20 records")
+    equal(c.count("users", "us:"), 20)
+    c.asks("admin partitions drop users us", "Drop these records?", "y")
+    c.settle()
+    c.run("get -b users us:1", ok=NOT_FOUND)
+    has(c.run("put -b users us:1 new", ok=REFUSED), "quoit admin partitions open users us")
+    told = c.told("admin partitions open users us --parts 2 --yes")
+    equal((told["committed"], told["at_once"], told["job"]), (True, True, None))
+    equal([(p["closed"], p["opening"]) for keys, p in c.partitions("users").items()
+           if keys.startswith("us ")], [(False, False)] * 2)
+    c.run("put -b users us:1 new")
+    has(c.run("admin partitions open users us --yes"), "open already")
+    c.settle()
+    equal((c.count("users", "us:"), c.count("users", "eu:")), (1, 30))
+
+
+def the_json_is_what_the_page_says(c):
+    page = (ROOT / "docs/json.md").read_text().split("\n## Partitions\n")[1].split("\n## ")[0]
+    rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
+    kinds = {str: "string", bool: "boolean", int: "integer", list: "array"}
+    for told in c.told("admin partitions users"), c.told("admin partitions odd"):
+        for p in told["partitions"]:
+            fields = {**told, **{f"partitions[].{name}": value for name, value in p.items()}}
+            equal(set(fields), set(rows) - {"partitions[].nodes[]"})
+            for name, value in fields.items():
+                check(rows[name].endswith("?") if value is None
+                      else rows[name].rstrip("?") == kinds[type(value)], f"{name} is {value!r}")
+    planned, = c.told("admin partitions drop users eu --dry-run")["partitions"]
+    equal(planned, {**c.partitions("users")["eu"], "nodes": []})
+
+
+NEW = "admin bucket create new "
+CHANGE = "admin partitions "
+WRONG = [
+    (NEW + "--by time", USAGE, "it is range, list or hash"),
+    (NEW + "--at g", USAGE, "add --by range"),
+    (NEW + "--listed eu", USAGE, "add --by list"),
+    (NEW + "--on eu", USAGE, "add --by hash"),
+    (NEW + "--by range --at g,,n", USAGE, "one comma between two"),
+    (NEW + "--by range --at g,", USAGE, "none at an end"),
+    (NEW + "--by range --at g --at n", USAGE, "--at a,b"),
+    (NEW + "--by range --at g\\n", USAGE, "write \\, for a comma"),
+    (NEW + "--by range --at g\\", USAGE, "for a backslash"),
+    (NEW + "--by range --hex --at 6", USAGE, "pairs of hexadecimal digits"),
+    (NEW + "--by range --hex --at 6100", REFUSED, "no zero byte"),
+    (NEW + "--by range --at g,n,g", REFUSED, "name it once"),
+    (NEW + "--by range --at " + "k" * 401, REFUSED, "at most 400 bytes"),
+    (NEW + "--by range --listed eu", REFUSED, "go with --by list"),
+    (NEW + "--by range --parts 4", REFUSED, "as in --at g,n,t"),
+    (NEW + "--by list --listed eu:", REFUSED, "type `eu`"),
+    (NEW + "--by list --listed " + "k" * 65, REFUSED, "at most 64 bytes"),
+    (NEW + "--by list --parts 4", REFUSED, "as in --listed eu,us"),
+    (NEW + "--by list --only-listed --at m", REFUSED, "leave one out"),
+    (NEW + "--by hash --at g", REFUSED, "use --parts N"),
+    (NEW + "--by hash --parts 0", USAGE, "a number from 1 to"),
+    (NEW + "--by hash --parts 16000", REFUSED, "ask for fewer"),
+    (NEW + "--by hash --replicas 8", USAGE, "a number from 1 to 7"),
+    (NEW + "--by hash --on mars", REFUSED, "`quoit admin tag NODE mars`"),
+    (NEW + "--by hash --on eu,us", REFUSED, "is no tag"),
+    (NEW + "--by hash --on=", USAGE, "like --on eu"),
+    ("admin bucket create orders --by range --at g", REFUSED, "`quoit admin partitions orders`"),
+    ("admin bucket create orders --by hash", REFUSED, "exists"),
+    ("admin bucket create orders", REFUSED, "exists"),
+    ("admin bucket set orders --ttl 1d --by list", USAGE, "copy with export and import"),
+    ("admin tag n0", USAGE, "NODE TAG..."),
+    ("admin tag n9 eu", REFUSED, "`quoit admin status` lists the members"),
+    ("admin tag n0 n1 eu", USAGE, "quoit admin tag n0 eu tag n1 eu"),
+    ("admin tag n0 any", REFUSED, "is not `any`"),
+    ("admin tag n0 \x1b[2Jé", REFUSED, "letters, digits"),
+    ("admin tag n3 a b c d e f g", REFUSED, "at most 8 tags"),
+    ("admin tag n0 a b c d e f g h i", ERROR, "at most 8 tags"),
+    ("admin tag n0 eu --only --yes", REFUSED, "replicas"),
+    ("admin untag n3 eu --yes", REFUSED, "quoit admin tag NODE eu"),
+    ("admin drain n3 --yes", REFUSED, "quoit admin tag NODE eu"),
+    ("admin balance --only --yes", USAGE, "goes with a tag"),
+    (CHANGE + "user", NOT_FOUND, "did you mean users?"),
+    (CHANGE + "split users", USAGE, "show, pin, open or drop"),
+    (CHANGE + "users --on eu", USAGE, "does not take --on"),
+    (CHANGE + "drop", USAGE, "the name of the BUCKET"),
+    (CHANGE + "drop users eu", USAGE, "--yes commits the plan"),
+    (CHANGE + "drop users --yes", USAGE, "or --all"),
+    (CHANGE + "drop users --start= --yes", USAGE, "--all means all keys"),
+    (CHANGE + "drop users eu --all --yes", USAGE, "takes one of these"),
+    (CHANGE + "drop users eu --on eu --yes", USAGE, "does not take --on"),
+    (CHANGE + "drop -b users eu --yes", USAGE, "BUCKET is an argument"),
+    (CHANGE + "drop users eu: --yes", REFUSED, "type `eu`"),
+    (CHANGE + "drop users asia --yes", REFUSED, "only whole partitions"),
+    (CHANGE + "drop orders h --yes", REFUSED, "orders --start g --end n"),
+    (CHANGE + "drop orders --start n --end g --yes", REFUSED, "must lie behind --start"),
+    (CHANGE + "drop orders --partition 7 --yes", REFUSED, "`quoit admin partitions orders`"),
+    (CHANGE + "drop thirds k --yes", REFUSED, "--partition N"),
+    (CHANGE + "drop default --all --yes", REFUSED, "create one with --by"),
+    (CHANGE + "pin users eu --yes", USAGE, "--on TAG, --on any or --replicas N"),
+    (CHANGE + "pin users eu --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
+    (CHANGE + "pin users eu --replicas 2 --yes", REFUSED, "leave --replicas out"),
+    (CHANGE + "pin users eu --replicas 4 --yes", REFUSED, "quoit admin tag NODE eu"),
+    (CHANGE + "pin shop x --on eu --yes", REFUSED, "`quoit admin partitions open`"),
+    (CHANGE + "open shop --start x --parts 2 --yes", REFUSED, "name one first part"),
+    (CHANGE + "open shop x --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
+]
+
+
+def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
+    c.settle()
+    epoch, wrong = c.epoch(0), []
+    for line, code, sentence in WRONG:
+        p = c.quoit(0, "--timeout", "60s", *line.split())
+        if (p.returncode, p.stdout) != (code, "") or "\x1b" in p.stderr or \
+                sentence not in " ".join(p.stderr.split()):
+            wrong.append(f"{line!r} ends with {p.returncode}:\n{p.stdout}{p.stderr}")
+    check(not wrong, "\n".join(wrong))
+    equal(c.told("admin partitions")["epoch"], epoch, "epoch")
+
+
+def an_older_node_is_told_to_be_upgraded(c):
+    with FakeNode(load_schemas(ROOT / "proto", Path(SCRATCH.name)), {}) as node:
+        for line in NEW + "--by hash", "admin tag n0 eu", CHANGE, CHANGE + "drop default a --yes":
+            has(c.run(line, "--direct", "-e", node.address, ok=REFUSED), "`quoit admin upgrade 5`")
+
+
+def a_plan_that_adds_a_node_names_the_partitions_that_it_would_get(c):
+    c.candidates(1)
+    told = c.told("admin add n6 --dry-run")
+    own = {step["partition"] for step in told["steps"] if step["partition"] >= 1024}
+    check(own, "no partition of a bucket moves")
+    equal({p["partition"] for p in told["partitions"]}, own)
+    equal({p["tag"] for p in told["partitions"]}, {None})
+    row(c.run("admin add n6 --dry-run"), "orders", ".*", "-", "n[012] -> n6")
+
+
+def a_drained_node_hands_its_pins_to_another_with_the_tag(c):
+    has(c.run("admin add n6 tag n6 eu drain n3 --only --yes"), "Can be switched off: n3")
+    c.settle()
+    equal((c.holders("users", "eu"), c.count("users", "eu:")), (["n4", "n5", "n6"], 30))
+
+
+def a_job_names_its_partitions_and_status_a_pin_that_was_cancelled(c):
+    c.create("many --by hash --parts 40")
+    c.fill("many", "k", 200)
+    steps = []
+
+    def is_cancelled_half_way():
+        """The job may be faster than this test."""
+        c.run("admin partitions pin many --on any --yes")
+        c.run("admin partitions pin many --on eu --yes --detach")
+        steps.extend(c.told("admin job")["steps"])
+        c.quoit(0, "admin", "job", "cancel")
+        c.quoit(0, "admin", "job", "watch")
+        return steps and any("n0" in p["nodes"] for p in c.partitions("many").values())
+    wait_until("a job is cancelled half way", is_cancelled_half_way)
+    keys = {p["partition"]: p["keys"] for p in c.partitions("many").values()}
+    equal([(s["bucket"], s["keys"]) for s in steps], [("many", keys[s["partition"]]) for s in steps])
+    problem = c.problem("pin_unmet")
+    has(problem["text"], "lacks its tag eu")
+    has(c.run("admin status"), "DEGRADED")
+    c.run(problem["advice"].removeprefix("quoit "), "--yes")
+    c.settle()
+    equal({n for p in c.partitions("many").values() for n in p["nodes"]}, {"n4", "n5", "n6"})
+    equal(c.count("many", "k"), 200)
+    c.run("admin bucket drop many --yes")
+
+
+def a_lost_node_is_replaced_only_by_one_with_its_tag(c):
+    lost, *others = c.holders("users", "eu")
+    c.stop([int(lost[1:])], signal.SIGKILL)
+    c.problem("down")
+    equal(c.told("admin partitions users")["unheard"], [lost])
+    has(c.run("admin partitions open shop x --yes", ok=REFUSED), f"{lost} is down")
+    c.candidates(1)
+    for line in f"admin remove {lost} --yes", f"admin replace {lost} n7 --yes":
+        has(c.run(line, ok=REFUSED), "eu")
+    c.run(f"admin replace {lost} n7 tag n7 eu --only --yes")
+    c.settle()
+    equal((c.holders("users", "eu"), c.count("users", "eu:")), ([*others, "n7"], 30))
+
+
+def main():
+    tests = [a_bucket_is_cut_as_its_options_say, bounds_of_any_bytes_are_typed_and_shown_as_text,
+             nodes_are_added_with_tags_and_get_no_other_data,
+             a_tag_needs_no_consent_and_makes_no_job,
+             a_pin_shows_its_plan_asks_and_moves_the_records,
+             counts_are_those_of_the_whole_bucket_whichever_node_answers,
+             a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken,
+             the_json_is_what_the_page_says, a_wrong_input_is_told_what_to_type_and_changes_nothing,
+             an_older_node_is_told_to_be_upgraded,
+             a_plan_that_adds_a_node_names_the_partitions_that_it_would_get,
+             a_drained_node_hands_its_pins_to_another_with_the_tag,
+             a_job_names_its_partitions_and_status_a_pin_that_was_cancelled,
+             a_lost_node_is_replaced_only_by_one_with_its_tag]
+    with Cluster((QUOITD, QUOIT), SCRATCH.name) as c:
+        return run_all(chosen(tests, sys.argv[4:]), c)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
