@@ -13,6 +13,7 @@ import re
 import signal
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from client import load_schemas
@@ -24,6 +25,7 @@ from terminal import Terminal
 QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-partitions-")
 OK, ERROR, USAGE, NOT_FOUND, REFUSED = 0, 1, 2, 3, 9
+KEPT_S = 30  # a node keeps the records of a partition that has moved for longer than this
 SHARED, FAR = ["n0", "n1", "n2"], ["n3", "n4", "n5"]
 
 
@@ -163,11 +165,14 @@ def a_pin_shows_its_plan_asks_and_moves_the_records(c):
     row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "n[012] n[012] n[012] -> n[345] n[345] n[345]")
     has(plan, "no node with the tag eu is to spare")
     equal((c.partitions("users")["eu"]["tag"], c.holders("users", "eu")), (None, SHARED))
+    wait_until("all have tidied", lambda: "\nTidy " in c.run("admin partitions users"))
+    began = time.monotonic()
     c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "y")
     c.settle()
+    untidy = sorted(c.told("admin partitions users")["untidy"])
+    check(set(untidy) >= set(SHARED) or time.monotonic() - began > KEPT_S, f"untidy: {untidy}")
     equal((c.holders("users", "eu"), c.holders("users", "us")), (FAR, SHARED))
     equal(c.count("users", "eu:"), 30)
-    wait_until("all have tidied", lambda: "\nTidy " in c.run("admin partitions users"))
     row(c.run("admin partitions users"), r"\d+", "eu", "30", r"\d+ bytes", "eu", "n3 n4 n5")
 
 

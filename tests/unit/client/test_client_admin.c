@@ -3,6 +3,7 @@
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/partitions.h"
 #include "client/library/sized.h"
 #include "tests/unit/proto/wire_sample.h"
 
@@ -95,7 +96,7 @@ static void what_makes_no_sense_is_refused_before_it_is_sent(void **state)
         {{QUOIT_CHANGE_ADD, NULL, NULL, 0}, -ERR_BAD_REQUEST},
         {{QUOIT_CHANGE_ADD, "n\n4", NULL, 0}, -ERR_BAD_REQUEST},
         {{0, "n4", NULL, 0}, -ERR_BAD_REQUEST},
-        {{6, "n4", NULL, 0}, -ERR_UNSUPPORTED},
+        {{11, "n4", NULL, 0}, -ERR_UNSUPPORTED},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -109,6 +110,41 @@ static void what_makes_no_sense_is_refused_before_it_is_sent(void **state)
         assert_true((read.wrong != NULL) == (cases[i].expect == -ERR_BAD_REQUEST));
         arena_deinit(&arena);
     }
+}
+
+static void edits_of_a_newer_program_are_read_unless_they_set_new_fields(void **state)
+{
+    struct newer {
+        struct quoit_edit edit;
+        uint64_t later;
+    } theirs[2] = {
+        {.edit = {.size = sizeof(struct newer), .kind = QUOIT_CHANGE_UNTAG, .node = "n1"}},
+        {.edit = {.size = sizeof(struct newer), .kind = QUOIT_CHANGE_DROP, .bucket = 7}}};
+    struct wire_change read[2];
+    struct arena arena;
+    const char *why = NULL;
+
+    arena_init(&arena, 1 << 20);
+    assert_int_equal(partitions_read_edits(&theirs->edit, 2, &arena, read, &why), 0);
+    assert_true(read[1].kind == CHANGE_DROP && read[1].keys.bucket == 7);
+    theirs[1].later = 1;
+    assert_int_equal(partitions_read_edits(&theirs->edit, 2, &arena, read, &why), -ERR_BAD_REQUEST);
+    assert_non_null(why);
+    arena_deinit(&arena);
+}
+
+static void a_layout_without_a_scheme_is_a_plain_create_or_refused(void **state)
+{
+    struct quoit_layout layout = {.size = sizeof(layout)};
+    struct wire_bucket_request asked = {.order = BUCKET_CREATE};
+    struct arena arena = {0};
+    const char *why = NULL;
+
+    assert_int_equal(partitions_read_layout(NULL, &arena, &asked, &why), 0);
+    assert_int_equal(partitions_read_layout(&layout, &arena, &asked, &why), 0);
+    assert_true(asked.order == BUCKET_CREATE && !asked.layout);
+    layout.tag = "eu";
+    assert_int_equal(partitions_read_layout(&layout, &arena, &asked, &why), -ERR_BAD_REQUEST);
 }
 
 /* ---- structs that begin with their size -------------------------------------------------- */
@@ -209,6 +245,8 @@ int main(void)
         cmocka_unit_test(jobs_come_with_what_waits),
         cmocka_unit_test(without_room_there_is_nothing),
         cmocka_unit_test(what_makes_no_sense_is_refused_before_it_is_sent),
+        cmocka_unit_test(edits_of_a_newer_program_are_read_unless_they_set_new_fields),
+        cmocka_unit_test(a_layout_without_a_scheme_is_a_plain_create_or_refused),
         cmocka_unit_test(a_program_with_an_older_struct_gets_what_fits),
         cmocka_unit_test(a_program_with_a_newer_struct_gets_zeros_for_the_rest),
         cmocka_unit_test(a_struct_without_its_size_is_refused),

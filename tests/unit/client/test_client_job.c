@@ -81,6 +81,8 @@ static void who_was_drained_can_be_switched_off(void **state)
     assert_string_equal(job_drained(&job).s, "n1 n2");
     job.text = "add n4, drain n1";
     assert_string_equal(job_drained(&job).s, "n1");
+    job.text = "pin b a, drain n1";
+    assert_string_equal(job_drained(&job).s, "");
     job.text = "add drain";
     assert_string_equal(job_drained(&job).s, "");
 }
@@ -100,6 +102,8 @@ static void assert_advice(const char *asked, const char *commands)
 static void the_key_of_each_node_that_leaves_is_to_be_revoked(void **state)
 {
     assert_advice("balance", "");
+    assert_advice("untag n1 eu, tag n2 eu", "");
+    assert_advice("pin b a, drain n1", "");
     assert_advice("add n4 n5, weight n1 to 2", "");
     assert_advice("add n4, drain n1 a*, remove 000102030405060708090a0b0c0d0e0f",
                   "  quoit cert revoke node n1\n  quoit cert revoke node 'a*'\n"
