@@ -162,7 +162,7 @@ def a_pin_shows_its_plan_asks_and_moves_the_records(c):
     c.fill("users", "eu:", 30)
     c.fill("users", "us:", 20)
     plan = c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "n")
-    row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "n[012] n[012] n[012] -> n[345] n[345] n[345]")
+    row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "(n[012] ){3}->( n[345]){3}")
     has(plan, "no node with the tag eu is to spare")
     equal((c.partitions("users")["eu"]["tag"], c.holders("users", "eu")), (None, SHARED))
     wait_until("all have tidied", lambda: "\nTidy " in c.run("admin partitions users"))
@@ -342,7 +342,8 @@ def a_job_names_its_partitions_and_status_a_pin_that_was_cancelled(c):
         return steps and any("n0" in p["nodes"] for p in c.partitions("many").values())
     wait_until("a job is cancelled half way", is_cancelled_half_way)
     keys = {p["partition"]: p["keys"] for p in c.partitions("many").values()}
-    equal([(s["bucket"], s["keys"]) for s in steps], [("many", keys[s["partition"]]) for s in steps])
+    equal([(s["bucket"], s["keys"]) for s in steps],
+          [("many", keys[s["partition"]]) for s in steps])
     problem = c.problem("pin_unmet")
     has(problem["text"], "lacks its tag eu")
     has(c.run("admin status"), "DEGRADED")
