@@ -1,27 +1,29 @@
 /* intervals: see intervals.h. */
 #include "client/command/intervals.h"
 
+#include <stdlib.h>
+
 #include "client/command/text/bounds.h"
 #include "proto/order.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
 
+static int compare_names(const void *a, const void *b)
+{
+    return strverscmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 struct text names_show(struct quoit_names names)
 {
+    const char *sorted[TEXT_BYTES / 2]; /* more do not fit a text */
+    size_t n = names.n < TEXT_BYTES / 2 ? names.n : TEXT_BYTES / 2;
     struct text t = {""};
-    const char *last = NULL;
 
-    for (size_t n = 0; n < names.n; n++) {
-        const char *next = NULL;
-
-        for (const char *const *name = names.names; name < names.names + names.n; name++)
-            if ((!last || strverscmp(*name, last) > 0) && (!next || strverscmp(*name, next) < 0))
-                next = *name;
-        if (!next)
-            break;
-        text_append(&t, "%s%s", last ? " " : "", next);
-        last = next;
-    }
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = names.names[i];
+    qsort(sorted, n, sizeof(*sorted), compare_names);
+    for (size_t i = 0; i < n; i++)
+        text_append(&t, "%s%s", i ? " " : "", sorted[i]);
     return t;
 }
 

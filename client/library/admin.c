@@ -255,6 +255,8 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
         .epoch = from->epoch, .buckets = buckets, .n_buckets = from->n_buckets};
     bool ok = buckets != NULL;
 
+    if (!ok)
+        return -ERR_NO_MEMORY;
     ours.warning = status_text(arena, from->warning, &ok);
     for (size_t i = 0; ok && i < from->n_buckets; i++)
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
