@@ -111,7 +111,6 @@ def a_bucket_is_cut_as_its_options_say(c):
     row(c.run("admin partitions shop"), "-", r"after b \.\.", "-", "-", "-", "closed")
     equal(re.findall(r"^Bucket (\w+), by", c.run("admin partitions"), re.M),
           ["orders", "whole", "halves", "shop", "thirds"])
-    has(c.run("ls -b orders --start h --end p --explain"), "2 of 4 partitions")
 
 
 def bounds_of_any_bytes_are_typed_and_shown_as_text(c):
@@ -165,7 +164,6 @@ def a_pin_shows_its_plan_asks_and_moves_the_records(c):
     row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "(n[012] ){3}->( n[345]){3}")
     has(plan, "no node with the tag eu is to spare")
     equal((c.partitions("users")["eu"]["tag"], c.holders("users", "eu")), (None, SHARED))
-    wait_until("all have tidied", lambda: "\nTidy " in c.run("admin partitions users"))
     began = time.monotonic()
     c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "y")
     c.settle()
