@@ -248,7 +248,8 @@ def map_of_all(root):
 
 PARTITIONS_OF_BUCKETS = [
     Row("bucket, create with a layout", ADMINS,
-        lambda _: create_own(scheme=2, at=[b"m"], listed=[b"eu"], parts=2, replicas=1, tag=b"any")),
+        lambda _: create_own(scheme=2, at=[b"m"], listed=[b"eu"], only_listed=False, parts=2,
+                             replicas=1, tag=b"any")),
     Row("plan, TAG", MONITORS, of_tags("TAG", False)),
     *(Row(f"plan, commit {kind}", ADMINS, of_tags(kind, True)) for kind in ("TAG", "UNTAG")),
     Row("plan, DROP", MONITORS,
