@@ -50,7 +50,7 @@
     X(OPT_PARTS, 0, "parts", "N", NULL, "hash the keys into N partitions [1]")                     \
     X(OPT_REPLICAS, 0, "replicas", "N", NULL, "replicas of each partition [the cluster's]")        \
     X(OPT_ON, 0, "on", "TAG", NULL, "only on nodes with this tag; any: no pin")                    \
-    X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to the node's tags")              \
+    X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to its tags")                     \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \
     X(OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT")                        \
