@@ -50,8 +50,8 @@ quoit_sources = files(
   'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
   'ask.c', 'bench/bench_run.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
-  'range/ending.c', 'range/meter.c', 'range/rows.c', 'range/selection.c', 'users/order.c',
-  'verbs.c')
+  'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
+  'range/stream.c', 'users/order.c', 'verbs.c')
 
 verb_names = []
 foreach name, file : verbs

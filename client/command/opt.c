@@ -214,20 +214,24 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
 static const char *instead_of(const char *verb, enum opt_id id)
 {
     static const char nodes[] = "nodes are added with `quoit admin add NODE...`";
+    static const char keys[] = "--from and --to bound the sort keys of KEY; `quoit ls --start A "
+                               "--end B --values` prints a range of keys";
     static const struct {
         const char *verb;
         enum opt_id id;
         const char *text;
     } hints[] = {
-        {"ls", OPT_REVERSE,
-         "keys come in no order; `quoit scan KEY --reverse` reads the records of one key "
-         "backwards, and `quoit ls | sort -r` sorts"},
         {"ls", OPT_PREFIX, "the prefix is its argument: `quoit ls PREFIX`"},
         {"ls", OPT_COUNT_ONLY, "`quoit count PREFIX` counts"},
         {"ls", OPT_KEYS_ONLY, "it prints no values unless --values is given"},
         {"count", OPT_PREFIX, "the prefix is its argument: `quoit count PREFIX`"},
         {"scan", OPT_VALUES, "it prints the values unless --keys-only is given"},
         {"scan", OPT_SORT, "records always come in order; `quoit get KEY --sort SORT` reads one"},
+        {"scan", OPT_START_KEY, keys},
+        {"scan", OPT_END_KEY, keys},
+        {"scan", OPT_EXPLAIN, "it reads one partition, which `quoit where KEY` shows"},
+        {"export", OPT_FROM, "--start and --end bound the keys"},
+        {"export", OPT_TO, "--start and --end bound the keys"},
         {"get", OPT_FROM, "`quoit scan KEY --from SORT` reads a range of records"},
         {"get", OPT_ALL, "`quoit scan KEY` prints all records of a key"},
         {"get", OPT_PREFIX, "`quoit ls PREFIX --values` prints the keys that have a prefix"},

@@ -59,7 +59,7 @@
     X(OPT_END_KEY, 0, "end", "KEY", NULL, "only keys below KEY")                                   \
     X(OPT_EXPLAIN, 0, "explain", NULL, NULL, "only show the partitions that it would read")        \
     X(OPT_ALL, 0, "all", NULL, NULL, "all records of KEY; all keys of BUCKET")                     \
-    X(OPT_REVERSE, 0, "reverse", NULL, NULL, "highest sort key first")                             \
+    X(OPT_REVERSE, 0, "reverse", NULL, NULL, "highest key or sort key first")                      \
     X(OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records")                                 \
     X(OPT_KEYS_ONLY, 0, "keys-only", NULL, NULL, "print no values")                                \
     X(OPT_VALUES, 0, "values", NULL, NULL, "print the values too")                                 \

@@ -254,6 +254,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
     case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:
+    case QUOIT_ERR_REFUSED:
         report("%s: refused%s: %s.", head, says_unwritten ? ", nothing was written" : "", text);
         break;
     case QUOIT_ERR_TLS:

@@ -29,8 +29,9 @@ const struct verb *verb_find(const char *name)
 
 const char *verb_hint(const char *word)
 {
-    static const char listing[] = "`quoit ls [PREFIX]` lists the keys. It reads all keys of the "
-                                  "cluster, and does not sort them.";
+    static const char listing[] =
+        "`quoit ls [PREFIX]` lists the keys. In most buckets it reads all "
+        "keys; one made with --by range gives them in order.";
     static const char watch[] = "it does not exist yet; a feed of changes is coming. Until then, "
                                 "poll with `quoit scan KEY --from SORT`, from the last sort key "
                                 "that you have seen.";
@@ -48,7 +49,8 @@ const char *verb_hint(const char *word)
         {"list", listing},
         {"keys", listing},
         {"watch", watch},
-        {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order."},
+        {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order, and "
+                  "`quoit ls --start KEY --end KEY` a range of keys."},
         {"dbsize", "`quoit count` counts the records of a bucket."},
         {"status", "`quoit admin status` tells how the cluster is."},
         {"rm", "`quoit del KEY...` deletes keys."},

@@ -214,7 +214,8 @@ def verbs_and_options_are_completed():
         f"-e {nobody} get --he": ["--help", "--hex"], "put --consistency q": ["quorum"],
         "export -o ": ["json", "jsonl", "raw"], "admin status --vn": ["--vnodes"],
         "admin status -o t": ["table"], "get --js": [], "sc": ["scan"],
-        "scan k --rev": ["--reverse"], "ls --rev": [], "get k --so": ["--sort"],
+        "scan k --rev": ["--reverse"], "ls --rev": ["--reverse"], "count --rev": [],
+        "count --ex": ["--explain"], "export --st": ["--start"], "get k --so": ["--sort"],
     }.items():
         equal(offered("bash", "quoit " + line, nobody), words, line)
 

@@ -108,6 +108,8 @@ def the_byte_0_stands_in_sort_keys_and_bounds(c):
         equal(t.enter(r"scan r\x00 --prefix s --count -q"), "3")
         t.enter(r"del r\x00 --prefix s\x002")
         equal(t.enter(r"count r\x00 -q"), "2")
+        equal(t.enter(r"count r --start r\x00 --end r\x00\x00 -q"), "2")
+        equal(t.enter(r"count r --start r\x00\x00 --end r\x01 -q"), "0")
     equal(stored(c, b"r\0", "--sort", b"s\x001".hex()), b"v1")
 
 

@@ -577,7 +577,8 @@ const struct verb verb_import = {
                        OPT_IN_FLIGHT, OPT_MAX_ERRORS),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
-             "      6 outcome unknown, 8 no quorum (none stored)",
+             "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"
+             "      (none stored)",
     .see_also = "quoit export",
     .min_args = 1,
     .max_args = 1,

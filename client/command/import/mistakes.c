@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/screen.h"
 #include "client/command/text/text.h"
 #include "proto/err.h"
 
@@ -55,26 +56,36 @@ void mistakes_unknown(struct mistakes *m, uint64_t line, const char *why, struct
     add(m, line, text, source);
 }
 
+static bool is_long(const struct mistake *mistake)
+{
+    return strlen(mistake->text) > MISTAKES_COLUMNS;
+}
+
 void mistakes_print(const struct mistakes *m)
 {
-    char item[MISTAKE_TEXT_BYTES + 64];
-    size_t column = 0, len;
+    size_t column = 0;
 
     for (uint64_t i = 0; i < m->n_named; i++) {
-        len = (size_t)snprintf(item, sizeof(item), "line %s: %s%s", text_count(m->named[i].line).s,
-                               m->named[i].text, i + 1 < m->n_named ? ";" : "");
-        if (column == 0 || column + 2 + len > MISTAKES_COLUMNS) {
-            fprintf(stderr, "%s%*s", column ? "\n" : "", (int)MISTAKES_INDENT, "");
-            column = MISTAKES_INDENT;
-        } else {
-            fputs("  ", stderr);
-            column += 2;
+        const struct mistake *at = &m->named[i];
+        bool is_same = i > 0 && is_long(at) && !strcmp(at->text, at[-1].text);
+        bool is_last = i + 1 == m->n_named && mistakes_all(m) == m->n_named;
+        struct text item = text_format("line %s: %s%s", text_count(at->line).s,
+                                       is_same ? "the same" : at->text, is_last ? "." : ";");
+        size_t len = strlen(item.s);
+
+        if (column > 0 && column + 2 + len > MISTAKES_COLUMNS) {
+            fputc('\n', stderr);
+            column = 0;
         }
-        fputs(item, stderr);
-        column += len;
+        if (is_long(at) && !is_same) {
+            screen_words_to(stderr, "", MISTAKES_INDENT, item.s);
+            continue;
+        }
+        column += (size_t)fprintf(stderr, "%*s%s", column ? 2 : (int)MISTAKES_INDENT, "", item.s);
     }
     if (mistakes_all(m) > m->n_named)
-        fprintf(stderr, "%sand %" PRIu64 " more", column ? ";  " : "       ",
+        fprintf(stderr, "%*sand %" PRIu64 " more.\n", column ? 2 : (int)MISTAKES_INDENT, "",
                 mistakes_all(m) - m->n_named);
-    fputs(".\n", stderr);
+    else if (column > 0)
+        fputc('\n', stderr);
 }

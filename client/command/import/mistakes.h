@@ -12,7 +12,7 @@
 
 #include "proto/slice.h"
 
-#define MISTAKE_TEXT_BYTES 120
+#define MISTAKE_TEXT_BYTES 512 /* a node's sentence may end with a command to type */
 
 struct mistake {
     uint64_t line;
@@ -40,7 +40,7 @@ static inline uint64_t mistakes_all(const struct mistakes *m)
 }
 
 /* Prints the named mistakes on stderr, like "line 17: no TAB"; short ones share a line of 80
- * columns. */
+ * columns. A long reason is wrapped, and not repeated for the next line that has it. */
 void mistakes_print(const struct mistakes *m);
 
 #endif

@@ -268,6 +268,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
         window_widen(s);
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
+        s->n_closed += r->code == -QUOIT_ERR_REFUSED;
         count_mistake(s, f, r->code == -QUOIT_ERR_DENIED ? denied : r->text);
     } else if (put_again(s, f, r->code)) {
         return;

@@ -191,6 +191,8 @@ static int exit_code(const struct summary *s)
         return CLI_UNKNOWN;
     if (sender->n_denied > 0)
         return CLI_DENIED;
+    if (sender->n_closed > 0)
+        return CLI_SAFETY;
     /* past its deadline: it was not sent */
     return sender->stopped && sender->stop_code != -QUOIT_ERR_DEADLINE
                ? exit_of_code(sender->stop_code)

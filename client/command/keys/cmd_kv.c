@@ -250,13 +250,18 @@ static int cmd_del(struct cli *cli)
 
     if (of[OPT_HEX_VALUE] && !of[OPT_IF_VALUE])
         return report_usage(cli, "del takes --hex-value only with --if-value; --hex is for keys");
-    if (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX] || of[OPT_ALL])
+    if (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX] || of[OPT_ALL] || of[OPT_START_KEY] ||
+        of[OPT_END_KEY])
         return update_refuse_many(cli, "a range") == CLI_OK ? cmd_del_range(cli) : CLI_USAGE;
     if (cli->opt.n_args < 2)
         return report_usage(cli, "del needs KEY..., `-` for a list of keys, or --prefix");
+    if (of[OPT_EXPLAIN])
+        return report_usage(cli, "del takes --explain only for a range; `quoit where KEY` shows "
+                                 "the partition of one key");
     if (of[OPT_DRY_RUN] || of[OPT_YES])
         return report_usage(cli,
-                            "del takes --%s only with --from, --to, --prefix or --all; single "
+                            "del takes --%s only with --from, --to, --prefix or --all, or with "
+                            "--start or --end; single "
                             "records are deleted without a question",
                             of[OPT_DRY_RUN] ? "dry-run" : "yes");
     /* In 0.1.0, `del -` deleted the key "-". It still does where no list can be meant. */
@@ -334,7 +339,7 @@ const struct verb verb_put = {
     .common = OPTIONS(OPTS_OF_RECORDS),
     .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
              "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
-             "      9 the cluster's level is too low for it (not stored),\n"
+             "      9 the key is closed, or the cluster's level too low (not stored),\n"
              "      4 the condition does not hold (not stored)",
     .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
     .min_args = 1,
@@ -355,10 +360,11 @@ const struct verb verb_del = {
              "Without --sort it says if the key has more records; -q saves that request.\n"
              "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
              "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
-             "keys that begin with P: it reads all keys of the cluster, shows the number of\n"
-             "records, and asks. A range is no transaction: its records go one by one, and\n"
-             "those written after the start stay. If a node was away, run the command again.\n"
-             "--dry-run is for ranges only.\n"
+             "keys that begin with P, and --start and --end those between two bounds: it reads\n"
+             "what `quoit ls` would, shows the number of records, and asks. A range is no\n"
+             "transaction: its records go one by one, and those written after the start stay.\n"
+             "If a node was away, run the command again. --dry-run and --explain are for\n"
+             "ranges only. `quoit admin partitions drop` removes whole partitions at once.\n"
              "In a strong bucket, del tells whether a key existed (on a terminal, with\n"
              "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
     .examples = "  quoit del user:42\n"
@@ -367,15 +373,16 @@ const struct verb verb_del = {
                 "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
                 "  quoit del room:7 --all              all records of the key\n"
                 "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
+                "  quoit del -b orders --start h --end p             from h on, and below p\n"
                 "  quoit ls user: | grep -a :old$ | quoit del -\n"
                 "                                      only for records without sort keys\n"
                 "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
                 "  quoit del -- -                      the key that is a dash\n"
                 "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_ALL, OPT_YES, OPT_DRY_RUN,
-                       OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_GET,
-                       OPT_WITH_VERSION, OPT_REPEAT),
+    .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_ALL,
+                       OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION,
+                       OPT_HEX_VALUE, OPT_GET, OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
              "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"

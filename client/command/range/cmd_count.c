@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "client/command/range/ending.h"
+#include "client/command/range/explain.h"
 #include "client/command/range/meter.h"
 
 static int print_count(const struct ending *e)
@@ -25,6 +26,8 @@ static int count(const struct cli *cli, const struct selection *selection)
     struct meter meter;
     int code, printed;
 
+    if (cli->opt.of[OPT_EXPLAIN])
+        return explain(cli, selection);
     interrupt_catch();
     meter_init(&meter, cli, "count");
     e.code = quoit_count(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
@@ -63,15 +66,18 @@ const struct verb verb_count = {
     .name = "count",
     .usage = "[PREFIX]",
     .summary = "Count the records whose keys begin with PREFIX.",
-    .about = "Like `quoit ls`, it reads all keys of the cluster, but only numbers are sent to\n"
-             "the command. Each sort key of a key counts as a record. If some partitions\n"
-             "cannot be read, the number is that of the others, and --page counts the rest.\n"
+    .about = "It reads what `quoit ls` would, in most buckets all keys of the cluster, but\n"
+             "only numbers are sent to the command. Each sort key of a key counts as a record.\n"
+             "If some partitions cannot be read, the number is that of the others, and --page\n"
+             "counts the rest.\n"
              "`quoit scan KEY --count` counts the records of one key, and is cheap.",
     .examples = "  quoit count orders:\n"
                 "  quoit count -b orders               all records of a bucket\n"
+                "  quoit count -b orders --start h     of the keys from h on\n"
                 "  quoit count room: --from 2026-12    by sort key, in all rooms\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
+    .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_EXPLAIN, OPT_PAGE,
+                       OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = ENDING_EXITS,
     .see_also = "quoit ls, quoit scan, quoit admin bucket",

@@ -1,13 +1,15 @@
 /* cmd_del_range: `quoit del --prefix P` deletes the records of all keys that have a prefix, and
- * `quoit del KEY` with bounds or --all those of one key.
+ * `quoit del --start A --end B` those of the keys between two bounds. `quoit del KEY` with bounds
+ * or --all deletes the records of one key.
  *
- * The first form counts and asks. It asks after a count of 0 too: a count at quorum reads two of
+ * Without a KEY it counts and asks. It asks after a count of 0 too: a count at quorum reads two of
  * three replicas, and the delete also finds records that only the third holds. With --yes nothing
- * is counted, which would read all keys of the cluster once more.
+ * is counted, which would read all these keys once more.
  */
 #include "client/command/ask.h"
 #include "client/command/login.h"
 #include "client/command/range/ending.h"
+#include "client/command/range/explain.h"
 #include "client/command/range/meter.h"
 #include "client/command/text/text.h"
 
@@ -22,15 +24,35 @@ static bool lacks_quorum(const struct ending *e)
 
 /* ---- the count ----------------------------------------------------------------------------- */
 
+/* "the key room:7", "keys that begin with a, from ab on, below ac" */
+static struct text show_keys(const struct selection *s)
+{
+    const struct {
+        const char *before, *after;
+        const struct buf *bytes;
+    } parts[] = {{"", "", &s->key},
+                 {"that begin with ", "", &s->prefix},
+                 {"from ", " on", &s->start},
+                 {"below ", "", &s->end}};
+    struct text shown = text_format("%s", s->key.len ? "the key" : "keys");
+    const char *comma = "";
+
+    for (size_t i = 0; i < (s->key.len ? 1 : sizeof(parts) / sizeof(parts[0])); i++) {
+        if (parts[i].bytes->len == 0)
+            continue;
+        text_append(&shown, "%s %s%s%s", comma, parts[i].before,
+                    text_shown(buf_slice(parts[i].bytes), 200).s, parts[i].after);
+        comma = ",";
+    }
+    return shown;
+}
+
 static void print_loss(const struct ending *e)
 {
-    const struct selection *selection = e->selection;
     const char *bucket = e->cli->opt.of[OPT_BUCKET];
-    struct slice keys = buf_slice(selection->key.len ? &selection->key : &selection->prefix);
 
-    screen_words("", 0, "This would delete %s%s of %s %s%s%s.", e->code < 0 ? "at least " : "",
-                 text_counted(e->progress.n_records, "record").s,
-                 selection->key.len ? "the key" : "keys that begin with", text_shown(keys, 200).s,
+    screen_words("", 0, "This would delete %s%s of %s%s%s.", e->code < 0 ? "at least " : "",
+                 text_counted(e->progress.n_records, "record").s, show_keys(e->selection).s,
                  bucket ? " in bucket " : "", bucket ? bucket : "");
     fflush(stdout);
 }
@@ -148,6 +170,8 @@ static int run(const struct cli *cli, const struct selection *selection)
     bool asks = selection->key.len == 0 && !cli->opt.of[OPT_YES];
     int code = CLI_OK;
 
+    if (cli->opt.of[OPT_EXPLAIN])
+        return explain(cli, selection);
     interrupt_catch();
     if (cli->opt.of[OPT_DRY_RUN])
         return count(cli, selection);
@@ -163,8 +187,11 @@ static int run(const struct cli *cli, const struct selection *selection)
 static int check_line(const struct cli *cli)
 {
     const char *const *of = cli->opt.of;
-    bool has_key = cli->opt.n_args > 1;
+    bool has_key = cli->opt.n_args > 1, has_bound = of[OPT_START_KEY] || of[OPT_END_KEY];
 
+    if (has_bound && (has_key || of[OPT_SORT] || of[OPT_ALL]))
+        return report_usage(cli, "del: --start and --end bound keys, so they take no KEY, --sort "
+                                 "or --all; --from and --to bound sort keys");
     if (cli->opt.n_args > 2 || cli_is_dash_alone(cli))
         return report_usage(cli, "del: --from, --to, --prefix and --all take one KEY, not a list; "
                                  "run del once for each key");
@@ -177,9 +204,10 @@ static int check_line(const struct cli *cli)
     if (of[OPT_ALL] && (of[OPT_FROM] || of[OPT_TO] || of[OPT_PREFIX]))
         return report_usage(cli, "del: --all means every record of KEY: leave out either --all, or "
                                  "--from, --to and --prefix");
-    if (!has_key && !of[OPT_PREFIX])
-        return report_usage(cli, "del: --from and --to bound sort keys, so they need a KEY, or "
-                                 "--prefix with the start of the keys");
+    if (!has_key && !of[OPT_PREFIX] && !has_bound)
+        return report_usage(cli,
+                            "del: --from and --to bound sort keys, so they need a KEY, or "
+                            "--prefix with the start of the keys; --start and --end bound keys");
     return CLI_OK;
 }
 
@@ -191,7 +219,7 @@ int cmd_del_range(struct cli *cli)
 
     if (code == CLI_OK)
         code = selection_read(&selection, cli, key, cli->opt.of[OPT_PREFIX]);
-    if (code == CLI_OK && !key)
+    if (code == CLI_OK && !key && !cli->opt.of[OPT_EXPLAIN])
         code = ask_possible(cli, "deletes the records", "counts them and changes nothing");
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);

@@ -1,19 +1,21 @@
-/* cmd_export: `quoit export` prints all records of a bucket, partition by partition and page by
- * page.
+/* cmd_export: `quoit export` prints all records of a bucket, or those between two bounds.
  *
- * A window of partitions is read ahead so that round trips overlap. Only the first of them prints;
- * each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until its turn. So memory is
- * bounded, and two exports of the same data are equal byte for byte.
+ * A whole bucket of the shared ring is read partition by partition and page by page, as nodes of
+ * every release can. A window of partitions is read ahead so that round trips overlap. Only the
+ * first of them prints; each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until
+ * its turn. So memory is bounded, and two exports of the same data are equal byte for byte.
+ *
+ * All other exports are a query, which is printed as that of `ls` is.
  */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/cli.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
-#include "client/command/text/lines.h"
+#include "client/command/range/explain.h"
+#include "client/command/range/stream.h"
 #include "client/command/text/text.h"
 
 #define EXPORT_WINDOW 16u
@@ -36,15 +38,15 @@ struct reader {
 struct export
 {
     struct cli *cli;
+    struct rows *rows;
     uint32_t n_partitions, next; /* next partition without a reader */
     uint32_t first;              /* the partition that is being printed */
     struct reader readers[EXPORT_WINDOW];
-    uint64_t records, failed, failed_in_row, unprintable;
-    uint64_t n_moments_lost; /* records that were printed without their moment */
-    bool has_begun;          /* something was printed */
-    bool broken;             /* stdout does not take more */
-    bool is_refused;         /* by TLS, login or rights: so would every partition be */
-    int code;                /* of the first failure */
+    uint64_t records, failed, failed_in_row;
+    bool has_begun;  /* something was printed */
+    bool broken;     /* stdout does not take more */
+    bool is_refused; /* by TLS, login or rights: so would every partition be */
+    int code;        /* of the first failure */
     uint64_t start_ns;
     struct progress progress;
 };
@@ -73,18 +75,14 @@ static void ask(struct reader *rd)
         ex->code = exit_of_code(r);
 }
 
-static bool is_json(const struct export *ex)
-{
-    return ex->cli->opt.of[OPT_JSONL] || cli_is_json(ex->cli);
-}
-
 static void write_out(struct export *ex, struct buf *b)
 {
     if (b->len > 0 && !ex->has_begun && line_misleads(buf_slice(b)))
         putchar('\n');
     ex->has_begun = ex->has_begun || b->len > 0;
     /* After a failed write, print nothing more: the next line would join the cut-off one. */
-    if (!ex->broken && (is_json(ex) ? cli_write_json : cli_write)(ex->cli, buf_slice(b)) < 0)
+    if (!ex->broken &&
+        (cli_is_json(ex->cli) ? cli_write_json : cli_write)(ex->cli, buf_slice(b)) < 0)
         ex->broken = true;
     b->len = 0;
 }
@@ -97,14 +95,7 @@ static int add_record(struct export *ex, struct buf *out, const struct quoit_rec
                                  .value = slice_of(from->value, from->value_len),
                                  .expires_ms = expires_ms};
 
-    if (is_json(ex))
-        return line_write_json(&record, out);
-    if (record.sort_key.len > 0) {
-        ex->unprintable++;
-        return 0;
-    }
-    ex->n_moments_lost += expires_ms > 0;
-    return line_write_raw(&record, out);
+    return rows_export_line(ex->rows, &record, out);
 }
 
 static void page_failed(struct reader *rd, const struct quoit_result *r)
@@ -193,15 +184,6 @@ static int finish(struct export *ex)
         return CLI_INTERRUPTED;
     if (ex->broken)
         return CLI_ERROR; /* cli_finish says why; how far the readers had got means nothing */
-    if (ex->unprintable > 0)
-        report("export: %" PRIu64 " %s left out; --jsonl has %s", ex->unprintable,
-               ex->unprintable == 1 ? "record has a sort key and was"
-                                    : "records have a sort key and were",
-               ex->unprintable == 1 ? "it" : "them");
-    if (ex->n_moments_lost > 0 && !ex->cli->quiet)
-        report("export: this format has no place for the expiry time, which %" PRIu64 " record%s; "
-               "an import would not restore it. --jsonl keeps it.",
-               ex->n_moments_lost, ex->n_moments_lost == 1 ? " has" : "s have");
     if (ex->is_refused && !ex->has_begun)
         return CLI_DENIED;
     if (ex->is_refused || ex->failed_in_row >= EXPORT_FAILURES_MAX)
@@ -210,7 +192,7 @@ static int finish(struct export *ex)
     else if (ex->failed > 0)
         report("export: INCOMPLETE: %" PRIu64 " of %u partitions could not be read to their end",
                ex->failed, ex->n_partitions);
-    if (ex->failed == 0 && ex->unprintable == 0)
+    if (ex->failed == 0)
         return CLI_OK;
     return ex->records > 0 ? CLI_PARTIAL : ex->code;
 }
@@ -233,13 +215,13 @@ static int export_all(struct export *ex)
 }
 
 /* Also with -q: an export for which no bucket was named would pass for a backup of all. */
-static void report_other_buckets(const struct export *ex)
+static void report_other_buckets(const struct cli *cli)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
     struct text names = {""};
     struct quoit_result r;
 
-    if (quoit_buckets(ex->cli->q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, &r) < 0 ||
+    if (quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, &r) < 0 ||
         told.n_buckets < 2)
         return;
     for (size_t i = 1; i < told.n_buckets; i++) /* by id, so default is the first */
@@ -250,37 +232,75 @@ static void report_other_buckets(const struct export *ex)
         text_shown(slice_str(names.s), EXPORT_NAMES_BYTES).s);
 }
 
-static int cmd_export(struct cli *cli)
+/* Ends with the handle freed if requests are still under way. */
+static int export_partitions(struct cli *cli, struct rows *rows, uint32_t n_partitions)
 {
-    struct export ex = {.cli = cli};
-    struct quoit_result r;
-    int code = cli_connect_bucket(cli);
-    uint32_t i;
+    struct export ex = {.cli = cli, .rows = rows, .n_partitions = n_partitions};
+    int code;
 
-    if (code != CLI_OK)
-        return code;
-    if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
-        return report_request(cli, "export", &r);
-    ex.n_partitions = r.n_partitions;
-    /* Also with -q: such an export would pass for a backup. */
-    if (login_reach(cli, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
-        report("this export holds only the keys that you may read; `quoit whoami` shows them.");
-    for (i = 0; i < EXPORT_WINDOW; i++)
+    for (uint32_t i = 0; i < EXPORT_WINDOW; i++)
         ex.readers[i].export = &ex;
     interrupt_catch();
     progress_init(&ex.progress, cli, "export");
     ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
     code = export_all(&ex);
-    if ((code == CLI_OK || code == CLI_PARTIAL) && !cli->opt.of[OPT_BUCKET]) {
-        fflush(stdout); /* the records come before what is said about them */
-        report_other_buckets(&ex);
-    }
-    cli_disconnect(cli); /* runs the callbacks of what is under way */
-    for (i = 0; i < EXPORT_WINDOW; i++) {
+    if (quoit_pending(cli->q) > 0)
+        cli_disconnect(cli); /* runs their callbacks */
+    for (uint32_t i = 0; i < EXPORT_WINDOW; i++) {
         buf_deinit(&ex.readers[i].cursor);
         buf_deinit(&ex.readers[i].ahead);
     }
     return code;
+}
+
+/* Says what the raw format had no place for. */
+static void report_losses(const struct rows *rows)
+{
+    if (rows->n_left_out > 0)
+        report("export: %" PRIu64 " %s left out; --jsonl has %s", rows->n_left_out,
+               rows->n_left_out == 1 ? "record has a sort key and was"
+                                     : "records have a sort key and were",
+               rows->n_left_out == 1 ? "it" : "them");
+    if (rows->n_moments_lost > 0 && !rows->cli->quiet)
+        report("export: this format has no place for the expiry time, which %" PRIu64 " record%s; "
+               "an import would not restore it. --jsonl keeps it.",
+               rows->n_moments_lost, rows->n_moments_lost == 1 ? " has" : "s have");
+}
+
+static int export(struct cli *cli, const struct selection *selection)
+{
+    CLEANUP(rows_deinit)
+    struct rows rows = {.cli = cli, .has_keys = true, .has_values = true, .is_export = true};
+    bool is_query = selection->start.len > 0 || selection->end.len > 0 || selection->asked.page ||
+                    !selection_is_shared(selection);
+    int code;
+
+    if (cli->opt.of[OPT_JSONL] || cli_is_json(cli))
+        cli->output = OUTPUT_JSONL; /* records only: a token goes to stderr */
+    /* Also with -q: such an export would pass for a backup. */
+    if (login_reach(cli, QUOIT_RIGHT_READ) == LOGIN_REACH_SOME)
+        report("this export holds only the keys that you may read; `quoit whoami` shows them.");
+    code = is_query ? stream_print(selection, &rows)
+                    : export_partitions(cli, &rows, selection->n_shared);
+    if (code != CLI_OK && code != CLI_PARTIAL)
+        return code;
+    fflush(stdout); /* the records come before what is said about them */
+    report_losses(&rows);
+    if (!cli->opt.of[OPT_BUCKET] && cli_connect(cli) == CLI_OK)
+        report_other_buckets(cli);
+    return rows.n_left_out > 0 ? CLI_PARTIAL : code;
+}
+
+static int cmd_export(struct cli *cli)
+{
+    CLEANUP(selection_deinit) struct selection selection = {0};
+    int code = selection_read(&selection, cli, NULL, NULL);
+
+    if (code == CLI_OK)
+        code = selection_connect(&selection, cli);
+    if (code != CLI_OK)
+        return code;
+    return cli->opt.of[OPT_EXPLAIN] ? explain(cli, &selection) : export(cli, &selection);
 }
 
 const struct verb verb_export = {
@@ -293,12 +313,16 @@ const struct verb verb_export = {
              "Only --jsonl keeps sort keys, and the times at which records expire. Without\n"
              "it, records that have a sort key are left out, and the exit code is 10. One\n"
              "export has one bucket: the default one, unless --bucket names another. Without\n"
-             "--bucket it names the buckets that it leaves out.",
+             "--bucket it names the buckets that it leaves out.\n"
+             "--start (included) and --end (excluded) bound the keys. A bucket that was made\n"
+             "with --by range comes out in the order of its keys. If an export with bounds, or\n"
+             "of a bucket made with --by, is incomplete, stderr tells a token for --page.",
     .examples = "  quoit export > backup.tsv\n"
                 "  quoit export -b orders --jsonl > orders.jsonl\n"
+                "  quoit export -b orders --jsonl --start h --end p > h-to-o.jsonl\n"
                 "  quoit export --jsonl | jq .key\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_JSONL),
+    .options = OPTIONS(OPT_JSONL, OPT_START_KEY, OPT_END_KEY, OPT_EXPLAIN, OPT_PAGE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all printed, 10 incomplete, 1 the output took no more (a full disk, or\n"
              "      a reader like `head` that has ended); if nothing could be read:\n"

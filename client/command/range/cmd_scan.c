@@ -1,125 +1,22 @@
 /* cmd_scan: `quoit scan` prints the records of one key in order, `quoit ls` those of all keys that
- * have a prefix.
- *
- * The iterator may wait for minutes without giving a record, as when few keys have the prefix. So
- * Ctrl-C ends the process at once while it waits; the output ends with a whole line (rows.h).
- */
+ * have a prefix or lie between two bounds. */
 #include "client/command/range/ending.h"
-#include "client/command/range/meter.h"
-#include "client/command/range/rows.h"
-
-#define SCAN_TICK_NS 100000000ull /* time between writing collected lines and showing progress */
-
-struct scan {
-    struct quoit_iter *it;
-    struct rows rows;
-    struct meter meter;
-    struct ending ending;
-    uint64_t tick_ns; /* of the last tick */
-};
-
-/* A few times a second: a reader gets what has come, and a person sees how far the scan is. */
-static int tick(struct scan *s)
-{
-    uint64_t now_ns = clock_ns();
-
-    if (now_ns - s->tick_ns < SCAN_TICK_NS)
-        return 0;
-    s->tick_ns = now_ns;
-    if (s->meter.progress.shown && quoit_iter_progress(s->it, &s->ending.progress) == 0)
-        meter_tell(&s->ending.progress, &s->meter);
-    return rows_flush(&s->rows);
-}
-
-/* Prints records until the query ends, or until Ctrl-C. Returns 0, or why printing has failed. */
-static int print_records(struct scan *s)
-{
-    struct quoit_record from;
-    int r = 0;
-
-    while (r == 0 && interrupt_ends_process(true)) {
-        int code = quoit_iter_next(s->it, &from);
-
-        interrupt_ends_process(false);
-        if (code != 0) {
-            s->ending.code = code < 0 ? code : 0;
-            break;
-        }
-        r = rows_add(&s->rows,
-                     &(struct line_record){.key = slice_of(from.key, from.key_len),
-                                           .sort_key = slice_of(from.sort_key, from.sort_key_len),
-                                           .value = slice_of(from.value, from.value_len),
-                                           .expires_ms = quoit_iter_expires_ms(s->it)});
-        if (r == 0)
-            r = tick(s);
-    }
-    progress_clear(&s->meter.progress);
-    return r < 0 ? r : rows_flush(&s->rows);
-}
-
-/* The last line of -o json, if something is left. */
-static int print_rest(const struct ending *e)
-{
-    struct cli compact = *e->cli;
-    json_t *object = FIELDS({field_text("page", e->progress.page), ending_field(e)});
-
-    compact.output = OUTPUT_JSONL;
-    json_object_del(object, "complete"); /* this line itself says that it is not */
-    return cli_json_print(&compact, object);
-}
-
-static int finish(const struct ending *e)
-{
-    const struct cli *cli = e->cli;
-    int code = ending_report(e), printed = CLI_OK;
-
-    if (ending_is_refusal(e))
-        return code;
-    if (cli->output == OUTPUT_JSON && e->progress.page)
-        printed = print_rest(e);
-    else if (code != CLI_OK)
-        ending_tell_page(e, "to fetch the rest later");
-    else if (!cli->quiet)
-        ending_tell_page(e, "more may follow");
-    if (code == CLI_OK && e->progress.n_records == 0)
-        selection_hint_nothing(e->selection, cli);
-    return code == CLI_OK ? printed : code;
-}
-
-static int run(const struct cli *cli, const struct selection *selection)
-{
-    struct scan s = {.rows = {.cli = cli,
-                              .has_keys = selection->key.len == 0,
-                              .has_values = !selection->asked.keys_only},
-                     .ending = ending_of(cli, selection)};
-    int r, code;
-
-    s.ending.code = quoit_iter_new(cli->q, &selection->asked, &selection->options, &s.it);
-    if (s.ending.code < 0)
-        return ending_report(&s.ending);
-    interrupt_catch();
-    meter_init(&s.meter, cli, cli->verb->name);
-    s.meter.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
-    r = print_records(&s);
-    if (r == 0)
-        r = quoit_iter_progress(s.it, &s.ending.progress);
-    if (r == -QUOIT_ERR_NO_MEMORY)
-        report("%s: out of memory", selection->what); /* cli_finish reports errors of stdout */
-    code = interrupted() ? CLI_INTERRUPTED : r < 0 ? CLI_ERROR : finish(&s.ending);
-    quoit_iter_free(s.it);
-    rows_deinit(&s.rows);
-    return code;
-}
+#include "client/command/range/explain.h"
+#include "client/command/range/stream.h"
 
 static int scan(struct cli *cli, const char *key, const char *prefix, bool keys_only)
 {
     CLEANUP(selection_deinit) struct selection selection = {0};
+    CLEANUP(rows_deinit)
+    struct rows rows = {.cli = cli, .has_keys = !key, .has_values = !keys_only};
     int code = selection_read(&selection, cli, key, prefix);
 
     selection.asked.keys_only = keys_only;
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
-    return code == CLI_OK ? run(cli, &selection) : code;
+    if (code != CLI_OK)
+        return code;
+    return cli->opt.of[OPT_EXPLAIN] ? explain(cli, &selection) : stream_print(&selection, &rows);
 }
 
 static int cmd_scan(struct cli *cli)
@@ -176,9 +73,14 @@ const struct verb verb_scan = {
 const struct verb verb_ls = {
     .name = "ls",
     .usage = "[PREFIX]",
-    .summary = "List the keys that begin with PREFIX; reads all keys.",
-    .about = "It reads all keys of the cluster, whatever PREFIX is, and prints them in no\n"
-             "useful order. For what is asked often, use one key with sort keys, and `scan`.\n"
+    .summary = "List the keys that begin with PREFIX; may read all keys.",
+    .about = "In a bucket that was made with --by range, keys come in order, also --reverse,\n"
+             "and only those that are asked for are read. With --by list, a PREFIX like eu:\n"
+             "reads only the keys of that first part. In other buckets it reads all keys,\n"
+             "whatever PREFIX is, and prints them in no useful order. --explain reads nothing,\n"
+             "and shows the partitions that would be read, with bounds, nodes and sizes.\n"
+             "--start is the lower bound of the keys and is included, --end the upper bound\n"
+             "and is not, also with --reverse. Keys compare byte by byte.\n"
              "PREFIX is taken as it is: there are no wildcards.\n"
              "One line per record: the key, and TAB and the sort key if it has one, escaped as\n"
              "`quoit export` does it. With --values: key, TAB, sort key, TAB, value; without\n"
@@ -190,10 +92,14 @@ const struct verb verb_ls = {
              "to copy records, use `quoit export --jsonl`.",
     .examples = "  quoit ls user: --limit 20\n"
                 "  quoit ls user: | sort\n"
+                "  quoit ls -b orders --start h --end p              from h on, and below p\n"
+                "  quoit ls -b orders ann: --reverse --limit 10      the last ten of ann:\n"
+                "  quoit ls -b orders --start h --explain            what that would read\n"
                 "  quoit ls room: | cut -f1 | sort -u  each key once\n"
                 "  quoit ls user: --values -o jsonl    in the format that import reads\n",
     .outputs = "raw|json|jsonl|table",
-    .options = OPTIONS(OPT_FROM, OPT_TO, OPT_LIMIT, OPT_VALUES, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
+    .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_REVERSE, OPT_LIMIT,
+                       OPT_VALUES, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = ENDING_EXITS,
     .see_also = "quoit scan, quoit count, quoit del, quoit export",

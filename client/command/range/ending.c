@@ -44,7 +44,10 @@ static void report_too_long(const struct selection *s)
         len = s->prefix.len;
         name = "--prefix";
     }
-    if (len == 0 || key_len > QUOIT_KEY_BYTES_MAX)
+    if (s->start.len > QUOIT_KEY_BYTES_MAX || s->end.len > QUOIT_KEY_BYTES_MAX)
+        report("%s: %s is too long: like a key it has at most %u bytes.", s->what,
+               s->start.len > s->end.len ? "--start" : "--end", QUOIT_KEY_BYTES_MAX);
+    else if (len == 0 || key_len > QUOIT_KEY_BYTES_MAX)
         report("%s: the %s is too long: it has %zu bytes, and a key has at most %u bytes.", s->what,
                key, key_len, QUOIT_KEY_BYTES_MAX);
     else
@@ -57,11 +60,12 @@ static int report_refusal(const struct ending *e)
     const char *what = e->selection->what, *text = e->progress.text;
 
     if (e->code == -QUOIT_ERR_BAD_REQUEST && e->selection->asked.page)
-        return report_usage(e->cli,
-                            "%s: the token of --page is damaged, or belongs to another query. "
-                            "Give it with the same cluster, bucket, key or prefix, --from, --to "
-                            "and --reverse as the command that printed it",
-                            what);
+        return report_usage(
+            e->cli,
+            "%s: the token of --page is damaged, or belongs to another query. "
+            "Give it with the same cluster, bucket, key or prefix, --start, --end, --from, --to "
+            "and --reverse as the command that printed it",
+            what);
     if (exit_of_code(e->code) == CLI_DENIED && e->progress.n_gaps > 0)
         text = e->progress.gaps[0].text; /* it is about the user, not about partitions */
     if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)
@@ -104,27 +108,32 @@ static void report_reason(const struct quoit_progress *p, size_t first)
     report("partition%s %s: %s.", text_plural(n_named), list.s, p->gaps[first].text);
 }
 
+/* Off the shared ring a gap's numbers count only within the query, and would mislead. */
 static void report_gaps(const struct ending *e)
 {
     const struct quoit_progress *p = &e->progress;
+    bool is_shared = selection_is_shared(e->selection);
     uint32_t n_missing = 0, n_reasons = 0;
 
     if (e->selection->key.len > 0) {
-        report("%s: INCOMPLETE: could not read to the end of the key, in partition %u: %s.",
-               e->selection->what, e->selection->partition, p->gaps[0].text);
+        report("%s: INCOMPLETE: could not read to the end of the key%s: %s.", e->selection->what,
+               is_shared ? text_format(", in partition %u", e->selection->partition).s : "",
+               p->gaps[0].text);
         return;
     }
     for (size_t i = 0; i < p->n_gaps; i++)
         n_missing += p->gaps[i].last - p->gaps[i].first + 1;
-    report("%s: INCOMPLETE: %u of %u partitions could not be read to their end.",
-           e->selection->what, n_missing, p->n_partitions);
+    report("%s: INCOMPLETE: %s partitions could not be read to their end.", e->selection->what,
+           is_shared ? text_format("%u of %u", n_missing, p->n_partitions).s : "some");
     for (size_t i = 0; i < p->n_gaps && n_reasons <= ENDING_REASONS_MAX; i++) {
         if (!is_first_of_its_reason(p, i))
             continue;
-        if (n_reasons++ < ENDING_REASONS_MAX)
+        if (n_reasons++ == ENDING_REASONS_MAX)
+            report("other partitions have other reasons; -o json names all.");
+        else if (is_shared)
             report_reason(p, i);
         else
-            report("other partitions have other reasons; -o json names all.");
+            report("%s.", p->gaps[i].text);
     }
 }
 

@@ -73,6 +73,26 @@ static int add_table(struct rows *rows, const struct line_record *record)
     return r < 0 ? r : add_cells(rows, record, expires.s);
 }
 
+int rows_export_line(struct rows *rows, const struct line_record *record, struct buf *out)
+{
+    if (cli_is_json(rows->cli))
+        return line_write_json(record, out);
+    if (record->sort_key.len > 0) {
+        rows->n_left_out++;
+        return 0;
+    }
+    rows->n_moments_lost += record->expires_ms > 0;
+    return line_write_raw(record, out);
+}
+
+static int add_export(struct rows *rows, const struct line_record *record)
+{
+    bool is_first = rows->n_rows == rows->n_left_out && record->sort_key.len == 0;
+    int r = is_first && line_misleads(record->key) ? buf_append(&rows->lines, "\n", 1) : 0;
+
+    return r < 0 ? r : rows_export_line(rows, record, &rows->lines);
+}
+
 int rows_add(struct rows *rows, const struct line_record *record)
 {
     size_t whole = rows->lines.len;
@@ -80,6 +100,8 @@ int rows_add(struct rows *rows, const struct line_record *record)
 
     if (cli_is_json(rows->cli))
         r = (rows->has_values ? line_write_json : line_write_json_keys)(record, &rows->lines);
+    else if (rows->is_export)
+        r = add_export(rows, record);
     else if (rows->cli->output == OUTPUT_TABLE)
         r = add_table(rows, record);
     else

@@ -7,6 +7,8 @@ void selection_deinit(struct selection *selection)
 {
     buf_deinit(&selection->key);
     buf_deinit(&selection->prefix);
+    buf_deinit(&selection->start);
+    buf_deinit(&selection->end);
     buf_deinit(&selection->from);
     buf_deinit(&selection->to);
 }
@@ -35,20 +37,23 @@ static int read_key(const struct cli *cli, const char *text, struct buf *out)
                         cli->verb->name);
 }
 
-static int read_bounds(struct selection *selection, const struct cli *cli)
+/* Reads --start and --end, or --from and --to. */
+static int read_bounds(const struct cli *cli, enum opt_id low_id, struct buf *low,
+                       enum opt_id high_id, struct buf *high)
 {
-    const char *const *of = cli->opt.of;
-    int code = read_part(cli, OPT_FROM, of[OPT_FROM], &selection->from);
+    const char *const *of = cli->opt.of, *low_name = opt_find(low_id)->name;
+    int code = read_part(cli, low_id, of[low_id], low);
 
     if (code == CLI_OK)
-        code = read_part(cli, OPT_TO, of[OPT_TO], &selection->to);
-    if (code != CLI_OK || selection->to.len == 0 ||
-        slice_compare(buf_slice(&selection->from), buf_slice(&selection->to)) <= 0)
+        code = read_part(cli, high_id, of[high_id], high);
+    if (code != CLI_OK || high->len == 0 || slice_compare(buf_slice(low), buf_slice(high)) <= 0)
         return code;
     return report_usage(cli,
-                        "--from %s is above --to %s. --from is the lower bound%s: swap them. "
-                        "Sort keys compare byte by byte, so 10 is below 9, and 09 below 10",
-                        of[OPT_FROM], of[OPT_TO], of[OPT_REVERSE] ? ", also with --reverse" : "");
+                        "--%s %s is above --%s %s. --%s is the lower bound%s: swap them. "
+                        "%s compare byte by byte, so 10 is below 9, and 09 below 10",
+                        low_name, of[low_id], opt_find(high_id)->name, of[high_id], low_name,
+                        of[OPT_REVERSE] ? ", also with --reverse" : "",
+                        low_id == OPT_FROM ? "Sort keys" : "Keys");
 }
 
 static int read_deadline(const struct cli *cli, uint64_t *ret_ms)
@@ -73,7 +78,9 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
     if (code == CLI_OK)
         code = read_part(cli, OPT_PREFIX, prefix, &selection->prefix);
     if (code == CLI_OK)
-        code = read_bounds(selection, cli);
+        code = read_bounds(cli, OPT_START_KEY, &selection->start, OPT_END_KEY, &selection->end);
+    if (code == CLI_OK)
+        code = read_bounds(cli, OPT_FROM, &selection->from, OPT_TO, &selection->to);
     if (code == CLI_OK)
         code = cli_number(cli, OPT_LIMIT, 1, 1000000000000ull, &limit);
     if (code == CLI_OK)
@@ -86,6 +93,10 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
         .key_len = selection->key.len,
         .prefix = selection->prefix.data,
         .prefix_len = selection->prefix.len,
+        .start = selection->start.data,
+        .start_len = selection->start.len,
+        .end = selection->end.data,
+        .end_len = selection->end.len,
         .from = selection->from.data,
         .from_len = selection->from.len,
         .to = selection->to.data,
@@ -109,10 +120,19 @@ int selection_connect(struct selection *selection, struct cli *cli)
 
     if (code != CLI_OK)
         return code;
+    if (selection->asked.reverse && selection->key.len == 0 &&
+        quoit_bucket_scheme(cli->bucket) != QUOIT_SCHEME_RANGE)
+        return report_usage(cli,
+                            "%s does not take --reverse here: keys have an order only in a bucket "
+                            "that was made with --by range. `quoit scan KEY --reverse` reads the "
+                            "records of one key backwards, and `quoit ls | sort -r` sorts",
+                            cli->verb->name);
     selection->options = (struct quoit_options){.bucket = cli->bucket};
     if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
         return report_request(cli, selection->what, &r);
-    if (quoit_locate(cli->q, selection->key.data, selection->key.len, &selection->options,
+    selection->n_shared = r.n_partitions;
+    if (selection_is_shared(selection) &&
+        quoit_locate(cli->q, selection->key.data, selection->key.len, &selection->options,
                      &place) == 0)
         selection->partition = place.partition;
     return CLI_OK;

@@ -12,9 +12,11 @@
 struct selection {
     struct quoit_query asked; /* points into the buffers below, and into the command line */
     struct quoit_options options;
-    struct buf key, prefix, from, to;
-    uint32_t partition; /* of the key, set by selection_connect; 0 without a key */
-    char what[256];     /* "scan room:7", for messages */
+    struct buf key, prefix, start, end, from, to;
+    uint32_t
+        partition; /* of the key, set by selection_connect; 0 without a key, and off the shared ring */
+    uint32_t n_shared; /* partitions of the shared ring, set by selection_connect */
+    char what[256];    /* "scan room:7", for messages */
 };
 
 void selection_deinit(struct selection *selection);
@@ -26,6 +28,13 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
 /* Makes the handle, and fails at once if no node answers. Later requests wait for a node that
  * restarts. CLI_OK, or an exit code after a message. */
 int selection_connect(struct selection *selection, struct cli *cli);
+
+/* True if the bucket has no partitions of its own. Valid after selection_connect. */
+static inline bool selection_is_shared(const struct selection *selection)
+{
+    return quoit_bucket_scheme(selection->options.bucket) == QUOIT_SCHEME_SHARED;
+}
+
 /* Call when no record was found: tells whoever has typed a wildcard that there are none. */
 void selection_hint_nothing(const struct selection *selection, const struct cli *cli);
 

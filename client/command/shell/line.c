@@ -7,7 +7,8 @@
 #include "client/command/text/text.h"
 
 /* The options whose values --hex applies to. */
-static const enum opt_id key_options[] = {OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_END};
+static const enum opt_id key_options[] = {OPT_SORT,      OPT_FROM,    OPT_TO, OPT_PREFIX,
+                                          OPT_START_KEY, OPT_END_KEY, OPT_END};
 
 enum role {
     ROLE_OTHER,

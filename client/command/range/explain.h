@@ -1,0 +1,10 @@
+/* explain: --explain shows the partitions that a query would read, and reads no record. */
+#ifndef QUOIT_CLIENT_EXPLAIN_H
+#define QUOIT_CLIENT_EXPLAIN_H
+
+#include "client/command/range/selection.h"
+
+/* Returns the exit code. */
+int explain(const struct cli *cli, const struct selection *selection);
+
+#endif

@@ -1,0 +1,109 @@
+/* stream: see stream.h.
+ *
+ * The iterator may wait for minutes without giving a record, as when few keys have the prefix. So
+ * Ctrl-C ends the process at once while it waits; the output ends with a whole line (rows.h).
+ */
+#include "client/command/range/stream.h"
+
+#include "client/command/range/ending.h"
+#include "client/command/range/meter.h"
+
+#define STREAM_TICK_NS 100000000ull /* time between writing collected lines and showing progress */
+
+struct stream {
+    struct quoit_iter *it;
+    struct rows *rows;
+    struct meter meter;
+    struct ending ending;
+    uint64_t tick_ns; /* of the last tick */
+};
+
+/* A few times a second: a reader gets what has come, and a person sees how far the scan is. */
+static int tick(struct stream *s)
+{
+    uint64_t now_ns = clock_ns();
+
+    if (now_ns - s->tick_ns < STREAM_TICK_NS)
+        return 0;
+    s->tick_ns = now_ns;
+    if (s->meter.progress.shown && quoit_iter_progress(s->it, &s->ending.progress) == 0)
+        meter_tell(&s->ending.progress, &s->meter);
+    return rows_flush(s->rows);
+}
+
+/* Prints records until the query ends, or until Ctrl-C. Returns 0, or why printing has failed. */
+static int print_records(struct stream *s)
+{
+    struct quoit_record from;
+    int r = 0;
+
+    while (r == 0 && interrupt_ends_process(true)) {
+        int code = quoit_iter_next(s->it, &from);
+
+        interrupt_ends_process(false);
+        if (code != 0) {
+            s->ending.code = code < 0 ? code : 0;
+            break;
+        }
+        r = rows_add(s->rows,
+                     &(struct line_record){.key = slice_of(from.key, from.key_len),
+                                           .sort_key = slice_of(from.sort_key, from.sort_key_len),
+                                           .value = slice_of(from.value, from.value_len),
+                                           .expires_ms = quoit_iter_expires_ms(s->it)});
+        if (r == 0)
+            r = tick(s);
+    }
+    progress_clear(&s->meter.progress);
+    return r < 0 ? r : rows_flush(s->rows);
+}
+
+/* The last line of -o json, if something is left. */
+static int print_rest(const struct ending *e)
+{
+    struct cli compact = *e->cli;
+    json_t *object = FIELDS({field_text("page", e->progress.page), ending_field(e)});
+
+    compact.output = OUTPUT_JSONL;
+    json_object_del(object, "complete"); /* this line itself says that it is not */
+    return cli_json_print(&compact, object);
+}
+
+static int finish(const struct ending *e)
+{
+    const struct cli *cli = e->cli;
+    int code = ending_report(e), printed = CLI_OK;
+
+    if (ending_is_refusal(e))
+        return code;
+    if (cli->output == OUTPUT_JSON && e->progress.page)
+        printed = print_rest(e);
+    else if (code != CLI_OK)
+        ending_tell_page(e, "to fetch the rest later");
+    else if (!cli->quiet)
+        ending_tell_page(e, "more may follow");
+    if (code == CLI_OK && e->progress.n_records == 0)
+        selection_hint_nothing(e->selection, cli);
+    return code == CLI_OK ? printed : code;
+}
+
+int stream_print(const struct selection *selection, struct rows *rows)
+{
+    const struct cli *cli = rows->cli;
+    struct stream s = {.rows = rows, .ending = ending_of(cli, selection)};
+    int r, code;
+
+    s.ending.code = quoit_iter_new(cli->q, &selection->asked, &selection->options, &s.it);
+    if (s.ending.code < 0)
+        return ending_report(&s.ending);
+    interrupt_catch();
+    meter_init(&s.meter, cli, cli->verb->name);
+    s.meter.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
+    r = print_records(&s);
+    if (r == 0)
+        r = quoit_iter_progress(s.it, &s.ending.progress);
+    if (r == -QUOIT_ERR_NO_MEMORY)
+        report("%s: out of memory", selection->what); /* cli_finish reports errors of stdout */
+    code = interrupted() ? CLI_INTERRUPTED : r < 0 ? CLI_ERROR : finish(&s.ending);
+    quoit_iter_free(s.it);
+    return code;
+}

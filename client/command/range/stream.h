@@ -1,0 +1,12 @@
+/* stream: prints the records of a query as the library's iterator gives them, with a progress line,
+ * and then says how the query has ended. */
+#ifndef QUOIT_CLIENT_STREAM_H
+#define QUOIT_CLIENT_STREAM_H
+
+#include "client/command/range/rows.h"
+#include "client/command/range/selection.h"
+
+/* Returns the exit code. */
+int stream_print(const struct selection *selection, struct rows *rows);
+
+#endif
