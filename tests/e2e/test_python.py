@@ -189,7 +189,7 @@ def scans_go_on_from_any_record(c, db, k):
 
     scan = db.scan(k)
     equal((read(scan), scan.page, read(scan)), (sorts, None, []))
-    equal(read(db.scan(k, start="0010", stop="0013", reverse=True)), sorts[12:9:-1])
+    equal(read(db.scan(k, sort_from="0010", sort_to="0013", reverse=True)), sorts[12:9:-1])
     equal(read(db.scan(k, prefix="001")), sorts[10:20])
     for n in (1, 511, 512, 513, 1024):
         for scan, taken in ((db.scan(k), n), (db.scan(k, limit=n), None)):
@@ -200,9 +200,10 @@ def scans_go_on_from_any_record(c, db, k):
         raises(quoit.Invalid, "damaged", db.count, k, page=page)
     equal((db.count(k), db.count(k, page=scan.page), db.count(prefix=k)), (1300, 276, 1300))
     equal(read(db.scan(prefix=k)), sorts)
-    for nothing in ({}, {"key": ""}, {"key": k, "stop": ""}, {"start": "0"}):
+    for nothing in ({}, {"key": ""}, {"key": k, "sort_to": ""}, {"sort_from": "0"}, {"start": ""},
+                    {"end": ""}, {"key": k, "start": "0"}):
         raises(quoit.Invalid, "", db.delete_range, **nothing)
-    equal((db.delete_range(k, start="0100"), db.delete_range(prefix=k), db.count(k)),
+    equal((db.delete_range(k, sort_from="0100"), db.delete_range(prefix=k), db.count(k)),
           (1200, 100, 0))
 
 

@@ -23,6 +23,7 @@ static const struct {
     NUMBER(IF_ANY), NUMBER(IF_ABSENT), NUMBER(IF_PRESENT), NUMBER(IF_VERSION), NUMBER(IF_VALUE),
     NUMBER(BUCKET_DEFAULT), NUMBER(BUCKET_LWW), NUMBER(BUCKET_STRONG), NUMBER(BUCKET_LIST),
     NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
+    NUMBER(SCHEME_SHARED), NUMBER(SCHEME_RANGE), NUMBER(SCHEME_LIST), NUMBER(SCHEME_HASH),
     NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
 };
 /* clang-format on */
@@ -33,6 +34,7 @@ static PyMethodDef handle_methods[] = {
     {"call", native_call, METH_VARARGS},
     {"many", native_many, METH_VARARGS},
     {"sweep", native_sweep, METH_VARARGS},
+    {"explain", native_explain, METH_VARARGS},
     {"scan_begin", native_scan_begin, METH_VARARGS},
     {"scan_next", native_scan_next, METH_NOARGS},
     {"scan_end", native_scan_end, METH_NOARGS},

@@ -83,6 +83,7 @@ PyObject *native_submit(PyObject *self, PyObject *args);
 PyObject *native_cancel(PyObject *self, PyObject *waiter);
 PyObject *native_many(PyObject *self, PyObject *args);
 PyObject *native_sweep(PyObject *self, PyObject *args);
+PyObject *native_explain(PyObject *self, PyObject *args);
 PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
@@ -101,6 +102,7 @@ PyObject *native_text(const char *text);
 PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r);
 PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,
                         uint64_t expires_ms, uint64_t ttl_ms, enum quoit_existed existed);
+PyObject *native_reach(const struct quoit_reach *reach);
 /* The answer for the result that the handle has given last. */
 PyObject *native_last_answer(struct native_handle *h, const struct quoit_result *r);
 /* Appends `item`, whose reference it takes, and returns the list. If either is NULL or memory

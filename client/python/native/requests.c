@@ -11,7 +11,14 @@ struct request {
     struct quoit_life life;
     enum quoit_bucket_order order;
     struct quoit_bucket bucket;
+    struct quoit_layout layout; /* of a new bucket; its size is 0 in other orders */
+    struct quoit_bytes *bounds; /* of the layout: `at`, then `listed` */
 };
+
+static void request_deinit(struct request *r)
+{
+    PyMem_Free(r->bounds);
+}
 
 int native_read_life(PyObject *tuple, void *ret)
 {
@@ -49,10 +56,37 @@ static bool read_update(PyObject *rest, struct request *r)
     return true;
 }
 
+static bool read_layout(PyObject *tuple, struct request *r)
+{
+    struct quoit_layout *l = &r->layout;
+    Py_ssize_t n_at, n;
+    PyObject *bounds;
+    int is_only_listed;
+
+    if (!PyArg_ParseTuple(tuple, "iO!npIIz:create_bucket", &l->scheme, &PyTuple_Type, &bounds,
+                          &n_at, &is_only_listed, &l->n_parts, &l->n_replicas, &l->tag))
+        return false;
+    n = PyTuple_Size(bounds);
+    r->bounds = PyMem_Calloc((size_t)n, sizeof(*r->bounds));
+    if (!r->bounds)
+        return PyErr_NoMemory() != NULL;
+    for (Py_ssize_t i = 0; i < n; i++) {
+        if (!PyArg_Parse(PyTuple_GetItem(bounds, i), "y#", &r->bounds[i].data, &r->bounds[i].len))
+            return false;
+    }
+    l->size = sizeof(*l);
+    l->at = r->bounds;
+    l->n_at = (size_t)n_at;
+    l->listed = r->bounds + n_at;
+    l->n_listed = (size_t)(n - n_at);
+    l->is_only_listed = is_only_listed;
+    return true;
+}
+
 /* `ret_waiter` is set if the arguments have a third one. */
 static bool read_request(PyObject *args, struct request *r, PyObject **ret_waiter)
 {
-    PyObject *rest;
+    PyObject *rest, *layout = NULL;
 
     if (!PyArg_ParseTuple(args, "I(i" NATIVE_OPTIONS "y#y#O)|O", &r->options.bucket, &r->op,
                           NATIVE_OPTIONS_INTO(r->options), &r->key, &r->key_len,
@@ -65,8 +99,9 @@ static bool read_request(PyObject *args, struct request *r, PyObject **ret_waite
     case NATIVE_UPDATE:
         return read_update(rest, r);
     case NATIVE_BUCKETS:
-        return PyArg_ParseTuple(rest, "isIK:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
-                                &r->bucket.ttl_ms);
+        return PyArg_ParseTuple(rest, "isIK|O:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
+                                &r->bucket.ttl_ms, &layout) &&
+               (!layout || read_layout(layout, r));
     default:
         return true;
     }
@@ -91,6 +126,8 @@ static int call(struct native_handle *h, const struct request *r, struct quoit_r
     case NATIVE_STATUS:
         return quoit_status(h->q, false, o, ret);
     case NATIVE_BUCKETS:
+        if (r->layout.size > 0)
+            return quoit_bucket_create(h->q, &r->bucket, &r->layout, &h->told, o, ret);
         return quoit_buckets(h->q, r->order, &r->bucket, &h->told, o, ret);
     default:
         return quoit_ping(h->q, o, ret);
@@ -112,7 +149,7 @@ static PyObject *call_and_answer(struct native_handle *h, const struct request *
 
 PyObject *native_call(PyObject *self, PyObject *args)
 {
-    struct request r = {0};
+    __attribute__((cleanup(request_deinit))) struct request r = {0};
     PyObject *unused;
 
     if (!read_request(args, &r, &unused))
@@ -154,6 +191,9 @@ static int queue(struct native_handle *h, const struct request *r, void *ctx)
     case NATIVE_STATUS:
         return quoit_status_async(h->q, false, o, on_answer, ctx);
     case NATIVE_BUCKETS:
+        if (r->layout.size > 0)
+            return quoit_bucket_create_async(h->q, &r->bucket, &r->layout, &h->told, o, on_answer,
+                                             ctx);
         return quoit_buckets_async(h->q, r->order, &r->bucket, &h->told, o, on_answer, ctx);
     default:
         return quoit_ping_async(h->q, o, on_answer, ctx);
@@ -164,7 +204,7 @@ PyObject *native_submit(PyObject *self, PyObject *args)
 {
     struct native_handle *h = (struct native_handle *)self;
     struct quoit_result refusal = {.node = ""};
-    struct request r = {0};
+    __attribute__((cleanup(request_deinit))) struct request r = {0};
     PyObject *waiter = Py_None;
 
     if (!read_request(args, &r, &waiter) || !native_is_ready(h))

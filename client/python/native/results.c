@@ -57,10 +57,32 @@ static PyObject *bucket_list(const struct quoit_bucket *buckets, size_t n)
     PyObject *list = PyList_New(0);
 
     for (size_t i = 0; list && i < n; i++)
-        list = native_append(list, Py_BuildValue("sIsK", buckets[i].name, buckets[i].id,
+        list = native_append(list, Py_BuildValue("sIsKi", buckets[i].name, buckets[i].id,
                                                  WORD(kinds, buckets[i].kind),
-                                                 (unsigned long long)buckets[i].ttl_ms));
+                                                 (unsigned long long)buckets[i].ttl_ms,
+                                                 (int)quoit_bucket_scheme(buckets[i].id)));
     return list;
+}
+
+static PyObject *interval_tuple(const struct quoit_interval *v)
+{
+    PyObject *nodes = PyList_New(0);
+
+    for (size_t i = 0; nodes && i < v->nodes.n; i++)
+        nodes = native_append(nodes, native_text(v->nodes.names[i]));
+    return Py_BuildValue("iIy#y#NNiKK", v->is_closed, v->partition, v->low.data,
+                         (Py_ssize_t)v->low.len, v->high.data, (Py_ssize_t)v->high.len,
+                         native_text(v->tag), nodes, v->is_counted,
+                         (unsigned long long)v->n_records, (unsigned long long)v->n_bytes);
+}
+
+PyObject *native_reach(const struct quoit_reach *reach)
+{
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; list && i < reach->n_intervals; i++)
+        list = native_append(list, interval_tuple(reach->intervals[i]));
+    return Py_BuildValue("IIiN", reach->n_needed, reach->n_partitions, reach->is_ordered, list);
 }
 
 /* Takes the reference to `value`, which may be NULL. */

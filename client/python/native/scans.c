@@ -1,4 +1,4 @@
-/* scans: the handle's iterator, counts and range deletes.
+/* scans: the handle's iterator, counts, range deletes, and what a query would read.
  *
  * Records cross into Python in batches. Taking the interpreter's lock back for each one would cost
  * up to 5 ms a record beside a busy thread, and asyncio a change of threads. A record's bytes last
@@ -33,11 +33,12 @@ static bool read_query(PyObject *args, struct quoit_options *o, struct quoit_que
 {
     int reverse, keys_only;
 
-    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "(y#y#y#y#pp)KKz|p;page must be str or None",
+    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "(y#y#y#y#y#y#pp)KKz|p;page must be str or None",
                           &o->bucket, NATIVE_OPTIONS_INTO(*o), &query->key, &query->key_len,
-                          &query->prefix, &query->prefix_len, &query->from, &query->from_len,
-                          &query->to, &query->to_len, &reverse, &keys_only, &query->limit,
-                          &query->deadline_ms, &query->page, ret_deletes))
+                          &query->prefix, &query->prefix_len, &query->start, &query->start_len,
+                          &query->end, &query->end_len, &query->from, &query->from_len, &query->to,
+                          &query->to_len, &reverse, &keys_only, &query->limit, &query->deadline_ms,
+                          &query->page, ret_deletes))
         return false;
     query->reverse = reverse;
     query->keys_only = keys_only;
@@ -68,6 +69,23 @@ PyObject *native_sweep(PyObject *self, PyObject *args)
     return native_leave(h) ? progress_tuple(h, r, &progress) : NULL;
 }
 
+PyObject *native_explain(PyObject *self, PyObject *args)
+{
+    struct native_handle *h = (struct native_handle *)self;
+    struct quoit_reach reach = {.size = sizeof(reach)};
+    struct quoit_query query = {.size = sizeof(query)};
+    struct quoit_options o = {0};
+    struct quoit_result r;
+    int unused;
+
+    if (!read_query(args, &o, &query, &unused) || !native_enter(h))
+        return NULL;
+    quoit_explain(h->q, &query, &reach, &o, &r);
+    if (!native_leave(h))
+        return NULL;
+    return Py_BuildValue("iN", r.code, r.code < 0 ? native_sentence(h, &r) : native_reach(&reach));
+}
+
 PyObject *native_scan_end(PyObject *self, PyObject *unused)
 {
     struct native_handle *h = (struct native_handle *)self;
@@ -94,10 +112,7 @@ PyObject *native_scan_begin(PyObject *self, PyObject *args)
     r = quoit_iter_new(h->q, &query, &o, &h->it);
     if (r == 0)
         return Py_NewRef(Py_None);
-    /* Only a count says what is wrong with a query. With a limit it is refused in any case. */
-    query.limit = 1;
-    if (r == -QUOIT_ERR_BAD_REQUEST)
-        quoit_count(h->q, &query, &o, NULL, NULL, &progress);
+    progress.text = quoit_query_fault(&query, o.bucket);
     return progress_tuple(h, r, &progress);
 }
 

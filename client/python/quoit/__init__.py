@@ -18,13 +18,14 @@ from ._blocking import Bucket, Client, Lease, Scan, connect
 from ._codecs import Codec
 from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
                       NoSuchBucket, OutcomeUnknown, Refused, Unavailable)
-from ._results import BucketInfo, Node, Problem, Record, Status
+from ._results import BucketInfo, Explanation, Node, Partition, Problem, Record, Status
 
 __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Data", "Denied", "Error",
-    "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
-    "OutcomeUnknown", "Problem", "Record", "Refused", "Scan", "Status", "Unavailable", "connect",
+    "Explanation", "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket",
+    "Node", "OutcomeUnknown", "Partition", "Problem", "Record", "Refused", "Scan", "Status",
+    "Unavailable", "connect",
 ]
 
 # Tracebacks and pickles use the public names.

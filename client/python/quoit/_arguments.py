@@ -14,6 +14,7 @@ from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
 from . import _native
 from ._errors import invalid
+from ._results import SCHEMES
 
 Data: TypeAlias = str | bytes | bytearray | memoryview
 Place: TypeAlias = Data | tuple[Data, Data]  # a key, or a key and a sort key
@@ -21,6 +22,7 @@ Seconds: TypeAlias = float | timedelta
 Ttl: TypeAlias = float | timedelta | datetime
 Consistency: TypeAlias = Literal["one", "quorum", "all"]
 Kind: TypeAlias = Literal["lww", "strong"]
+By: TypeAlias = Literal["range", "list", "hash"]
 Folder: TypeAlias = str | os.PathLike[str]
 
 FOREVER: Final = math.inf
@@ -165,15 +167,23 @@ def places(keys: Iterable[Place]) -> "list[_native.Item]":
     return [key if type(key) is str else place(key) for key in keys]
 
 
-def query(key: Data | None, prefix: Data | None, start: Data | None, stop: Data | None,
-          reverse: bool = False, keys_only: bool = False) -> "_native.Query":
-    parts = {"key": key, "prefix": prefix, "start": start, "stop": stop}
-    given = {name: to_bytes(part, name) for name, part in parts.items() if part is not None}
-    for name in ("key", "stop"):
-        if given.get(name) == b"":
+def query(key: Data | None, prefix: Data | None, start: Data | None, end: Data | None,
+          sort_from: Data | None = None, sort_to: Data | None = None, reverse: bool = False,
+          keys_only: bool = False) -> "_native.Query":
+    def part(data: Data | None, name: str, may_be_empty: bool = True) -> bytes:
+        if data is None:
+            return b""
+        given = to_bytes(data, name)
+        if not given and not may_be_empty:
             raise invalid(f"{name} is empty")
-    return (given.get("key", b""), given.get("prefix", b""), given.get("start", b""),
-            given.get("stop", b""), bool(reverse), keys_only)
+        return given
+
+    if key is not None and (start is not None or end is not None):
+        raise invalid("start and end bound keys, so they do not go with a key: sort_from and "
+                      "sort_to bound its sort keys")
+    return (part(key, "key", False), part(prefix, "prefix"), part(start, "start"),
+            part(end, "end", False), part(sort_from, "sort_from"), part(sort_to, "sort_to", False),
+            bool(reverse), keys_only)
 
 
 def page_token(page: str | None) -> str | None:
@@ -201,10 +211,32 @@ def bucket_name(name: str) -> str:
     return name
 
 
+def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_listed: bool,
+           parts: int | None, replicas: int | None, on: str | None) -> "_native.Layout":
+    """Refuses what cannot be handed to the library. The node checks the rest."""
+    def items(given: Iterable[Data], what: str) -> list[bytes]:
+        if isinstance(given, (str, bytes, bytearray, memoryview)):
+            raise TypeError(f"{what} must be a list, not one {type(given).__name__}")
+        return [to_bytes(item, f"an item of {what}") for item in given]
+
+    if by is not None and by not in SCHEMES:
+        raise invalid(f"by is 'range', 'list' or 'hash', not {by!r}")
+    if not isinstance(on, str | None):
+        raise TypeError(f"on must be one tag, as str, not {type(on).__name__}")
+    if on is not None and not (on and on.isprintable()):
+        raise invalid(f"on must be a tag that nodes have, or None, not {on!r}")
+    bounds = items(at, "at")
+    return (SCHEMES[by] if by else _native.SCHEME_SHARED, (*bounds, *items(listed, "listed")),
+            len(bounds), bool(only_listed),
+            0 if parts is None else whole(parts, "parts", 1, 2**32 - 1),
+            0 if replicas is None else whole(replicas, "replicas", 1, 2**32 - 1), on)
+
+
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",
-                 ttl: Seconds | None = None) -> "_native.Request":
+                 ttl: Seconds | None = None,
+                 cut: "_native.Layout | None" = None) -> "_native.Request":
     if kind not in _KINDS:
         raise invalid(f"kind is 'lww' or 'strong', not {kind!r}")
     ttl_ms = 0 if ttl is None or ttl == FOREVER else to_ms(ttl, "ttl", _native.TTL_MS_MAX)
     rest = order, bucket_name(name), _KINDS[kind], ttl_ms
-    return _native.BUCKETS, options(None, timeout), b"", b"", rest
+    return _native.BUCKETS, options(None, timeout), b"", b"", (*rest, cut) if cut else rest

@@ -106,18 +106,17 @@ class BaseBucket(Generic[Out, In]):
         return (self._name, how, query,
                 0 if limit is None else _arguments.whole(limit, "limit", 1, 2**63 - 1),
                 _arguments.deadline_ms(deadline), _arguments.page_token(page),
-                _nothing if query[5] else self._decode)
+                _nothing if query[7] else self._decode)
 
     def _count(self, query: "_native.Query", page: str | None, deadline: Seconds | None,
                how: "_native.Options") -> Sweep:
         return False, how, query, _arguments.deadline_ms(deadline), _arguments.page_token(page)
 
-    def _delete_range(self, key: Data | None, prefix: Data | None, start: Data | None,
-                      stop: Data | None, deadline: Seconds | None,
+    def _delete_range(self, query: "_native.Query", has_prefix: bool, deadline: Seconds | None,
                       how: "_native.Options") -> Sweep:
-        if key is None and prefix is None:
-            raise invalid("delete_range needs a key or a prefix; prefix='' means the whole bucket")
-        query = _arguments.query(key, prefix, start, stop)
+        if not has_prefix and not any(query[:4]):
+            raise invalid("delete_range needs a key, a prefix, a start or an end; prefix='' means "
+                          "the whole bucket")
         return True, how, query, _arguments.deadline_ms(deadline), None
 
     # ---- answers ----

@@ -6,13 +6,13 @@ from threading import RLock
 from typing import Any, Literal, TypeVar, overload
 
 from . import _arguments, _codecs, _handle, _native, _results
-from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
-                         Unset, bucket_order, options, query)
+from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
+                         Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._lease import BaseLease
 from ._pool import SIZE_DEFAULT, Pool
-from ._results import BucketInfo, Record, Status
+from ._results import BucketInfo, Explanation, Record, Status
 from ._scan import BaseScan
 
 V = TypeVar("V")
@@ -184,53 +184,71 @@ class Bucket(BaseBucket[Out, In]):
         self._call_many(self._many(_native.DEL, keys, options(consistency, timeout, repeat)))
 
     def scan(self, key: Data | None = None, *, prefix: Data | None = None,
-             start: Data | None = None, stop: Data | None = None, reverse: bool = False,
-             limit: int | None = None, page: str | None = None, deadline: Seconds | None = None,
+             start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
+             sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
+             page: str | None = None, deadline: Seconds | None = None,
              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
         """Iterates over the records of a key, in the order of their sort keys. Without a key it
-        gives all records of the bucket, in no order, and reads all keys of the cluster for that.
+        gives those of all keys. A bucket that was created with by="range" gives them in order, and
+        reads only what is asked for. Others give them in no order, and most read all keys of the
+        cluster for that; `explain` tells.
 
         prefix: of the sort keys; without a key, of the keys.
-        start, stop: only sort keys with start <= sort < stop, also in reverse.
-        reverse: the highest sort key first; needs a key.
+        start, end: only keys with start <= key < end, also in reverse; not with a key.
+        sort_from, sort_to: only sort keys with sort_from <= sort < sort_to, also in reverse.
+        reverse: the highest first; needs a key, or a range bucket.
         limit: at most so many records.
         page: go on from the `page` of an earlier scan with the same key, bounds and direction.
         deadline: the time for the whole scan; `timeout` is that of each request.
 
         A scan is no snapshot, but gives each record that is there throughout exactly once. If some
         cannot be read, it gives the others and then raises Incomplete."""
-        return Scan(self._pool, self._scan(query(key, prefix, start, stop, reverse), limit, page,
-                                           deadline, options(consistency, timeout)))
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse)
+        return Scan(self._pool,
+                    self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
     def scan_keys(self, key: Data | None = None, *, prefix: Data | None = None,
-                  start: Data | None = None, stop: Data | None = None, reverse: bool = False,
-                  limit: int | None = None, page: str | None = None,
-                  deadline: Seconds | None = None, consistency: Consistency | None = None,
+                  start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
+                  sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
+                  page: str | None = None, deadline: Seconds | None = None,
+                  consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Scan[None]:
         """Like scan, but the values stay on the nodes, and each record has None for its value."""
-        return Scan(self._pool, self._scan(query(key, prefix, start, stop, reverse, True), limit,
-                                           page, deadline, options(consistency, timeout)))
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True)
+        return Scan(self._pool,
+                    self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
     def count(self, key: Data | None = None, *, prefix: Data | None = None,
-              start: Data | None = None, stop: Data | None = None, page: str | None = None,
-              deadline: Seconds | None = None, consistency: Consistency | None = None,
-              timeout: Seconds | None = None) -> int:
+              start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
+              sort_to: Data | None = None, page: str | None = None, deadline: Seconds | None = None,
+              consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
         """Returns the number of records that scan would give, or raises Incomplete."""
-        task = self._count(query(key, prefix, start, stop), page, deadline,
+        task = self._count(query(key, prefix, start, end, sort_from, sort_to), page, deadline,
                            options(consistency, timeout))
         return self._pool.run(self._name, _handle.sweep, task)
 
     def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
-                     start: Data | None = None, stop: Data | None = None,
+                     start: Data | None = None, end: Data | None = None,
+                     sort_from: Data | None = None, sort_to: Data | None = None,
                      deadline: Seconds | None = None, consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> int:
-        """Deletes the records that scan would give, and returns their number. Needs a key or a
-        prefix. This is no transaction: records go one by one, and those written meanwhile stay.
+        """Deletes the records that scan would give, and returns their number. Needs a key, a
+        prefix, a start or an end. This is no transaction: records go one by one, and those written
+        meanwhile stay.
 
         Raises Incomplete if some are left, or if a replica was away, with which some may come back.
         It is safe to call it again."""
-        task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
+        task = self._delete_range(query(key, prefix, start, end, sort_from, sort_to),
+                                  prefix is not None, deadline, options(consistency, timeout))
         return self._pool.run(self._name, _handle.sweep, task)
+
+    def explain(self, key: Data | None = None, *, prefix: Data | None = None,
+                start: Data | None = None, end: Data | None = None,
+                timeout: Seconds | None = None) -> Explanation:
+        """Tells which partitions scan, count and delete_range would read for these arguments, with
+        their bounds, nodes and sizes. Reads no record."""
+        task = query(key, prefix, start, end), options(None, timeout)
+        return self._pool.run(self._name, _handle.explain, task)
 
     def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
              timeout: Seconds | None = None) -> Lease:
@@ -288,12 +306,26 @@ class Client(Bucket[bytes, Data]):
         return _results.buckets(self._call(bucket_order(_native.BUCKET_LIST, timeout))[1])
 
     def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,
+                      by: By | None = None, at: Iterable[Data] = (),
+                      listed: Iterable[Data] = (), only_listed: bool = False,
+                      parts: int | None = None, replicas: int | None = None,
+                      on: str | None = None,
                       timeout: Seconds | None = None) -> Bucket[bytes, Data]:
-        """Creates a bucket and returns it. Succeeds too if it exists with this kind and ttl.
+        """Creates a bucket and returns it. Succeeds too if it exists with this definition.
 
         kind: in "lww" the later of two writes wins; "strong" has conditions, counters and locks.
-        ttl: the time to live of puts that name none."""
-        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl))
+        ttl: the time to live of puts that name none.
+        by: gives the bucket partitions of its own, which need level 5 of the cluster. "range" cuts
+            it by the key, "list" by the key's first part, up to its first ":", and "hash" by the
+            key's hash. The arguments below need it.
+        at: the keys, or for "list" the first parts, at which partitions begin.
+        listed: for "list", first parts that get partitions of their own.
+        only_listed: keys with other first parts are closed: a put of one raises Invalid.
+        parts: the number of partitions of a "hash" bucket, or of each listed first part.
+        replicas: of each partition. None: as in other buckets.
+        on: only nodes with this tag hold the partitions."""
+        cut = layout(by, at, listed, only_listed, parts, replicas, on)
+        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut))
         self._pool.forget_buckets()
         return self.bucket(name)
 

@@ -54,7 +54,8 @@ class Denied(Refused):
 
 class Invalid(Refused, ValueError):
     """The call cannot succeed as it is: an argument is beyond its limit, the bucket is not strong
-    or exists with another definition, or the value is no counter."""
+    or exists with another definition, the key is closed or does not fit the bucket's scheme, or the
+    value is no counter."""
 
 
 class LockTimeout(Refused):

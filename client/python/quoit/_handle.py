@@ -13,6 +13,7 @@ from . import _native
 from ._arguments import Config, bucket_order
 from ._errors import (Invalid, NoSuchBucket, Refused, Unavailable, closed, failure, invalid,
                       name_bucket, partial)
+from ._results import Explanation, explanation
 
 T = TypeVar("T")
 # Takes a handle, the id of a bucket and a task. A task is a tuple whose second item is the options.
@@ -21,6 +22,7 @@ Work: TypeAlias = Callable[["Handle", int, Any], T]
 Many: TypeAlias = "tuple[int, _native.Options, list[_native.Item], _native.Life, bool]"
 # Whether it deletes, options, query, deadline_ms, page token.
 Sweep: TypeAlias = "tuple[bool, _native.Options, _native.Query, int, str | None]"
+Explain: TypeAlias = "tuple[_native.Query, _native.Options]"
 
 DEFAULT = "default"
 
@@ -50,7 +52,7 @@ class Handle(_native.Handle):
     def note_bucket(self, name: str, answer: "_native.Answer") -> int:
         """Returns the id from the answer to find_request."""
         if answer[0] != -_native.ERR_UNKNOWN_BUCKET:
-            for found, bucket, _, _ in checked(answer)[1]:
+            for found, bucket, *_ in checked(answer)[1]:
                 if found == name:
                     self.ids[name] = bucket
                     return int(bucket)
@@ -130,3 +132,10 @@ def sweep(handle: Handle, bucket: int, task: Sweep) -> int:
     if progress[0] != 0:
         raise partial(progress, progress[2])
     return progress[2]
+
+
+def explain(handle: Handle, bucket: int, task: Explain) -> Explanation:
+    code, told = handle.explain(bucket, task[1], task[0], 0, 0, None)
+    if code < 0:
+        raise closed() if code == -_native.ERR_CLOSED else failure(code, told)
+    return explanation(told)

@@ -12,13 +12,21 @@ Condition: TypeAlias = tuple[int, int, int, bytes]  # IF_x, hlc, actor, value
 # Operation, options, key, sort key, and what the operation needs besides:
 #   PUT      value, life
 #   UPDATE   UPDATE_x, condition, value, amount, life, keeps_life, gives_old
-#   BUCKETS  BUCKET_x, name, kind, ttl_ms
+#   BUCKETS  BUCKET_x, name, kind, ttl_ms, and for a new bucket with a scheme its layout
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
-# failure has its sentence, STATUS the status, and BUCKETS a list of (name, id, kind, ttl_ms).
+# failure has its sentence, STATUS the status, and BUCKETS a list of
+# (name, id, kind, ttl_ms, SCHEME_x).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
 Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a put the value
-Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bool, bool]  # as struct quoit_query begins
+# Key, prefix, start, end, from, to, reverse, keys_only, as in struct quoit_query.
+Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bytes, bytes, bool, bool]
+# SCHEME_x, the bounds and then the listed parts, the number of bounds, only_listed, parts,
+# replicas, tag.
+Layout: TypeAlias = tuple[int, tuple[bytes, ...], int, bool, int, int, str | None]
+# Closed, partition, low, high, tag, nodes, counted, records, bytes.
+Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, int]
+Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, ordered, intervals
 # Code, sentence, records, partitions that are finished, page token, deletes that failed.
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
 # Key, sort key, value, hlc, actor, expires_ms, the page token for all after this record.
@@ -62,6 +70,10 @@ BUCKET_FIND: int
 BUCKET_CREATE: int
 BUCKET_SET: int
 BUCKET_DROP: int
+SCHEME_SHARED: int
+SCHEME_RANGE: int
+SCHEME_LIST: int
+SCHEME_HASH: int
 MANY_MAX: int
 TIMEOUT_MS_MAX: int
 TTL_MS_MAX: int
@@ -95,6 +107,10 @@ class Handle:
     def sweep(self, bucket: int, options: Options, query: Query, limit: int, deadline_ms: int,
               page: str | None, deletes: bool, /) -> Progress:
         """Counts or deletes."""
+
+    def explain(self, bucket: int, options: Options, query: Query, limit: int, deadline_ms: int,
+                page: str | None, /) -> tuple[int, Any]:
+        """Returns the code, and a Reach or the failure's sentence."""
 
     def scan_begin(self, bucket: int, options: Options, query: Query, limit: int, deadline_ms: int,
                    page: str | None, /) -> Progress | None:

@@ -4,7 +4,11 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Generic, TypeVar
 
+from . import _native
+
 V = TypeVar("V", covariant=True)
+
+SCHEMES = {"range": _native.SCHEME_RANGE, "list": _native.SCHEME_LIST, "hash": _native.SCHEME_HASH}
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MS = timedelta(milliseconds=1)
@@ -32,11 +36,48 @@ class Record(Generic[V]):
 
 @dataclass(frozen=True)
 class BucketInfo:
-    """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none."""
+    """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none.
+    `by` is "range", "list" or "hash" if the bucket has partitions of its own."""
 
     name: str
     kind: str
     ttl: timedelta | None
+    by: str | None = None
+
+
+@dataclass(frozen=True)
+class Partition:
+    """A partition of a bucket that was created with `by`.
+
+    number: None for closed keys, which lie in no partition: they read as absent, and take no put.
+    start, end: its bounds, of which `end` is outside; None: there is none. In a range bucket they
+        are keys. In a list bucket they begin with a first part.
+    tag: that it is pinned to, or None.
+    nodes: the names of those that serve it.
+    records, size: of the whole partition, the size in bytes; None: not counted.
+    """
+
+    number: int | None
+    start: bytes | None
+    end: bytes | None
+    tag: str | None
+    nodes: tuple[str, ...]
+    records: int | None
+    size: int | None
+
+
+@dataclass(frozen=True)
+class Explanation:
+    """What a scan would read: `needed` of the bucket's `total` partitions.
+
+    ordered: whether it gives the records in order.
+    partitions: those that it touches, ascending; none in a bucket that was created without `by`.
+    """
+
+    needed: int
+    total: int
+    ordered: bool
+    partitions: tuple[Partition, ...]
 
 
 @dataclass(frozen=True)
@@ -88,8 +129,17 @@ def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms
     return Record(key, sort, value, version(hlc, actor), expires, ttl)
 
 
-def buckets(told: list[tuple[str, int, str, int]]) -> list[BucketInfo]:
-    return [BucketInfo(name, kind, ttl_ms * _MS or None) for name, _, kind, ttl_ms in told]
+def buckets(told: list[tuple[str, int, str, int, int]]) -> list[BucketInfo]:
+    words = {scheme: by for by, scheme in SCHEMES.items()}
+    return [BucketInfo(name, kind, ttl_ms * _MS or None, words.get(scheme))
+            for name, _, kind, ttl_ms, scheme in told]
+
+
+def explanation(told: "_native.Reach") -> Explanation:
+    return Explanation(told[0], told[1], bool(told[2]), tuple(
+        Partition(None if is_closed else number, low or None, high or None, tag or None,
+                  tuple(nodes), n_records if is_counted else None, size if is_counted else None)
+        for is_closed, number, low, high, tag, nodes, is_counted, n_records, size in told[3]))
 
 
 def status(told: tuple[str, str, int, int, list[Any], list[Any]]) -> Status:

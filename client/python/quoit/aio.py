@@ -15,14 +15,14 @@ from threading import Event
 from typing import Any, Literal, TypeVar, overload
 
 from . import _arguments, _blocking, _codecs, _handle, _native, _results
-from ._arguments import (UNSET, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
-                         Unset, bucket_order, options, query)
+from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
+                         Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._lease import BaseLease
 from ._loop import Drivers, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
-from ._results import BucketInfo, Record, Status
+from ._results import BucketInfo, Explanation, Record, Status
 from ._scan import BaseScan, Task
 
 __all__ = ["Bucket", "Client", "Lease", "Scan", "connect"]
@@ -162,34 +162,47 @@ class Bucket(BaseBucket[Out, In]):
         await self._call_many(self._many(_native.DEL, keys, options(consistency, timeout, repeat)))
 
     def scan(self, key: Data | None = None, *, prefix: Data | None = None,
-             start: Data | None = None, stop: Data | None = None, reverse: bool = False,
-             limit: int | None = None, page: str | None = None, deadline: Seconds | None = None,
+             start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
+             sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
+             page: str | None = None, deadline: Seconds | None = None,
              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
-        return Scan(self._drivers, self._scan(query(key, prefix, start, stop, reverse), limit, page,
-                                              deadline, options(consistency, timeout)))
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse)
+        return Scan(self._drivers,
+                    self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
     def scan_keys(self, key: Data | None = None, *, prefix: Data | None = None,
-                  start: Data | None = None, stop: Data | None = None, reverse: bool = False,
-                  limit: int | None = None, page: str | None = None,
-                  deadline: Seconds | None = None, consistency: Consistency | None = None,
+                  start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
+                  sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
+                  page: str | None = None, deadline: Seconds | None = None,
+                  consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Scan[None]:
-        return Scan(self._drivers, self._scan(query(key, prefix, start, stop, reverse, True), limit,
-                                              page, deadline, options(consistency, timeout)))
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True)
+        return Scan(self._drivers,
+                    self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
     async def count(self, key: Data | None = None, *, prefix: Data | None = None,
-                    start: Data | None = None, stop: Data | None = None, page: str | None = None,
-                    deadline: Seconds | None = None, consistency: Consistency | None = None,
-                    timeout: Seconds | None = None) -> int:
-        task = self._count(query(key, prefix, start, stop), page, deadline,
+                    start: Data | None = None, end: Data | None = None,
+                    sort_from: Data | None = None, sort_to: Data | None = None,
+                    page: str | None = None, deadline: Seconds | None = None,
+                    consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+        task = self._count(query(key, prefix, start, end, sort_from, sort_to), page, deadline,
                            options(consistency, timeout))
         return await self._run(_handle.sweep, task)
 
     async def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
-                           start: Data | None = None, stop: Data | None = None,
+                           start: Data | None = None, end: Data | None = None,
+                           sort_from: Data | None = None, sort_to: Data | None = None,
                            deadline: Seconds | None = None, consistency: Consistency | None = None,
                            timeout: Seconds | None = None) -> int:
-        task = self._delete_range(key, prefix, start, stop, deadline, options(consistency, timeout))
+        task = self._delete_range(query(key, prefix, start, end, sort_from, sort_to),
+                                  prefix is not None, deadline, options(consistency, timeout))
         return await self._run(_handle.sweep, task)
+
+    async def explain(self, key: Data | None = None, *, prefix: Data | None = None,
+                      start: Data | None = None, end: Data | None = None,
+                      timeout: Seconds | None = None) -> Explanation:
+        task = query(key, prefix, start, end), options(None, timeout)
+        return await self._run(_handle.explain, task)
 
     def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
              timeout: Seconds | None = None) -> Lease:
@@ -222,8 +235,13 @@ class Client(Bucket[bytes, Data]):
         return _results.buckets((await self._call(bucket_order(_native.BUCKET_LIST, timeout)))[1])
 
     async def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,
+                            by: By | None = None, at: Iterable[Data] = (),
+                            listed: Iterable[Data] = (), only_listed: bool = False,
+                            parts: int | None = None, replicas: int | None = None,
+                            on: str | None = None,
                             timeout: Seconds | None = None) -> Bucket[bytes, Data]:
-        await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl))
+        cut = layout(by, at, listed, only_listed, parts, replicas, on)
+        await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut))
         self._drivers.forget_buckets()
         return self.bucket(name)
 
