@@ -13,10 +13,9 @@ struct selection {
     struct quoit_query asked; /* points into the buffers below, and into the command line */
     struct quoit_options options;
     struct buf key, prefix, start, end, from, to;
-    uint32_t
-        partition; /* of the key, set by selection_connect; 0 without a key, and off the shared ring */
-    uint32_t n_shared; /* partitions of the shared ring, set by selection_connect */
-    char what[256];    /* "scan room:7", for messages */
+    uint32_t partition; /* of the key on the shared ring, set by selection_connect; else 0 */
+    uint32_t n_shared;  /* partitions of the shared ring, set by selection_connect */
+    char what[256];     /* "scan room:7", for messages */
 };
 
 void selection_deinit(struct selection *selection);
