@@ -1,6 +1,7 @@
 #include "job_rig.h"
 
 #include "proto/level.h"
+#include "server/core/placement/spread.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */
 static uint32_t known_level = LEVEL_PARTITIONS;
@@ -30,6 +31,24 @@ static void check_copies(const struct ring *before, const struct ring *after)
     }
 }
 
+static void check_fit(const struct ring *before, const struct wire_ring *w, uint32_t partition,
+                      uint32_t member, uint64_t incarnation)
+{
+    const struct wire_row *row = wire_ring_row(w, partition);
+
+    if (incarnation == 0 || incarnation >= ring_wire(before)->next_incarnation)
+        assert_true(spread_fits(&w->members[member], row ? row->tag : (struct slice){0}));
+}
+
+static void check_pins(const struct ring *before, const struct wire_ring *w)
+{
+    for (uint32_t k = 0; k < w->n_partitions * w->n_slots; k++)
+        if (w->slot_state[k] != SLOT_NONE)
+            check_fit(before, w, k / w->n_slots, w->slot_member[k], w->slot_incarnation[k]);
+    for (size_t i = 0; i < w->n_steps; i++)
+        check_fit(before, w, w->steps[i].partition, w->steps[i].member, 0);
+}
+
 static void serve(struct rig *rig, uint32_t n)
 {
     struct node *node = &rig->nodes[n];
@@ -57,6 +76,7 @@ static void decide(struct rig *rig, struct slice packed)
     if (fault)
         fail_msg("%s", fault);
     check_copies(rig->ring, next);
+    check_pins(rig->ring, ring_wire(next));
     ring_unref(rig->ring);
     rig->ring = next;
     rig->n_changes++;
@@ -206,6 +226,13 @@ static bool settle_one(struct rig *rig, uint32_t n)
         finish_mark(rig, n);
         return true;
     }
+    if (node->asks_workers) {
+        struct wire_reached workers = {ring_epoch(node->ring) - node->lags, node->hlc, node->high};
+
+        node->asks_workers = false;
+        feed(rig, n, (struct rebalancer_event){.type = REBALANCER_WORKERS, .u.workers = workers});
+        return true;
+    }
     if (!node->deaf && node->ring != rig->ring) {
         serve(rig, n);
         return true;
@@ -335,9 +362,20 @@ struct plan_change about(enum plan_change_kind kind, uint32_t n)
 
 void make_plan(struct rig *rig, const struct plan_change *changes, size_t n, struct plan *ret)
 {
+    make_plan_with(rig, changes, n, NULL, 0, ret);
+}
+
+void make_plan_with(struct rig *rig, const struct plan_change *changes, size_t n,
+                    const struct wire_change *edits, size_t n_edits, struct plan *ret)
+{
     struct plan_state states[N];
-    struct plan_input in = {
-        .ring = rig->ring, .changes = changes, .n_changes = n, .states = states, .n_states = N};
+    struct plan_input in = {.ring = rig->ring,
+                            .changes = changes,
+                            .n_changes = n,
+                            .edits = edits,
+                            .n_edits = n_edits,
+                            .states = states,
+                            .n_states = N};
 
     for (uint32_t i = 0; i < N; i++)
         states[i] = (struct plan_state){.id = id_of(i + 1), .up = !rig->nodes[i + 1].down};
@@ -381,6 +419,35 @@ void order_level(struct rig *rig, uint32_t at, uint32_t level)
     event.u.order.until_ms = rig->now_ms + UNTIL_MS;
     rig->nodes[at].done = false;
     feed(rig, at, event);
+}
+
+void allow_partitions(struct rig *rig)
+{
+    for (uint32_t n = 1; n <= N; n++)
+        rig->nodes[n].knows = LEVEL_PARTITIONS;
+    order_level(rig, 1, LEVEL_PARTITIONS);
+    settle(rig);
+    assert_int_equal(ring_wire(rig->ring)->level, LEVEL_PARTITIONS);
+}
+
+uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout)
+{
+    struct rebalancer_event event = {.type = REBALANCER_ORDER};
+    const struct wire_ring *w;
+
+    event.u.order.order = ORDER_BUCKET;
+    event.u.order.until_ms = rig->now_ms + UNTIL_MS;
+    event.u.order.bucket =
+        (struct wire_bucket_request){.order = BUCKET_CREATE_OWN,
+                                     .bucket = {.name = slice_str(name), .kind = kind},
+                                     .layout = &layout};
+    rig->nodes[1].done = false;
+    feed(rig, 1, event);
+    memset(&layout, 0xff, sizeof(layout)); /* it was only borrowed */
+    settle(rig);
+    assert_true(rig->nodes[1].done);
+    w = ring_wire(rig->ring);
+    return rig->nodes[1].error ? 0 : w->buckets[wire_ring_find_bucket(w, slice_str(name))];
 }
 
 /* ---- looking ----------------------------------------------------------------------------- */

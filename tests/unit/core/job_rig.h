@@ -1,6 +1,7 @@
 /* job_rig: some nodes with a rebalancer each, and a register that decides at once, or as the test
  * says. Slots are filled when the test says so. Each ring that is decided is checked: it is whole,
- * it may follow the one before, and no partition has fewer copies than it had. */
+ * it may follow the one before, no partition has fewer copies than it had, and no slot is born or
+ * begins to move where it does not fit. */
 #ifndef QUOIT_TESTS_UNIT_JOB_RIG_H
 #define QUOIT_TESTS_UNIT_JOB_RIG_H
 
@@ -22,12 +23,14 @@ struct node {
     bool asked, is_read; /* the register, and it has not answered */
     struct buf wanted;
     struct fill_permit permit;
-    uint32_t knows;    /* levels up to this one */
-    uint32_t marking;  /* the directory, for this level; 0: not now */
-    bool asks_workers; /* a REBALANCER_ASK_WORKERS has not been answered */
-    uint32_t marked;   /* it is, for this one */
-    uint32_t n_marks;  /* times that the mark was written */
-    int refuses;       /* the disk: with this error; 0: it does not */
+    uint32_t knows;     /* levels up to this one */
+    uint32_t marking;   /* the directory, for this level; 0: not now */
+    uint32_t marked;    /* it is, for this one */
+    uint32_t n_marks;   /* times that the mark was written */
+    int refuses;        /* the disk: with this error; 0: it does not */
+    bool asks_workers;  /* a REBALANCER_ASK_WORKERS has not been answered */
+    bool lags;          /* a worker has not got the ring that the node serves */
+    uint64_t hlc, high; /* of its workers */
     /* Of the last order. */
     bool done;
     int error;
@@ -76,12 +79,18 @@ void finish_job(struct rig *rig);
 
 /* A plan of one change; NULL is a balance. */
 void make_plan(struct rig *rig, const struct plan_change *changes, size_t n, struct plan *ret);
+void make_plan_with(struct rig *rig, const struct plan_change *changes, size_t n,
+                    const struct wire_change *edits, size_t n_edits, struct plan *ret);
 struct plan_change add(struct rig *rig, uint32_t n);
 struct plan_change about(enum plan_change_kind kind, uint32_t n);
 void commit(struct rig *rig, uint32_t at, const struct plan *plan);
 void order(struct rig *rig, uint32_t at, enum rebalancer_order order);
 void order_job(struct rig *rig, uint32_t at, enum rebalancer_order order, uint32_t number);
 void order_level(struct rig *rig, uint32_t at, uint32_t level);
+/* Raises the level to LEVEL_PARTITIONS. */
+void allow_partitions(struct rig *rig);
+/* Orders a bucket with partitions of its own at node 1. Returns its id; 0: the order has failed. */
+uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout);
 /* The mark that node n is writing is on disk, or is refused. */
 void finish_mark(struct rig *rig, uint32_t n);
 
