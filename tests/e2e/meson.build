@@ -8,6 +8,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # Programs that use the shared library.
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
+      'library_select.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
@@ -23,6 +24,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
+    'select': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],

@@ -161,6 +161,10 @@ RECORDS = [
     Row("range of a partition, count", READERS_OF_SOME, of_a_partition(gives="GIVES_COUNT")),
     Row("range of a partition, prefix", READERS | {"longer_prefix"},
         of_a_partition(key_prefix=INSIDE)),
+    Row("select", READERS_OF_SOME, {"select": {**of_a_partition(), "keys": {
+        "key_start": b"a", "key_end": b"z", "low": b"", "high": b"", "probes": False}}}),
+    Row("select, prefix", READERS | {"longer_prefix"},
+        {"select": of_a_partition(key_prefix=INSIDE)}),
 ]
 
 

@@ -1,8 +1,10 @@
 /* Page tokens, which programs take from their users, and join tokens. The input is read as a text,
  * and as the bytes of a token that gets a right checksum here. What is accepted is written back as
- * a token that says the same, and a page token has spans that a walk can rely on.
+ * a token that says the same, and a page token has spans or pieces that a walk can rely on. The
+ * input is read as a cursor too.
  */
 #include "client/library/page_token.h"
+#include "proto/cursor.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"
 #include "tests/fuzz/fuzz_check.h"
@@ -20,6 +22,26 @@ static void check_span(const struct page_token *token, size_t i)
     FUZZ_CHECK(at->len <= (at->key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES));
 }
 
+static void check_piece(const struct piece *piece, const struct piece *again)
+{
+    FUZZ_CHECK(!order_span_is_empty(piece->span));
+    FUZZ_CHECK(piece->span.low.len <= LIMIT_KEY_BYTES && piece->span.high.len <= LIMIT_KEY_BYTES);
+    FUZZ_CHECK(piece->key_len <= piece->at.len && piece->key_len == again->key_len);
+    FUZZ_CHECK(piece->at.len <= (piece->key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES));
+    FUZZ_CHECK(slice_equal(piece->span.low, again->span.low) &&
+               slice_equal(piece->span.high, again->span.high) &&
+               slice_equal(piece->at, again->at));
+}
+
+static void check_cursor(struct slice bytes)
+{
+    uint8_t written[LIMIT_OPEN_CURSOR_BYTES];
+    struct cursor cursor;
+
+    if (cursor_read(bytes, &cursor))
+        FUZZ_CHECK(slice_equal(cursor_write(&cursor, written), bytes));
+}
+
 static void check_text(const char *text)
 {
     struct page_token token, again;
@@ -34,8 +56,11 @@ static void check_text(const char *text)
     FUZZ_CHECK(spans_n_partitions(&again.spans) == spans_n_partitions(&token.spans));
     for (size_t i = 0; i < token.spans.n; i++)
         check_span(&token, i);
-    spans_deinit(&token.spans);
-    spans_deinit(&again.spans);
+    FUZZ_CHECK(again.pieces.n == token.pieces.n && (token.pieces.n == 0 || token.spans.n == 0));
+    for (size_t i = 0; i < token.pieces.n; i++)
+        check_piece(&token.pieces.list[i], &again.pieces.list[i]);
+    page_token_deinit(&token);
+    page_token_deinit(&again);
     buf_deinit(&written);
 }
 
@@ -78,6 +103,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bytes.len = size;
     FUZZ_CHECK(page_token_seal(&bytes, &text) == 0);
     check_text((const char *)text.data);
+    check_cursor(slice_of(data, size));
     check_join_text(slice_of(data, size));
     check_join_bytes(slice_of(data, size));
     buf_deinit(&bytes);
