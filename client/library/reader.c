@@ -83,6 +83,7 @@ struct walk_config reader_config(const struct reader *r)
 
     return (struct walk_config){.range = r->query.range,
                                 .keys = r->query.keys,
+                                .scheme = bucket_scheme(r->query.bucket),
                                 .pieces = query_has_pieces(&r->query) ? &r->pieces : NULL,
                                 .limit = r->query.limit,
                                 .deadline_ms =

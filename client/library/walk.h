@@ -39,6 +39,7 @@ struct walk_config {
     struct range range;          /* borrowed */
     struct order_span keys;      /* start and end; borrowed */
     const struct pieces *pieces; /* its last partitions; borrowed. NULL: it reads no pieces */
+    enum scheme scheme;
     enum wire_gives gives;
     bool every_replica;
     bool probes;          /* asks each partition for its smallest first page only */

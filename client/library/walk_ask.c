@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "client/library/walk.h"
+#include "proto/chars.h"
 #include "proto/cursor.h"
+#include "proto/order_words.h"
 
 /* Factor by which the limit of a request grows after a short page: a node counts deleted records
  * against the limit too, and a long run of them must not take a round trip for every few. */
@@ -66,6 +68,13 @@ static struct wire_scan_request request_of(const struct walk *w, const struct la
     return scan;
 }
 
+static struct order_span span_of(const struct walk *w, const struct lane *lane)
+{
+    const struct pieces *pieces = w->config.pieces;
+
+    return pieces->list[pieces->n - (w->n_partitions - lane->partition)].span;
+}
+
 /* A request that needs no select stays one that older nodes know. */
 static void add_selection(const struct walk *w, struct walk_ask *ask)
 {
@@ -74,11 +83,8 @@ static void add_selection(const struct walk *w, struct walk_ask *ask)
     ask->select =
         (struct wire_selection){.key_start = w->config.keys.low, .key_end = w->config.keys.high};
     if (pieces) {
-        const struct piece *piece =
-            &pieces->list[pieces->n - (w->n_partitions - ask->lane->partition)];
-
-        ask->select.low = piece->span.low;
-        ask->select.high = piece->span.high;
+        ask->select.low = span_of(w, ask->lane).low;
+        ask->select.high = span_of(w, ask->lane).high;
         ask->select.probes = w->config.probes;
     }
     if (pieces || !order_span_is_all(w->config.keys))
@@ -136,6 +142,24 @@ static void note_failure(struct lane *lane, int code, struct slice text)
         text = slice_str(err_text(code));
     lane->code = code;
     snprintf(lane->text, sizeof(lane->text), "%.*s", (int)text.len, (const char *)text.data);
+}
+
+/* The number of a piece tells a user nothing, so its text ends with its keys, as far as they
+ * fit. */
+static void name_keys(const struct walk *w, struct lane *lane)
+{
+    struct order_span span = span_of(w, lane);
+    uint8_t room[ORDER_WORDS_BYTES];
+    struct slice words = order_words(w->config.scheme, span.low, span.high, room);
+
+    chars_append(lane->text, sizeof(lane->text), " (in ");
+    for (size_t i = 0; i < words.len; i++) {
+        uint8_t c = words.data[i];
+
+        chars_append(lane->text, sizeof(lane->text),
+                     c >= ' ' && c <= '~' && c != '\\' ? "%c" : "\\x%02x", c);
+    }
+    chars_append(lane->text, sizeof(lane->text), ")");
 }
 
 static bool ends_partition(const struct page *page)
@@ -211,6 +235,8 @@ void walk_failed(struct walk *w, uint64_t now_ms, struct lane *lane, int code, s
     lane->state = verdict == PATIENCE_GAP ? LANE_FAILED : LANE_IDLE;
     if (verdict != PATIENCE_AGAIN)
         note_failure(lane, code, text);
+    if (verdict == PATIENCE_GAP && w->config.pieces && w->n_partitions > 1)
+        name_keys(w, lane);
     if (verdict == PATIENCE_LATER)
         lane->again_ms = now_ms + PATIENCE_PAUSE_MS;
     if (verdict == PATIENCE_GIVE_UP)

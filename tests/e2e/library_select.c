@@ -344,7 +344,7 @@ static void explanations(void)
     CHECK(!compare("g", r.intervals[0]->low.data, r.intervals[0]->low.len));
     CHECK(quoit_locate(q, "o", 1, &options, &place) == 0);
     CHECK(place.partition == r.intervals[1]->partition && place.n_owners == 3);
-    CHECK(!strcmp(place.owners[0].node, r.intervals[1]->nodes.list[0]) && place.owners[0].primary);
+    CHECK(!strcmp(place.owners[0].node, r.intervals[1]->nodes.names[0]) && place.owners[0].primary);
 
     fill("explained-list", layout_of(QUOIT_SCHEME_LIST), QUOIT_BUCKET_LWW);
     r = explain((struct quoit_query){.prefix = "eu:", .prefix_len = 3});

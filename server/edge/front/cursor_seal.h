@@ -6,7 +6,8 @@
  *
  *     nonce (12) | ff ff | AES-GCM of: length (2), cursor, zeros up to a multiple of 64 | tag (16)
  *
- * Where it has ff ff, an open cursor has the length of its key, which is 400 at most.
+ * Where it has ff ff, an open cursor has the length of its key, which is 400 at most. The zeros
+ * of a cursor of proto/cursor.h fill it up to the longest.
  */
 #ifndef QUOIT_EDGE_CURSOR_SEAL_H
 #define QUOIT_EDGE_CURSOR_SEAL_H

@@ -42,8 +42,9 @@ struct story {
     size_t len;
     struct sent sent[SENT_MAX];
     int n_sent;
-    char b_at;        /* the ring has node b at this address; 0: at its own */
-    bool has_buckets; /* the ring has story_buckets */
+    char b_at;           /* the ring has node b at this address; 0: at its own */
+    bool has_buckets;    /* the ring has story_buckets */
+    uint32_t own_bucket; /* instead it has this bucket and the default one; 0: no */
     struct arena arena;
     struct wire_request request; /* sent last */
     /* Of the request that ended last: */
@@ -358,6 +359,7 @@ static inline void give_ring(struct story *t, uint64_t epoch)
                              .slot_incarnation = slot_incarnation,
                              .slot_state = slot_state};
     struct wire_response res = {.type = RESULT_RING, .ring_epoch = epoch};
+    struct bucket own[] = {story_buckets[0], {.name = slice_str("own")}};
     char addresses[3][8];
     uint32_t i;
 
@@ -367,6 +369,12 @@ static inline void give_ring(struct story *t, uint64_t epoch)
         ring.n_buckets = ARRAY_LEN(story_buckets);
         ring.definitions = story_buckets;
         ring.next_bucket = STRONG + 1;
+    }
+    if (t->own_bucket) {
+        buckets[ring.n_buckets++] = own[1].id = t->own_bucket;
+        ring.level = LEVEL_PARTITIONS;
+        ring.definitions = own;
+        ring.next_bucket = bucket_number(t->own_bucket) + 1;
     }
     for (i = 0; i < 3; i++) {
         snprintf(addresses[i], sizeof(addresses[i]), "%c:1",

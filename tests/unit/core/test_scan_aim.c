@@ -147,7 +147,7 @@ static void a_probe_visits_each_partition_once(void **state)
     struct scene *s = with_range(state);
 
     keys = (struct wire_selection){.high = slice_str("t"), .probes = true};
-    assert_string_equal(scene_pages(s), "||");
+    assert_string_equal(scene_pages(s), "| |");
 }
 
 static void a_user_is_led_only_through_its_prefixes(void **state)
