@@ -106,7 +106,11 @@ static void a_right_checksum_excuses_no_wrong_span(void **state)
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
         assert_int_equal(read_forged(wrong[i], 0), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\0"), 0), 0);
-    assert_int_equal(read_forged(BYTES("\2hashhash\0\0"), 0), -ERR_FORMAT);
+    assert_int_equal(read_forged(BYTES("\3hashhash\0\0"), 0), -ERR_FORMAT);
+    assert_int_equal(read_forged(BYTES("\2hashhash\0\0"), 0), -ERR_BAD_REQUEST); /* no piece */
+    assert_int_equal(read_forged(BYTES("\2hashhash\0\0\0\1g\0\1n\0\0"), 0), 0);
+    assert_int_equal(read_forged(BYTES("\2hashhash\0\0\0\1n\0\1g\0\0"), 0), -ERR_BAD_REQUEST);
+    assert_int_equal(read_forged(BYTES("\2hashhash\0\0\1\221"), 405), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\276\0\0"), 446), 0);
     assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\277\0\0"), 447), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\1\0\0\0\0\1\220\0\1"), 400), 0);

@@ -12,7 +12,7 @@ static const uint8_t key[ACCESS_SECRET_BYTES] = {1}, other_key[ACCESS_SECRET_BYT
 static struct slice cursor_of(size_t len, uint8_t to[STORE_CURSOR_BYTES_MAX])
 {
     uint8_t bytes[LIMIT_KEY_BYTES] = {0};
-    struct key k = {.bucket = UINT32_MAX, .partition = slice_of(bytes, len)};
+    struct key k = {.bucket = BUCKET_OWN - 1, .partition = slice_of(bytes, len)};
 
     memset(bytes, 0xff, sizeof(bytes));
     return slice_of(to, store_cursor_encode(UINT64_MAX, &k, to));
