@@ -290,7 +290,10 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"origin_actor", 9}, {"request_id", 10});
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
-                   {"reverse", 8}, {"limit", 9}, {"brief", 10});
+                   {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12});
+    ASSERT_NUMBERS(quoit__select_request__descriptor, {"keys", 1}, {"range", 2});
+    ASSERT_NUMBERS(quoit__selection__descriptor, {"key_start", 1}, {"key_end", 2}, {"low", 3},
+                   {"high", 4}, {"probes", 5});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
                    {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6});
 }

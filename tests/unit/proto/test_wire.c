@@ -205,6 +205,14 @@ static void assert_range(const struct range *a, const struct range *b)
 static void assert_scan_request(const struct wire_scan_request *a,
                                 const struct wire_scan_request *b)
 {
+    assert_int_equal(a->select != NULL, b->select != NULL);
+    if (a->select && b->select) {
+        assert_slice(a->select->key_start, b->select->key_start);
+        assert_slice(a->select->key_end, b->select->key_end);
+        assert_slice(a->select->low, b->select->low);
+        assert_slice(a->select->high, b->select->high);
+        assert_int_equal(a->select->probes, b->select->probes);
+    }
     assert_int_equal(a->partition, b->partition);
     assert_int_equal(a->n_partitions, b->n_partitions);
     assert_slice(a->cursor, b->cursor);
@@ -681,6 +689,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_int_equal(a->u.scan.page_bytes, b->u.scan.page_bytes);
         assert_int_equal(a->u.scan.bucket, b->u.scan.bucket);
         assert_int_equal(a->u.scan.is_range, b->u.scan.is_range);
+        assert_slice(a->u.scan.low, b->u.scan.low);
+        assert_slice(a->u.scan.high, b->u.scan.high);
         assert_int_equal(a->u.scan.brief, b->u.scan.brief);
         assert_int_equal(a->u.scan.limit, b->u.scan.limit);
         assert_range(&a->u.scan.range, &b->u.scan.range);

@@ -93,6 +93,22 @@ static void sample_range_requests(struct wire_request *out)
     out[2].u.stamp = 0xfedcba9876543211u;
 }
 
+static void sample_select(struct wire_request *out)
+{
+    static struct wire_selection keys = {.probes = true};
+
+    keys.key_start = SLICE("b\0");
+    keys.key_end = SLICE("\xff");
+    keys.low = SLICE("g");
+    keys.high = SLICE("n");
+    out->op = OP_SCAN;
+    out->key.bucket = bucket_id(SCHEME_RANGE, 7);
+    out->u.scan = (struct wire_scan_request){.is_range = true,
+                                             .range = {.prefix = SLICE("h"), .reverse = true},
+                                             .after_key = SLICE("hat"),
+                                             .select = &keys};
+}
+
 static void sample_admin_requests(struct wire_request *out)
 {
     static const struct wire_change changes[] = {
@@ -148,8 +164,9 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_admin_requests(&out[10]);
     sample_bucket_requests(&out[14]);
     sample_range_requests(&out[21]);
-    sample_strong_requests(&out[24]);
-    sample_access_requests(&out[24 + SAMPLE_STRONG_REQUESTS]);
+    sample_select(&out[24]);
+    sample_strong_requests(&out[25]);
+    sample_access_requests(&out[25 + SAMPLE_STRONG_REQUESTS]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -795,7 +812,13 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     sample_ranges(&out[58]);
     out[62].type = PEER_POSITION;
     out[62].u.position = (struct wire_position){.boot = 4, .start = UINT64_MAX, .count = 1};
-    sample_strong_peers(&out[63]);
+    out[63].type = PEER_SCAN;
+    out[63].u.scan = (struct wire_scan){.is_range = true,
+                                        .bucket = bucket_id(SCHEME_RANGE, 7),
+                                        .range.reverse = true,
+                                        .low = SLICE("\0low"),
+                                        .high = SLICE("\0more")};
+    sample_strong_peers(&out[64]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)
