@@ -24,6 +24,7 @@ import moves
 import network
 import partitions
 import rights
+import schemes
 import storm
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
@@ -35,7 +36,7 @@ DIRECTORY = ROOT / "build/chaos"
 LOGS = ROOT / "build/chaos-logs"
 # In `strong`, purges come soon: they end terms, and forget deleted and expired keys.
 PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
-PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights"]
+PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -64,14 +65,16 @@ locks exclude, and keys be linearizable.
                                         clock jumps, moves and replacement
                              rights     the same on three nodes with TLS, users,
                                         and rights that come and go
+                             schemes    the same as strong, in range, list and
+                                        hash buckets on 3 and 5 nodes, with
+                                        pins, drops and opens
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
       --strong-nodes N,...
                          sizes through which the cluster of `strong` grows:
                          1, and 3 to 9 [1,3,5]
-      --histories DIR    write the histories of `strong` and `rights` there, as
-                         JSON lines
+      --histories DIR    write the histories of strong keys there, as JSON lines
       --rate OPS         operations per second that the clients begin [3000]
       --converge         demand after each fault that the replicas agree within a
                          minute by themselves; without it after cuts only
@@ -254,6 +257,15 @@ class Chaos:
                       lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
         self.skipped += [("rights", f"the fault {name}: {why}") for name, why in t.lacks.items()]
 
+    def schemes(self):
+        with schemes.OwnStorm(self.tools, DIRECTORY / "schemes", 6, f"{self.options.seed}/schemes",
+                              strong_rate=self.options.rate / 6, rate=self.options.rate / 3,
+                              clients=32, tell=self.tell, no_network=self.options.no_namespace,
+                              options=PURGES) as t:
+            self._run(schemes.OwnStorms([3, 5], 3, self._keep_history), t,
+                      lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
+        self.skipped += [("schemes", f"the fault {name}: {why}") for name, why in t.lacks.items()]
+
     # ---- all of it
 
     def run(self):
@@ -334,7 +346,7 @@ def main():
         return 0
     options = parse(arguments)
     options.no_namespace = None
-    if {"partition", "strong", "rights"} & set(options.only):
+    if {"partition", "strong", "rights", "schemes"} & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]

@@ -215,7 +215,7 @@ class Connection:
 
     def ask(self, op):
         pb = self.engine.pb
-        key = pb.Key(partition_key=op.key)
+        key = pb.Key(bucket=self.engine.bucket_of(op.key), partition_key=op.key)
         if op.kind == "get":
             body = {"get": pb.GetRequest(key=key, level=op.level)}
         elif op.kind == "put":
@@ -249,9 +249,9 @@ class Batch:
 
 
 class Engine(threading.Thread):
-    def __init__(self, pb, addresses, tls=None):
+    def __init__(self, pb, addresses, tls=None, bucket_of=None):
         super().__init__(daemon=True)
-        self.pb, self.tls = pb, tls
+        self.pb, self.tls, self.bucket_of = pb, tls, bucket_of or (lambda key: 0)
         self.selector = selectors.DefaultSelector()
         self.connections = [Connection(self, i, a) for i, a in enumerate(addresses)]
         self.runnable = collections.deque()  # (task, what it is sent)
@@ -368,14 +368,14 @@ class Load:
     """Clients of all nodes and sweeps, over an engine, for one history."""
 
     def __init__(self, pb, names, addresses, history, seed, n_keys=2000, n_clients=96, rate=3000,
-                 deadline_ms=2000, tls=None):
+                 deadline_ms=2000, tls=None, key_of=lambda i: b"chaos/%06d" % i, bucket_of=None):
         self.names, self.history, self.seed = names, history, seed
-        self.keys = [b"chaos/%06d" % i for i in range(n_keys)]
+        self.keys = [key_of(i) for i in range(n_keys)]
         self.n_shared = max(1, n_keys // 10)  # written by every client; the others by one each
         self.n_clients, self.rate = n_clients, rate
         self.deadline_ms = deadline_ms  # of the clients' requests; sanitizers need more
         self.purges = False  # True: a deletion's version may be purged between two sweeps
-        self.engine = Engine(pb, addresses, tls)
+        self.engine = Engine(pb, addresses, tls, bucket_of)
         self.engine.start()
         self.clients, self.ending, self.round = None, False, 0
 

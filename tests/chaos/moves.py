@@ -37,11 +37,15 @@ class Moving(Trial):
         self.answered_by = self.committed_by = None  # nodes: of the last answer, the last job
         self._start(self.nodes[0])
         self.nodes[0].wait_stores()
+        self.prepare()
         self.load = Load(self.tools.pb, self.cluster.names, self.cluster.addresses, self.history,
                          self.seed, tls=self.cluster.tls, **self.load_options)
         wait_until("the clients reach it", lambda: self.load.engine.connections[0].up)
         self.load.start()
         self.run_for(1.0)
+
+    def prepare(self):
+        """What the clients need before they begin."""
 
     def _start(self, node):
         peers = [n for n in self.members if n is not node]
@@ -110,6 +114,9 @@ class Moving(Trial):
         before the drained nodes have to end."""
         changes = [("add", n.name) for n in adds] + [("drain", n.name) for n in drains]
         plan = self.commit([*changes, *others])
+        if plan.at_once:
+            afterwards()
+            return 0, 0.0
         job = plan.job
         self.members += [n for n in adds if n not in self.members]
         began, busy = time.monotonic(), True

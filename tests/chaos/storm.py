@@ -50,6 +50,7 @@ class Storm(Moving):
                          **more)
         self.strong_rate, self.timeouts_ms = strong_rate, timeouts_ms
         self.libquoit = self.strong = None
+        self.faults = FAULTS
         for node in self.nodes:
             node.options = ["--workers", str(WORKERS[node.index % len(WORKERS)])]
             node.wrap = self.network.inside(node.index) if self.network else []
@@ -71,10 +72,12 @@ class Storm(Moving):
     def begin(self):
         super().begin()
         self.load.purges = "--purge-age" in self.cluster.options
-        bucket = self.ask("bucket", "CREATE", BUCKET.encode(), kind=BUCKET_STRONG)[BUCKET.encode()]
-        self.libquoit = self.open_library(bucket)
+        self.libquoit = self.open_library(self.create_bucket())
         self._learn(ROUTED)
         self._learn(ANY_NODE)
+
+    def create_bucket(self):
+        return self.ask("bucket", "CREATE", BUCKET.encode(), kind=BUCKET_STRONG)[BUCKET.encode()]
 
     def open_library(self, bucket):
         return Library(self.tools.strong_client, bucket, self.cluster.addresses)
@@ -129,7 +132,7 @@ class Storm(Moving):
     def strike(self, name, rng, seconds):
         """Makes a fault of about this length, and ends it."""
         with self.fault_named(name) as fault:
-            fault.value = FAULTS[name](self, rng, seconds)
+            fault.value = self.faults[name](self, rng, seconds)
         self.tell(f"{len(self.members)} nodes, {name}: {fault.value}")
 
     def end_stage(self, converge):
@@ -226,8 +229,9 @@ def move(t, rng, seconds):
     return f"{new.name} for {old.name}, {len(killer.gaps)} kills meanwhile"
 
 
-def replace(t, rng, seconds):
-    new, old, hangs = t.spares[0], rng.choice(t.members), rng.random() < 0.5
+def replace(t, rng, seconds, old=None, more=()):
+    """more: changes of the same plan."""
+    new, old, hangs = t.spares[0], old or rng.choice(t.members), rng.random() < 0.5
     t.join([new])
     if hangs:
         old.suspend()
@@ -236,8 +240,8 @@ def replace(t, rng, seconds):
     t.members.remove(old)
     t.members.append(new)
     killer = Killer(t, rng, rng.randint(0, int(seconds)))
-    t.change(others=[{"kind": CHANGE_REPLACE, "node": old.name.encode(), "by": new.name.encode()}],
-             meanwhile=killer, afterwards=killer.finish)
+    t.change(others=[{"kind": CHANGE_REPLACE, "node": old.name.encode(), "by": new.name.encode()},
+                     *more], meanwhile=killer, afterwards=killer.finish)
     if hangs:
         old.resume()
         t.run_for(seconds)
@@ -260,7 +264,7 @@ class Storms:
     def _stage(self, t, rng, n, until):
         t.begin_stage(n)
         while True:
-            for name in filter(t.can, rng.sample(list(FAULTS), len(FAULTS))):
+            for name in filter(t.can, rng.sample(list(t.faults), len(t.faults))):
                 t.strike(name, rng, rng.choice([rng.uniform(0.1, 1.5), rng.uniform(1.5, 4.0)]))
             if time.monotonic() >= until:
                 break

@@ -19,7 +19,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # name: number of tests that share its cases and run side by side, arguments. Where there are
   # several, `--suite NAME` means all of them.
   e2e_tests = {
-    'chaos': [4, [quoitd, proto_dir, programs['strong_client']]],
+    'chaos': [4, [quoitd, proto_dir, programs['strong_client'], quoit_exe]],
     'jobs': [4, [quoitd, quoit_exe, proto_dir]],
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, programs['library']]],
@@ -33,6 +33,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'copies': [2, [quoitd, quoit_exe, proto_dir]],
     'rings': [2, [quoitd, quoit_exe, ring_tamper[0]]],
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'residency': [1, [quoitd, quoit_exe]],
     'install': [1, [quoitd, quoit_exe]],
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
     'volume': [1, [quoitd, proto_dir]],

@@ -12,6 +12,7 @@ import time
 from harness import check, equal, wait_until
 from nodes import Nodes
 from promise_names import lost_in_json, nothing_lost
+from promise_partitions import its_clients_get_and_put_in_the_new_buckets
 from promise_upgrade import Users, raise_level
 
 NOT_FOUND, CONFLICT, NOT_PERMITTED = 3, 4, 7  # exit codes
@@ -151,7 +152,7 @@ def buckets_order_and_users_open_whole_and_go_back(p):
 
 
 def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
-    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised."""
+    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised, and used."""
     with Secure(p, p.old.quoitd) as c:
         c.furnish()
         contents = c.contents()
@@ -170,6 +171,7 @@ def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
             raise_level(lambda *words: json.loads(c.run(" ".join(["admin", *words, "-o json"]))))
             c.command = p.old.quoit
             c.behaves(contents)
+            its_clients_get_and_put_in_the_new_buckets(p, c)
             for users in writers, counters:
                 users.end()
                 print(f"# {users.n_requests} requests during nine restarts in "

@@ -5,7 +5,7 @@ Each case is one fault or two on three nodes, with the code and the checks of te
 forms are run by scripts/chaos. One case turns it round: the store is set back behind
 everybody's back, and the checker must say so.
 
-    test_chaos.py QUOITD SCHEMAS STRONG_CLIENT [NAME...]       prints TAP
+    test_chaos.py QUOITD SCHEMAS STRONG_CLIENT QUOIT [NAME...]       prints TAP
 """
 
 import os
@@ -23,6 +23,7 @@ import moves  # noqa: E402
 import network  # noqa: E402
 import partitions  # noqa: E402
 import rights  # noqa: E402
+import schemes  # noqa: E402
 import storm  # noqa: E402
 from client import load_schemas  # noqa: E402
 from harness import check, main  # noqa: E402
@@ -32,7 +33,7 @@ from trial import Skip, Tools, Trial, Violated  # noqa: E402
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-chaos-")
-TOOLS = Tools(Path(sys.argv[1]), None, load_schemas(sys.argv[2], SCRATCH.name),
+TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), load_schemas(sys.argv[2], SCRATCH.name),
               strong_client=sys.argv[3])
 # TSan does not see what libfaketime does in between to waits for a condition, and takes the next
 # lock for a double one. No thread more or less runs with a wrong clock than with a right one.
@@ -176,6 +177,19 @@ def strong_keys_hold_with_tls_and_rights_that_come_and_go():
         t.end()
 
 
+def partitions_of_buckets_are_pinned_replaced_and_reopened():
+    rng = random.Random(SEED)
+    with schemes.OwnStorm(TOOLS, Path(SCRATCH.name) / "schemes", 5, f"{SEED}/schemes",
+                          strong_rate=MOVE_RATE / 6, rate=MOVE_RATE / 3, keys=300, clients=8,
+                          tell=say, no_network=NO_NETWORK, no_clocks="not in the short form") as t:
+        t.begin()
+        t.begin_stage(4)
+        for name in ("pin", "reopen", "kill"):
+            t.strike(name, rng, 1.0)
+        t.end_stage(converge=False)
+        t.end()
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -209,7 +223,8 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          a_node_whose_clock_is_ahead_refuses_to_stamp, disks_that_are_not_the_nodes_own_are_refused,
          nodes_come_and_go_under_load, ten_keys_of_forty_clients_outlive_joins_and_a_drain,
          the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults,
-         strong_keys_hold_with_tls_and_rights_that_come_and_go]
+         strong_keys_hold_with_tls_and_rights_that_come_and_go,
+         partitions_of_buckets_are_pinned_replaced_and_reopened]
 
 
 if QUICK:  # the case before it moves slots as well
@@ -219,4 +234,4 @@ if TSAN:
     TESTS.remove(a_node_whose_clock_is_ahead_refuses_to_stamp)
 
 if __name__ == "__main__":
-    main(TESTS, sys.argv[4:])
+    main(TESTS, sys.argv[5:])
