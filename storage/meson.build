@@ -1,16 +1,18 @@
 # storage_pure: what the core may use (merge.h), and the formats. storage: the engines.
 storage_pure_lib = static_library('storage_pure', [
-  'fate.c', 'merge.c', 'record.c', 'scrub_fold.c', 'tally.c', 'zone.c',
+  'cell.c', 'fate.c', 'merge.c', 'record.c', 'scrub_fold.c', 'store_check.c', 'tally.c', 'zone.c',
   'disk/map_line.c', 'disk/room.c',
-  'engine/cold.c', 'engine/memtable.c', 'engine/pace.c', 'engine/pass_place.c',
+  'engine/cold.c', 'engine/known_sums.c', 'engine/memtable.c', 'engine/pace.c',
+  'engine/pass_place.c',
   'log/log_group.c', 'log/log_record.c', 'log/log_room.c'],
   dependencies: [proto_dep, isal_dep, xxhash_dep], include_directories: root_inc)
 storage_pure_dep = declare_dependency(link_with: storage_pure_lib,
   dependencies: [proto_dep, isal_dep, xxhash_dep])
 
 storage_sources = files(
-  'range_fold.c', 'scan_page.c', 'scan_span.c', 'store_check.c',
+  'range_fold.c', 'scan_page.c', 'scan_span.c',
   'disk/fault_guard.c', 'disk/fs_kind.c', 'disk/space.c', 'disk/store_dir.c', 'disk/suspect.c',
+  'engine/cell_writer.c', 'engine/store_log_interval.c',
   'engine/reader_pool.c', 'engine/store_log.c', 'engine/store_log_apply.c',
   'engine/store_log_cold.c', 'engine/store_log_facts.c', 'engine/store_log_load.c',
   'engine/store_log_mark.c',
@@ -18,7 +20,7 @@ storage_sources = files(
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
-  'lmdb/read_index.c',
+  'lmdb/read_index.c', 'lmdb/store_lmdb_cells.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_layout.c',
   'lmdb/store_lmdb_others.c',
   'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',

@@ -44,6 +44,7 @@
 #define QUOIT_STORAGE_RECORD_H
 
 #include "proto/limits.h"
+#include "proto/order.h"
 #include "proto/state.h"
 
 #define RECORD_FORMAT_PLAIN 1u /* of facts too */
@@ -61,6 +62,16 @@
 /* Writes the store key to out (STORE_KEY_BYTES_MAX bytes) and returns its length. The key has
  * passed key_check, and in a bucket with its own partitions order_key_fault. */
 size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out);
+/* At least the length of the key's store key. */
+static inline size_t store_key_bytes(const struct key *key)
+{
+    size_t len = key->partition.len,
+           first = len < LIMIT_FIRST_PART_BYTES ? len : LIMIT_FIRST_PART_BYTES;
+
+    if (bucket_is_own(key->bucket))
+        return STORE_KEY_BYTES_MAX - LIMIT_KEY_BYTES + first + len + key->sort.len;
+    return STORE_KEY_HEADER_BYTES + len + key->sort.len;
+}
 /* 0 or -ERR_CORRUPT; ret's slices borrow from bytes. */
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret);
 

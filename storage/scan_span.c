@@ -1,10 +1,26 @@
 /* scan_span: see scan_span.h. */
 #include "storage/scan_span.h"
 
+#include "storage/store_check.h"
+
 static struct slice token_bound(uint64_t token, uint8_t bytes[8])
 {
     bytes_put_token(bytes, token);
     return slice_of(bytes, 8);
+}
+
+struct scan_span scan_span_of(const struct store_range *range, struct scan_span_tokens *bytes)
+{
+    struct slice low;
+
+    if (store_range_is_interval(range))
+        return (struct scan_span){.low = range->low, .high = range->high};
+    low = token_bound(range->first, bytes->first);
+    if (range->last != order_band_last(order_band(range->last)))
+        return (struct scan_span){.low = low, .high = token_bound(range->last + 1, bytes->beyond)};
+    bytes_put_token(bytes->beyond, range->last);
+    bytes_put_be(bytes->beyond + 8, BUCKET_OWN, 4);
+    return (struct scan_span){.low = low, .high = slice_of(bytes->beyond, STORE_BAND_BYTES)};
 }
 
 static void raise_low(struct scan_span *span, struct slice low)
@@ -25,12 +41,10 @@ int scan_span_init(const struct store_scan *what, struct scan_span_bytes *bytes,
     struct slice cursor = what->cursor;
 
     if (cursor.len > STORE_CURSOR_BYTES_MAX || what->low.len > STORE_CURSOR_BYTES_MAX ||
-        what->high.len > STORE_CURSOR_BYTES_MAX)
+        what->high.len > STORE_CURSOR_BYTES_MAX || store_check_range(&what->range) < 0)
         return -ERR_BAD_REQUEST;
-    *ret = (struct scan_span){.low = token_bound(what->range.first, bytes->first),
-                              .reverse = what->reverse};
-    if (what->range.last < UINT64_MAX)
-        ret->high = token_bound(what->range.last + 1, bytes->beyond);
+    *ret = scan_span_of(&what->range, &bytes->tokens);
+    ret->reverse = what->reverse;
     raise_low(ret, what->low);
     lower_high(ret, what->high);
     if (what->reverse) {
@@ -43,14 +57,12 @@ int scan_span_init(const struct store_scan *what, struct scan_span_bytes *bytes,
     return 0;
 }
 
-bool scan_span_skip(struct scan_span *span, uint64_t token, uint8_t bytes[8])
+bool scan_span_skip(struct scan_span *span, const struct scan_span *passed)
 {
     if (span->reverse)
-        span->high = token_bound(token, bytes);
-    else if (token < UINT64_MAX)
-        span->low = token_bound(token + 1, bytes);
+        span->high = passed->low;
     else
-        return false;
+        span->low = passed->high;
     return !scan_span_is_empty(span);
 }
 

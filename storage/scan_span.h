@@ -10,22 +10,31 @@
 
 struct scan_span {
     struct slice low;  /* included; never empty */
-    struct slice high; /* excluded; empty: no bound */
+    struct slice high; /* excluded; never empty */
     bool reverse;
 };
 
-/* Room for the bounds that a span makes of tokens and of a cursor. */
-struct scan_span_bytes {
-    uint8_t first[8], beyond[8], after[STORE_CURSOR_BYTES_MAX + 1];
+/* Room for the bounds that a span makes of tokens. */
+struct scan_span_tokens {
+    uint8_t first[8], beyond[STORE_BAND_BYTES];
 };
 
+/* The same, and for that of a cursor. */
+struct scan_span_bytes {
+    struct scan_span_tokens tokens;
+    uint8_t after[STORE_CURSOR_BYTES_MAX + 1];
+};
+
+/* The keys of a range, ascending. It borrows from the range and from `bytes`. A token range ends
+ * before the own records of its last band, but includes those of earlier bands: the caller passes
+ * them. */
+struct scan_span scan_span_of(const struct store_range *range, struct scan_span_tokens *bytes);
 /* Intersects the conditions of `what`. The span borrows from `what`'s slices and from `bytes`. 0,
  * or -ERR_BAD_REQUEST: a slice is too long. */
 int scan_span_init(const struct store_scan *what, struct scan_span_bytes *bytes,
                    struct scan_span *ret);
-/* Moves the start past all keys of `token`, which lies in the span. The span then borrows from
- * `bytes`. False: nothing is left. */
-bool scan_span_skip(struct scan_span *span, uint64_t token, uint8_t bytes[8]);
+/* Moves the start past the keys of `passed`, and borrows from that. False: nothing is left. */
+bool scan_span_skip(struct scan_span *span, const struct scan_span *passed);
 bool scan_span_is_empty(const struct scan_span *span);
 
 /* slice_compare for store keys, of which the tokens often decide without a call. */
@@ -53,7 +62,7 @@ static inline bool scan_span_is_below(const struct scan_span *span, struct slice
 
 static inline bool scan_span_is_above(const struct scan_span *span, struct slice key)
 {
-    return span->high.len > 0 && scan_key_compare(key, span->high) >= 0;
+    return scan_key_compare(key, span->high) >= 0;
 }
 
 static inline bool scan_span_is_before_start(const struct scan_span *span, struct slice key)

@@ -98,15 +98,6 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
     memcpy(f->at.after, store_key.data, store_key.len);
 }
 
-static bool counts_differ(const struct scrub_fold *f)
-{
-    const struct store_info *told = &f->told->info, *counted = &f->counted;
-
-    return told->n_records != counted->n_records || told->n_tombstones != counted->n_tombstones ||
-           told->n_bytes != counted->n_bytes || told->n_expiring != counted->n_expiring ||
-           version_compare(counted->max_version, told->max_version) > 0;
-}
-
 static struct store_scrub_place zone_after(uint32_t zone)
 {
     return (struct store_scrub_place){.zone = (zone + 1) % ZONES};
@@ -130,7 +121,7 @@ bool scrub_fold_end(struct scrub_fold *f, bool zone_has_ended)
         return false;
     }
     close_leaves(f, ZONE_LEAVES);
-    if (f->told && f->whole && counts_differ(f))
+    if (f->told && f->whole && !tally_agrees(&f->told->info, &f->counted))
         f->at.differs = true;
     out->next = zone_after(f->at.zone);
     return f->at.differs;
@@ -141,5 +132,10 @@ void scrub_fold_fail(struct store_scrub *out, const struct store_scrub_place *fr
     bool damage = error == -ERR_CORRUPT || error == -ERR_FORMAT;
 
     out->error = error;
-    out->next = damage ? zone_after(from->zone) : (struct store_scrub_place){.zone = from->zone};
+    if (damage)
+        out->next = zone_after(from->zone);
+    else if (scrub_place_is_own(from))
+        out->next = *from; /* a band may hold all of a node's records */
+    else
+        out->next = (struct store_scrub_place){.zone = from->zone};
 }

@@ -31,6 +31,12 @@ struct scrub_fold {
     bool sure;     /* the current leaf has not changed since counting began */
 };
 
+/* True if the place lies among a band's own records. The fold checks only their checksums. */
+static inline bool scrub_place_is_own(const struct store_scrub_place *at)
+{
+    return store_key_is_own(slice_of(at->after, at->after_len));
+}
+
 /* Begins a slice and clears *out. told: the summary in this slice's snapshot, or NULL if the engine
  * has none or it is damaged (then the caller sets at.differs). Keeps all pointers until the slice
  * ends. */
@@ -51,7 +57,8 @@ void scrub_fold_misplaced(struct scrub_fold *f, struct slice store_key, bool dam
  * ended and its summary does not match its records. */
 bool scrub_fold_end(struct scrub_fold *f, bool zone_has_ended);
 /* Ends a slice that failed, in place of scrub_fold_end. After damage or a newer format the scrub
- * skips to the next zone; after other errors it repeats this zone. */
+ * skips to the next zone; after other errors it repeats this zone, or among own records this
+ * slice. */
 void scrub_fold_fail(struct store_scrub *out, const struct store_scrub_place *from, int error);
 
 #endif

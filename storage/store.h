@@ -156,6 +156,13 @@ static inline bool store_range_is_interval(const struct store_range *range)
     return range->low.len > 0;
 }
 
+/* True if both are intervals, and have keys in common. */
+static inline bool store_intervals_overlap(const struct store_range *a, const struct store_range *b)
+{
+    return store_range_is_interval(a) && store_range_is_interval(b) &&
+           slice_compare(a->low, b->high) < 0 && slice_compare(b->low, a->high) < 0;
+}
+
 /* Writes the store key at which an order key (proto/order.h) begins in an area to
  * out[STORE_CURSOR_BYTES_MAX]. With an empty order key that is the beginning of the area, and the
  * end of the area before it. In a range bucket the order key has no zero byte. (record.c) */

@@ -34,3 +34,23 @@ int store_check_op(const struct store_op *op)
     }
     return -ERR_BAD_REQUEST;
 }
+
+static bool is_bound(struct slice bound, uint64_t token)
+{
+    return store_key_is_own(bound) && bound.len <= STORE_CURSOR_BYTES_MAX &&
+           store_cursor_token(bound) == token;
+}
+
+int store_check_range(const struct store_range *range)
+{
+    struct store_band_bytes bytes;
+
+    if (!store_range_is_interval(range))
+        return 0;
+    return range->first == range->last && is_bound(range->low, range->first) &&
+                   is_bound(range->high, range->first) &&
+                   slice_compare(range->high,
+                                 store_band_range(order_band(range->first), &bytes).high) <= 0
+               ? 0
+               : -ERR_BAD_REQUEST;
+}

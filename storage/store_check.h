@@ -8,5 +8,7 @@
  * -ERR_VALUE_TOO_LARGE, -ERR_BAD_REQUEST. */
 int store_check_op(const struct store_op *op);
 int store_check_record(const struct key *key, const struct state *state);
+/* 0, or -ERR_BAD_REQUEST: an interval that is not as store.h says. It may be empty. */
+int store_check_range(const struct store_range *range);
 
 #endif

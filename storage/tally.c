@@ -8,11 +8,6 @@
 
 #include "proto/number.h"
 
-static uint64_t bytes_of(const struct key *key, const struct state *state)
-{
-    return key->partition.len + key->sort.len + state->value.len;
-}
-
 /* ---- buckets ------------------------------------------------------------------------------- */
 
 /* Index of the first bucket whose id is not below `id`. */
@@ -31,7 +26,7 @@ static uint32_t find_bucket(const struct store_buckets *b, uint32_t id)
     return low;
 }
 
-static void add_to_bucket(struct store_buckets *b, struct store_bucket more)
+void tally_add_bucket(struct store_buckets *b, struct store_bucket more)
 {
     uint32_t at = find_bucket(b, more.id);
 
@@ -58,7 +53,7 @@ static void remove_from_bucket(struct store_buckets *b, const struct key *key,
     /* In a partial list the record may never have been counted. */
     bucket->n_records = minus_u64(bucket->n_records, 1);
     bucket->n_tombstones = minus_u64(bucket->n_tombstones, state_is_gone(state));
-    bucket->n_bytes = minus_u64(bucket->n_bytes, bytes_of(key, state));
+    bucket->n_bytes = minus_u64(bucket->n_bytes, tally_bytes(key, state));
     if (bucket->n_records == 0)
         memmove(bucket, bucket + 1, (--b->n - at) * sizeof(*bucket));
 }
@@ -67,7 +62,7 @@ void tally_join_buckets(struct store_buckets *buckets, const struct store_bucket
 {
     buckets->is_partial |= more->is_partial;
     for (uint32_t i = 0; i < more->n; i++)
-        add_to_bucket(buckets, more->list[i]);
+        tally_add_bucket(buckets, more->list[i]);
 }
 
 bool tally_has_any(const struct store_buckets *buckets, struct bucket_ids ids)
@@ -85,15 +80,15 @@ void tally_add(struct store_info *info, struct store_buckets *buckets, const str
 {
     info->n_records++;
     info->n_tombstones += state_is_gone(state);
-    info->n_bytes += bytes_of(key, state);
+    info->n_bytes += tally_bytes(key, state);
     if (version_compare(state->version, info->max_version) > 0)
         info->max_version = state->version;
     if (tally_is_expiring(state) &&
         (info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms))
         info->first_end_ms = state->expires_ms;
     if (buckets && key->bucket != BUCKET_DEFAULT)
-        add_to_bucket(buckets, (struct store_bucket){key->bucket, 1, state_is_gone(state),
-                                                     bytes_of(key, state)});
+        tally_add_bucket(buckets, (struct store_bucket){key->bucket, 1, state_is_gone(state),
+                                                        tally_bytes(key, state)});
 }
 
 void tally_remove(struct store_info *info, struct store_buckets *buckets, const struct key *key,
@@ -101,10 +96,50 @@ void tally_remove(struct store_info *info, struct store_buckets *buckets, const 
 {
     info->n_records--;
     info->n_tombstones -= state_is_gone(state);
-    info->n_bytes -= bytes_of(key, state);
+    info->n_bytes -= tally_bytes(key, state);
     info->n_expiring -= tally_is_expiring(state);
     if (buckets && key->bucket != BUCKET_DEFAULT)
         remove_from_bucket(buckets, key, state);
+}
+
+/* The estimate knows nothing of records that were added since. Once these are a share of all,
+ * the earliest moment takes its place: their writes then pay for reading them all. */
+static void note_expiring(struct store_info *info, uint64_t *n_unseen)
+{
+    if (info->n_expiring == 1) {
+        *n_unseen = 0;
+        info->due_ms = UINT64_MAX;
+    }
+    if (++*n_unseen * STORE_PURGE_SHARE >= info->n_records)
+        info->due_ms = info->first_end_ms;
+}
+
+/* The estimate "never" holds only while the expiring records are less than a share of all.
+ * They become more also when other records go. */
+static bool has_become_due(const struct store_info *info)
+{
+    return info->due_ms == UINT64_MAX && info->n_expiring > 0 &&
+           info->n_expiring * STORE_PURGE_SHARE >= info->n_records;
+}
+
+void tally_change(struct store_info *info, struct store_buckets *buckets, uint64_t *n_unseen,
+                  const struct key *key, const struct state *old, const struct state *new)
+{
+    if (old->kind != STATE_NONE)
+        tally_remove(info, buckets, key, old);
+    if (new->kind != STATE_NONE)
+        tally_add(info, buckets, key, new);
+    if (new->kind != STATE_NONE && tally_is_expiring(new))
+        note_expiring(info, n_unseen);
+    if (has_become_due(info))
+        info->due_ms = info->first_end_ms;
+}
+
+bool tally_agrees(const struct store_info *told, const struct store_info *counted)
+{
+    return told->n_records == counted->n_records && told->n_tombstones == counted->n_tombstones &&
+           told->n_bytes == counted->n_bytes && told->n_expiring == counted->n_expiring &&
+           version_compare(counted->max_version, told->max_version) <= 0;
 }
 
 void tally_join(struct store_info *info, const struct store_info *more)

@@ -11,14 +11,27 @@ static inline bool tally_is_expiring(const struct state *state)
     return state->expires_ms && !state->hollow;
 }
 
+/* What the record counts in n_bytes. */
+static inline uint64_t tally_bytes(const struct key *key, const struct state *state)
+{
+    return key->partition.len + key->sort.len + state->value.len;
+}
+
 /* Adds a record. Leaves due_ms to the caller. buckets may be NULL. */
 void tally_add(struct store_info *info, struct store_buckets *buckets, const struct key *key,
                const struct state *state);
 /* Takes away a record that was added. max_version and the moments stay: they are bounds. */
 void tally_remove(struct store_info *info, struct store_buckets *buckets, const struct key *key,
                   const struct state *state);
+/* For a record that changes from old to new; either may be STATE_NONE. Also keeps due_ms.
+ * *n_unseen: the expiring records that were added after that was estimated. */
+void tally_change(struct store_info *info, struct store_buckets *buckets, uint64_t *n_unseen,
+                  const struct key *key, const struct state *old, const struct state *new);
+/* True if the counts `told` are right for the records that `counted` has added up. */
+bool tally_agrees(const struct store_info *told, const struct store_info *counted);
 /* Adds the counts of another range, except its lsn. */
 void tally_join(struct store_info *info, const struct store_info *more);
+void tally_add_bucket(struct store_buckets *b, struct store_bucket more);
 void tally_join_buckets(struct store_buckets *buckets, const struct store_buckets *more);
 
 /* True if the counts may include records of one of these buckets. */

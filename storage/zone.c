@@ -5,7 +5,7 @@
  *          4  u32  CRC-32C over the zone's number (u32), then all of this with these 4 bytes zero
  *          8  u64  records           16  u64  tombstones        24  u64  bytes
  *         32  u64  max_version.hlc   40  u64  max_version.actor
- *         48  u64  wiped             56  ...  8 bytes of 0
+ *         48  u64  wiped             56  u64  own tombstones; 0 unless the zone ends a band
  *         64  u64  leaves, one for each 2^20th part of the ring in the zone     all little-endian
  *
  * Format 2 is used only for a zone with expiring records or other buckets. After the leaves:
@@ -37,7 +37,7 @@
 #define ZONE_FORMAT_TAIL 2u
 #define COMMON_BYTES 8u /* what all formats share: format and checksum */
 #define CRC_OFFSET 4u
-#define RESERVED_OFFSET 56u
+#define OWN_OFFSET 56u
 #define ANY_FORMAT_BYTES_MAX (1u << 20)
 
 _Static_assert(STORE_LEAF_BITS >= ZONE_BITS, "a leaf lies in one zone");
@@ -56,37 +56,10 @@ void zone_clear(struct zone *z)
     memset(z, 0, offsetof(struct zone, buckets.list));
 }
 
-/* The estimate knows nothing of records that were added since. Once these are a share of the zone,
- * the earliest moment takes its place: their writes then pay for reading the zone. */
-static void note_expiring(struct zone *z)
-{
-    if (z->info.n_expiring == 1) {
-        z->n_unseen = 0;
-        z->info.due_ms = UINT64_MAX;
-    }
-    if (++z->n_unseen * STORE_PURGE_SHARE >= z->info.n_records)
-        z->info.due_ms = z->info.first_end_ms;
-}
-
-/* The estimate "never" holds only while the expiring records are less than a share of the zone.
- * They become more also when other records go. */
-static bool has_become_due(const struct store_info *info)
-{
-    return info->due_ms == UINT64_MAX && info->n_expiring > 0 &&
-           info->n_expiring * STORE_PURGE_SHARE >= info->n_records;
-}
-
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new)
 {
-    if (old->kind != STATE_NONE)
-        tally_remove(&z->info, &z->buckets, key, old);
-    if (new->kind != STATE_NONE)
-        tally_add(&z->info, &z->buckets, key, new);
-    if (new->kind != STATE_NONE && tally_is_expiring(new))
-        note_expiring(z);
-    if (has_become_due(&z->info))
-        z->info.due_ms = z->info.first_end_ms;
+    tally_change(&z->info, &z->buckets, &z->n_unseen, key, old, new);
     z->leaves[range_leaf(token) % ZONE_LEAVES] ^= merge_digest(key, old) ^ merge_digest(key, new);
 }
 
@@ -138,6 +111,7 @@ size_t zone_encode(const struct zone *z, uint32_t number, uint8_t out[ZONE_BYTES
     bytes_put_le(out + 32, z->info.max_version.hlc, 8);
     bytes_put_le(out + 40, z->info.max_version.actor, 8);
     bytes_put_le(out + 48, z->wiped, 8);
+    bytes_put_le(out + OWN_OFFSET, z->n_own_tombstones, 8);
     for (size_t i = 0; i < ZONE_LEAVES; i++)
         bytes_put_le(out + ZONE_HEADER_BYTES + 8 * i, z->leaves[i], 8);
     bytes_put_le(out + CRC_OFFSET, checksum(number, slice_of(out, len)), 4);
@@ -164,6 +138,11 @@ static bool has_its_length(struct slice bytes)
            bytes.len == ZONE_BYTES + ZONE_TAIL_BYTES + ZONE_BUCKET_BYTES * n_buckets;
 }
 
+uint64_t zone_own_tombstones(struct slice bytes)
+{
+    return bytes_get_le(bytes.data + OWN_OFFSET, 8);
+}
+
 int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret,
                      uint64_t *ret_wiped)
 {
@@ -176,7 +155,7 @@ int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret
     if (b[0] > ZONE_FORMAT_TAIL)
         return -ERR_FORMAT;
     if (b[0] == 0 || !has_its_length(bytes) || !all_zero(b + 1, CRC_OFFSET - 1) ||
-        !all_zero(b + RESERVED_OFFSET, ZONE_HEADER_BYTES - RESERVED_OFFSET))
+        (!zone_ends_band(number) && zone_own_tombstones(bytes) > 0))
         return -ERR_CORRUPT;
     *ret = (struct store_info){
         .n_records = bytes_get_le(b + 8, 8),
@@ -213,9 +192,11 @@ int zone_decode(struct slice bytes, uint32_t number, struct zone *ret)
     static const uint8_t no_tail[ZONE_TAIL_BYTES];
     int r = zone_decode_info(bytes, number, &ret->info, &ret->wiped);
 
-    for (size_t i = 0; r == 0 && i < ZONE_LEAVES; i++)
+    if (r != 0)
+        return r;
+    ret->n_own_tombstones = zone_own_tombstones(bytes);
+    for (size_t i = 0; i < ZONE_LEAVES; i++)
         ret->leaves[i] = bytes_get_le(bytes.data + ZONE_HEADER_BYTES + 8 * i, 8);
-    if (r == 0)
-        decode_tail(bytes.len > ZONE_BYTES ? bytes.data + ZONE_BYTES : no_tail, ret);
-    return r;
+    decode_tail(bytes.len > ZONE_BYTES ? bytes.data + ZONE_BYTES : no_tail, ret);
+    return 0;
 }

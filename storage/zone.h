@@ -25,6 +25,9 @@ struct zone {
     struct store_info info;
     uint64_t wiped;    /* number of the last wipe completed here; replay does not repeat it */
     uint64_t n_unseen; /* expiring records that were added after info.due_ms was estimated */
+    /* A band's last zone. Its own records count in cells (cell.h), but here in info.max_version,
+     * and their tombstones in this number, which serves only the stats. */
+    uint64_t n_own_tombstones;
     uint64_t leaves[ZONE_LEAVES];
     struct store_buckets buckets; /* last: zone_clear leaves its list alone */
 };
@@ -35,6 +38,12 @@ void zone_clear(struct zone *z);
 static inline uint32_t zone_of(uint64_t token)
 {
     return (uint32_t)(token >> (64 - ZONE_BITS));
+}
+
+/* True for the zone behind whose records the own records of its band lie. */
+static inline bool zone_ends_band(uint32_t zone)
+{
+    return (zone + 1) % (ZONES / ORDER_BANDS) == 0;
 }
 
 /* First and last token of a zone. */
@@ -53,5 +62,7 @@ int zone_decode(struct slice bytes, uint32_t number, struct zone *ret);
 /* Like zone_decode, checksum included, but returns neither leaves nor buckets. */
 int zone_decode_info(struct slice bytes, uint32_t number, struct store_info *ret,
                      uint64_t *ret_wiped);
+/* Of a summary that zone_decode_info has accepted. */
+uint64_t zone_own_tombstones(struct slice bytes);
 
 #endif

@@ -13,6 +13,10 @@
  * leftmost child too. A separator whose record was written again still has the right key, because
  * entries stay.
  *
+ * The own keys of an area all begin with the same 16 bytes or more. So a node whose two separators
+ * agree in `skip` bytes takes its words from behind those: any key that comes to it has them too.
+ * That is looked for when an own key has split a leaf.
+ *
  * Splits: an inner node in the middle, so all but the root are half full at least. A leaf that is
  * being filled in ascending order (the insertion before went just in front of this one) is cut at
  * that point: its left part fills up, then stays full. Any other leaf is cut in the middle.
@@ -34,6 +38,7 @@
 
 #include "proto/err.h"
 #include "storage/record.h"
+#include "storage/store.h"
 
 #define NODE_WIDTH 64u
 #define NODE_LEVELS_MAX 16u /* 2 * 32^14 leaves: never reached */
@@ -54,7 +59,8 @@ struct chunk {
 
 struct node {
     uint32_t n;
-    uint32_t last; /* leaf: where the last insertion went, or NO_INSERTION */
+    uint16_t last; /* leaf: where the last insertion went, or NO_INSERTION */
+    uint16_t skip; /* bytes of a key before its word: 0, or at least WORD_BYTES */
     uint64_t word[NODE_WIDTH];
     const struct memtable_entry *entry[NODE_WIDTH];
 };
@@ -236,6 +242,31 @@ static struct probe probe_of(struct slice key)
     return p;
 }
 
+/* The word of a key in a node that skips some bytes. rest: the key behind its first word. */
+static uint64_t word_behind(const struct node *x, struct slice rest)
+{
+    size_t at = x->skip - WORD_BYTES, len = rest.len > at ? rest.len - at : 0;
+    uint64_t word = 0;
+
+    if (len >= WORD_BYTES)
+        return bytes_get_be(rest.data + at, WORD_BYTES);
+    for (size_t i = 0; i < len; i++)
+        word |= (uint64_t)rest.data[at + i] << (56 - 8 * i);
+    return word;
+}
+
+static uint64_t probe_word(const struct node *x, const struct probe *p)
+{
+    return x->skip ? word_behind(x, p->rest) : p->word;
+}
+
+static uint64_t entry_word(const struct node *x, const struct memtable_entry *e)
+{
+    struct probe p = probe_of(memtable_key(e));
+
+    return probe_word(x, &p);
+}
+
 static int entry_compare_rest(const struct memtable_entry *e, struct slice rest)
 {
     return slice_compare(slice_of(e->key + WORD_BYTES, e->key_len - WORD_BYTES), rest);
@@ -269,12 +300,13 @@ static uint32_t run_end(const struct node *x, uint32_t at, uint64_t w)
 static uint32_t node_find(const struct node *x, uint32_t first, const struct probe *p,
                           bool *ret_equal)
 {
-    uint32_t at = first + words_below(x->word + first, x->n - first, p->word), end;
+    uint64_t word = probe_word(x, p);
+    uint32_t at = first + words_below(x->word + first, x->n - first, word), end;
 
     *ret_equal = false;
-    if (at == x->n || x->word[at] != p->word)
+    if (at == x->n || x->word[at] != word)
         return at;
-    end = run_end(x, at, p->word);
+    end = run_end(x, at, word);
     while (at < end) {
         uint32_t middle = at + (end - at) / 2;
         int order = entry_compare_rest(x->entry[middle], p->rest);
@@ -341,6 +373,7 @@ static struct leaf *leaf_new(struct memtable *m, struct leaf *next)
 
     leaf->node.n = 0;
     leaf->node.last = NO_INSERTION;
+    leaf->node.skip = 0;
     leaf->next = next;
     return leaf;
 }
@@ -349,6 +382,7 @@ static struct leaf *leaf_new(struct memtable *m, struct leaf *next)
 static void node_move(struct node *x, uint32_t keep, struct node *to)
 {
     to->n = x->n - keep;
+    to->skip = x->skip;
     x->n = keep;
     memcpy(to->word, x->word + keep, to->n * sizeof(*x->word));
     memcpy(to->entry, x->entry + keep, to->n * sizeof(*x->entry));
@@ -375,7 +409,7 @@ static struct node *leaf_insert(struct memtable *m, struct leaf *leaf, uint32_t 
     struct leaf *right = NULL;
 
     if (x->n == NODE_WIDTH) {
-        uint32_t keep = at == x->last + 1 ? at : NODE_WIDTH / 2;
+        uint32_t keep = at == x->last + 1u ? at : NODE_WIDTH / 2;
 
         right = leaf_new(m, leaf->next);
         leaf->next = right;
@@ -387,7 +421,7 @@ static struct node *leaf_insert(struct memtable *m, struct leaf *leaf, uint32_t 
         }
     }
     node_insert(to, at, word, entry);
-    to->last = at;
+    to->last = (uint16_t)at;
     return right ? &right->node : NULL;
 }
 
@@ -395,7 +429,10 @@ static void inner_insert_child(struct inner *inner, uint32_t at, struct node *ch
 {
     memmove(inner->child + at + 1, inner->child + at, (inner->node.n - at) * sizeof(*inner->child));
     inner->child[at] = child;
-    node_insert(&inner->node, at, child->word[0], child->entry[0]);
+    node_insert(&inner->node, at,
+                inner->node.skip == child->skip ? child->word[0]
+                                                : entry_word(&inner->node, child->entry[0]),
+                child->entry[0]);
 }
 
 /* Puts child at index `at` > 0. Returns the new node behind it if it had to split, or NULL. */
@@ -425,10 +462,47 @@ static void grow_root(struct memtable *m, struct node *right)
 
     assert(m->n_levels < NODE_LEVELS_MAX);
     root->node.n = 0;
+    root->node.skip = 0;
     inner_insert_child(root, 0, m->root);
     inner_insert_child(root, 1, right);
     m->root = &root->node;
     m->n_levels++;
+}
+
+/* low, high: the separators around the node; NULL where there is none. */
+static void node_tighten(struct node *x, const struct memtable_entry *low,
+                         const struct memtable_entry *high)
+{
+    uint16_t skip = x->skip;
+
+    while (low && high && skip < low->key_len && skip < high->key_len &&
+           low->key[skip] == high->key[skip])
+        skip++;
+    if (skip == x->skip || skip < WORD_BYTES)
+        return;
+    x->skip = skip;
+    for (uint32_t i = 0; i < x->n; i++)
+        __builtin_prefetch(x->entry[i]->key + skip);
+    for (uint32_t i = 0; i < x->n; i++)
+        x->word[i] = entry_word(x, x->entry[i]);
+}
+
+/* Lets the nodes on the way to an entry skip as much as they can. */
+static void tighten(struct memtable *m, const struct memtable_entry *e)
+{
+    const struct memtable_entry *low = NULL, *high = NULL;
+    struct probe p = probe_of(memtable_key(e));
+    struct step path[NODE_LEVELS_MAX];
+
+    find_leaf(m, &p, path);
+    for (uint32_t i = 0; i + 1 < m->n_levels; i++) {
+        const struct node *x = &path[i].inner->node;
+        uint32_t at = path[i].at;
+
+        low = at > 0 ? x->entry[at] : low;
+        high = at + 1 < x->n ? x->entry[at + 1] : high;
+        node_tighten(path[i].inner->child[at], low, high);
+    }
 }
 
 static const uint8_t *take_reference(struct memtable *m, struct blob *owner, struct slice value)
@@ -517,11 +591,17 @@ static const struct memtable_entry *put(struct memtable *m, struct slice store_k
         return e;
     }
     m->n_entries++;
-    right = leaf_insert(m, leaf, at, p.word, e);
+    right = leaf_insert(m, leaf, at, probe_word(&leaf->node, &p), e);
+    if (!right)
+        return e;
     for (uint32_t i = m->n_levels - 1; right && i-- > 0;)
         right = inner_insert(m, path[i].inner, path[i].at + 1, right);
     if (right)
         grow_root(m, right);
+    if (store_key_is_own(store_key)) {
+        tighten(m, leaf->node.entry[0]);
+        tighten(m, leaf->next->node.entry[0]);
+    }
     return e;
 }
 
@@ -582,6 +662,17 @@ void memtable_next(struct memtable_iter *it)
         return;
     entry_prefetch(&leaf->node, it->index + WALK_AHEAD);
     stand_at(it, leaf, it->index + 1);
+}
+
+void memtable_skip(struct memtable_iter *it, uint32_t n)
+{
+    const struct leaf *leaf = it->leaf;
+
+    if (!it->entry)
+        return;
+    for (n += it->index; leaf && n >= leaf->node.n; leaf = leaf->next)
+        n -= leaf->node.n;
+    stand_at(it, leaf, n);
 }
 
 /* A separator is its child's least key. So the last child with a separator below the key has an

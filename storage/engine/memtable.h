@@ -61,6 +61,8 @@ const struct memtable_entry *memtable_get(const struct memtable *m, struct slice
 /* The first entry whose key is not below `from` (any bytes; empty: the first of all). */
 void memtable_seek(const struct memtable *m, struct slice from, struct memtable_iter *ret);
 void memtable_next(struct memtable_iter *it);
+/* As n calls of memtable_next, without touching the entries. */
+void memtable_skip(struct memtable_iter *it, uint32_t n);
 /* The last entry whose key is below `below` (any bytes; empty: the last of all). */
 void memtable_seek_below(const struct memtable *m, struct slice below, struct memtable_iter *ret);
 void memtable_prev(const struct memtable *m, struct memtable_iter *it);

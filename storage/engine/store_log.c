@@ -139,6 +139,7 @@ static void part_deinit(struct part *p)
     free(p->done_bytes);
     free(p->made);
     loads_free(p->loaded);
+    known_sums_clear(&p->known);
     pthread_mutex_destroy(&p->lock);
 }
 
@@ -157,6 +158,7 @@ static void store_free(struct store_log *s)
     scrubber_deinit(s);
     pthread_mutex_destroy(&s->mark_lock);
     free(s->zone_max);
+    free(s->spot_max);
     free(s->zone_loading);
     free(s->zone_unsettled);
     free(s->zone_raised);
@@ -211,6 +213,8 @@ static const struct store_ops log_ops = {
     .vnode_info = store_log_vnode_info,
     .leaves = store_log_leaves,
     .bucket_info = store_log_bucket_info,
+    .cut = store_log_cut,
+    .sum = store_log_sum,
     .scrub = store_log_scrub,
     .scrubbed = store_log_scrubbed,
     .know_tokens = log_store_know_tokens,
@@ -250,13 +254,14 @@ static int parts_init(struct store_log *s)
     int r = 0;
 
     s->zone_max = calloc(BUCKET_GROUPS, sizeof(*s->zone_max));
+    s->spot_max = calloc(ORDER_BANDS, sizeof(*s->spot_max));
     s->zone_loading = calloc(ZONES, sizeof(*s->zone_loading));
     s->zone_unsettled = calloc(ZONES, sizeof(*s->zone_unsettled));
     s->zone_raised = calloc(ZONES, sizeof(*s->zone_raised));
     s->zone_wiped = calloc(ZONES, sizeof(*s->zone_wiped));
     s->zone_tombstones = calloc(ZONES, sizeof(*s->zone_tombstones));
     s->parts = aligned_alloc(64, s->n_parts * sizeof(*s->parts));
-    if (!s->zone_max || !s->zone_raised || !s->zone_loading || !s->zone_unsettled ||
+    if (!s->zone_max || !s->spot_max || !s->zone_raised || !s->zone_loading || !s->zone_unsettled ||
         !s->zone_wiped || !s->zone_tombstones || !s->parts) {
         free(s->parts);
         s->parts = NULL;
@@ -309,6 +314,7 @@ void store_log_resize(struct store_log *s)
 static uint64_t choose_sizes(struct store_log *s, const struct store_log_options *o)
 {
     s->slice_records = o->slice_records ? o->slice_records : SLICE_RECORDS_MAX;
+    s->cell_records = o->cell_records ? o->cell_records : CELL_RECORDS_MAX;
     s->memory_bytes = o->memory_bytes ? o->memory_bytes : machine_bytes();
     s->tables_bytes = o->tables_bytes;
     s->log_bytes_fixed = o->log_bytes_max > 0;

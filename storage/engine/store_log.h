@@ -23,6 +23,7 @@ struct store_log_options {
     uint32_t segment_bytes;
     uint64_t log_bytes_max;
     uint32_t slice_records;
+    uint32_t cell_records; /* at least 4 */
     /* If the log of a cleanly stopped store is gone, fail with -ERR_CORRUPT instead of beginning a
      * new log. */
     bool needs_log;
@@ -33,7 +34,8 @@ struct store_log_options {
  *
  * Merges, reads, loads and wipes of a token must use the queue of the token's worker
  * (token_worker); a range must lie within one worker's tokens. With no workers everything belongs
- * to control's queue. */
+ * to control's queue. So must the purges of an interval. An own record is refused with -ERR_FORMAT
+ * until the directory is marked for LEVEL_PARTITIONS. */
 int store_log_open(const struct store_config *config, const struct store_log_options *options,
                    struct store **ret, char *why);
 /* See lmdb_env_guard_faults. */

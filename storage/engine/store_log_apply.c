@@ -46,7 +46,7 @@ int apply_init(struct store_log *s)
 {
     struct apply *a = &s->apply;
 
-    *a = (struct apply){.wait_lsn = LSN_NONE, .remake = ZONES, .stray_zone = ZONES};
+    *a = (struct apply){.wait_lsn = LSN_NONE, .remake.zone = ZONES, .stray.zone = ZONES};
     a->loads_tail = &a->loads;
     a->frozen = calloc(s->n_parts, sizeof(struct table *));
     a->taken = calloc(s->n_parts, sizeof(struct table *));
@@ -94,18 +94,28 @@ void apply_give_load(struct store_log *s, struct load *load)
     pthread_mutex_unlock(&s->apply.lock);
 }
 
-void apply_give_remake(struct store_log *s, uint32_t zone)
+void apply_give_remake(struct store_log *s, const struct remake *what)
 {
     pthread_mutex_lock(&s->apply.lock);
-    s->apply.remake = zone;
+    s->apply.remake = *what;
     pthread_cond_signal(&s->apply.more);
     pthread_mutex_unlock(&s->apply.lock);
 }
 
-/* Only the last zone is remembered; reads will meet the strays of other zones again. */
-void apply_give_stray(struct store_log *s, uint32_t zone)
+/* Only the last place is remembered; reads will meet the strays of other places again. */
+void apply_give_stray(struct store_log *s, struct slice key)
 {
-    atomic_store_explicit(&s->apply.stray_zone, zone, memory_order_relaxed);
+    struct remake *stray = &s->apply.stray;
+    struct store_band_bytes bytes;
+    uint64_t token = store_cursor_token(key);
+    bool is_own = store_key_is_own(key) &&
+                  slice_compare(key, store_band_range(order_band(token), &bytes).high) < 0;
+
+    pthread_mutex_lock(&s->apply.lock);
+    stray->zone = zone_of(token);
+    store_bound_set(&stray->first, is_own ? key : (struct slice){0});
+    stray->last = stray->first;
+    pthread_mutex_unlock(&s->apply.lock);
 }
 
 void apply_kick(struct store_log *s)
@@ -441,7 +451,7 @@ static bool pass_is_awaited(struct store_log *s)
     bool awaited;
 
     pthread_mutex_lock(&a->lock);
-    awaited = a->stopping || a->remake < ZONES || has_load_behind(s) || has_tables(s);
+    awaited = a->stopping || a->remake.zone < ZONES || has_load_behind(s) || has_tables(s);
     pthread_mutex_unlock(&a->lock);
     return awaited || purge_awaits_pass(s) || log_is_filling(s) || room_is_filling(s);
 }
@@ -596,24 +606,16 @@ int apply_rest(struct store_log *s)
 
 /* ---- summaries ----------------------------------------------------------------------------- */
 
-struct remake {
-    uint32_t zone;
-    int error;
-};
-
 static int remake_slice(struct store_log *s, void *what, size_t records_max,
                         char why[COMMIT_WHY_BYTES])
 {
-    struct remake *m = what;
-
-    return slice_remake(s, m->zone, &m->error, why);
+    return slice_remake(s, what, why);
 }
 
-/* Rebuilds a zone's summary. On a full disk it gives up, and the scrub asks again later. Negative:
- * the store has failed. */
-static int run_remake(struct store_log *s, uint32_t zone)
+/* Rebuilds a summary or cells. On a full disk it gives up, and the scrub asks again later.
+ * Negative: the store has failed. */
+static int run_remake(struct store_log *s, struct remake m)
 {
-    struct remake m = {.zone = zone};
     int r = apply_try_slice(s, remake_slice, &m, 0);
 
     if (r < 0)
@@ -628,9 +630,14 @@ static int run_remake(struct store_log *s, uint32_t zone)
  * again and again. Negative: the store has failed. */
 static int remove_stray(struct store_log *s)
 {
-    struct remake m = {.zone = atomic_exchange(&s->apply.stray_zone, ZONES)};
-    int r = m.zone < ZONES ? apply_try_slice(s, remake_slice, &m, 0) : 0;
+    struct remake m;
+    int r;
 
+    pthread_mutex_lock(&s->apply.lock);
+    m = s->apply.stray;
+    s->apply.stray.zone = ZONES;
+    pthread_mutex_unlock(&s->apply.lock);
+    r = m.zone < ZONES ? apply_try_slice(s, remake_slice, &m, 0) : 0;
     return r < 0 ? r : 0;
 }
 
@@ -693,24 +700,24 @@ static bool has_load(const struct store_log *s)
 /* A rebuild is dropped at close, because the scrub no longer waits for it. */
 static bool has_remake(const struct apply *a)
 {
-    return a->remake < ZONES && !a->stopping;
+    return a->remake.zone < ZONES && !a->stopping;
 }
 
 /* Under the lock, which is given up meanwhile. Negative: the store has failed. */
 static int work(struct store_log *s, bool tick, bool purge)
 {
     struct apply *a = &s->apply;
-    uint32_t remake = has_remake(a) ? a->remake : ZONES;
-    bool load, tables;
+    struct remake remake = a->remake;
+    bool remakes = has_remake(a), load, tables;
     int r = 0;
 
     loads_take(s);
     /* Purges, tables and loads take turns. A summary rebuild, which is rare, goes first. */
-    purge = purge && remake == ZONES && (!a->purged_last || !(has_tables(s) || a->loading));
-    tables = remake == ZONES && !purge && has_tables(s) && (!a->loading || a->loaded_last) &&
-             take_tables(s);
-    load = remake == ZONES && !purge && a->loading && !tables;
-    a->remake = ZONES;
+    purge = purge && !remakes && (!a->purged_last || !(has_tables(s) || a->loading));
+    tables =
+        !remakes && !purge && has_tables(s) && (!a->loading || a->loaded_last) && take_tables(s);
+    load = !remakes && !purge && a->loading && !tables;
+    a->remake.zone = ZONES;
     a->loaded_last = load || (purge && a->loaded_last);
     a->purged_last = purge;
     pthread_mutex_unlock(&a->lock);
@@ -719,7 +726,7 @@ static int work(struct store_log *s, bool tick, bool purge)
         look_at_parts(s);
         purge_ask_owners(s);
     }
-    if (remake < ZONES)
+    if (remakes)
         r = run_remake(s, remake);
     else if (purge)
         r = purge_run(s);

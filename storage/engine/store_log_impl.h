@@ -4,6 +4,7 @@
  *   store_log_submit.c   submit, reap, wipe, load; freezing and dropping tables (owner's thread)
  *   store_log_load.c     copies the items of a load
  *   store_log_read.c     get, scan, sums (owner's thread)
+ *   store_log_interval.c counts, sums and cuts of intervals of own records (owner's thread)
  *   store_log_cold.c     reads that would wait for the disk
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
@@ -24,6 +25,7 @@
 
 #include "storage/disk/space.h"
 #include "storage/engine/cold.h"
+#include "storage/engine/known_sums.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/pace.h"
 #include "storage/engine/pass_place.h"
@@ -62,10 +64,16 @@
  * clock of a strong version is its leader's term, which lies below the clock of any recent put to
  * another bucket: with one version per zone, strong puts would never be blind. */
 #define BUCKET_GROUPS 8u
+/* All own records of a band lie in one zone, where puts of two coordinators would overtake each
+ * other all the time. So their highest version is kept for this many spots, by the key's hash. */
+#define BAND_SPOTS 256u
+/* The format of a directory that may hold own records. */
+#define FORMAT_OWN (STORE_FORMAT_RELEASED + LEVEL_PARTITIONS)
 
 /* A wiped range within one zone. It hides the table's entries with a lower LSN. */
 struct table_wipe {
     struct store_range range;
+    struct store_bound *bounds; /* of an interval: its two, which the table frees */
     uint64_t lsn;
     uint64_t number; /* of the wipe; a zone's summary records the highest one done */
     /* Links between the zone's wipes, as index in table.wipes + 1; 0: none. Wipes that a newer one
@@ -86,6 +94,7 @@ struct table {
     size_t frozen_bytes;      /* n_bytes when the table was frozen */
     struct table_wipe *wipes; /* in the order of their LSNs */
     size_t n_wipes, cap_wipes;
+    struct store_bound *spare_bounds; /* reserved for the next wipe of an interval */
     struct {
         uint32_t oldest, newest; /* as in table_wipe */
     } wipes_of[ZONES];
@@ -113,6 +122,8 @@ struct load_item {
  * allocation; release it with free. */
 struct load {
     struct load *next;
+    struct load *next_open;   /* the owner's: in part.loads */
+    struct slice first, last; /* the lowest and the highest of its keys */
     uint32_t queue;
     uint64_t cookie;
     size_t bytes; /* memory that the load takes */
@@ -134,10 +145,11 @@ enum purge_state {
 /* Position of a purge. */
 struct purge_place {
     uint32_t zone;
-    bool begun;             /* the zone's summary has shown work, and the walk is set up */
-    bool reads_all;         /* the walk goes on after the last tombstone */
-    bool dates;             /* the walk covers the whole zone, and renews the summary's moments */
-    struct lmdb_purge walk; /* of the zone */
+    bool begun;              /* the zone's summary has shown work, and the walk is set up */
+    bool reads_all;          /* the walk goes on after the last tombstone */
+    bool dates;              /* the walk covers the whole zone, and renews the summary's moments */
+    struct lmdb_purge walk;  /* of the zone, or of a cell */
+    struct store_bound cell; /* of an interval: the cell is that of this key */
 };
 
 /* A purge that a queue has asked for. */
@@ -145,6 +157,7 @@ struct purge {
     _Atomic uint32_t state; /* enum purge_state; decides which thread owns the other fields */
     uint64_t cookie;
     struct store_range range;
+    struct store_bound low, high; /* the bytes of its bounds */
     struct store_purge what;
     uint32_t dropped[2 * LIMIT_DROPPED_MAX]; /* the ranges of what.dropped */
     uint64_t after_lsn; /* the requester's entries up to this LSN must be on disk first */
@@ -158,6 +171,9 @@ struct part {
     struct table *retired; /* list of tables that are on disk, but whose bytes may be lent out */
     uint64_t loaded_lsn;   /* entries up to this LSN may be older than loaded records */
     uint32_t n_loading;
+    struct load *loads; /* list of those that are not reaped */
+    struct known_sums known;
+    uint64_t n_cells_remade; /* the store's count that `known` has followed */
     /* The number of dropped buckets that purges have named, and the last LSN before it rose. */
     uint64_t n_dropped, dropped_lsn;
     bool read; /* a read is open: slices may be lent out */
@@ -238,6 +254,14 @@ struct pass {
     uint64_t seq;            /* the log is applied up to this group */
 };
 
+/* What is to be counted anew. */
+struct remake {
+    uint32_t zone; /* ZONES: nothing */
+    /* The cells from that of `first` to that of `last`; without them the zone's summary. */
+    struct store_bound first, last;
+    int error; /* out: as of slice_remake */
+};
+
 struct apply {
     pthread_t thread;
     bool started;
@@ -254,9 +278,9 @@ struct apply {
     uint64_t others_ms;   /* earliest time of the next lmdb_look_at_others */
     uint64_t give_ms;     /* earliest time of the next lmdb_give_back */
     bool stopping, kicked;
-    uint32_t remake;             /* a zone whose summary must be rebuilt, or ZONES */
-    _Atomic uint32_t stray_zone; /* a zone in which a read has met a stray, or ZONES */
-    _Atomic uint64_t wait_lsn;   /* wake the thread when this LSN is durable */
+    struct remake remake;      /* what a scrub has asked for */
+    struct remake stray;       /* where a read has met a stray */
+    _Atomic uint64_t wait_lsn; /* wake the thread when this LSN is durable */
     /* the thread's own */
     struct table **taken;      /* [n_parts]: the tables of the current pass */
     struct pass pass;          /* the current or last pass */
@@ -298,6 +322,12 @@ struct store_log_counts {
     STORE_FIGURES(STORE_LOG_COUNTER)
 };
 
+/* The highest versions of a band's own records. */
+struct band_max {
+    struct version highest; /* of all */
+    struct version base;    /* a bound for those that are not counted in their spots */
+};
+
 struct store_log {
     struct store store;
     struct store_config config;
@@ -312,8 +342,12 @@ struct store_log {
     uint32_t n_parts, n_owners;
     /* [BUCKET_GROUPS][ZONES], owner only: highest version seen (zone_saw); never falls. */
     struct version (*zone_max)[ZONES];
-    struct version *zone_raised; /* [ZONES], under the part's lock: raise zone_max to this */
-    uint32_t *zone_loading;      /* [ZONES], owner only: records in loads not yet reaped */
+    /* The same for own records. */
+    struct band_max band_max[ORDER_BANDS];
+    struct version (*spot_max)[BUCKET_GROUPS][BAND_SPOTS]; /* [ORDER_BANDS] */
+    _Atomic uint64_t n_cells_remade; /* rebuilds of cells that are committed */
+    struct version *zone_raised;     /* [ZONES], under the part's lock: raise zone_max to this */
+    uint32_t *zone_loading;          /* [ZONES], owner only: records in loads not yet reaped */
     uint64_t *zone_wiped; /* [ZONES], apply thread only: each summary's `wiped`, or WIPE_UNKNOWN */
     _Atomic uint64_t *zone_tombstones; /* [ZONES], any thread: deleted records in the data file */
     /* [ZONES], written by the owner. The zone's log records up to this LSN may be older than the
@@ -328,6 +362,7 @@ struct store_log {
     _Atomic uint64_t part_bytes_max; /* memory budget for one part's tables */
     _Atomic uint64_t log_bytes_max;  /* at three quarters of this, tables are written early */
     size_t slice_records;
+    uint32_t cell_records;
     uint64_t log_id, applied_seq; /* as read from the data file at open */
     char *dir;
     atomic_bool failed;
@@ -342,12 +377,11 @@ static inline struct store_log *log_of(struct store *s)
     return (struct store_log *)s;
 }
 
-/* Owner: raises zone_max to this version, and in any case above {0, 0}. So {0, 0} means that the
- * bucket has never had a record in the zone, in tables, on disk or on the way there. */
-static inline void zone_saw(struct store_log *s, uint32_t zone, uint32_t bucket,
-                            struct version version)
+/* Raises *max to this version, and in any case above {0, 0}. So {0, 0} means that there has never
+ * been a record, in tables, on disk or on the way there. */
+static inline void max_raise(struct version *max, struct version version)
 {
-    struct version least = {0, 1}, *max = &s->zone_max[bucket % BUCKET_GROUPS][zone];
+    struct version least = {0, 1};
 
     if (version_compare(version, least) < 0)
         version = least;
@@ -355,11 +389,34 @@ static inline void zone_saw(struct store_log *s, uint32_t zone, uint32_t bucket,
         *max = version;
 }
 
+/* Owner: where the highest version of a key's zone or spot is kept. */
+static inline struct version *max_of(const struct store_log *s, uint64_t token, uint32_t bucket)
+{
+    if (bucket_is_own(bucket))
+        return &s->spot_max[order_band(token)][bucket % BUCKET_GROUPS][token % BAND_SPOTS];
+    return &s->zone_max[bucket % BUCKET_GROUPS][zone_of(token)];
+}
+
+/* Owner: notes the version of a record. */
+static inline void zone_saw(struct store_log *s, uint64_t token, uint32_t bucket,
+                            struct version version)
+{
+    max_raise(max_of(s, token, bucket), version);
+    if (bucket_is_own(bucket))
+        max_raise(&s->band_max[order_band(token)].highest, version);
+}
+
 /* Like zone_saw, for a version from a summary, which does not name the bucket. */
 static inline void zone_saw_in_any(struct store_log *s, uint32_t zone, struct version version)
 {
+    struct band_max *band = &s->band_max[order_band(zone_range(zone).last)];
+
     for (uint32_t group = 0; group < BUCKET_GROUPS; group++)
-        zone_saw(s, zone, group, version);
+        max_raise(&s->zone_max[group][zone], version);
+    if (zone_ends_band(zone)) {
+        max_raise(&band->highest, version);
+        max_raise(&band->base, version);
+    }
 }
 
 /* Owner: the highest version that the zone has seen in any bucket. */
@@ -377,7 +434,9 @@ static inline struct version zone_highest(const struct store_log *s, uint32_t zo
 static inline bool put_is_blind(const struct store_log *s, uint64_t token, const struct key *key,
                                 struct version version)
 {
-    return version_compare(version, s->zone_max[key->bucket % BUCKET_GROUPS][zone_of(token)]) > 0;
+    return version_compare(version, *max_of(s, token, key->bucket)) > 0 &&
+           (!bucket_is_own(key->bucket) ||
+            version_compare(version, s->band_max[order_band(token)].base) > 0);
 }
 
 /* The part that owns a token. */
@@ -440,9 +499,13 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
 const struct memtable_entry *table_get(const struct table *t, struct slice store_key);
 void table_seek(const struct table *t, struct slice from, struct table_iter *ret);
 void table_next(struct table_iter *it);
+/* As memtable_skip, but it may stop early, at the first entry of another band. */
+void table_skip(struct table_iter *it, uint32_t n);
 /* As memtable_seek_below and memtable_prev. */
 void table_seek_below(const struct table *t, struct slice below, struct table_iter *ret);
 void table_prev(struct table_iter *it);
+/* Memory in use by the token's range. */
+size_t table_range_bytes(const struct table *t, uint64_t token);
 /* Owner: frees the first n ranges of a frozen table. Their entries and wipes must be on disk, and
  * no bytes of the table may be lent out. */
 void table_give_back(struct table *t, uint32_t n);
@@ -451,27 +514,22 @@ static inline bool table_is_behind(const struct table *t, uint64_t token)
 {
     return token >> (64 - TABLE_RANGE_BITS) < t->n_given_back;
 }
-/* The LSN of the newest wipe that covers the token; 0: none. *ret_done: no wipe hides older tables
- * or the data file, so a key that is not in this table may be looked up there. */
-uint64_t table_wiped(const struct table *t, uint64_t token, bool *ret_done);
-/* The last token of the run from `token` on that an unapplied wipe covers; `token` itself if no
- * such wipe covers it. */
-uint64_t table_wiped_until(const struct table *t, uint64_t token);
-/* The same downwards: the first token of the run up to `token`. */
-uint64_t table_wiped_from(const struct table *t, uint64_t token);
+/* The newest wipe that covers the key, or NULL. Unless it is `done`, it hides older tables and the
+ * data file. */
+const struct table_wipe *table_wiped(const struct table *t, struct slice store_key);
 /* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
  * tables and the data file do not count. */
-int table_find(const struct table *t, uint64_t token, struct slice store_key,
-               const struct memtable_entry **ret);
+int table_find(const struct table *t, struct slice store_key, const struct memtable_entry **ret);
 /* The result of table_find for a key whose entry is known already: e, or NULL if it has none. */
-int table_judge(const struct table *t, uint64_t token, const struct memtable_entry *e);
+int table_judge(const struct table *t, struct slice store_key, const struct memtable_entry *e);
 /* Reserves memory, so that the next table_wipe of the range cannot fail. 0, -ERR_NO_MEMORY. */
 int table_reserve_wipe(struct table *t, struct store_range range);
 /* Adds a wipe, split by zones. -ERR_NO_MEMORY: nothing was added. */
 int table_wipe(struct table *t, struct store_range range, uint64_t lsn, uint64_t number, bool done);
 /* The zone's oldest unapplied wipe after `place` (an index + 1; 0: from the start), or NULL. */
 const struct table_wipe *table_next_wipe(const struct table *t, uint32_t zone, uint32_t place);
-/* The LSN of the newest wipe in the range's zones; 0: there is none. */
+/* The LSN of the newest wipe that overlaps an interval, or of the newest wipe of tokens in the
+ * zones of a token range; 0: there is none. */
 uint64_t table_last_wipe(const struct table *t, struct store_range range);
 
 /* ---- store_log_submit.c */
@@ -484,6 +542,11 @@ int store_log_wipe(struct store *store, uint32_t queue, uint64_t cookie, struct 
 /* Owner: frees applied tables and ranges, and freezes the active table if that is due. */
 void part_chores(struct store_log *s, uint32_t queue);
 void part_free_retired(struct part *p);
+/* Makes later reads see all that the apply thread has reported as on disk, by replacing an open
+ * snapshot with a new one. The old one stays open for borrowed bytes. False: that failed. */
+bool part_renew_snapshot(struct store_log *s, uint32_t queue);
+/* Owner: true if a load that is not reaped may have keys in the range. */
+bool part_is_loading(const struct part *p, struct store_range range);
 
 /* ---- store_log_load.c */
 /* Copies the items into a new load. 0, -ERR_NO_MEMORY, -ERR_BAD_REQUEST if the load is too large,
@@ -495,6 +558,27 @@ void loads_free(struct load *list);
 /* Opens a read: slices may be lent out, and no table is freed before part_end. */
 void part_begin(struct store_log *s, uint32_t queue);
 void part_end(struct store_log *s, uint32_t queue);
+/* part_begin, and opens a snapshot unless the queue has one. */
+int part_look(struct store_log *s, uint32_t queue);
+/* `lsn`, or 0 if it is durable already. */
+static inline uint64_t store_log_lsn_to_wait_for(const struct store_log *s, uint64_t lsn)
+{
+    return lsn && lsn > log_durable(s->log) ? lsn : 0;
+}
+/* The LSN of the newest wipe in the tables that overlaps the range and is not durable; 0: none. */
+uint64_t part_wipe_to_wait_for(const struct store_log *s, const struct part *p,
+                               struct store_range range);
+/* True if a wipe in the tables makes the range's summaries or cells useless. */
+bool part_is_wiped(const struct part *p, struct store_range range);
+struct part_visit {
+    struct slice store_key;
+    const struct state *state; /* NULL: the record is damaged, and the rest is not valid */
+    const struct key *key;
+    uint64_t token, lsn;
+};
+/* Calls `visit` for each record of the range, in order, until it returns false. 0 or negative. */
+int part_walk(struct store_log *s, uint32_t queue, struct store_range range,
+              bool (*visit)(void *ctx, const struct part_visit *v), void *ctx);
 /* The merged state of a key as its owner sees it. *ret_lsn: the table entry's LSN, 0 if the state
  * is from disk. -ERR_CORRUPT if the record on disk is needed and damaged; *ret is then the state in
  * the tables. */
@@ -514,6 +598,17 @@ int store_log_bucket_info(struct store *store, uint32_t queue, struct store_rang
 int store_log_meta_get(struct store *store, uint32_t queue, struct slice name, struct buf *out);
 int store_log_leaves(struct store *store, uint32_t queue, struct store_range range, uint64_t *ret,
                      uint64_t *ret_lsn);
+
+/* ---- store_log_interval.c */
+int store_log_cut(struct store *store, uint32_t queue, struct store_range range,
+                  struct store_cut *ret);
+int store_log_sum(struct store *store, uint32_t queue, struct store_range range,
+                  const struct store_filter *filter, size_t *budget, struct store_sum *ret);
+/* bucket_info and leaves of an interval. */
+int interval_info(struct store *store, uint32_t queue, struct store_range range,
+                  struct store_info *ret, struct store_buckets *buckets);
+int interval_digest(struct store *store, uint32_t queue, struct store_range range, uint64_t *ret,
+                    uint64_t *ret_lsn);
 
 /* ---- store_log_cold.c */
 int store_log_cold_init(struct store_log *s); /* undone by reader_pool_deinit */
@@ -571,10 +666,10 @@ int apply_rest(struct store_log *s);
 /* Owner: hands the part's frozen table over. */
 void apply_give(struct store_log *s, uint32_t queue, struct table *frozen);
 void apply_give_load(struct store_log *s, struct load *load);
-/* Asks for a zone's summary to be rebuilt; scrubber_remade reports the result. One at a time. */
-void apply_give_remake(struct store_log *s, uint32_t zone);
-/* Reports a stray in the zone, for the apply thread to remove soon. Any thread. */
-void apply_give_stray(struct store_log *s, uint32_t zone);
+/* Asks for a rebuild; scrubber_remade reports the result. One at a time. */
+void apply_give_remake(struct store_log *s, const struct remake *what);
+/* Reports a stray in the zone or cell of a key, for the apply thread to remove soon. Any thread. */
+void apply_give_stray(struct store_log *s, struct slice key);
 /* apply_try_slice runs one transaction on the apply thread. Returns COMMIT_OK, COMMIT_FULL or
  * COMMIT_NO_MEMORY; on any other error it fails the store and returns a negative code. */
 typedef int slice_fn(struct store_log *s, void *what, size_t records_max,
@@ -597,9 +692,9 @@ int slice_load(struct store_log *s, struct load *loads, size_t records_max,
 /* Runs one transaction of a purge. Stops before a zone that is not settled (purge_is_settled). */
 int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
                 char why[COMMIT_WHY_BYTES]);
-/* Rebuilds a zone's summary from its records. *ret_error is -ERR_CORRUPT if the records cannot be
- * walked (then nothing is changed) or stay out of order. */
-int slice_remake(struct store_log *s, uint32_t number, int *ret_error, char why[COMMIT_WHY_BYTES]);
+/* Rebuilds a summary or cells from their records. what->error is -ERR_CORRUPT if the records cannot
+ * be walked (then nothing is changed) or stay out of order. */
+int slice_remake(struct store_log *s, struct remake *what, char why[COMMIT_WHY_BYTES]);
 
 /* ---- store_log_purge.c */
 int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range,
@@ -608,6 +703,8 @@ int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct
 size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *out, size_t max);
 /* Owner: true if a purge has finished and its outcome is not reaped yet. */
 bool part_has_purged(const struct part *p);
+/* Owner: true if its purge is not reaped, and overlaps the interval. */
+bool part_is_purging(const struct part *p, struct store_range range);
 /* True if the zone's tombstones may be purged. The zone's records are then on disk up to the log
  * group *ret_seq, and the purge's transaction must record that; 0: nothing to record. */
 bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq);

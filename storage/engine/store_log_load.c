@@ -27,8 +27,7 @@ int load_new(const struct store_item *items, size_t n, struct load **ret)
 
         if (r < 0)
             return r;
-        n_bytes += STORE_KEY_HEADER_BYTES + items[i].key.partition.len + items[i].key.sort.len +
-                   items[i].state.value.len;
+        n_bytes += store_key_bytes(&items[i].key) + items[i].state.value.len;
     }
     if (n_bytes > STORE_QUEUE_BYTES_MAX)
         return -ERR_BAD_REQUEST;
@@ -37,8 +36,13 @@ int load_new(const struct store_item *items, size_t n, struct load **ret)
         return -ERR_NO_MEMORY;
     *load = (struct load){.bytes = head + n_bytes, .n = n};
     at = (uint8_t *)load + head;
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
         at = item_fill(&load->items[i], at, &items[i]);
+        if (i == 0 || scan_key_compare(load->items[i].key, load->last) > 0)
+            load->last = load->items[i].key;
+        if (i == 0 || scan_key_compare(load->items[i].key, load->first) < 0)
+            load->first = load->items[i].key;
+    }
     *ret = load;
     return 0;
 }

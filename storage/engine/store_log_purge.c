@@ -45,6 +45,8 @@
 
 #include <assert.h>
 
+#include "storage/store_check.h"
+
 /* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
 #define PURGE_REST_SLICES 3u
 /* Longest pause after a slice, however long the slice waited for a cold disk. */
@@ -122,6 +124,14 @@ static uint64_t last_to_wait_for(struct part *p, const struct store_purge *what)
     return lsn > p->dropped_lsn ? lsn : p->dropped_lsn;
 }
 
+static void keep_range(struct purge *purge, struct store_range range)
+{
+    store_bound_set(&purge->low, range.low);
+    store_bound_set(&purge->high, range.high);
+    purge->range = (struct store_range){range.first, range.last, store_bound_slice(&purge->low),
+                                        store_bound_slice(&purge->high)};
+}
+
 static void keep_what(struct purge *purge, const struct store_purge *what)
 {
     assert(what->dropped.n <= LIMIT_DROPPED_MAX);
@@ -142,12 +152,15 @@ int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct
         return -ERR_IO;
     if (atomic_load(&purge->state) != PURGE_FREE)
         return -ERR_FULL;
+    if (store_check_range(&range) < 0)
+        return -ERR_BAD_REQUEST;
     purge->cookie = cookie;
-    purge->range = range;
+    keep_range(purge, range);
+    known_sums_forget(&s->parts[queue].known, range.low, range.high);
     keep_what(purge, what);
     purge->after_lsn = last_to_wait_for(&s->parts[queue], what);
     purge->error = 0;
-    purge->at = (struct purge_place){.zone = zone_of(range.first)};
+    purge->at = (struct purge_place){.zone = zone_of(range.first), .cell = purge->low};
     atomic_store(&purge->state, PURGE_ASKED);
     if (part_of(s, range.first) == queue && wants_freeze(s, zone_of(range.first)))
         /* The requester is the owner: freeze at once. */
@@ -162,6 +175,12 @@ bool part_has_purged(const struct part *p)
     return atomic_load(&p->purge.state) == PURGE_DONE;
 }
 
+bool part_is_purging(const struct part *p, struct store_range range)
+{
+    return atomic_load(&p->purge.state) != PURGE_FREE &&
+           store_intervals_overlap(&p->purge.range, &range);
+}
+
 size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *out, size_t max)
 {
     struct part *p = &s->parts[queue];
@@ -169,7 +188,7 @@ size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *o
     if (max == 0 || !part_has_purged(p))
         return 0;
     /* Reads after the reap must see the purge, so they need a new snapshot. */
-    if (lmdb_snapshot_open(&s->env, queue) && lmdb_snapshot_next(&s->env, queue) < 0)
+    if (!part_renew_snapshot(s, queue))
         return 0;
     *out = (struct store_done){
         .cookie = p->purge.cookie, .error = p->purge.error, .lsn = log_durable(s->log)};

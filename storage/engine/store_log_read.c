@@ -32,8 +32,7 @@ void part_begin(struct store_log *s, uint32_t queue)
     p->read = true;
 }
 
-/* Opens a snapshot unless the queue has one. */
-static int part_look(struct store_log *s, uint32_t queue)
+int part_look(struct store_log *s, uint32_t queue)
 {
     part_begin(s, queue);
     return lmdb_snapshot_open(&s->env, queue) ? 0 : lmdb_snapshot_next(&s->env, queue);
@@ -60,26 +59,26 @@ void store_log_read_end(struct store *store, uint32_t queue)
 static int tables_find(const struct part *p, uint64_t token, struct slice store_key,
                        const struct memtable_entry **ret)
 {
-    int found = table_is_empty(p->active) ? 0 : table_find(p->active, token, store_key, ret);
+    int found = table_is_empty(p->active) ? 0 : table_find(p->active, store_key, ret);
 
     if (found == 0 && p->frozen && !table_is_behind(p->frozen, token))
-        found = table_find(p->frozen, token, store_key, ret);
+        found = table_find(p->frozen, store_key, ret);
     return found;
 }
 
-/* The LSN of the wipe in the tables that hides what the disk holds; 0: there is none. */
-static uint64_t disk_hidden_by(const struct part *p, uint64_t token)
+/* The wipe in the tables that hides what the disk holds, or NULL. */
+static inline const struct table_wipe *disk_hidden_by(const struct part *p, uint64_t token,
+                                                      struct slice store_key)
 {
     const struct table *tables[2] = {p->active, p->frozen};
 
     for (int i = 0; i < 2 && tables[i]; i++) {
-        bool done;
-        uint64_t lsn = tables[i]->n_wipes ? table_wiped(tables[i], token, &done) : 0;
+        const struct table_wipe *w = tables[i]->n_wipes ? table_wiped(tables[i], store_key) : NULL;
 
-        if (lsn && !done && !table_is_behind(tables[i], token))
-            return lsn;
+        if (w && !w->done && !table_is_behind(tables[i], token))
+            return w;
     }
-    return 0;
+    return NULL;
 }
 
 static bool must_look_twice(const struct part *p, uint64_t lsn)
@@ -92,15 +91,15 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
 {
     struct part *p = &s->parts[queue];
     const struct memtable_entry *e = NULL;
-    uint64_t hidden_by;
+    const struct table_wipe *hidden_by;
     struct state disk;
     int found, r;
 
     part_begin(s, queue);
     found = tables_find(p, token, store_key, &e);
-    hidden_by = disk_hidden_by(p, token);
+    hidden_by = disk_hidden_by(p, token, store_key);
     *ret = found == 1 ? memtable_state(e) : (struct state){0};
-    *ret_lsn = found == 1 ? e->lsn : hidden_by;
+    *ret_lsn = found == 1 ? e->lsn : hidden_by ? hidden_by->lsn : 0;
     if (hidden_by || (found == 1 && !must_look_twice(p, e->lsn)))
         return 0;
     part_count_read(p);
@@ -121,15 +120,9 @@ bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct
     const struct part *p = &s->parts[queue];
     const struct memtable_entry *e = NULL;
 
-    if (disk_hidden_by(p, token))
+    if (disk_hidden_by(p, token, store_key))
         return false;
     return tables_find(p, token, store_key, &e) != 1 || must_look_twice(p, e->lsn);
-}
-
-/* `lsn`, or 0 if it is durable already. */
-static uint64_t lsn_to_wait_for(const struct store_log *s, uint64_t lsn)
-{
-    return lsn && lsn > log_durable(s->log) ? lsn : 0;
 }
 
 int store_log_get(struct store *store, uint32_t queue, uint64_t token, const struct key *key,
@@ -141,7 +134,7 @@ int store_log_get(struct store *store, uint32_t queue, uint64_t token, const str
     struct store_log *s = log_of(store);
     int r = part_find(s, queue, token, slice_of(bytes, len), ret, ret_lsn);
 
-    *ret_lsn = lsn_to_wait_for(s, *ret_lsn);
+    *ret_lsn = store_log_lsn_to_wait_for(s, *ret_lsn);
     return r;
 }
 
@@ -155,8 +148,10 @@ struct merge_walk {
     const struct table *table[2];
     struct table_iter it[2]; /* entry NULL: past the end of the span */
     struct lmdb_walk disk;
-    int disk_r;     /* last result of the disk walk: 0 a record, 1 the end, negative */
-    bool has_wipes; /* one of the tables has some */
+    int disk_r;      /* last result of the disk walk: 0 a record, 1 the end, negative */
+    bool has_wipes;  /* one of the tables has some */
+    bool passes_own; /* the span is of tokens, and reaches over the own records of a band */
+    struct scan_span_tokens skipped; /* the start of the disk walk, after a skip */
     /* the current record */
     struct slice store_key;
     const struct memtable_entry *in_table[2]; /* its entries, or NULL */
@@ -173,8 +168,17 @@ static void stop_at_end(const struct scan_span *span, struct table_iter *it)
         it->entry = NULL;
 }
 
+static void seek_start(const struct table *t, const struct scan_span *span, struct table_iter *it)
+{
+    if (span->reverse)
+        table_seek_below(t, span->high, it);
+    else
+        table_seek(t, span->low, it);
+    stop_at_end(span, it);
+}
+
 static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
-                     const struct scan_span *span)
+                     const struct store_range *range, const struct scan_span *span)
 {
     struct part *p = &s->parts[queue];
     int r = part_look(s, queue);
@@ -184,13 +188,10 @@ static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
     *w =
         (struct merge_walk){.s = s, .queue = queue, .span = *span, .table = {p->active, p->frozen}};
     for (int i = 0; i < 2 && w->table[i]; i++) {
-        if (span->reverse)
-            table_seek_below(w->table[i], span->high, &w->it[i]);
-        else
-            table_seek(w->table[i], span->low, &w->it[i]);
-        stop_at_end(span, &w->it[i]);
+        seek_start(w->table[i], span, &w->it[i]);
         w->has_wipes |= w->table[i]->n_wipes > 0;
     }
+    w->passes_own = order_band(range->first) != order_band(range->last);
     w->disk_r = lmdb_walk_first(&s->env, queue, span, &w->disk);
     return 0;
 }
@@ -198,7 +199,7 @@ static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
 static void walk_close(struct merge_walk *w)
 {
     if (w->disk.met_stray)
-        apply_give_stray(w->s, zone_of(w->disk.stray));
+        apply_give_stray(w->s, w->disk.stray);
     lmdb_walk_end(&w->s->env, w->queue, &w->disk, w->disk_r);
 }
 
@@ -234,7 +235,7 @@ static const struct memtable_entry *walk_entry(const struct merge_walk *w)
     if (!w->has_wipes)
         return w->in_table[0] ? w->in_table[0] : w->in_table[1];
     for (int i = 0; i < 2 && w->table[i]; i++) {
-        int found = table_judge(w->table[i], w->token, w->in_table[i]);
+        int found = table_judge(w->table[i], w->store_key, w->in_table[i]);
 
         if (found != 0)
             return found == 1 ? w->in_table[i] : NULL;
@@ -242,9 +243,10 @@ static const struct memtable_entry *walk_entry(const struct merge_walk *w)
     return NULL;
 }
 
-static bool walk_hides_disk(const struct merge_walk *w, uint64_t token)
+/* The wipe that hides the record at which the disk walk stands, or NULL. */
+static const struct table_wipe *walk_hides_disk(const struct merge_walk *w, uint64_t token)
 {
-    return w->has_wipes && disk_hidden_by(&w->s->parts[w->queue], token);
+    return w->has_wipes ? disk_hidden_by(&w->s->parts[w->queue], token, w->disk.store_key) : NULL;
 }
 
 /* Merges the sources' states of the current key. 0, or the disk walk's error. */
@@ -276,14 +278,30 @@ static int walk_merge(struct merge_walk *w)
 /* Moves the disk walk past ranges that a wipe in the tables covers but has not deleted yet. */
 static void skip_wiped(struct merge_walk *w)
 {
-    while (w->disk_r == 0 && walk_hides_disk(w, w->disk.token)) {
-        uint64_t token = w->disk.token;
+    const struct table_wipe *wipe;
 
-        for (int i = 0; i < 2 && w->table[i]; i++)
-            token = w->span.reverse ? table_wiped_from(w->table[i], token)
-                                    : table_wiped_until(w->table[i], token);
-        w->disk_r = lmdb_walk_skip(&w->disk, token);
+    while (w->disk_r == 0 && (wipe = walk_hides_disk(w, w->disk.token))) {
+        struct scan_span wiped = scan_span_of(&wipe->range, &w->skipped);
+
+        w->disk_r = lmdb_walk_skip(&w->disk, &wiped);
     }
+}
+
+/* Moves the sources that stand on the current key past all own records of its band. */
+static void pass_own(struct merge_walk *w)
+{
+    uint64_t last = store_cursor_token(w->store_key);
+    struct scan_span_tokens here, *bytes = w->on_disk ? &w->skipped : &here;
+    struct scan_span rest = w->span, own = {.high = slice_of(bytes->first, sizeof(bytes->first))};
+
+    own.low = scan_span_of(&(struct store_range){.first = last, .last = last}, bytes).high;
+    bytes_put_token(bytes->first, last + 1); /* a span ends before those of the last band */
+    scan_span_skip(&rest, &own);
+    for (int i = 0; i < 2; i++)
+        if (w->in_table[i])
+            seek_start(w->table[i], &rest, &w->it[i]);
+    if (w->on_disk)
+        w->disk_r = lmdb_walk_skip(&w->disk, &own);
 }
 
 /* Past the current key, in every source that stands on it. */
@@ -315,6 +333,10 @@ static int walk_next(struct merge_walk *w)
             return w->disk_r; /* the next key on disk is unknown */
         if (!walk_pick(w))
             return 1;
+        if (w->passes_own && store_key_is_own(w->store_key)) {
+            pass_own(w);
+            continue;
+        }
         r = walk_merge(w);
         if (r < 0 || w->state.kind != STATE_NONE)
             return r;
@@ -335,9 +357,8 @@ static int page_fill(struct scan_page *fill, struct merge_walk *w)
     return scan_page_end(fill, r, w->store_key);
 }
 
-/* The LSN of the newest wipe in the tables that overlaps the range and is not durable; 0: none. */
-static uint64_t range_wiped(const struct store_log *s, const struct part *p,
-                            struct store_range range)
+uint64_t part_wipe_to_wait_for(const struct store_log *s, const struct part *p,
+                               struct store_range range)
 {
     const struct table *tables[2] = {p->active, p->frozen};
     uint64_t durable = log_durable(s->log);
@@ -369,12 +390,12 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
     if (r < 0)
         return r;
     scan_page_begin(&fill, page, what->bytes_max, 0);
-    r = walk_open(&w, log_of(store), queue, &span);
+    r = walk_open(&w, log_of(store), queue, &what->range, &span);
     if (r < 0)
         return r;
-    page->lsn = range_wiped(w.s, p, what->range);
+    page->lsn = part_wipe_to_wait_for(w.s, p, what->range);
     r = page_fill(&fill, &w);
-    page->lsn = lsn_to_wait_for(log_of(store), page->lsn);
+    page->lsn = store_log_lsn_to_wait_for(log_of(store), page->lsn);
     walk_close(&w);
     part_faults_end(p, faults);
     return r;
@@ -382,27 +403,34 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
 
 /* ---- sums ---------------------------------------------------------------------------------- */
 
-static int fold_range(struct store_log *s, uint32_t queue, struct store_range range,
-                      struct range_fold *f)
+int part_walk(struct store_log *s, uint32_t queue, struct store_range range,
+              bool (*visit)(void *ctx, const struct part_visit *v), void *ctx)
 {
-    struct scan_span_bytes bytes;
-    struct scan_span span;
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&range, &bytes);
     struct merge_walk w;
-    int r = scan_span_init(&(struct store_scan){.range = range}, &bytes, &span);
+    int r = walk_open(&w, s, queue, &range, &span);
 
-    if (r < 0)
-        return r;
-    r = walk_open(&w, s, queue, &span);
     if (r < 0)
         return r;
     r = walk_next(&w);
     for (; r == 0 || (r == -ERR_CORRUPT && w.store_key.len > 0); r = walk_next(&w)) {
-        if (r == 0) /* damaged records are left out, as in a rebuilt summary */
-            range_fold_add(f, w.token, &w.key, &w.state, w.lsn);
+        struct part_visit v = {w.store_key, r == 0 ? &w.state : NULL, &w.key, w.token, w.lsn};
+
+        r = 0;
+        if (!visit(ctx, &v))
+            break;
         walk_step(&w);
     }
     walk_close(&w);
     return r < 0 ? r : 0;
+}
+
+static bool fold_record(void *ctx, const struct part_visit *v)
+{
+    if (v->state) /* damaged records are left out, as in a rebuilt summary */
+        range_fold_add(ctx, v->token, v->key, v->state, v->lsn);
+    return true;
 }
 
 /* Updates *z, a zone's summary from disk, with the entries of the tables. */
@@ -427,7 +455,7 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
 
             if (r < 0)
                 return r;
-            if (token > range.last)
+            if (token > range.last || bucket_is_own(key.bucket))
                 break;
             if (i == 1 && table_get(p->active, store_key))
                 continue; /* counted with the active table */
@@ -472,10 +500,9 @@ static void fold_zone(struct range_fold *f, uint32_t number, const struct zone *
         f->leaves[first + i] ^= z->leaves[i];
 }
 
-/* True if a wipe in the tables touches the zone, which makes its summary useless. */
-static bool zone_is_wiped(const struct part *p, struct store_range zone)
+bool part_is_wiped(const struct part *p, struct store_range range)
 {
-    return table_last_wipe(p->active, zone) || (p->frozen && table_last_wipe(p->frozen, zone));
+    return table_last_wipe(p->active, range) || (p->frozen && table_last_wipe(p->frozen, range));
 }
 
 /* Whole zones from their summaries, the rest by walking. */
@@ -487,25 +514,25 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
     int r = z ? 0 : -ERR_NO_MEMORY;
     uint64_t lsn, faults = part_faults_begin();
 
-    range_fold_reveal(f, range_wiped(s, p, range));
+    range_fold_reveal(f, part_wipe_to_wait_for(s, p, range));
     for (uint32_t n = zone_of(range.first); r == 0 && n <= zone_of(range.last); n++) {
         struct store_range zone = zone_range(n), part = zone;
 
         part.first = part.first > range.first ? part.first : range.first;
         part.last = part.last < range.last ? part.last : range.last;
-        if (part.first != zone.first || part.last != zone.last || zone_is_wiped(p, zone)) {
-            r = fold_range(s, queue, part, f);
+        if (part.first != zone.first || part.last != zone.last || part_is_wiped(p, zone)) {
+            r = part_walk(s, queue, part, fold_record, f);
             continue;
         }
         r = zone_sum(s, queue, n, z, &lsn);
         if (r == 0)
             fold_zone(f, n, z, lsn);
         else if (r == -ERR_CORRUPT) /* the summary or a record is damaged: walk instead */
-            r = fold_range(s, queue, zone, f);
+            r = part_walk(s, queue, zone, fold_record, f);
     }
     free(z);
     part_faults_end(p, faults);
-    f->info.lsn = lsn_to_wait_for(s, f->info.lsn);
+    f->info.lsn = store_log_lsn_to_wait_for(s, f->info.lsn);
     return r;
 }
 
@@ -528,6 +555,8 @@ int store_log_bucket_info(struct store *store, uint32_t queue, struct store_rang
     struct range_fold f;
     int r;
 
+    if (store_range_is_interval(&range))
+        return interval_info(store, queue, range, ret, buckets);
     range_fold_init(&f, range, NULL);
     f.buckets = buckets;
     r = sum_range(s, queue, range, &f);
@@ -569,6 +598,8 @@ int store_log_leaves(struct store *store, uint32_t queue, struct store_range ran
     struct range_fold f;
     int r;
 
+    if (store_range_is_interval(&range))
+        return interval_digest(store, queue, range, ret, ret_lsn);
     range_fold_init(&f, range, ret);
     r = sum_range(log_of(store), queue, range, &f);
     if (r == 0)

@@ -53,11 +53,11 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
     if (r < 0)
         return r;
     p = &s->parts[part_of(s, token)];
-    zone_saw(s, zone_of(token), key.bucket, state.version);
+    zone_saw(s, token, key.bucket, state.version);
     if (pass_place_is_behind(&s->apply.pass.place, token, seq))
         return 0;
     note_record(s, zone_of(token), lsn);
-    if (p->active->n_wipes > 0 && table_find(p->active, token, store_key, &e) == 1 &&
+    if (p->active->n_wipes > 0 && table_find(p->active, store_key, &e) == 1 &&
         version_compare(e->version, state.version) >= 0)
         return 0;
     table_need_add(&need, token, store_key.len + state.value.len);
@@ -93,6 +93,8 @@ static int replay_wipe(struct store_log *s, uint64_t lsn, struct slice payload)
             return -ERR_CORRUPT; /* repeating the wipe might delete records loaded since */
         zone.first = zone.first > range.first ? zone.first : range.first;
         zone.last = zone.last < range.last ? zone.last : range.last;
+        zone.low = range.low;
+        zone.high = range.high;
         r = table_wipe(p->active, zone, lsn, number, number <= s->zone_wiped[z]);
         if (r == 0) {
             note_record(s, z, lsn);
@@ -165,6 +167,7 @@ static int read_zone(struct store_log *s, uint32_t number)
     }
     if (r < 0)
         return r;
+    info.n_tombstones += zone_own_tombstones(bytes);
     if (info.n_records + info.n_tombstones > 0 || version_compare(info.max_version, none) > 0)
         zone_saw_in_any(s, number, info.max_version);
     atomic_store_explicit(&s->zone_tombstones[number], info.n_tombstones, memory_order_relaxed);

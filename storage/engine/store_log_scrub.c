@@ -14,6 +14,9 @@
  * the scrub's finding is only the trigger. The scrub has just read these records, so they are in
  * memory and the apply thread does not wait for the disk.
  *
+ * The own records of a band follow the others of its last zone. A slice of them checks the cells
+ * that it has touched, and those are rebuilt at once: a band may hold all of a node's records.
+ *
  * The thread begins with the first slice that is asked for, and sleeps between them.
  */
 #include "proto/os/thread.h"
@@ -50,7 +53,7 @@ void scrubber_remade(struct store_log *s, int error)
 }
 
 /* Has the apply thread rebuild the summary, and waits. 0; an error; 1: the store is closing. */
-static int have_remade(struct store_log *s, uint32_t zone)
+static int have_remade(struct store_log *s, const struct remake *what)
 {
     struct scrubber *c = &s->scrubber;
     int r;
@@ -58,7 +61,7 @@ static int have_remade(struct store_log *s, uint32_t zone)
     pthread_mutex_lock(&c->lock);
     c->remaking = true;
     pthread_mutex_unlock(&c->lock);
-    apply_give_remake(s, zone);
+    apply_give_remake(s, what);
     pthread_mutex_lock(&c->lock);
     while (c->remaking && !c->stopping)
         pthread_cond_wait(&c->more, &c->lock);
@@ -88,15 +91,14 @@ static int read_told(struct store_log *s, uint32_t zone)
     return r == -ERR_CORRUPT ? 1 : r;
 }
 
-/* Runs one slice. *ret_disagrees: the zone has ended and its summary must be rebuilt. 0 or
- * negative. */
-static int run_slice(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
-                     struct store_scrub *out, bool *ret_disagrees)
+/* Runs one slice of hashed records. 0 or negative. *ret_disagrees: they have ended, and the zone's
+ * summary must be rebuilt. */
+static int run_hashed(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
+                      struct store_scrub *out, bool *ret_disagrees)
 {
     struct scrub_fold f;
     int told = read_told(s, from->zone), r;
 
-    *ret_disagrees = false;
     scrub_fold_begin(&f, told == 0 ? &s->scrubber.told : NULL, from, bytes_max, out);
     if (told < 0)
         return told;
@@ -107,25 +109,130 @@ static int run_slice(struct store_log *s, const struct store_scrub_place *from, 
     return r < 0 ? r : 0;
 }
 
+/* Adds up the intact records of a range, until there are more than n_max. 0 or negative. */
+static int count_records(struct store_log *s, struct store_range range, uint64_t n_max,
+                         struct cell *ret)
+{
+    const struct state none = {0};
+    struct lmdb_record rec;
+    struct lmdb_sift sift;
+    int rc = lmdb_sift_begin(&s->env, reader_of(s), range, (struct slice){0}, &sift);
+
+    *ret = (struct cell){0};
+    while (rc == 0 && ret->info.n_records <= n_max && (rc = lmdb_sift_next(&sift, &rec)) == 0)
+        if (rec.error == 0 && rec.order == LMDB_IN_ORDER)
+            cell_change(ret, &rec.key, &none, &rec.state);
+    lmdb_sift_end(&sift);
+    return rc == LMDB_SIFT_END ? 0 : lmdb_err(rc);
+}
+
+/* Checks the pieces that hold the keys of `keys`, and the zone's max_version. 0; 1: one is wrong;
+ * negative. */
+static int check_cells(struct store_log *s, const struct remake *keys, struct slice end)
+{
+    uint64_t token = store_cursor_token(end);
+    struct store_bound at = keys->first;
+    struct lmdb_piece piece;
+    struct cell counted;
+    int r = read_told(s, keys->zone);
+
+    while (r == 0 && slice_compare(store_bound_slice(&at), end) < 0 &&
+           slice_compare(store_bound_slice(&at), store_bound_slice(&keys->last)) <= 0) {
+        r = lmdb_env_piece(&s->env, reader_of(s), store_bound_slice(&at), &piece);
+        if (r != 0 || piece.kind == LMDB_PIECE_DAMAGED)
+            return r != 0 ? r : 1;
+        r = count_records(s,
+                          (struct store_range){token, token, store_bound_slice(&piece.low),
+                                               store_bound_slice(&piece.high)},
+                          piece.cell.info.n_records, &counted);
+        if (r == 0)
+            r = !cell_agrees(&piece.cell, &counted) ||
+                version_compare(counted.info.max_version, s->scrubber.told.info.max_version) > 0;
+        at = piece.high;
+    }
+    return r;
+}
+
+/* Runs one slice of own records, and sets the keys of *what to theirs. 0 or negative.
+ * *ret_disagrees: their cells must be rebuilt. */
+static int run_own(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
+                   struct store_scrub *out, struct remake *what, bool *ret_disagrees)
+{
+    struct store_band_bytes bytes;
+    struct store_range band = store_band_range(order_band(zone_range(from->zone).last), &bytes);
+    struct scrub_fold f;
+    bool is_misplaced;
+    int r;
+
+    scrub_fold_begin(&f, NULL, from, bytes_max, out);
+    r = lmdb_scrub_zone(&s->env, reader_of(s), &f);
+    if (r < 0)
+        return r;
+    is_misplaced = f.at.differs;
+    f.at.differs = false;
+    scrub_fold_end(&f, r == 1);
+    store_bound_set(&what->first, slice_of(from->after, from->after_len));
+    store_bound_set(&what->last, r == 1 ? band.high : slice_of(f.at.after, f.at.after_len));
+    r = is_misplaced ? 1 : check_cells(s, what, band.high);
+    *ret_disagrees = r == 1;
+    return r < 0 ? r : 0;
+}
+
+/* True if the zone is followed by own records or their cells; then *ret is their beginning. */
+static bool find_own(struct store_log *s, uint32_t zone, struct store_scrub_place *ret)
+{
+    struct store_band_bytes bytes;
+    struct store_range band = store_band_range(order_band(zone_range(zone).last), &bytes);
+    struct lmdb_record rec;
+    struct lmdb_piece piece;
+    struct lmdb_sift sift;
+    bool has_any;
+
+    if (!zone_ends_band(zone) || atomic_load(&s->format) < FORMAT_OWN)
+        return false;
+    has_any = lmdb_sift_begin(&s->env, reader_of(s), band, (struct slice){0}, &sift) != 0 ||
+              lmdb_sift_next(&sift, &rec) != LMDB_SIFT_END;
+    lmdb_sift_end(&sift);
+    *ret = (struct store_scrub_place){.zone = zone, .after_len = band.low.len};
+    slice_put(ret->after, band.low);
+    return has_any || lmdb_env_piece(&s->env, reader_of(s), band.low, &piece) != 0 ||
+           piece.kind != LMDB_PIECE_GAP || !slice_equal(store_bound_slice(&piece.high), band.high);
+}
+
+/* True for a place among the own records of its zone. It may come from a file. */
+static bool is_own(const struct store_scrub_place *at)
+{
+    return scrub_place_is_own(at) &&
+           store_cursor_token(slice_of(at->after, at->after_len)) == zone_range(at->zone).last;
+}
+
 static void scrub_slice(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
                         struct store_scrub *out)
 {
-    bool disagrees = false;
+    struct remake what = {.zone = from->zone};
+    struct store_scrub_place own;
+    bool disagrees = false, own_follow = false;
     int r = lmdb_snapshot_next(&s->env, reader_of(s));
 
     *out = (struct store_scrub){.zone = from->zone};
     if (r == 0) {
         fault_guard_enter();
-        r = run_slice(s, from, bytes_max, out, &disagrees);
+        own_follow = !is_own(from) && find_own(s, from->zone, &own);
+        r = is_own(from) ? run_own(s, from, bytes_max, out, &what, &disagrees)
+                         : run_hashed(s, from, bytes_max, out, &disagrees);
         fault_guard_leave();
         lmdb_snapshots_end(&s->env, reader_of(s));
     }
     if (r == 0 && disagrees) {
-        r = have_remade(s, from->zone);
+        r = have_remade(s, &what);
         out->remade = r == 0;
     }
-    if (r < 0)
+    if (r == -ERR_CORRUPT && disagrees && is_own(from))
+        out->error = r; /* records out of order: the cells behind them are worth reading */
+    else if (r < 0)
         scrub_fold_fail(out, from, r);
+    if (own_follow && out->next.zone != from->zone)
+        out->next = own;
 }
 
 /* ---- the thread ---------------------------------------------------------------------------- */

@@ -14,14 +14,19 @@
  * large values that are replaced count too: the digest needs the whole old value, which may have to
  * be read from disk.
  *
+ * Own records count in cells instead of the summary (cell_writer.h). They are written as part of
+ * their band's last zone, whose summary keeps their highest version and the number of their wipes.
+ *
  * An old record or summary that fails its checksum does not stop a slice. The new record is known
  * to be newer, or is a heal (store.h), and the zone is then recounted. A load's records are not
  * known to be newer, so a load leaves damaged records in place and reports an error.
  */
 #include "proto/bytes.h"
+#include "proto/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include "storage/disk/fault_guard.h"
+#include "storage/engine/cell_writer.h"
 #include "storage/merge.h"
 #include "storage/tally.h"
 
@@ -39,6 +44,7 @@ struct slice_run {
     struct store_log *s;
     struct lmdb_txn txn;
     struct zone *zone;
+    struct cell_writer cells;
     uint32_t number; /* of the zone */
     bool recount;    /* its summary is not to be trusted */
     bool spares;     /* leave damaged records in place and set met_damage */
@@ -83,12 +89,12 @@ static int count_until_removed(struct slice_run *run, bool *ret_removed)
     return rc == LMDB_SIFT_END ? 0 : rc;
 }
 
-/* Rebuilds the summary from the intact records. Keeps max_version and wiped. */
+/* Rebuilds the summary from the intact records. Keeps max_version, wiped and what is of cells. */
 static int zone_recount(struct slice_run *run)
 {
     struct zone *z = run->zone;
     struct version max = z->info.max_version;
-    uint64_t wiped = z->wiped;
+    uint64_t wiped = z->wiped, n_own_tombstones = z->n_own_tombstones;
     bool removed;
     int rc;
 
@@ -96,6 +102,7 @@ static int zone_recount(struct slice_run *run)
         zone_clear(z);
         z->info.max_version = max;
         z->wiped = wiped;
+        z->n_own_tombstones = n_own_tombstones;
         rc = count_until_removed(run, &removed);
         run->n_removed += removed;
     } while (rc == 0 && removed);
@@ -111,6 +118,9 @@ static int zone_begin(struct slice_run *run, uint32_t number)
     run->recount = false;
     run->n_expiring = 0;
     run->first_end_ms = UINT64_MAX;
+    run->cells.txn = &run->txn;
+    run->cells.zone = run->zone;
+    run->cells.records_max = run->s->cell_records;
     zone_clear(run->zone);
     if (rc == 0 && bytes.data && zone_decode(bytes, number, run->zone) < 0) {
         zone_clear(run->zone);
@@ -118,6 +128,8 @@ static int zone_begin(struct slice_run *run, uint32_t number)
         /* A zone whose summary was damaged at open has no pending wipes. */
         if (run->s->zone_wiped[number] != WIPE_UNKNOWN)
             run->zone->wiped = run->s->zone_wiped[number];
+        if (zone_ends_band(number))
+            rc = cell_writer_tell_zone(&run->cells, order_band(zone_range(number).last));
     }
     return rc;
 }
@@ -125,16 +137,19 @@ static int zone_begin(struct slice_run *run, uint32_t number)
 static int zone_end(struct slice_run *run)
 {
     uint8_t bytes[ZONE_BYTES_MAX];
-    int rc = run->recount ? zone_recount(run) : 0;
+    int rc = cell_writer_close(&run->cells);
     size_t len;
 
+    if (rc == 0 && run->recount)
+        rc = zone_recount(run);
     if (rc != 0)
         return rc;
     len = zone_encode(run->zone, run->number, bytes);
     if (run->n_expiring > 0)
         purge_note_moments(run->s, run->number, run->first_end_ms, run->n_expiring);
     /* If the transaction fails, this count is corrected when the zone is next written. */
-    atomic_store_explicit(&run->s->zone_tombstones[run->number], run->zone->info.n_tombstones,
+    atomic_store_explicit(&run->s->zone_tombstones[run->number],
+                          run->zone->info.n_tombstones + run->zone->n_own_tombstones,
                           memory_order_relaxed);
     run->txn.n_pages += 1 + len / 4096;
     return lmdb_txn_zone_put(&run->txn, run->number, slice_of(bytes, len));
@@ -142,18 +157,37 @@ static int zone_end(struct slice_run *run)
 
 /* ---- records ------------------------------------------------------------------------------- */
 
+/* Call before a record is written or deleted. */
+static int record_begin(struct slice_run *run, const struct key *key, struct slice store_key)
+{
+    return bucket_is_own(key->bucket) ? cell_writer_enter(&run->cells, store_key) : 0;
+}
+
+static void record_change(struct slice_run *run, uint64_t token, const struct key *key,
+                          const struct state *old, const struct state *new)
+{
+    if (bucket_is_own(key->bucket))
+        cell_writer_change(&run->cells, key, old, new);
+    else
+        zone_change(run->zone, token, key, old, new);
+}
+
 static int merge_record(struct slice_run *run, uint64_t token, const struct key *key,
                         struct slice store_key, const struct state *state)
 {
     struct state old;
-    int error, rc = lmdb_txn_insert(&run->txn, store_key, state, &old, &error);
+    int error, rc = record_begin(run, key, store_key);
 
+    if (rc != 0)
+        return rc;
+    rc = lmdb_txn_insert(&run->txn, store_key, state, &old, &error);
     run->n++;
-    run->n_expiring += tally_is_expiring(state);
-    if (tally_is_expiring(state) && state->expires_ms < run->first_end_ms)
-        run->first_end_ms = state->expires_ms;
+    if (tally_is_expiring(state) && !bucket_is_own(key->bucket)) {
+        run->n_expiring++;
+        run->first_end_ms = min_u64(run->first_end_ms, state->expires_ms);
+    }
     if (rc == LMDB_INSERTED) {
-        zone_change(run->zone, token, key, &old, state);
+        record_change(run, token, key, &old, state);
         return 0;
     }
     if (rc != 0)
@@ -163,20 +197,23 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
         return 0;
     }
     if (error < 0) {
-        run->recount = true;
+        *(bucket_is_own(key->bucket) ? &run->cells.recounts : &run->recount) = true;
         old = (struct state){0};
     }
     if (merge_states(&old, state) != OUTCOME_STORED)
         return 0;
-    zone_change(run->zone, token, key, &old, state);
+    record_change(run, token, key, &old, state);
     return lmdb_txn_replace(&run->txn, store_key, state);
 }
 
 static int wipe_whole(struct slice_run *run, const struct lmdb_record *rec)
 {
     struct state none = {0};
+    int rc = record_begin(run, &rec->key, rec->store_key);
 
-    zone_change(run->zone, rec->token, &rec->key, &rec->state, &none);
+    if (rc != 0)
+        return rc;
+    record_change(run, rec->token, &rec->key, &rec->state, &none);
     return lmdb_txn_delete(&run->txn);
 }
 
@@ -185,6 +222,8 @@ static int wipe_whole(struct slice_run *run, const struct lmdb_record *rec)
  * found. */
 static int wipe_hidden(struct slice_run *run, struct store_range range, bool *ret_more)
 {
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&range, &bytes);
     struct lmdb_record rec;
     struct lmdb_sift sift;
     int rc;
@@ -193,8 +232,8 @@ static int wipe_hidden(struct slice_run *run, struct store_range range, bool *re
     lmdb_txn_sift(&run->txn, range, &sift);
     sift.strays = true;
     for (rc = lmdb_sift_next(&sift, &rec); rc == 0; rc = lmdb_sift_next(&sift, &rec)) {
-        uint64_t token = store_cursor_token(rec.store_key);
-        bool inside = token >= range.first && token <= range.last;
+        bool inside =
+            !scan_span_is_below(&span, rec.store_key) && !scan_span_is_above(&span, rec.store_key);
 
         if (rec.error == 0 && inside) {
             *ret_more = run->recount = true;
@@ -220,7 +259,8 @@ static int wipe_hidden(struct slice_run *run, struct store_range range, bool *re
 }
 
 /* Deletes the range's records: by searches while those find intact ones, then by wipe_hidden.
- * *ret_more: the slice is full and records may remain. */
+ * *ret_more: the slice is full and records may remain. Damaged records leave their counts behind,
+ * so in the end an interval's cells are made anew: only those at its two ends have records. */
 static int wipe_records(struct slice_run *run, struct store_range range, bool *ret_more)
 {
     struct lmdb_record rec;
@@ -235,7 +275,9 @@ static int wipe_records(struct slice_run *run, struct store_range range, bool *r
         if (rc != 0)
             return rc;
     }
-    return 0;
+    if (*ret_more || !store_range_is_interval(&range))
+        return 0;
+    return cell_writer_recount(&run->cells, range.low, range.high, 0);
 }
 
 /* ---- a pass -------------------------------------------------------------------------------- */
@@ -266,7 +308,6 @@ static int apply_entries(struct slice_run *run, const struct table *t, struct pa
     struct table_iter it;
     uint64_t token;
     struct key key;
-    bool done;
 
     table_seek(t, from, &it);
     if (it.entry && slice_equal(memtable_key(it.entry), from))
@@ -282,7 +323,7 @@ static int apply_entries(struct slice_run *run, const struct table *t, struct pa
             return 0;
         pass->n_applied++;
         pass->written += table_disk_bytes(store_key.len, &state);
-        if (t->n_wipes == 0 || it.entry->lsn > table_wiped(t, token, &done)) {
+        if (t->n_wipes == 0 || table_judge(t, store_key, it.entry) == 1) {
             rc = merge_record(run, token, &key, store_key, &state);
             if (rc != 0)
                 return rc;
@@ -410,6 +451,11 @@ static int fill(struct slice_run *run, struct pass *pass)
 
 /* ---- a purge ------------------------------------------------------------------------------- */
 
+static bool purge_is_full(const struct slice_run *run)
+{
+    return run->n >= run->n_max || run->txn.n_pages >= PURGE_PAGES_MAX;
+}
+
 static struct store_range purge_range(const struct purge *purge, uint32_t zone)
 {
     struct store_range range = zone_range(zone);
@@ -423,8 +469,11 @@ static int hollow_record(struct slice_run *run, const struct lmdb_record *rec)
 {
     uint8_t hash[STATE_HASH_BYTES], store_key[STORE_KEY_BYTES_MAX];
     struct state hollow = merge_hollow(&rec->state, hash);
+    int rc = record_begin(run, &rec->key, rec->store_key);
 
-    zone_change(run->zone, rec->token, &rec->key, &rec->state, &hollow);
+    if (rc != 0)
+        return rc;
+    record_change(run, rec->token, &rec->key, &rec->state, &hollow);
     memcpy(store_key, rec->store_key.data, rec->store_key.len); /* it lies in the page to change */
     return lmdb_txn_replace(&run->txn, slice_of(store_key, rec->store_key.len), &hollow);
 }
@@ -436,7 +485,7 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
     struct lmdb_record rec;
 
     walk->seeks = true;
-    while (!walk->ended && run->n < run->n_max && run->txn.n_pages < PURGE_PAGES_MAX) {
+    while (!walk->ended && !purge_is_full(run)) {
         int rc = lmdb_txn_purge_next(&run->txn, walk, &run->n, run->n_max, &rec);
         bool removes;
 
@@ -484,17 +533,77 @@ static void end_walk(struct slice_run *run, const struct purge_place *at)
     run->n_changes += at->dates || run->zone->buckets.is_partial;
 }
 
+/* Purges the interval's part of the cell at at->cell, or moves on if that has nothing to purge. */
+static int purge_cell(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+{
+    struct slice low = store_bound_slice(&at->cell), high;
+    struct purge_floor reach = fate_reach(&purge->what);
+    struct lmdb_piece piece;
+    const struct store_info *info = &piece.cell.info;
+    bool dates;
+    int rc = lmdb_txn_piece(&run->txn, low, &piece);
+
+    if (rc != 0)
+        return rc;
+    run->n++;
+    high = store_bound_slice(&piece.high);
+    high = slice_compare(high, purge->range.high) < 0 ? high : purge->range.high;
+    dates = info->n_expiring > 0 && info->first_end_ms <= reach.expiry_ms;
+    at->walk.range = (struct store_range){purge->range.first, purge->range.last, low, high};
+    at->walk.what = &purge->what;
+    at->reads_all = true;
+    at->walk.ended =
+        piece.kind == LMDB_PIECE_GAP ||
+        (piece.kind == LMDB_PIECE_CELL && !dates &&
+         !cell_may_be_forgotten(&piece.cell, purge->what.closed) &&
+         !bucket_ids_have(purge->what.dropped, (uint32_t)bytes_get_be(low.data + 8, 4)));
+    rc = purge_records(run, at);
+    if (rc == 0 && at->walk.ended && dates) {
+        rc = cell_writer_enter(&run->cells, low);
+        run->cells.recounts = true;
+        run->n += info->n_records;
+        run->n_changes++;
+    }
+    if (at->walk.ended) {
+        store_bound_set(&at->cell, high);
+        at->walk.after_len = 0;
+    }
+    return rc == 0 ? cell_writer_close(&run->cells) : rc;
+}
+
+static int purge_cells(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+{
+    int rc = 0;
+
+    run->cells.floor_ms = fate_reach(&purge->what).expiry_ms;
+    for (;;) {
+        at->walk.ended = slice_compare(store_bound_slice(&at->cell), purge->range.high) >= 0;
+        if (rc != 0 || at->walk.ended || purge_is_full(run))
+            return rc;
+        rc = purge_cell(run, purge, at);
+    }
+}
+
+static int purge_hashed(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+{
+    int rc;
+
+    if (!at->begun)
+        begin_walk(run, purge, at);
+    rc = purge_records(run, at);
+    if (rc == 0 && at->walk.ended && at->reads_all)
+        end_walk(run, at);
+    return rc;
+}
+
 static int purge_zone(struct slice_run *run, const struct purge *purge, struct purge_place *at)
 {
     size_t n_before = run->n_changes;
     int rc = zone_begin(run, at->zone);
 
-    if (rc == 0 && !at->begun)
-        begin_walk(run, purge, at);
     if (rc == 0)
-        rc = purge_records(run, at);
-    if (rc == 0 && at->walk.ended && at->reads_all)
-        end_walk(run, at);
+        rc = store_range_is_interval(&purge->range) ? purge_cells(run, purge, at)
+                                                    : purge_hashed(run, purge, at);
     return rc == 0 && run->n_changes > n_before ? zone_end(run) : rc;
 }
 
@@ -505,7 +614,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
     bool said = true;
     uint64_t seq;
 
-    while (at->zone <= last && run->n < run->n_max && run->txn.n_pages < PURGE_PAGES_MAX) {
+    while (at->zone <= last && !purge_is_full(run)) {
         int rc;
 
         if (!purge_is_settled(run->s, at->zone, &seq))
@@ -694,34 +803,42 @@ static void tell_owner(struct store_log *s, uint32_t number, struct version max)
     pthread_mutex_unlock(&p->lock);
 }
 
-static int remake(struct slice_run *run, uint32_t number, struct version *ret_before)
+static int remake(struct slice_run *run, const struct remake *what, struct version *ret_before)
 {
-    int rc = zone_begin(run, number);
+    int rc = zone_begin(run, what->zone);
 
-    *ret_before = run->zone->info.max_version;
-    run->recount = true;
+    /* What cells have told a summary that was lost is news to the owner, too. */
+    *ret_before = run->recount ? (struct version){0} : run->zone->info.max_version;
+    if (what->first.len == 0)
+        run->recount = true;
+    else if (rc == 0)
+        rc = cell_writer_recount(&run->cells, store_bound_slice(&what->first),
+                                 store_bound_slice(&what->last), SLICE_REMOVED_MAX);
     return rc == 0 ? zone_end(run) : rc;
 }
 
-int slice_remake(struct store_log *s, uint32_t number, int *ret_error, char why[COMMIT_WHY_BYTES])
+int slice_remake(struct store_log *s, struct remake *what, char why[COMMIT_WHY_BYTES])
 {
     struct slice_run run = {.s = s, .zone = s->apply.zone};
     struct version before = {0};
     int r, rc;
 
-    *ret_error = 0;
+    what->error = 0;
     fault_guard_enter();
     rc = lmdb_txn_begin(&s->env, &run.txn);
     if (rc == 0) {
-        rc = remake(&run, number, &before);
-        *ret_error = run.unsure || lmdb_err(rc) == -ERR_CORRUPT ? -ERR_CORRUPT : 0;
+        rc = remake(&run, what, &before);
+        what->error =
+            run.unsure || run.cells.is_unsure || lmdb_err(rc) == -ERR_CORRUPT ? -ERR_CORRUPT : 0;
         r = run_end(&run, rc, why);
     } else {
         r = lmdb_txn_result(rc, false, why);
     }
     fault_guard_leave();
     if (r == COMMIT_OK && version_compare(run.zone->info.max_version, before) > 0)
-        tell_owner(s, number, run.zone->info.max_version);
+        tell_owner(s, what->zone, run.zone->info.max_version);
+    if (r == COMMIT_OK && what->first.len > 0)
+        atomic_fetch_add(&s->n_cells_remade, 1);
     /* A rebuild that damage stopped leaves the store no worse than before; other errors count. */
     return lmdb_err(rc) == -ERR_CORRUPT ? COMMIT_OK : r;
 }

@@ -23,6 +23,7 @@
  * range as it is applied, and the active table may grow by the amount freed; beyond that, puts are
  * refused as FULL. So puts slow down to the pace of the disk instead of stopping when both tables
  * are full. They stop only if nearly all of a table lies in one range, until that range is on disk.
+ * Own records lie in few ranges, so their table is frozen earlier (note_own).
  */
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
@@ -55,9 +56,7 @@ void part_free_retired(struct part *p)
         malloc_trim(0); /* idle: return the tables' memory to the system */
 }
 
-/* Makes later reads see all that the apply thread has reported as on disk, by replacing an open
- * snapshot with a new one. The old one stays open for borrowed bytes. False: that failed. */
-static bool snapshot_is_new(struct store_log *s, uint32_t queue)
+bool part_renew_snapshot(struct store_log *s, uint32_t queue)
 {
     return !lmdb_snapshot_open(&s->env, queue) || lmdb_snapshot_next(&s->env, queue) == 0;
 }
@@ -78,7 +77,7 @@ static void drop_applied(struct store_log *s, uint32_t queue)
 {
     struct part *p = &s->parts[queue];
 
-    if (!p->frozen || !atomic_load(&p->applied) || !snapshot_is_new(s, queue))
+    if (!p->frozen || !atomic_load(&p->applied) || !part_renew_snapshot(s, queue))
         return;
     atomic_store(&p->applied, false);
     atomic_store(&p->progress, 0);
@@ -168,9 +167,8 @@ static size_t op_bytes(const struct store_op *op)
 {
     switch (op->type) {
     case STORE_OP_MERGE:
-        return LOG_RECORD_OVERHEAD_BYTES + STORE_KEY_HEADER_BYTES +
-               record_header_bytes(&op->state) + 2 + op->key.partition.len + op->key.sort.len +
-               op->state.value.len;
+        return LOG_RECORD_OVERHEAD_BYTES + store_key_bytes(&op->key) +
+               record_header_bytes(&op->state) + 2 + op->state.value.len;
     case STORE_OP_META:
         return LOG_RECORD_OVERHEAD_BYTES + 1 + META_NAME_BYTES_MAX + FACT_HEADER_BYTES +
                op->value.len;
@@ -191,7 +189,7 @@ static size_t entry_bytes(const struct store_op *op)
 
     if (op->owner && value >= MEMTABLE_REF_BYTES_MIN)
         value = 0;
-    return STORE_KEY_HEADER_BYTES + op->key.partition.len + op->key.sort.len + value;
+    return store_key_bytes(&op->key) + value;
 }
 
 struct submit {
@@ -277,20 +275,61 @@ static int refuse(struct submit *m)
     return -ERR_NO_SPACE;
 }
 
+/* Before an own record is put into the table: corrects the sum that is known of its key. Without
+ * the old state at hand the sum is forgotten. */
+static void note_known(struct submit *m, struct slice store_key, const struct store_op *op)
+{
+    struct known_sum *sum = known_sums_meet(&m->p->known, store_key);
+    struct state old;
+    uint64_t lsn;
+
+    if (!sum)
+        return;
+    if (m->p->cold.on || op->heal ||
+        part_find(m->s, m->queue, op->token, store_key, &old, &lsn) != 0) {
+        known_sums_forget(&m->p->known, store_key, store_key);
+        return;
+    }
+    sum->digest ^= merge_digest(&op->key, &old) ^ merge_digest(&op->key, &op->state);
+    sum->n_records += old.kind == STATE_NONE;
+}
+
+/* A pass gives no memory back while it writes one range. So the table is frozen while the budget
+ * still has room for as much as that range holds: at half of it, if all lies in one range. */
+static void note_own(struct submit *m, struct slice store_key, const struct store_op *op)
+{
+    const struct table *t = m->p->active;
+
+    if (m->p->known.n > 0)
+        note_known(m, store_key, op);
+    if (t->n_bytes + table_range_bytes(t, op->token) >=
+        atomic_load_explicit(&m->s->part_bytes_max, memory_order_relaxed))
+        atomic_store(&m->p->wants_freeze, true);
+}
+
+/* An earlier version must refuse the directory before it can meet an own record. */
+static bool takes_own(const struct store_log *s)
+{
+    return atomic_load_explicit(&s->format, memory_order_relaxed) >= FORMAT_OWN;
+}
+
 static int store_state(struct submit *m, struct slice store_key, const struct store_op *op)
 {
+    bool is_own = bucket_is_own(op->key.bucket);
     int r;
 
     if (op_grows(op) && (op->needed ? m->no_needed : m->no_space))
         return refuse(m);
-    r = list_state(m, store_key, op);
+    r = is_own && !takes_own(m->s) ? -ERR_FORMAT : list_state(m, store_key, op);
     if (r < 0)
         return r;
+    if (is_own)
+        note_own(m, store_key, op);
     /* The LSN is known when the log has taken the list: see number_entries. */
     m->p->made[m->n_made++] = (struct memtable_entry *)(uintptr_t)table_put(
         m->p->active, store_key, &op->state, LSN_NONE, op->owner);
     part_count_entry(m->p, store_key.len, &op->state);
-    zone_saw(m->s, zone_of(op->token), op->key.bucket, op->state.version);
+    zone_saw(m->s, op->token, op->key.bucket, op->state.version);
     return 0;
 }
 
@@ -537,7 +576,18 @@ static bool loads_are_seen(struct store_log *s, uint32_t queue)
     struct part *p = &s->parts[queue];
 
     drop_applied(s, queue);
-    return !(p->frozen && atomic_load(&p->applied)) && snapshot_is_new(s, queue);
+    return !(p->frozen && atomic_load(&p->applied)) && part_renew_snapshot(s, queue);
+}
+
+static void forget_load(struct part *p, const struct load *load)
+{
+    struct load **at = &p->loads;
+
+    while (*at != load)
+        at = &(*at)->next_open;
+    *at = load->next_open;
+    p->bytes_out -= load->bytes;
+    p->n_loading--;
 }
 
 /* Reaps finished loads. Table entries made up to now may be older than the loaded records. */
@@ -566,8 +616,7 @@ static size_t reap_loads(struct store_log *s, struct part *p, struct store_done 
         }
         out[n++] = (struct store_done){
             .cookie = loads->cookie, .error = loads->error, .lsn = log_durable(s->log)};
-        p->bytes_out -= loads->bytes;
-        p->n_loading--;
+        forget_load(p, loads);
         free(loads);
     }
     apply_kick(s); /* a purge may have waited */
@@ -597,15 +646,19 @@ size_t store_log_reap(struct store *store, uint32_t queue, struct store_done *ou
 
 /* ---- load and wipe ------------------------------------------------------------------------- */
 
-/* The LSN of the table's last wipe in any zone of the items, which must be applied before the load;
- * 0: none. */
-static uint64_t wipe_before(const struct table *t, const struct store_item *items, size_t n)
+/* The LSN of the table's last wipe that must be applied before the load: of tokens in the zone of a
+ * hashed item, or of an interval over an own one; 0: none. */
+static uint64_t wipe_before(const struct table *t, const struct load *load)
 {
     uint64_t lsn = 0;
 
-    for (size_t i = 0; t && t->n_wipes && i < n; i++) {
-        uint64_t last = table_last_wipe(t, (struct store_range){items[i].token, items[i].token});
+    for (size_t i = 0; t && t->n_wipes && i < load->n; i++) {
+        struct slice key = load->items[i].key;
+        const struct table_wipe *over = table_wiped(t, key);
+        uint64_t last = over ? over->lsn : 0;
 
+        if (!store_key_is_own(key))
+            last = table_last_wipe(t, zone_range(zone_of(store_cursor_token(key))));
         lsn = last > lsn ? last : lsn;
     }
     return lsn;
@@ -621,6 +674,9 @@ int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
 
     if (atomic_load_explicit(&s->failed, memory_order_relaxed))
         return -ERR_IO;
+    for (size_t i = 0; i < n && !takes_own(s); i++)
+        if (bucket_is_own(items[i].key.bucket))
+            return -ERR_FORMAT;
     r = load_new(items, n, &load);
     if (r < 0)
         return r;
@@ -630,17 +686,20 @@ int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
     }
     load->queue = queue;
     load->cookie = cookie;
-    load->after_lsn = wipe_before(p->active, items, n);
+    load->after_lsn = wipe_before(p->active, load);
     if (load->after_lsn)
         atomic_store(&p->wants_freeze, true);
     else
-        load->after_lsn = wipe_before(p->frozen, items, n);
+        load->after_lsn = wipe_before(p->frozen, load);
     p->bytes_out += load->bytes;
     p->n_loading++;
+    load->next_open = p->loads;
+    p->loads = load;
+    known_sums_forget(&p->known, load->first, load->last);
     for (size_t i = 0; i < n; i++) {
         uint32_t zone = zone_of(items[i].token);
 
-        zone_saw(s, zone, items[i].key.bucket, items[i].state.version);
+        zone_saw(s, items[i].token, items[i].key.bucket, items[i].state.version);
         s->zone_loading[zone]++;
         atomic_store(&s->zone_unsettled[zone], LSN_NONE);
     }
@@ -656,20 +715,35 @@ static bool is_untouched(const struct store_log *s, struct store_range range)
 {
     struct version none = {0};
 
+    if (store_range_is_interval(&range))
+        return !takes_own(s) || slice_compare(range.low, range.high) >= 0 ||
+               version_compare(s->band_max[order_band(range.first)].highest, none) == 0;
     for (uint32_t z = zone_of(range.first); z <= zone_of(range.last); z++)
         if (version_compare(zone_highest(s, z), none) > 0)
             return false;
     return true;
 }
 
+bool part_is_loading(const struct part *p, struct store_range range)
+{
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&range, &bytes);
+
+    for (const struct load *load = p->loads; load; load = load->next_open)
+        if (load->n > 0 && !scan_span_is_above(&span, load->first) &&
+            !scan_span_is_below(&span, load->last))
+            return true;
+    return false;
+}
+
 /* True if a load is under way in the range. Loads bypass the log, so a wipe could overtake one. */
-static bool is_loading(const struct store_log *s, struct store_range range)
+static bool is_loading(const struct store_log *s, const struct part *p, struct store_range range)
 {
     uint32_t z = zone_of(range.first);
 
     while (z < zone_of(range.last) && !s->zone_loading[z])
         z++;
-    return s->zone_loading[z] > 0;
+    return s->zone_loading[z] > 0 && part_is_loading(p, range);
 }
 
 /* Appends the list as one operation, whose outcome is ready when the list is durable. */
@@ -699,6 +773,7 @@ static int wipe(struct submit *m, uint64_t cookie, struct store_range range)
     announce(m);
     lsn = append_one(m, cookie);
     table_wipe(t, range, lsn, number, false);
+    known_sums_forget(&m->p->known, range.low, range.high);
     atomic_store_explicit(&m->p->active_last, lsn, memory_order_relaxed);
     return 0;
 }
@@ -708,15 +783,17 @@ int store_log_wipe(struct store *store, uint32_t queue, uint64_t cookie, struct 
     struct store_log *s = log_of(store);
     struct submit m = {.s = s, .p = &s->parts[queue], .queue = queue};
     bool untouched;
-    int r = 0;
+    int r = store_check_range(&range);
 
+    if (r < 0)
+        return r;
     if (atomic_load_explicit(&s->failed, memory_order_relaxed))
         return -ERR_IO;
     part_chores(s, queue);
     untouched = is_untouched(s, range);
     atomic_store(&m.p->held_up, true);
     if (queue_is_full(m.p, 1, 0) ||
-        (!untouched && (is_loading(s, range) || m.p->active->n_wipes > TABLE_WIPES_MAX)))
+        (!untouched && (is_loading(s, m.p, range) || m.p->active->n_wipes > TABLE_WIPES_MAX)))
         return -ERR_FULL;
     r = dones_reserve(m.p, 1);
     m.list = r == 0 ? log_list_new(s->log) : NULL;

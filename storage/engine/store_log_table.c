@@ -12,6 +12,7 @@
  * a page on disk, and pages written are the cost of a put.
  */
 #include "proto/array.h"
+#include "proto/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdlib.h>
@@ -40,6 +41,9 @@ void table_free(struct table *t)
         return;
     for (uint32_t i = 0; i < TABLE_RANGES; i++)
         memtable_free(t->ranges[i]);
+    for (size_t i = 0; i < t->n_wipes; i++)
+        free(t->wipes[i].bounds);
+    free(t->spare_bounds);
     free(t->wipes);
     free(t);
 }
@@ -64,6 +68,11 @@ size_t table_count(const struct table *t)
     for (uint32_t i = 0; i < TABLE_RANGES; i++)
         n += t->ranges[i] ? memtable_count(t->ranges[i]) : 0;
     return n;
+}
+
+size_t table_range_bytes(const struct table *t, uint64_t token)
+{
+    return memtable_bytes(t->ranges[range_of(token)]);
 }
 
 void table_need_add(struct table_need *need, uint64_t token, size_t bytes)
@@ -151,6 +160,12 @@ void table_next(struct table_iter *it)
     skip_to_entry(it);
 }
 
+void table_skip(struct table_iter *it, uint32_t n)
+{
+    memtable_skip(&it->it, n);
+    skip_to_entry(it);
+}
+
 /* If the current range has ended, moves to the last entry of an earlier range. */
 static void skip_back_to_entry(struct table_iter *it)
 {
@@ -217,49 +232,22 @@ bool table_is_empty(const struct table *t)
 
 /* ---- wipes --------------------------------------------------------------------------------- */
 
-uint64_t table_wiped(const struct table *t, uint64_t token, bool *ret_done)
+static bool wipe_reaches(const struct store_range *range, struct slice store_key, uint64_t token)
 {
-    const struct table_wipe *w;
-
-    *ret_done = true;
-    for (uint32_t i = t->wipes_of[zone_of(token)].newest; i; i = w->older) {
-        w = &t->wipes[i - 1];
-        if (token < w->range.first || token > w->range.last)
-            continue;
-        *ret_done = w->done;
-        return w->lsn;
-    }
-    return 0;
+    if (store_range_is_interval(range))
+        return slice_compare(range->low, store_key) <= 0 &&
+               slice_compare(store_key, range->high) < 0;
+    return token >= range->first && token <= range->last && !store_key_is_own(store_key);
 }
 
-uint64_t table_wiped_until(const struct table *t, uint64_t token)
+const struct table_wipe *table_wiped(const struct table *t, struct slice store_key)
 {
-    const struct table_wipe *w;
-    uint64_t last = token;
+    uint64_t token = store_cursor_token(store_key);
 
-    if (table_is_behind(t, token))
-        return last;
-    for (uint32_t i = t->wipes_of[zone_of(token)].newest; i; i = w->older) {
-        w = &t->wipes[i - 1];
-        if (!w->done && token >= w->range.first && w->range.last > last)
-            last = w->range.last;
-    }
-    return last;
-}
-
-uint64_t table_wiped_from(const struct table *t, uint64_t token)
-{
-    const struct table_wipe *w;
-    uint64_t first = token;
-
-    if (table_is_behind(t, token))
-        return first;
-    for (uint32_t i = t->wipes_of[zone_of(token)].newest; i; i = w->older) {
-        w = &t->wipes[i - 1];
-        if (!w->done && token <= w->range.last && w->range.first < first)
-            first = w->range.first;
-    }
-    return first;
+    for (uint32_t i = t->wipes_of[zone_of(token)].newest; i; i = t->wipes[i - 1].older)
+        if (wipe_reaches(&t->wipes[i - 1].range, store_key, token))
+            return &t->wipes[i - 1];
+    return NULL;
 }
 
 const struct table_wipe *table_next_wipe(const struct table *t, uint32_t zone, uint32_t place)
@@ -271,6 +259,12 @@ const struct table_wipe *table_next_wipe(const struct table *t, uint32_t zone, u
     return i ? &t->wipes[i - 1] : NULL;
 }
 
+static bool concerns(const struct store_range *wiped, const struct store_range *range)
+{
+    return store_range_is_interval(range) ? store_intervals_overlap(wiped, range)
+                                          : !store_range_is_interval(wiped);
+}
+
 uint64_t table_last_wipe(const struct table *t, struct store_range range)
 {
     uint64_t lsn = 0;
@@ -278,30 +272,27 @@ uint64_t table_last_wipe(const struct table *t, struct store_range range)
     for (uint32_t z = zone_of(range.first); t->n_wipes && z <= zone_of(range.last); z++) {
         uint32_t i = t->wipes_of[z].newest;
 
+        while (i && !concerns(&t->wipes[i - 1].range, &range))
+            i = t->wipes[i - 1].older;
         if (i && t->wipes[i - 1].lsn > lsn)
             lsn = t->wipes[i - 1].lsn;
     }
     return lsn;
 }
 
-int table_judge(const struct table *t, uint64_t token, const struct memtable_entry *e)
+int table_judge(const struct table *t, struct slice store_key, const struct memtable_entry *e)
 {
-    uint64_t wiped;
-    bool done;
+    const struct table_wipe *w = t->n_wipes ? table_wiped(t, store_key) : NULL;
 
-    if (t->n_wipes == 0)
-        return e ? 1 : 0;
-    wiped = table_wiped(t, token, &done);
-    if (e && e->lsn > wiped)
+    if (e && (!w || e->lsn > w->lsn))
         return 1;
-    return wiped && !done ? 2 : 0;
+    return w && !w->done ? 2 : 0;
 }
 
-int table_find(const struct table *t, uint64_t token, struct slice store_key,
-               const struct memtable_entry **ret)
+int table_find(const struct table *t, struct slice store_key, const struct memtable_entry **ret)
 {
     const struct memtable_entry *e = table_get(t, store_key);
-    int found = table_judge(t, token, e);
+    int found = table_judge(t, store_key, e);
 
     *ret = found == 1 ? e : NULL;
     return found;
@@ -315,7 +306,29 @@ int table_reserve_wipe(struct table *t, struct store_range range)
     if (!grown)
         return -ERR_NO_MEMORY;
     t->wipes = grown;
-    return 0;
+    if (!store_range_is_interval(&range) || t->spare_bounds)
+        return 0;
+    t->spare_bounds = malloc(2 * sizeof(*t->spare_bounds));
+    return t->spare_bounds ? 0 : -ERR_NO_MEMORY;
+}
+
+static bool covers(const struct store_range *a, const struct store_range *b)
+{
+    if (store_range_is_interval(a) != store_range_is_interval(b))
+        return false;
+    return a->first <= b->first && a->last >= b->last && slice_compare(a->low, b->low) <= 0 &&
+           slice_compare(a->high, b->high) >= 0;
+}
+
+/* Makes the wipe that of an interval, in the reserved bounds. */
+static void keep_bounds(struct table *t, struct table_wipe *w, struct store_range range)
+{
+    w->bounds = t->spare_bounds;
+    t->spare_bounds = NULL;
+    store_bound_set(&w->bounds[0], range.low);
+    store_bound_set(&w->bounds[1], range.high);
+    w->range.low = store_bound_slice(&w->bounds[0]);
+    w->range.high = store_bound_slice(&w->bounds[1]);
 }
 
 static void forget_wipe(struct table *t, uint32_t zone, const struct table_wipe *w)
@@ -333,7 +346,7 @@ static void add_wipe(struct table *t, struct table_wipe new)
 
     for (uint32_t i = t->wipes_of[zone].newest; i; i = w->older) {
         w = &t->wipes[i - 1];
-        if (new.range.first <= w->range.first &&new.range.last >= w->range.last)
+        if (covers(&new.range, &w->range))
             forget_wipe(t, zone, w);
     }
     new.older = t->wipes_of[zone].newest;
@@ -349,11 +362,13 @@ int table_wipe(struct table *t, struct store_range range, uint64_t lsn, uint64_t
     if (r < 0)
         return r;
     for (uint32_t z = zone_of(range.first); z <= zone_of(range.last); z++) {
-        struct store_range part = zone_range(z);
+        struct table_wipe w = {.range = zone_range(z), .lsn = lsn, .number = number, .done = done};
 
-        part.first = part.first > range.first ? part.first : range.first;
-        part.last = part.last < range.last ? part.last : range.last;
-        add_wipe(t, (struct table_wipe){.range = part, .lsn = lsn, .number = number, .done = done});
+        w.range.first = max_u64(w.range.first, range.first);
+        w.range.last = min_u64(w.range.last, range.last);
+        if (store_range_is_interval(&range))
+            keep_bounds(t, &w, range);
+        add_wipe(t, w);
     }
     if (lsn > t->lsn_last)
         t->lsn_last = lsn;

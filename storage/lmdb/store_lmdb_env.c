@@ -108,8 +108,10 @@ bool lmdb_env_is_stray(const struct lmdb_env *e, struct slice store_key)
 
     if (!atomic_load_explicit(&e->knows_tokens, memory_order_acquire))
         return false;
-    return store_key_decode(store_key, &token, &key) < 0 ||
-           token_of(&e->space, key.bucket, key.partition) != token;
+    if (store_key_decode(store_key, &token, &key) < 0)
+        return true;
+    token ^= token_of(&e->space, key.bucket, key.partition);
+    return (bucket_is_own(key.bucket) ? order_hash(token) : token) != 0;
 }
 
 /* ---- sentences ----------------------------------------------------------------------------- */

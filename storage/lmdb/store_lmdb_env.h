@@ -8,17 +8,19 @@
  *   store_lmdb_others.c snapshots of other processes: on the apply thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
+ *   store_lmdb_cells.c  finds, writes and deletes cells
  *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
  *   store_lmdb_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact) and "zones" (number -> summary,
- * zone.h). Sifts and the functions under "writing" return LMDB's codes; the others return errors of
- * proto/err.h.
+ * zone.h; bound -> cell, cell.h). Sifts and the functions under "writing" return LMDB's codes; the
+ * others return errors of proto/err.h.
  */
 #ifndef QUOIT_STORAGE_STORE_LMDB_ENV_H
 #define QUOIT_STORAGE_STORE_LMDB_ENV_H
 
+#include "storage/cell.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/fate.h"
 #include "storage/lmdb/store_lmdb.h"
@@ -123,12 +125,25 @@ int lmdb_env_fact(struct lmdb_env *e, uint32_t queue, struct slice name, struct 
 /* Reads a zone's encoded summary. 0, or 1 if the zone has none yet. */
 int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct slice *ret);
 
+/* The own keys of a band fall into pieces: its cells, and what lies between them. */
+struct lmdb_piece {
+    enum {
+        LMDB_PIECE_CELL,
+        LMDB_PIECE_GAP,    /* has no records; may reach over several areas */
+        LMDB_PIECE_DAMAGED /* from one intact cell to the next, with a damaged one between them */
+    } kind;
+    struct store_bound low, high;
+    struct cell cell; /* empty unless it is one */
+};
+
+/* The piece that holds a key or bound, which lies in store_band_range. */
+int lmdb_env_piece(struct lmdb_env *e, uint32_t queue, struct slice key, struct lmdb_piece *ret);
+
 /* A walk over a span of keys. */
 struct lmdb_walk {
     const struct lmdb_env *env;
     struct MDB_cursor *cursor;
     struct scan_span span;
-    uint8_t start[8];       /* of the span, after lmdb_walk_skip */
     struct slice previous;  /* the last key that was in order */
     bool begun;             /* `previous` lies in the span */
     bool broken;            /* LMDB has met a damaged page, and refuses the snapshot from now on */
@@ -136,8 +151,8 @@ struct lmdb_walk {
     uint64_t token;
     struct key key;
     struct state state;
-    bool met_stray; /* the walk has skipped a stray */
-    uint64_t stray; /* a token of the zone whose sift will report the last stray */
+    bool met_stray;     /* the walk has skipped a stray */
+    struct slice stray; /* a key of the zone or piece whose sift will report the last stray */
 };
 
 /* Opens the walk at the span's first record in its direction (call lmdb_walk_end whatever the
@@ -146,8 +161,8 @@ struct lmdb_walk {
 int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, const struct scan_span *span,
                     struct lmdb_walk *w);
 int lmdb_walk_next(struct lmdb_walk *w);
-/* Moves past all records of `token`, which is the current record's or one that comes later. */
-int lmdb_walk_skip(struct lmdb_walk *w, uint64_t token);
+/* Moves past the keys of a span that holds the current one. Its bytes must stay valid. */
+int lmdb_walk_skip(struct lmdb_walk *w, const struct scan_span *passed);
 /* r: the last result of lmdb_walk_first or lmdb_walk_next. */
 void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r);
 
@@ -172,8 +187,9 @@ struct lmdb_record {
 struct lmdb_sift {
     const struct lmdb_env *env;
     struct MDB_cursor *cursor;
-    struct store_range range;
-    uint8_t last[8];                   /* the range's last token, as a key prefix */
+    struct store_bound beyond;         /* the range ends before this */
+    bool is_first;                     /* the range is the first of all */
+    bool has_from;                     /* a key that equals `from` lies in the range */
     uint8_t from[STORE_KEY_BYTES_MAX]; /* the sift begins after this key */
     uint8_t top[STORE_KEY_BYTES_MAX];  /* the highest intact key seen */
     uint8_t next[STORE_KEY_BYTES_MAX]; /* the intact key after the current run of damaged entries */
@@ -196,7 +212,8 @@ int lmdb_sift_begin(struct lmdb_env *e, uint32_t queue, struct store_range range
 int lmdb_sift_next(struct lmdb_sift *w, struct lmdb_record *ret);
 void lmdb_sift_end(struct lmdb_sift *w);
 /* Runs a scrub slice in the queue's snapshot, from the fold's position until the fold is full (0)
- * or the zone ends (1). Negative: pages are unreadable, or a record has a newer format. */
+ * or the zone's hashed or own records end (1). Negative: pages are unreadable, or a record has a
+ * newer format. */
 int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f);
 
 /* ---- writing: store_lmdb_txn.c; one thread. All return an LMDB code ---- */
@@ -232,10 +249,12 @@ int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice aft
 /* Begins a sift over the range in the transaction; it needs no lmdb_sift_end. Do not use the
  * transaction for anything else during the sift. */
 void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
+/* A sift with a cursor of its own. Call lmdb_sift_end whatever the result. */
+int lmdb_txn_sift_aside(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
 /* Position of a purge in a range, kept from one transaction to the next. */
 struct lmdb_purge {
     struct store_range range;  /* to be read */
-    struct store_range purged; /* the part of it in which records are purged */
+    struct store_range purged; /* of a token range: the part in which records are purged */
     const struct store_purge *what;
     struct fate_ends ends;              /* of the records that were read and stay */
     uint8_t after[STORE_KEY_BYTES_MAX]; /* the last key examined */
@@ -269,6 +288,12 @@ int lmdb_txn_remove(struct lmdb_txn *t, bool *ret_removed);
 int lmdb_txn_zone_put(struct lmdb_txn *t, uint32_t number, struct slice bytes);
 /* ret->data NULL when there is none. */
 int lmdb_txn_zone_get(struct lmdb_txn *t, uint32_t number, struct slice *ret);
+/* As lmdb_env_piece; and the piece that holds the keys just below a cell's key. */
+int lmdb_txn_piece(struct lmdb_txn *t, struct slice key, struct lmdb_piece *ret);
+int lmdb_txn_piece_below(struct lmdb_txn *t, struct slice key, struct lmdb_piece *ret);
+int lmdb_txn_cell_put(struct lmdb_txn *t, struct slice low, const struct cell *cell);
+/* Deletes the cells of some pieces in a row, and tells how many tombstones they counted. */
+int lmdb_txn_cells_delete(struct lmdb_txn *t, struct store_range range, uint64_t *ret_n_tombstones);
 /* Punches holes for about `bytes` of unused pages, which frees them on the file system. Call
  * between transactions. Returns the bytes freed; 0 also if the file system has no holes, or the
  * layout of LMDB's pages is not known. */

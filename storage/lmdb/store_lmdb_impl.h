@@ -10,6 +10,9 @@
 /* Snapshots that one queue may hold between two read_end. */
 #define SNAPSHOTS_MAX 8u
 
+/* The key of a summary. */
+#define LMDB_ZONE_KEY_BYTES 4u
+
 struct reader {
     MDB_txn *txn[SNAPSHOTS_MAX];
     unsigned n_txn, n_open;  /* transactions made; those open, of which the last is current */

@@ -12,29 +12,19 @@
 
 #define PAGE_BYTES 4096
 
-static int go_on(struct lmdb_txn *t, struct lmdb_purge *p, MDB_val *k, MDB_val *v)
+static int go_on(struct lmdb_txn *t, struct lmdb_purge *p, struct slice low, MDB_val *k, MDB_val *v)
 {
     struct slice after = slice_of(p->after, p->after_len);
-    uint8_t first[8];
     int rc;
 
     if (!p->seeks)
         return mdb_cursor_get(t->kv, k, v, MDB_NEXT);
     p->seeks = false;
-    bytes_put_token(first, p->range.first);
-    *k = lmdb_val(after.len ? after : slice_of(first, sizeof(first))); /* shorter than any key */
+    *k = lmdb_val(after.len ? after : low);
     rc = mdb_cursor_get(t->kv, k, v, MDB_SET_RANGE);
     if (rc == 0 && slice_equal(lmdb_slice(*k), after))
         rc = mdb_cursor_get(t->kv, k, v, MDB_NEXT);
     return rc;
-}
-
-static bool is_beyond(const struct lmdb_purge *p, struct slice store_key)
-{
-    uint8_t last[8];
-
-    bytes_put_token(last, p->range.last);
-    return store_key.len >= sizeof(last) && memcmp(store_key.data, last, sizeof(last)) > 0;
 }
 
 static void note_place(struct lmdb_purge *p, struct slice store_key)
@@ -61,7 +51,8 @@ static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_
 
     if (!record_peek(record, &claimed))
         return false;
-    if (at->token >= p->purged.first && at->token <= p->purged.last &&
+    if ((store_range_is_interval(&p->range) ||
+         (at->token >= p->purged.first && at->token <= p->purged.last)) &&
         fate_of(p->what, at->key.bucket, &claimed) != FATE_STAYS)
         return true;
     if (claimed.expires_ms && !claimed.hollow)
@@ -72,15 +63,18 @@ static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_
 int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, size_t n_max,
                         struct lmdb_record *ret)
 {
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&p->range, &bytes);
     MDB_val k, v;
 
     *ret = (struct lmdb_record){0};
     while (!p->ended && *n < n_max) {
-        int rc = go_on(t, p, &k, &v);
+        int rc = go_on(t, p, span.low, &k, &v);
 
         if (rc != 0 && rc != MDB_NOTFOUND)
             return rc;
-        p->ended = rc == MDB_NOTFOUND || is_beyond(p, lmdb_slice(k));
+        p->ended = rc == MDB_NOTFOUND ||
+                   (k.mv_size >= sizeof(p->range.last) && scan_span_is_above(&span, lmdb_slice(k)));
         if (p->ended)
             break;
         ++*n;

@@ -39,15 +39,17 @@
 
 static void sift_init(struct lmdb_sift *w, struct store_range range, struct slice after)
 {
-    *w = (struct lmdb_sift){.range = range, .first_entry = true};
-    w->from_len = 8;
-    bytes_put_token(w->from, range.first); /* shorter than any key */
-    bytes_put_token(w->last, range.last);
-    if (after.len > 0 && after.len <= sizeof(w->from) &&
-        slice_compare(after, slice_of(w->from, w->from_len)) > 0) {
-        w->from_len = after.len;
-        memcpy(w->from, after.data, after.len);
-    }
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&range, &bytes);
+    bool goes_on = after.len <= sizeof(w->from) && slice_compare(after, span.low) > 0;
+    struct slice from = goes_on ? after : span.low;
+
+    *w = (struct lmdb_sift){.is_first = range.first == 0,
+                            .has_from = !goes_on && store_range_is_interval(&range),
+                            .from_len = from.len,
+                            .first_entry = true};
+    memcpy(w->from, from.data, from.len);
+    store_bound_set(&w->beyond, span.high);
 }
 
 int lmdb_sift_begin(struct lmdb_env *e, uint32_t queue, struct store_range range,
@@ -72,6 +74,13 @@ void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sif
     w->cursor = t->kv;
 }
 
+int lmdb_txn_sift_aside(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w)
+{
+    sift_init(w, range, (struct slice){0});
+    w->env = t->e;
+    return mdb_cursor_open(t->txn, t->e->kv, &w->cursor);
+}
+
 /* ---- entries ------------------------------------------------------------------------------- */
 
 static void decode(MDB_val k, MDB_val v, struct lmdb_record *ret)
@@ -90,14 +99,12 @@ static bool is_whole(const struct lmdb_record *rec)
 
 static bool is_below(const struct lmdb_sift *w, struct slice store_key)
 {
-    return slice_compare(store_key, slice_of(w->from, w->from_len)) <= 0;
+    return slice_compare(store_key, slice_of(w->from, w->from_len)) < (w->has_from ? 0 : 1);
 }
 
 static bool is_beyond(const struct lmdb_sift *w, struct slice store_key)
 {
-    size_t len = store_key.len < sizeof(w->last) ? store_key.len : sizeof(w->last);
-
-    return slice_compare(slice_of(store_key.data, len), slice_of(w->last, sizeof(w->last))) > 0;
+    return slice_compare(store_key, store_bound_slice(&w->beyond)) >= 0;
 }
 
 static struct slice top_of(const struct lmdb_sift *w)
@@ -183,7 +190,7 @@ static bool is_between(const struct lmdb_sift *w, struct slice store_key)
 static bool is_told_of_strays(const struct lmdb_sift *w)
 {
     if (w->top_len == 0)
-        return w->range.first == 0;
+        return w->is_first || (w->strays && store_key_is_own(slice_of(w->from, w->from_len)));
     return w->strays || slice_compare(top_of(w), slice_of(w->from, w->from_len)) >= 0;
 }
 
@@ -370,11 +377,15 @@ int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f)
 {
     uint8_t after[STORE_CURSOR_BYTES_MAX]; /* the fold moves on */
     size_t len = f->at.after_len;
+    struct store_range range = zone_range(f->at.zone);
+    struct store_band_bytes bytes;
     struct lmdb_sift w;
     int r;
 
     memcpy(after, f->at.after, len);
-    r = lmdb_err(lmdb_sift_begin(e, queue, zone_range(f->at.zone), slice_of(after, len), &w));
+    if (scrub_place_is_own(&f->at))
+        range = store_band_range(order_band(range.last), &bytes);
+    r = lmdb_err(lmdb_sift_begin(e, queue, range, slice_of(after, len), &w));
     if (r == 0)
         r = fold_records(f, &w);
     lmdb_sift_end(&w);

@@ -24,7 +24,6 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#define ZONE_KEY_BYTES 4u
 #define PAGE_BYTES 4096
 #define BLOCK_BYTES 512u /* of st_blocks, on any file system */
 
@@ -212,22 +211,21 @@ int lmdb_env_number_put(struct lmdb_env *e, const char *name, uint64_t number)
 int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice after,
                   struct lmdb_record *ret)
 {
-    uint8_t first[8], last[8];
+    struct scan_span_tokens bytes;
+    struct scan_span span = scan_span_of(&range, &bytes);
     struct slice from = after;
     MDB_val k, v;
     int rc;
 
     *ret = (struct lmdb_record){0};
-    bytes_put_token(first, range.first);
-    bytes_put_token(last, range.last);
-    if (slice_compare(from, slice_of(first, sizeof(first))) < 0)
-        from = slice_of(first, sizeof(first)); /* shorter than any key */
+    if (slice_compare(from, span.low) < 0)
+        from = span.low;
     k = lmdb_val(from);
     rc = mdb_cursor_get(t->kv, &k, &v, MDB_SET_RANGE);
     if (rc == 0 && slice_equal(lmdb_slice(k), after))
         rc = mdb_cursor_get(t->kv, &k, &v, MDB_NEXT);
     if (rc == MDB_NOTFOUND ||
-        (rc == 0 && k.mv_size >= sizeof(last) && memcmp(k.mv_data, last, sizeof(last)) > 0))
+        (rc == 0 && k.mv_size >= sizeof(range.last) && scan_span_is_above(&span, lmdb_slice(k))))
         return 0;
     if (rc != 0)
         return rc;
@@ -276,15 +274,15 @@ int lmdb_txn_fence_end(struct lmdb_txn *t, struct lmdb_fence *fence)
     return rc == MDB_NOTFOUND ? LMDB_FENCE_LOST : rc;
 }
 
-static MDB_val zone_key(uint32_t number, uint8_t out[ZONE_KEY_BYTES])
+static MDB_val zone_key(uint32_t number, uint8_t out[LMDB_ZONE_KEY_BYTES])
 {
-    bytes_put_be(out, number, ZONE_KEY_BYTES);
-    return (MDB_val){.mv_size = ZONE_KEY_BYTES, .mv_data = out};
+    bytes_put_be(out, number, LMDB_ZONE_KEY_BYTES);
+    return (MDB_val){.mv_size = LMDB_ZONE_KEY_BYTES, .mv_data = out};
 }
 
 int lmdb_txn_zone_put(struct lmdb_txn *t, uint32_t number, struct slice bytes)
 {
-    uint8_t key[ZONE_KEY_BYTES];
+    uint8_t key[LMDB_ZONE_KEY_BYTES];
     MDB_val k = zone_key(number, key), v = lmdb_val(bytes);
 
     return mdb_put(t->txn, t->e->zones, &k, &v, 0);
@@ -292,7 +290,7 @@ int lmdb_txn_zone_put(struct lmdb_txn *t, uint32_t number, struct slice bytes)
 
 int lmdb_txn_zone_get(struct lmdb_txn *t, uint32_t number, struct slice *ret)
 {
-    uint8_t key[ZONE_KEY_BYTES];
+    uint8_t key[LMDB_ZONE_KEY_BYTES];
     MDB_val k = zone_key(number, key), v;
     int rc = mdb_get(t->txn, t->e->zones, &k, &v);
 

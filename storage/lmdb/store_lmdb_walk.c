@@ -91,11 +91,12 @@ static bool is_stray(struct lmdb_walk *w, struct slice key)
 }
 
 /* For an entry that is no stray: true if it is damaged, and its true key may lie on the other side
- * of the bound. A token that matches its key is true, which saves reading the record. */
+ * of the bound. A token that matches its key is true, which saves reading the record. Nothing
+ * vouches for the band and area of an own key. */
 static bool may_be_across(struct lmdb_walk *w, struct slice key, struct slice bound)
 {
     bool vouched = atomic_load_explicit(&w->env->knows_tokens, memory_order_relaxed) &&
-                   store_cursor_token(key) != store_cursor_token(bound);
+                   store_cursor_token(key) != store_cursor_token(bound) && !store_key_is_own(key);
 
     return !vouched && is_damaged(w, key);
 }
@@ -180,7 +181,7 @@ static void note_stray(struct lmdb_walk *w, struct slice stray, struct slice nex
         slice_compare(below, stray) < 0 && (above.len == 0 || slice_compare(stray, above) < 0);
 
     w->met_stray = true;
-    w->stray = store_cursor_token(in_order ? stray : below);
+    w->stray = in_order ? stray : below;
 }
 
 /* Goes on from the cursor's entry to the first one that is not to be passed. rc and key: what the
@@ -213,7 +214,7 @@ static int back_up(struct lmdb_walk *w, struct slice *key)
     int rc;
 
     *key = scan_span_start(&w->span);
-    rc = key->len ? move(w, MDB_SET_RANGE, key) : MDB_NOTFOUND;
+    rc = move(w, MDB_SET_RANGE, key);
     if (rc == MDB_NOTFOUND)
         rc = move(w, MDB_LAST, key);
     for (unsigned n = 0; rc == 0; n++) {
@@ -263,9 +264,9 @@ int lmdb_walk_next(struct lmdb_walk *w)
     return r;
 }
 
-int lmdb_walk_skip(struct lmdb_walk *w, uint64_t token)
+int lmdb_walk_skip(struct lmdb_walk *w, const struct scan_span *passed)
 {
-    return scan_span_skip(&w->span, token, w->start) ? walk_start(w) : WALK_END;
+    return scan_span_skip(&w->span, passed) ? walk_start(w) : WALK_END;
 }
 
 void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r)

@@ -14,10 +14,12 @@
 
 #include "proto/bytes.h"
 #include "proto/err.h"
+#include "storage/store_check.h"
 
 #define STATE_LENGTH_BYTES 2u
 #define FACT_LENGTH_BYTES 1u
 #define WIPE_BYTES 24u
+#define WIPE_LENGTH_BYTES 2u
 
 /* Head and value; an empty value is no piece. */
 static void set_pieces(struct log_pieces *p, size_t head_len, struct slice value)
@@ -58,6 +60,11 @@ void log_record_wipe(struct store_range range, uint64_t number, struct log_piece
     bytes_put_le(ret->head + 8, range.first, 8);
     bytes_put_le(ret->head + 16, range.last, 8);
     set_pieces(ret, WIPE_BYTES, (struct slice){0});
+    if (!store_range_is_interval(&range))
+        return;
+    bytes_put_le(ret->head + WIPE_BYTES, range.low.len, WIPE_LENGTH_BYTES);
+    set_pieces(ret, WIPE_BYTES + WIPE_LENGTH_BYTES, range.low);
+    ret->piece[ret->n++] = range.high;
 }
 
 int log_record_state_decode(struct slice payload, struct slice *ret_store_key,
@@ -104,15 +111,32 @@ int log_record_fact_decode(struct slice payload, struct slice *ret_name, struct 
     return r;
 }
 
+/* Sets the bounds of an interval from what follows the tokens. False: they are not valid. */
+static bool decode_bounds(struct slice rest, struct store_range *range)
+{
+    size_t len;
+
+    if (rest.len < WIPE_LENGTH_BYTES)
+        return false;
+    len = (size_t)bytes_get_le(rest.data, WIPE_LENGTH_BYTES);
+    rest = slice_from(rest, WIPE_LENGTH_BYTES);
+    if (len == 0 || len > rest.len)
+        return false;
+    range->low = slice_of(rest.data, len);
+    range->high = slice_from(rest, len);
+    return store_check_range(range) == 0 && slice_compare(range->low, range->high) < 0;
+}
+
 int log_record_wipe_decode(struct slice payload, struct store_range *ret, uint64_t *ret_number)
 {
-    struct store_range range;
+    struct store_range range = {0};
 
-    if (payload.len != WIPE_BYTES)
+    if (payload.len < WIPE_BYTES)
         return -ERR_CORRUPT;
     range.first = bytes_get_le(payload.data + 8, 8);
     range.last = bytes_get_le(payload.data + 16, 8);
-    if (range.first > range.last)
+    if (range.first > range.last ||
+        (payload.len > WIPE_BYTES && !decode_bounds(slice_from(payload, WIPE_BYTES), &range)))
         return -ERR_CORRUPT;
     *ret = range;
     *ret_number = bytes_get_le(payload.data, 8);

@@ -3,6 +3,7 @@
  *   STATE   u16 length of the store key | store key | record (header, value: record.h)
  *   FACT    u8 length of the name | name | fact (header of 8 bytes, value: record.h)
  *   WIPE    u64 number | u64 first token | u64 last token
+ *           of an interval also: | u16 length of the low bound | low bound | high bound
  *
  * Numbers are little-endian. A type that is not known is of a newer format: replay refuses. Room is
  * left for all small durable facts to come: seals, fences, floors, promises.
@@ -22,7 +23,7 @@ enum log_type {
     LOG_WIPE = 3
 };
 
-/* The pieces of a record, for log_list_add. They point into `head` and into the caller's value. */
+/* The pieces of a record, for log_list_add. They point into `head` and into the caller's bytes. */
 struct log_pieces {
     struct slice piece[3];
     size_t n;

@@ -466,8 +466,10 @@ static int thin_out(struct store_mem *m, struct store_range range, const struct 
 {
     struct span span = entries_span(m->entries, m->n_entries, range);
     size_t to = span.first;
-    int r = reserve(m, span.end - span.first, 0);
+    int r = store_check_range(&range);
 
+    if (r == 0)
+        r = reserve(m, span.end - span.first, 0);
     if (r < 0)
         return r;
     m->last_gone_lsn = ++m->last_lsn;

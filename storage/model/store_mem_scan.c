@@ -3,6 +3,7 @@
 #include "storage/model/store_mem_scan.h"
 
 #include "proto/bytes.h"
+#include "storage/store_check.h"
 
 size_t entries_below(struct entry *const *entries, size_t n, struct slice key)
 {
@@ -68,7 +69,7 @@ int entries_scan(struct entry *const *entries, size_t n, const struct store_scan
     struct span span;
 
     if (what->cursor.len > STORE_CURSOR_BYTES_MAX || what->low.len > STORE_CURSOR_BYTES_MAX ||
-        what->high.len > STORE_CURSOR_BYTES_MAX)
+        what->high.len > STORE_CURSOR_BYTES_MAX || store_check_range(&what->range) < 0)
         return -ERR_BAD_REQUEST;
     span = span_of(entries, n, what);
     page->n = page->bytes = page->cursor_len = 0;

@@ -1,0 +1,466 @@
+/* store_log_interval: counts, sums and cuts of an interval of own records (owner's thread).
+ *
+ * A sum goes through the interval piece by piece. A cell that lies wholly in it is taken as it is,
+ * and corrected by one lookup for each entry that the tables hold over it. All else is walked
+ * record by record: the cells at both ends, gaps, damaged cells, those under a wipe or under many
+ * entries, and those of which a filter may leave something out.
+ */
+#include "storage/engine/store_log_impl.h"
+
+#include "proto/number.h"
+#include "storage/merge.h"
+#include "storage/range_fold.h"
+#include "storage/store_check.h"
+#include "storage/tally.h"
+
+/* Work, in the units of STORE_SUM_BUDGET: of a piece, of an entry that is looked up on disk, and
+ * the bytes of a value that count as one more record. */
+#define WORK_PIECE 1u
+#define WORK_LOOKUP 2u
+#define WORK_VALUE_BYTES 2048u
+/* Work after which a stretch (known_sums.h) ends: with the next piece, and at the latest. */
+#define STRETCH_WORK 256u
+#define STRETCH_WORK_MAX 1024u
+/* Work after which counts are estimated: what the sums of a large shared partition may take. */
+#define INFO_WORK_MAX 32768u
+
+struct summing {
+    struct store_log *s;
+    uint32_t queue;
+    const struct store_filter *filter; /* may be NULL */
+    struct store_buckets *buckets;     /* may be NULL */
+    struct cell total;                 /* info.lsn included */
+    struct store_bound at;             /* all below is summed */
+    size_t work, work_max;             /* a walk stops at work_max */
+    /* of one walk */
+    struct range_fold fold;
+    bool has_begun, has_stopped;
+    int error;
+};
+
+static struct store_range interval_of(struct slice low, struct slice high)
+{
+    uint64_t token = store_cursor_token(low);
+
+    return (struct store_range){token, token, low, high};
+}
+
+static struct slice lower(struct slice a, struct slice b)
+{
+    return slice_compare(a, b) < 0 ? a : b;
+}
+
+static bool is_before(const struct summing *m, struct slice end)
+{
+    return slice_compare(store_bound_slice(&m->at), end) < 0;
+}
+
+static void reveal(struct summing *m, uint64_t lsn)
+{
+    m->total.info.lsn = max_u64(m->total.info.lsn, lsn);
+}
+
+/* ---- the entries of both tables ------------------------------------------------------------ */
+
+/* Goes through the active table, then the frozen one. */
+struct entries {
+    const struct part *p;
+    struct store_range range;
+    struct table_iter it;
+    bool in_frozen;
+};
+
+static const struct memtable_entry *entries_settle(struct entries *e)
+{
+    while (!e->it.entry || slice_compare(memtable_key(e->it.entry), e->range.high) >= 0) {
+        if (e->in_frozen || !e->p->frozen)
+            return NULL;
+        e->in_frozen = true;
+        table_seek(e->p->frozen, e->range.low, &e->it);
+    }
+    return e->it.entry;
+}
+
+static const struct memtable_entry *entries_first(struct entries *e, const struct part *p,
+                                                  struct store_range range)
+{
+    *e = (struct entries){.p = p, .range = range};
+    table_seek(p->active, range.low, &e->it);
+    return entries_settle(e);
+}
+
+static const struct memtable_entry *entries_next(struct entries *e)
+{
+    table_next(&e->it);
+    return entries_settle(e);
+}
+
+/* ---- a piece ------------------------------------------------------------------------------- */
+
+static bool visit(void *ctx, const struct part_visit *v)
+{
+    struct summing *m = ctx;
+
+    m->error = !v->state && m->filter ? -ERR_CORRUPT : 0;
+    m->has_stopped = m->error < 0 || (m->work >= m->work_max && m->has_begun && v->state);
+    if (m->has_stopped) {
+        store_bound_set(&m->at, v->store_key);
+        return false;
+    }
+    m->has_begun = true;
+    m->work += 1 + (v->state ? v->state->value.len / WORK_VALUE_BYTES : 0);
+    reveal(m, v->lsn);
+    if (v->state && range_filter_admits(m->filter, v->state))
+        range_fold_add(&m->fold, v->token, v->key, v->state, 0);
+    return true;
+}
+
+static int walk(struct summing *m, struct store_range range)
+{
+    struct cell walked = {0};
+    int r;
+
+    range_fold_init(&m->fold, range, &walked.digest);
+    m->fold.buckets = m->buckets;
+    m->has_begun = m->has_stopped = false;
+    m->error = 0;
+    r = part_walk(m->s, m->queue, range, visit, m);
+    walked.info = m->fold.info;
+    cell_join(&m->total, &walked);
+    if (!m->has_stopped)
+        store_bound_set(&m->at, r < 0 ? (struct slice){0} : range.high);
+    return r < 0 ? r : m->error;
+}
+
+/* Corrects the cell for one key that the tables hold. */
+static int overlay_entry(struct summing *m, struct slice store_key, struct cell *cell)
+{
+    struct state old, now;
+    struct key key;
+    uint64_t token, lsn = 0;
+    int r = store_key_decode(store_key, &token, &key);
+
+    m->work += WORK_LOOKUP;
+    if (r == 0)
+        r = lmdb_env_get(&m->s->env, m->queue, store_key, &old);
+    if (r == 0)
+        r = part_find(m->s, m->queue, token, store_key, &now, &lsn);
+    if (r != 0)
+        return r;
+    m->work += (old.value.len + now.value.len) / WORK_VALUE_BYTES;
+    reveal(m, lsn);
+    cell_change(cell, &key, &old, range_filter_admits(m->filter, &now) ? &now : &(struct state){0});
+    return 0;
+}
+
+/* Corrects the cell by the tables' entries. False: walking it is cheaper, or has to tell why that
+ * fails. */
+static bool overlay(struct summing *m, struct store_range range, struct cell *cell)
+{
+    const struct part *p = &m->s->parts[m->queue];
+    struct entries all, counted;
+    const struct memtable_entry *e = entries_first(&all, p, range);
+    uint64_t n = 0;
+
+    counted = all;
+    for (const struct memtable_entry *at = e; at; at = entries_next(&counted))
+        if (++n * WORK_LOOKUP > cell->info.n_records)
+            return false;
+    for (; e; e = entries_next(&all)) {
+        bool is_done = all.in_frozen && table_get(p->active, memtable_key(e));
+
+        if (!is_done && overlay_entry(m, memtable_key(e), cell) < 0)
+            return false;
+    }
+    return true;
+}
+
+static bool is_whole(const struct summing *m, const struct lmdb_piece *piece,
+                     struct store_range range)
+{
+    const struct store_filter *filter = m->filter;
+
+    return piece->kind == LMDB_PIECE_CELL &&
+           slice_equal(range.low, store_bound_slice(&piece->low)) &&
+           slice_equal(range.high, store_bound_slice(&piece->high)) &&
+           !part_is_wiped(&m->s->parts[m->queue], range) &&
+           (!filter || (piece->cell.info.max_version.hlc <= filter->floor &&
+                        !cell_may_be_forgotten(&piece->cell, filter->closed)));
+}
+
+static void add_cell(struct summing *m, const struct lmdb_piece *piece)
+{
+    const struct store_info *info = &piece->cell.info;
+
+    cell_join(&m->total, &piece->cell);
+    if (m->buckets && info->n_records > 0)
+        tally_add_bucket(m->buckets,
+                         (struct store_bucket){(uint32_t)bytes_get_be(piece->low.bytes + 8, 4),
+                                               info->n_records, info->n_tombstones, info->n_bytes});
+}
+
+/* A new snapshot is needed if damage has broken the last one. */
+static int find_piece(struct store_log *s, uint32_t queue, struct slice key, struct lmdb_piece *ret)
+{
+    int r = part_look(s, queue);
+
+    return r < 0 ? r : lmdb_env_piece(&s->env, queue, key, ret);
+}
+
+/* Moves m->at up: over one piece at most, and not beyond `end`. */
+static int step(struct summing *m, struct slice end)
+{
+    struct store_bound low = m->at;
+    struct lmdb_piece piece;
+    struct store_range range;
+    int r = find_piece(m->s, m->queue, store_bound_slice(&low), &piece);
+
+    m->work += WORK_PIECE;
+    if (r != 0) {
+        m->at.len = 0;
+        return r;
+    }
+    range = interval_of(store_bound_slice(&low), lower(store_bound_slice(&piece.high), end));
+    if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.cell))
+        return walk(m, range);
+    add_cell(m, &piece);
+    store_bound_set(&m->at, range.high);
+    return 0;
+}
+
+/* ---- sums ---------------------------------------------------------------------------------- */
+
+static int summing_begin(struct summing *m, struct store *store, uint32_t queue,
+                         struct store_range range)
+{
+    int r = store_check_range(&range);
+
+    *m = (struct summing){.s = log_of(store), .queue = queue};
+    if (r < 0 || !store_range_is_interval(&range))
+        return -ERR_BAD_REQUEST;
+    part_begin(m->s, queue);
+    store_bound_set(&m->at, range.low);
+    reveal(m, part_wipe_to_wait_for(m->s, &m->s->parts[queue], range));
+    return 0;
+}
+
+/* Sums one stretch below `end`. keeps: it overlaps no known one, and is to become one. */
+static int sum_stretch(struct summing *m, struct slice end, size_t work_max, bool keeps)
+{
+    struct store_bound low = m->at;
+    struct known_sum sum = {.low = store_bound_slice(&low),
+                            .digest = m->total.digest,
+                            .n_records = m->total.info.n_records};
+    size_t begin = m->work;
+    int r;
+
+    m->work_max = (size_t)min_u64(work_max, begin + STRETCH_WORK_MAX);
+    do
+        r = step(m, end);
+    while (r == 0 && is_before(m, end) && m->work < work_max && m->work < begin + STRETCH_WORK);
+    sum.high = store_bound_slice(&m->at);
+    sum.digest ^= m->total.digest;
+    sum.n_records = m->total.info.n_records - sum.n_records;
+    sum.work = m->work - begin;
+    if (r == 0 && keeps && sum.work >= m->s->cell_records / 8)
+        known_sums_add(&m->s->parts[m->queue].known, &sum);
+    return r;
+}
+
+/* Moves m->at up by a stretch, known or not. */
+static int sum_on(struct summing *m, struct slice end, size_t work_max, bool uses_known)
+{
+    struct part *p = &m->s->parts[m->queue];
+    struct slice at = store_bound_slice(&m->at);
+    struct known_sum *known = uses_known ? known_sums_from(&p->known, at) : NULL;
+    int order = known ? slice_compare(known->low, at) : 0;
+
+    if (!known)
+        return sum_stretch(m, end, work_max, uses_known);
+    if (order > 0)
+        return sum_stretch(m, lower(known->low, end), work_max, true);
+    if (order < 0 || slice_compare(known->high, end) > 0)
+        return sum_stretch(m, lower(known->high, end), work_max, false);
+    known->n_puts = 0;
+    m->work += WORK_PIECE;
+    m->total.digest ^= known->digest;
+    m->total.info.n_records += known->n_records;
+    reveal(m, atomic_load_explicit(&p->active_last, memory_order_relaxed));
+    store_bound_set(&m->at, known->high);
+    return 0;
+}
+
+/* True if only the owner's puts change the interval. Forgets the sums from before a rebuild. */
+static bool is_quiet(struct store_log *s, uint32_t queue, struct store_range range)
+{
+    struct part *p = &s->parts[queue];
+    uint64_t n_remade = atomic_load(&s->n_cells_remade);
+
+    if (n_remade != p->n_cells_remade) {
+        known_sums_clear(&p->known);
+        if (!part_renew_snapshot(s, queue))
+            return false;
+        p->n_cells_remade = n_remade;
+    }
+    return !part_is_loading(p, range) && !part_is_purging(p, range);
+}
+
+int store_log_sum(struct store *store, uint32_t queue, struct store_range range,
+                  const struct store_filter *filter, size_t *budget, struct store_sum *ret)
+{
+    uint64_t faults = part_faults_begin();
+    struct summing m;
+    int r = summing_begin(&m, store, queue, range);
+    bool uses_known, goes_on;
+
+    if (r < 0)
+        return r;
+    m.filter = filter;
+    uses_known = !filter && is_quiet(m.s, queue, range);
+    for (goes_on = is_before(&m, range.high); goes_on && r == 0 && (!m.work || m.work < *budget);
+         goes_on = is_before(&m, range.high))
+        r = sum_on(&m, range.high, *budget, uses_known);
+    part_faults_end(&m.s->parts[queue], faults);
+    *budget = (size_t)minus_u64(*budget, m.work);
+    ret->digest = m.total.digest;
+    ret->n_records = m.total.info.n_records;
+    ret->lsn = store_log_lsn_to_wait_for(m.s, m.total.info.lsn);
+    store_bound_set(&ret->rest, goes_on ? store_bound_slice(&m.at) : (struct slice){0});
+    return r;
+}
+
+int interval_digest(struct store *store, uint32_t queue, struct store_range range, uint64_t *ret,
+                    uint64_t *ret_lsn)
+{
+    size_t budget = SIZE_MAX;
+    struct store_sum sum;
+    int r = store_log_sum(store, queue, range, NULL, &budget, &sum);
+
+    if (r != 0)
+        return r;
+    *ret = sum.digest;
+    *ret_lsn = sum.lsn;
+    return 0;
+}
+
+/* ---- counts -------------------------------------------------------------------------------- */
+
+/* Adds the rest without reading a record: cells count wholly, and every entry as a new record. */
+static int estimate(struct summing *m, struct slice end)
+{
+    struct store_bound low = m->at;
+    struct store_range range = interval_of(store_bound_slice(&low), end);
+    struct lmdb_piece piece;
+    struct entries all;
+
+    range_fold_init(&m->fold, range, NULL);
+    m->fold.buckets = m->buckets;
+    for (const struct memtable_entry *e = entries_first(&all, &m->s->parts[m->queue], range); e;
+         e = entries_next(&all)) {
+        struct state state = memtable_state(e);
+        struct key key;
+        uint64_t token;
+
+        reveal(m, e->lsn);
+        if (store_key_decode(memtable_key(e), &token, &key) == 0)
+            range_fold_add(&m->fold, token, &key, &state, 0);
+    }
+    tally_join(&m->total.info, &m->fold.info);
+    while (is_before(m, end)) {
+        int r = find_piece(m->s, m->queue, store_bound_slice(&m->at), &piece);
+
+        if (r != 0)
+            return r;
+        add_cell(m, &piece);
+        m->at = piece.high;
+    }
+    return 0;
+}
+
+int interval_info(struct store *store, uint32_t queue, struct store_range range,
+                  struct store_info *ret, struct store_buckets *buckets)
+{
+    uint64_t faults = part_faults_begin();
+    struct summing m;
+    struct version highest;
+    int r = summing_begin(&m, store, queue, range);
+
+    if (r < 0)
+        return r;
+    m.buckets = buckets;
+    m.work_max = INFO_WORK_MAX;
+    while (r == 0 && is_before(&m, range.high) && m.work < m.work_max)
+        r = step(&m, range.high);
+    if (r == 0 && is_before(&m, range.high))
+        r = estimate(&m, range.high);
+    part_faults_end(&m.s->parts[queue], faults);
+    if (r < 0)
+        return r;
+    *ret = m.total.info;
+    ret->lsn = store_log_lsn_to_wait_for(m.s, ret->lsn);
+    highest = m.s->band_max[order_band(range.first)].highest;
+    if (highest.hlc != UINT64_MAX && version_compare(highest, ret->max_version) > 0)
+        ret->max_version = highest;
+    return 0;
+}
+
+/* ---- cuts ---------------------------------------------------------------------------------- */
+
+/* Keeps every stride-th of the possible bounds, and doubles the stride when the list is full. */
+struct cutting {
+    struct store_cut *cut;
+    uint64_t n_seen, stride;
+};
+
+static void offer(struct cutting *c, struct slice bound)
+{
+    struct store_cut *cut = c->cut;
+
+    if (++c->n_seen % c->stride != 0)
+        return;
+    if (cut->n == STORE_CUT_PARTS - 1) {
+        cut->n /= 2;
+        for (uint32_t i = 0; i < cut->n; i++)
+            cut->bounds[i] = cut->bounds[2 * i + 1];
+        c->stride *= 2;
+    }
+    store_bound_set(&cut->bounds[cut->n++], bound);
+}
+
+/* A bound is possible where a cell begins, and after each half cell of entries of a table. */
+int store_log_cut(struct store *store, uint32_t queue, struct store_range range,
+                  struct store_cut *ret)
+{
+    struct cutting c = {.cut = ret, .stride = 1};
+    struct table_iter its[2] = {0};
+    struct lmdb_piece piece = {0};
+    struct summing m;
+    int r = summing_begin(&m, store, queue, range);
+    const struct part *p = &m.s->parts[queue];
+
+    ret->n = 0;
+    if (r < 0)
+        return r;
+    table_seek(p->active, range.low, &its[0]);
+    if (p->frozen)
+        table_seek(p->frozen, range.low, &its[1]);
+    for (bool is_first = true; is_before(&m, range.high); is_first = false) {
+        struct slice at = store_bound_slice(&m.at), next;
+
+        if (slice_compare(store_bound_slice(&piece.high), at) <= 0) {
+            r = find_piece(m.s, queue, at, &piece);
+            if (r != 0)
+                return r;
+        }
+        if (!is_first)
+            offer(&c, at);
+        next = store_bound_slice(&piece.high);
+        for (int i = 0; i < 2; i++) {
+            if (its[i].entry && (is_first || slice_equal(memtable_key(its[i].entry), at)))
+                table_skip(&its[i], m.s->cell_records / 2);
+            next = its[i].entry ? lower(memtable_key(its[i].entry), next) : next;
+        }
+        store_bound_set(&m.at, next);
+    }
+    return 0;
+}
