@@ -73,18 +73,26 @@ bool wire_member_has_tag(const struct wire_member *member, struct slice tag)
     return false;
 }
 
-/* The ring as a client gets it: the shared partitions and their steps. It lives in the writer. */
+/* The ring as a client gets it: the shared partitions and their steps. Jobs lose their texts: that
+ * of a pin names bounds, and any user may fetch the ring. The result lives in the writer. */
 static const struct wire_ring *shared_part(const struct wire_ring *ring, struct pb_writer *w)
 {
-    struct wire_ring *part = pb_new(w, sizeof(*part) + ring->n_steps * sizeof(*ring->steps));
+    struct wire_ring *part = pb_new(w, sizeof(*part) + ring->n_jobs * sizeof(*ring->jobs) +
+                                           ring->n_steps * sizeof(*ring->steps));
     struct wire_step *steps;
+    struct wire_job *jobs;
 
     if (!part)
         return ring; /* the packing has failed */
     *part = *ring;
     part->n_partitions = wire_ring_n_shared(ring);
     part->n_rows = part->n_bounds = part->n_steps = 0;
-    part->steps = steps = (struct wire_step *)(part + 1);
+    part->jobs = jobs = (struct wire_job *)(part + 1);
+    part->steps = steps = (struct wire_step *)(jobs + ring->n_jobs);
+    for (size_t i = 0; i < ring->n_jobs; i++) {
+        jobs[i] = ring->jobs[i];
+        jobs[i].text = (struct slice){0};
+    }
     for (size_t i = 0; i < ring->n_steps; i++)
         if (ring->steps[i].partition < part->n_partitions)
             steps[part->n_steps++] = ring->steps[i];

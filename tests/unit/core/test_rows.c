@@ -56,7 +56,7 @@ static void fill(struct fixture *f)
                    {LIST, BYTES("eu\1"), 0}},
         .steps = {{.kind = STEP_MOVE, .partition = Q + 1, .member = 1},
                   {.kind = STEP_MOVE, .partition = 7, .member = 1}},
-        .job = {.number = 1, .state = JOB_RUNNING}};
+        .job = {.number = 1, .state = JOB_RUNNING, .text = BYTES("pin users acme --on eu")}};
     for (uint32_t p = 0; p < ALL; p++) {
         f->fence[p] = 1;
         f->state[p] = p + 1 < ALL ? SLOT_READY : SLOT_NONE;
@@ -238,6 +238,8 @@ static void nodes_get_the_whole_ring_and_clients_its_shared_part(void **state)
     assert_int_equal(got.u.ring->n_steps, 1);
     assert_int_equal(got.u.ring->steps[0].partition, 7);
     assert_null(memmem(frame.data, frame.len, "eu\1", 3));
+    assert_null(memmem(frame.data, frame.len, "acme", 4));
+    assert_non_null(memmem(packed.data, packed.len, "acme", 4));
 
     buf_deinit(&packed);
     buf_deinit(&frame);
