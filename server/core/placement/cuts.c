@@ -3,6 +3,7 @@
 
 #include "proto/bytes.h"
 #include "proto/chars.h"
+#include "proto/order_span.h"
 #include "proto/order_words.h"
 #include "server/core/value/buckets.h"
 
@@ -385,36 +386,25 @@ int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, str
                             : cut_of_ends(keys, arena, ret, why);
 }
 
-/* A prefix that reaches beyond its first part lies somewhere among that part's hashes. */
-static int cut_around(struct slice prefix, struct arena *arena, struct cut *ret)
-{
-    struct slice part = order_first_part(ret->bucket, prefix);
-    bool is_within = bucket_scheme(ret->bucket) == SCHEME_LIST && part.len < prefix.len;
-    uint8_t *end = arena_alloc(arena, prefix.len + 1);
-
-    if (bucket_scheme(ret->bucket) == SCHEME_HASH)
-        return 0;
-    if (!end || join(is_within ? part : prefix, 0, is_within, arena, &ret->low) < 0)
-        return -ERR_NO_MEMORY;
-    ret->high = range_prefix_end(ret->low, end);
-    return 0;
-}
-
 int cuts_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena, struct cut **ret,
                      size_t *ret_n)
 {
     struct cut *list = arena_alloc(arena, (prefixes.len / 2 + 1) * sizeof(*list));
-    struct slice len, prefix;
     size_t n = 0, n_apart = 0;
+    struct slice prefix;
 
-    while (list && slice_take(&prefixes, 2, &len) &&
-           slice_take(&prefixes, bytes_get_be(len.data, 2), &prefix)) {
-        list[n] = (struct cut){.bucket = bucket};
-        if (cut_around(prefix, arena, &list[n++]) < 0)
-            return -ERR_NO_MEMORY;
-    }
     if (!list)
         return -ERR_NO_MEMORY;
+    while (prefixes_next(&prefixes, &prefix)) {
+        struct order_room *room = arena_alloc(arena, sizeof(*room));
+        struct order_span span;
+
+        if (!room)
+            return -ERR_NO_MEMORY;
+        span = order_span_of(bucket, prefix, (struct order_span){0}, room);
+        if (!order_span_is_empty(span))
+            list[n++] = (struct cut){bucket, span.low, span.high};
+    }
     qsort(list, n, sizeof(*list), compare_cuts);
     for (size_t i = 0; i < n; i++) /* two such intervals are apart, or one lies in the other */
         if (n_apart == 0 || !slice_begins(list[i].low, list[n_apart - 1].low))
