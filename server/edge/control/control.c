@@ -114,7 +114,8 @@ static void log_serving(struct node *n, const struct wire_ring *wire, bool first
               "cluster=%s epoch=%" PRIu64 " node=%s nodes=%zu partitions=%u replicas=%u workers=%u "
               "clients=%s peers=%s",
               LOG_ID(&wire->cluster_id), wire->epoch, LOG_STR(n->disk.name), wire->n_members,
-              wire->n_partitions, wire->n_replicas, n->n_workers, n->client_text, n->peer_text);
+              wire_ring_n_shared(wire), wire->n_replicas, n->n_workers, n->client_text,
+              n->peer_text);
 }
 
 /* This node was a member, and a later ring does not name it. Other nodes hold its data now. */
