@@ -249,8 +249,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
     }
 }
 
-/* Gives slots to the rows whose area is first_area or higher. The first of them is the primary: the
- * member that had the fewest slots. */
+/* Gives slots and a primary to the rows whose area is first_area or higher. */
 static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_area,
                      uint32_t n_seats)
 {
@@ -444,10 +443,20 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
 
 /* ---- pins and tags ------------------------------------------------------------------------- */
 
+static uint32_t count_slots(const struct wire_ring *ring, uint32_t partition)
+{
+    uint32_t n = 0;
+
+    for (uint32_t slot = 0; slot < ring->n_slots; slot++)
+        n += ring->slot_state[(size_t)partition * ring->n_slots + slot] != SLOT_NONE;
+    return n;
+}
+
+/* Replicas that were asked for and never made may be taken back. */
 static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row,
                    const struct wire_change *change)
 {
-    uint32_t n_now = wire_ring_replicas(e->ring, e->ring->bounds[index].partition);
+    uint32_t n_now = count_slots(e->ring, e->ring->bounds[index].partition);
     int r = take_wishes(e, change->tag, change->replicas, row);
 
     if (r == 0 && change->replicas && change->replicas < n_now)
@@ -576,16 +585,22 @@ void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS
     ret[0] = '\0';
     for (size_t i = first; i < end && !ret[0]; i++) {
         const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
+        uint32_t n_fit;
 
         if (!row)
             continue;
-        if (row->n_replicas && row->n_replicas < 3)
+        n_fit = spread_n_fit(ring->members, ring->n_members, row->tag);
+        if (row->n_replicas > n_fit)
+            cuts_refuse(ret,
+                        "a node holds one replica of a partition, and only %u %s hold these: they "
+                        "get all %u replicas once nodes are added",
+                        n_fit, n_fit == 1 ? "node may" : "nodes may", row->n_replicas);
+        else if (row->n_replicas && row->n_replicas < 3)
             cuts_refuse(ret,
                         "with %u %s a partition is unavailable while one of its nodes is down. If "
                         "that node is lost for good, the partition must be dropped",
                         row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
-        else if (row->tag.len && spread_n_fit(ring->members, ring->n_members, row->tag) <=
-                                     wire_ring_replicas(ring, ring->bounds[i].partition))
+        else if (row->tag.len && n_fit <= wire_ring_replicas(ring, ring->bounds[i].partition))
             cuts_refuse(ret,
                         "no node with the tag %s is to spare: one of them can be drained or "
                         "replaced only once another node has that tag",

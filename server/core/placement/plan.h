@@ -122,7 +122,7 @@ enum plan_reason {
     PLAN_TARGET_DOWN,   /* member; figure: steps affected, also for the reasons below */
     PLAN_SOURCE_DOWN,   /* member: source of a MOVE; replace or remove it instead */
     PLAN_NO_QUORUM,     /* member: one of the holders that are down */
-    PLAN_ROW_LOST,      /* the same in a bucket's partition that has fewer than three slots */
+    PLAN_ROW_LOST,      /* the same in a bucket's partition, which can be dropped */
     PLAN_NO_SPARE,      /* member as above; no quorum without the moving slot */
     PLAN_GROW_NEEDS_ALL /* member as above; a GROW needs all slots of its partition up */
 };

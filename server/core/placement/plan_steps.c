@@ -164,7 +164,7 @@ static void check_row(struct plan_work *w, const struct plan_step *step)
     if (step->kind == PLAN_STEP_GROW && n_up < n)
         reason = PLAN_GROW_NEEDS_ALL;
     else if (n_up < quorum)
-        reason = n < 3 && wire_ring_row(w->ring, step->partition) ? PLAN_ROW_LOST : PLAN_NO_QUORUM;
+        reason = wire_ring_row(w->ring, step->partition) ? PLAN_ROW_LOST : PLAN_NO_QUORUM;
     else if (step->kind == PLAN_STEP_MOVE && n - 1 >= quorum && is_up(w, step->from) &&
              n_up - 1 < quorum)
         reason = PLAN_NO_SPARE;

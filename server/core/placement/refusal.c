@@ -172,11 +172,12 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
     cut = cuts_show_cut(ring, cuts_at(ring, at));
     keys = cuts_show_keys(ring, at);
     if (r->reason == PLAN_ROW_LOST)
-        return snprintf(ret, size,
-                        "%s is down, and %s has too few replicas to do without it: start it. If it "
-                        "is lost for good, `quoit export --consistency one` reads what is left, "
-                        "and `quoit admin partitions drop %s` gives the partition up",
-                        cuts_show(name).s, cut.s, keys.s);
+        return snprintf(
+            ret, size,
+            "%s is down, and %s has no majority of replicas without it: start it. If it "
+            "is lost for good, `quoit export --consistency one` reads what is left, "
+            "and `quoit admin partitions drop %s` gives the partition up",
+            cuts_show(name).s, cut.s, keys.s);
     if (!tag.s[0])
         return snprintf(ret, size,
                         "%s has %" PRIu64 " replicas, and only %" PRIu64

@@ -356,6 +356,24 @@ static void replicas_rise_and_do_not_fall(void **state)
     assert_string_equal(status(), "6 of 6 nodes up; every key has all its replicas");
 }
 
+static void more_replicas_than_nodes_get_a_warning_and_can_be_taken_back(void **state)
+{
+    struct plan plan;
+    uint32_t b;
+
+    begin(3);
+    b = create_three("b", BUCKET_LWW);
+    plan = plan_of(pin(b, "", 4));
+    assert_non_null(plan.warning);
+    assert_has(plan.warning, "only 3 nodes may hold these: they get all 4 replicas once");
+    commit_sound(plan);
+    plan = plan_of(pin(b, "", 3));
+    assert_null(plan.warning);
+    commit_sound(plan);
+    carry_out(plan_for(add(&rig, 4)));
+    assert_int_equal(strlen(holders(partition_of(b, "h"))), 3);
+}
+
 /* As begin_pinned, with seven nodes, and with a job under way that moves all three slots. */
 static uint32_t begin_pinning(void)
 {
@@ -363,7 +381,7 @@ static uint32_t begin_pinning(void)
 
     begin(7);
     b = create_three("b", BUCKET_LWW);
-    for (uint32_t n = 7, n_tagged = 0; n_tagged < 3; n--)
+    for (uint32_t n = 1, n_tagged = 0; n_tagged < 3; n++)
         if (!strchr(holders(partition_of(b, "h")), (int)('0' + n))) {
             commit_sound(plan_of(tag(CHANGE_TAG, n)));
             n_tagged++;
@@ -441,6 +459,26 @@ static void a_lost_partition_must_be_dropped_before_its_node_is_removed(void **s
     assert_has(refusal_of(plan_for(about(PLAN_CHANGE_REMOVE, 4))), "quoit admin partitions drop b");
     commit_sound(plan_of(edit(CHANGE_DROP, b, NULL, NULL)));
     carry_out(plan_for(about(PLAN_CHANGE_REMOVE, 4)));
+}
+
+static void the_loss_of_a_majority_of_pinned_replicas_names_the_drop(void **state)
+{
+    struct plan_change lost[2];
+    struct plan plan;
+    bool is_named = false;
+
+    begin_pinned();
+    tag_all("12");
+    for (uint32_t i = 0; i < 2; i++) {
+        set_up(&rig, 5 + i, false);
+        lost[i] = about(PLAN_CHANGE_REMOVE, 5 + i);
+    }
+    make_plan(&rig, lost, 2, &plan);
+    for (size_t i = 0; i < plan.n_refusals; i++) {
+        refusal_text(&(struct plan_input){.ring = rig.ring}, &plan, &plan.refusals[i], text);
+        is_named |= strstr(text, "`quoit admin partitions drop b ") != NULL;
+    }
+    assert_true(is_named);
 }
 
 static void a_wait_is_a_problem_while_a_member_is_down(void **state)
@@ -543,12 +581,15 @@ int main(void)
         cmocka_unit_test_teardown(a_replacement_without_the_tag_leaves_pinned_slots_to_another_node,
                                   end),
         cmocka_unit_test_teardown(replicas_rise_and_do_not_fall, end),
+        cmocka_unit_test_teardown(more_replicas_than_nodes_get_a_warning_and_can_be_taken_back,
+                                  end),
         cmocka_unit_test_teardown(a_plan_that_replaces_a_pin_job_keeps_its_moves, end),
         cmocka_unit_test_teardown(a_cancelled_pin_is_a_problem_until_a_balance, end),
         cmocka_unit_test_teardown(a_drop_ends_the_steps_of_its_partitions_and_no_others, end),
         cmocka_unit_test_teardown(
             a_pin_that_the_cluster_has_outgrown_is_a_problem_and_blocks_nothing, end),
         cmocka_unit_test_teardown(a_lost_partition_must_be_dropped_before_its_node_is_removed, end),
+        cmocka_unit_test_teardown(the_loss_of_a_majority_of_pinned_replicas_names_the_drop, end),
         cmocka_unit_test_teardown(a_wait_is_a_problem_while_a_member_is_down, end),
         cmocka_unit_test_teardown(tags_are_kept_in_order_and_once, end),
         cmocka_unit_test_teardown(whatever_replaces_what_all_slots_fit_in_the_end, end),
