@@ -40,6 +40,7 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
 void rebalancer_driver_look(struct rebalancer_driver *j);
 /* A worker reports the progress of a slot that it fills. */
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling);
+/* The result of REBALANCER_ASK_WORKERS. */
 void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_reached *workers);
 /* A report, or the answer to one, that a node has sent over its control link. */
 void rebalancer_driver_recv(struct rebalancer_driver *j, const struct wire_id *from,

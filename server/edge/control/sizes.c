@@ -1,7 +1,7 @@
 /* sizes: asks all members what they hold of the partitions that belong to buckets.
  *
  *     a plan or a map --> SIZES, to each member that is up --> a tour of its workers (tour.h)
- *     admin_sized     <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
+ *     on_sized        <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
  *
  * These partitions are unequal, and a node may hold none of a bucket's. So their sizes cannot be
  * estimated like those of the shared ring. They are too many for gossip, and are needed seldom.
@@ -64,7 +64,7 @@ void sizes_toured(struct control *c, struct letter *letter)
 
     if (!t->counts) {
         c->sizes.is_reaching = false;
-        rebalancer_driver_workers(&c->rebalancer, &t->workers);
+        c->sizes.on_reached(&c->rebalancer, &t->workers);
     } else {
         c->sizes.n_tours--;
         if (t->node == 0)
@@ -99,7 +99,7 @@ static void on_sizes_timer(uv_timer_t *timer)
         at = &(*at)->next;
     if ((s = *at)) {
         *at = s->next;
-        admin_sized(c, s);
+        c->sizes.on_sized(c, s);
         free(s);
     }
     set_timer(c);

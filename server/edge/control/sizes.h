@@ -8,6 +8,7 @@
 
 struct control;
 struct letter;
+struct rebalancer_driver;
 
 /* Longest wait for the members' answers: the time that counting may take, and some for the way. */
 #define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
@@ -34,6 +35,10 @@ struct sizes {
 };
 
 struct sizes_driver {
+    /* Called when the members have answered sizes_ask, or its time is over. Takes the letter. */
+    void (*on_sized)(struct control *c, const struct sizes *sizes);
+    /* Called with the result of sizes_ask_workers. */
+    void (*on_reached)(struct rebalancer_driver *j, const struct wire_reached *workers);
     struct sizes *asked;
     uint64_t last_id;
     uint32_t n_tours;
@@ -43,7 +48,7 @@ struct sizes_driver {
 };
 
 /* Asks the members that are up about a bucket, or with 0 about all. Takes the letter, and gives it
- * back by admin_sized. False: no memory, and the letter is not taken. */
+ * back by on_sized. False: no memory, and the letter is not taken. */
 bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64_t until_ms,
                uint64_t newcomer_ms);
 /* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
