@@ -2,6 +2,7 @@
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
 #include "storage/log/log_group.h"
+#include "storage/log/log_record.h"
 #include "storage/record.h"
 #include "tests/unit/proto/wire_sample.h"
 
@@ -64,6 +65,37 @@ static void write_log(void)
     log_group_encode(&g, &iov, 1, group);
     write_file("log", 0, 1, slice_of(records, g.length));
     write_file("log", 1, 0, slice_of(group, sizeof(group)));
+}
+
+static void write_log_record(size_t number, uint8_t type, const struct log_pieces *p)
+{
+    uint8_t bytes[1024];
+    size_t len = LOG_RECORD_HEADER_BYTES;
+
+    for (size_t i = 0; i < p->n; len += p->piece[i++].len)
+        slice_put(bytes + len, p->piece[i]);
+    log_record_encode(type, (uint32_t)(len - LOG_RECORD_HEADER_BYTES), bytes);
+    write_file("log", number, 1, slice_of(bytes, len));
+}
+
+/* Of buckets with their own partitions: the wipe of an interval, and a state of each scheme. */
+static void write_log_own(void)
+{
+    const struct state state = {.kind = STATE_LWW, .version = {5, 9}};
+    uint8_t store_key[STORE_KEY_BYTES_MAX];
+    struct store_band_bytes band;
+    struct log_pieces p;
+
+    log_record_wipe(store_band_range(3, &band), 1, &p);
+    write_log_record(2, LOG_WIPE, &p);
+    for (enum scheme scheme = SCHEME_RANGE; scheme <= SCHEME_HASH; scheme++) {
+        struct key key = {
+            .bucket = bucket_id(scheme, 4), .partition = slice_str("eu:7"), .sort = slice_str("s")};
+        size_t len = store_key_encode(order_token(3, 9, 77), &key, store_key);
+
+        log_record_state(slice_of(store_key, len), &state, &p);
+        write_log_record(2 + scheme, LOG_STATE, &p);
+    }
 }
 
 /* A record without optional fields, and one with all of them. The fuzzer makes their checksums. */
@@ -194,6 +226,7 @@ int main(int argc, char **argv)
     write_file("frame", 2, 255, buf_slice(&stream));
     write_access();
     write_log();
+    write_log_own();
     write_records();
     write_import();
     write_tokens();

@@ -1,13 +1,49 @@
 /* A group of the log as a disk may hand it out. The first byte says how: bit 0, the header is made
  * whole around the rest as its records, checksum included, so that the walk over records is
  * reached; otherwise the bytes are looked at as they are. Whatever is accepted lies inside the
- * input, and a group that is accepted must be one that this code would have written.
+ * input, and a group that is accepted must be one that this code would have written. So must
+ * a wipe, and the key of a state.
  */
 #include "proto/err.h"
 #include "storage/log/log_group.h"
+#include "storage/log/log_record.h"
 #include "tests/fuzz/fuzz_check.h"
 
 #define ID 0x0123456789abcdefu
+
+static void look_at_wipe(struct slice payload)
+{
+    struct store_range range;
+    struct log_pieces p;
+    uint64_t number;
+
+    if (log_record_wipe_decode(payload, &range, &number) != 0)
+        return;
+    log_record_wipe(range, number, &p);
+    for (size_t i = 0; i < p.n; i++) {
+        FUZZ_CHECK(p.piece[i].len <= payload.len &&
+                   slice_equal(p.piece[i], slice_of(payload.data, p.piece[i].len)));
+        payload = slice_from(payload, p.piece[i].len);
+    }
+    FUZZ_CHECK(payload.len == 0);
+}
+
+/* No fuzzer guesses a record's checksum, so what follows the length is also tried as a key. */
+static void look_at_state(struct slice payload)
+{
+    uint8_t again[STORE_KEY_BYTES_MAX];
+    struct slice store_key;
+    struct state state;
+    struct key key;
+    uint64_t token;
+    int r = log_record_state_decode(payload, &store_key, &state);
+
+    FUZZ_CHECK(r == 0 || r == -ERR_CORRUPT || r == -ERR_FORMAT);
+    if (r < 0)
+        store_key = slice_from(payload, payload.len < 2 ? payload.len : 2);
+    if (store_key_decode(store_key, &token, &key) == 0)
+        FUZZ_CHECK(slice_equal(store_key, slice_of(again, store_key_encode(token, &key, again))));
+}
 
 static void walk_records(struct slice records)
 {
@@ -26,6 +62,10 @@ static void walk_records(struct slice records)
         log_record_encode(type, (uint32_t)payload.len, header);
         FUZZ_CHECK(memcmp(header, records.data + before, sizeof(header)) == 0);
         before = at;
+        if (type == LOG_WIPE)
+            look_at_wipe(payload);
+        else if (type == LOG_STATE)
+            look_at_state(payload);
     }
     FUZZ_CHECK((r == 0 && at == records.len) || (r == -ERR_CORRUPT && at == before));
     FUZZ_CHECK(sum != UINT64_MAX);

@@ -12,6 +12,8 @@
 #include "storage/range_fold.h"
 #include "storage/zone.h"
 
+#define CELL_RECORDS 4u
+
 bool fault_guarded;
 
 struct fault_engine fault_engine = {
@@ -20,6 +22,7 @@ struct fault_engine fault_engine = {
     .log_bytes_max = 8u << 20,
     .slice_records = 100,
     .few_zones = true,
+    .has_own = true,
 };
 
 static void on_notify(void *ctx, uint32_t queue)
@@ -43,11 +46,14 @@ static int open_with_log(const struct store_config *config, struct store_lmdb_op
                                         .tables_bytes = fault_engine.tables_bytes,
                                         .segment_bytes = fault_engine.segment_bytes,
                                         .log_bytes_max = fault_engine.log_bytes_max,
-                                        .slice_records = fault_engine.slice_records};
+                                        .slice_records = fault_engine.slice_records,
+                                        .cell_records = CELL_RECORDS};
     int r = store_log_open(config, &options, ret, why);
 
     if (r == 0 && fault_guarded)
         store_log_guard_faults(*ret);
+    if (r == 0 && fault_engine.has_own)
+        r = (*ret)->ops->mark(*ret, STORE_FORMAT_RELEASED + LEVEL_PARTITIONS, why);
     return r;
 }
 
@@ -165,22 +171,45 @@ struct slice fault_value(unsigned i, uint64_t hlc, uint8_t bytes[FAULT_VALUE_MAX
     return slice_of(bytes, len);
 }
 
+bool fault_is_own(unsigned i)
+{
+    return fault_engine.has_own && i % 2 == 1;
+}
+
+struct rig_area fault_area(unsigned i)
+{
+    uint32_t n = i % FAULT_ZONES / (FAULT_ZONES / FAULT_AREAS);
+
+    return (struct rig_area){n / 2 * (ORDER_BANDS / 2), bucket_id(SCHEME_RANGE + n % 3, 9), 1 + n};
+}
+
 static struct key key_of(unsigned i, char name[16])
 {
     snprintf(name, 16, "key-%u", i);
-    return rig_key(slice_str(name));
+    return (struct key){.bucket = fault_is_own(i) ? fault_area(i).bucket : BUCKET_DEFAULT,
+                        .partition = slice_str(name)};
 }
 
 uint64_t fault_token(unsigned i)
 {
     char name[16];
     uint64_t token = rig_token(key_of(i, name).partition);
+    uint64_t zone = i % FAULT_ZONES * (ZONES / FAULT_ZONES); /* in arcs of different workers */
 
     if (!fault_engine.few_zones)
         return token;
-    /* The zones lie in arcs of different workers. */
-    return token >> ZONE_BITS | (uint64_t)(i % FAULT_ZONES * (ZONES / FAULT_ZONES))
-                                    << (64 - ZONE_BITS);
+    if (fault_is_own(i))
+        return rig_area_token(fault_area(i), slice_str(name));
+    zone += fault_engine.has_own ? ZONES / ORDER_BANDS - 1 : 0;
+    return token >> ZONE_BITS | zone << (64 - ZONE_BITS);
+}
+
+struct slice fault_store_key(unsigned i, uint8_t out[STORE_KEY_BYTES_MAX])
+{
+    char name[16];
+    struct key key = key_of(i, name);
+
+    return slice_of(out, store_key_encode(fault_token(i), &key, out));
 }
 
 struct store_op fault_put(unsigned i, uint64_t hlc, char name[16], uint8_t bytes[FAULT_VALUE_MAX])
@@ -188,6 +217,7 @@ struct store_op fault_put(unsigned i, uint64_t hlc, char name[16], uint8_t bytes
     struct store_op op = rig_merge_op(key_of(i, name).partition, hlc, fault_value(i, hlc, bytes));
 
     op.cookie = fault_mark(i, hlc);
+    op.key = key_of(i, name);
     op.token = fault_token(i);
     return op;
 }
@@ -257,11 +287,11 @@ static int count_arc(struct store *s, uint32_t queue, struct store_range range,
     return r;
 }
 
-static int check_arc(struct store *s, struct arc_sums *sums, uint32_t arc)
+/* 1: the sums are right. */
+static int check_range(struct store *s, struct arc_sums *sums, struct store_range range)
 {
-    uint64_t first = (uint64_t)arc << (64 - TOKEN_WORKER_BITS);
-    struct store_range range = {.first = first, .last = first + (UINT64_MAX >> TOKEN_WORKER_BITS)};
-    uint32_t queue = fault_queue(first);
+    size_t n_leaves = store_range_is_interval(&range) ? 1 : ARC_LEAVES;
+    uint32_t queue = fault_queue(range.first);
     const struct store_info *told = &sums->told, *counted = &sums->counted.info;
     uint64_t lsn;
     int r = s->ops->vnode_info(s, queue, range, &sums->told);
@@ -277,7 +307,16 @@ static int check_arc(struct store *s, struct arc_sums *sums, uint32_t arc)
     return told->n_records == counted->n_records && told->n_tombstones == counted->n_tombstones &&
            told->n_bytes == counted->n_bytes &&
            version_compare(told->max_version, counted->max_version) >= 0 &&
-           memcmp(sums->leaves, sums->counted_leaves, sizeof(sums->leaves)) == 0;
+           memcmp(sums->leaves, sums->counted_leaves, n_leaves * sizeof(*sums->leaves)) == 0;
+}
+
+static int check_arc(struct store *s, struct arc_sums *sums, uint32_t arc)
+{
+    struct store_range hashed = {(uint64_t)arc << (64 - TOKEN_WORKER_BITS), order_band_last(arc)};
+    struct store_band_bytes bytes;
+    int r = check_range(s, sums, hashed);
+
+    return r == 1 ? check_range(s, sums, store_band_range(arc, &bytes)) : r;
 }
 
 int fault_check_sums(struct store *s, char what[128])

@@ -36,9 +36,13 @@ struct fault_engine {
     uint32_t slice_records; /* 0: the default */
     uint32_t n_workers, n_owners;
     bool few_zones; /* keys lie in FAULT_ZONES arcs, so that each has many */
+    /* With few_zones: odd keys are of buckets with their own partitions, in tiny cells. Their
+     * FAULT_AREAS lie in two bands, whose last zones have hashed keys too. */
+    bool has_own;
 };
 
 #define FAULT_ZONES 16u
+#define FAULT_AREAS 4u
 
 extern struct fault_engine fault_engine;
 
@@ -79,8 +83,11 @@ static inline uint64_t fault_mark(unsigned i, uint64_t hlc)
 }
 
 uint64_t fault_token(unsigned i);
+struct slice fault_store_key(unsigned i, uint8_t out[STORE_KEY_BYTES_MAX]);
+bool fault_is_own(unsigned i);
+struct rig_area fault_area(unsigned i); /* of an own key */
 
-/* Counts and leaves of all tokens are those that a scan adds up: 0, or an exit status and a
+/* Counts and leaves of all tokens and areas are those that a scan adds up: 0, or an exit status and a
  * sentence. */
 int fault_check_sums(struct store *s, char what[128]);
 

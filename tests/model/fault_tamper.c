@@ -106,6 +106,23 @@ struct change {
 #define NODE_KEY_LENGTH (-2)
 #define NODE_OWN_PAGES 0x01u
 
+/* Some byte of the last cell at or below the key. */
+static off_t in_cell(struct tamper *t, const struct fault_tampered *key, bool in_its_key,
+                     struct test_random *random)
+{
+    MDB_val k = val_of(key), v;
+    MDB_cursor *cursor;
+    int rc;
+
+    assert_int_equal(mdb_cursor_open(t->txn, t->zones, &cursor), 0);
+    rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
+    if (rc != 0 || !slice_equal(slice_of(k.mv_data, k.mv_size), slice_of(key->bytes, key->len)))
+        assert_int_equal(mdb_cursor_get(cursor, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST), 0);
+    mdb_cursor_close(cursor);
+    v = in_its_key ? k : v;
+    return offset_of(t, v.mv_data) + (off_t)test_random_below(random, v.mv_size);
+}
+
 static struct change tamper_with(struct tamper *t, enum fault_tampering what,
                                  const struct fault_tampered *key, struct test_random *random)
 {
@@ -147,6 +164,10 @@ static struct change tamper_with(struct tamper *t, enum fault_tampering what,
         break;
     case TAMPER_PLACE:
         c = (struct change){offset_of(t, k.mv_data) + NODE_FLAGS, 0xff, NODE_OWN_PAGES};
+        break;
+    case TAMPER_CELL:
+    case TAMPER_CELL_KEY:
+        c.at = in_cell(t, key, what == TAMPER_CELL_KEY, random);
         break;
     case TAMPER_SUMMARY:
         bytes_put_be(zone, zone_of(bytes_get_be(key->bytes, 8)), sizeof(zone));

@@ -62,6 +62,7 @@ fault_tests = {
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
   'store_expiry': ['test_store_expiry.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
+  'store_cells': ['test_store_cells.c', tamper_dep],
   'store_order': ['test_store_order.c', tamper_dep],
   'store_scan': ['test_store_scan.c', tamper_dep],
   'store_mark': ['test_store_mark.c', fault_dep],

@@ -10,6 +10,7 @@
 
 uint32_t rig_segment_bytes;
 uint32_t rig_slice_records;
+uint32_t rig_cell_records;
 uint32_t rig_owners;
 bool rig_log_beside;
 
@@ -74,7 +75,8 @@ void rig_start(struct rig *rig)
     struct store_log_options with_log = {.log_dir = rig_log_beside ? rig->dir : NULL,
                                          .tables_bytes = rig->tables_bytes,
                                          .segment_bytes = rig_segment_bytes,
-                                         .slice_records = rig_slice_records};
+                                         .slice_records = rig_slice_records,
+                                         .cell_records = rig_cell_records};
     char why[STORE_WHY_BYTES] = "";
     int r;
 
@@ -139,6 +141,13 @@ void rig_kill_and_reopen(struct rig *rig)
 void rig_stop(struct rig *rig)
 {
     rig->s->ops->close(rig->s);
+}
+
+void rig_mark_own(struct store *s)
+{
+    char why[STORE_WHY_BYTES];
+
+    assert_int_equal(s->ops->mark(s, STORE_FORMAT_RELEASED + LEVEL_PARTITIONS, why), 0);
 }
 
 void rig_wait_notified(struct rig *rig, uint32_t queue)
@@ -259,10 +268,14 @@ int rig_load(struct rig *rig, const struct store_item *items, size_t n)
 
 void rig_wipe(struct rig *rig, uint64_t first, uint64_t last)
 {
+    rig_wipe_range(rig, (struct store_range){first, last});
+}
+
+void rig_wipe_range(struct rig *rig, struct store_range range)
+{
     struct store_done done;
 
-    assert_int_equal(
-        rig->s->ops->wipe(rig->s, 0, 98, (struct store_range){.first = first, .last = last}), 0);
+    assert_int_equal(rig->s->ops->wipe(rig->s, 0, 98, range), 0);
     rig_reap(rig, 0, &done, 1);
     assert_int_equal(done.cookie, 98);
     assert_int_equal(done.error, 0);
@@ -281,6 +294,40 @@ void rig_purge_with(struct rig *rig, struct store_range range, const struct stor
     rig_reap(rig, 0, &done, 1);
     assert_int_equal(done.cookie, 97);
     assert_int_equal(done.error, 0);
+}
+
+uint64_t rig_area_token(struct rig_area area, struct slice partition_key)
+{
+    return order_token(area.band, area.area, rig_token(partition_key));
+}
+
+struct store_range rig_area_range(struct rig_area area, struct rig_bounds *bytes)
+{
+    const struct slice none = {0};
+    uint64_t last = order_band_last(area.band);
+
+    return (struct store_range){
+        last, last, store_bound_encode(area.band, area.bucket, area.area, none, bytes->low),
+        store_bound_encode(area.band, area.bucket, area.area + 1, none, bytes->high)};
+}
+
+struct store_sum rig_sum(struct rig *rig, struct store_range range,
+                         const struct store_filter *filter, size_t budget)
+{
+    struct store_sum all = {0}, turn;
+
+    do {
+        size_t left = budget;
+
+        assert_int_equal(rig->s->ops->sum(rig->s, 0, range, filter, &left, &turn), 0);
+        all.digest ^= turn.digest;
+        all.n_records += turn.n_records;
+        assert_true(turn.rest.len == 0 ||
+                    slice_compare(store_bound_slice(&turn.rest), range.low) > 0);
+        all.rest = turn.rest;
+        range.low = store_bound_slice(&all.rest);
+    } while (all.rest.len > 0);
+    return all;
 }
 
 struct state rig_get(struct rig *rig, const char *key)

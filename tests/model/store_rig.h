@@ -31,6 +31,8 @@ enum rig_engine {
 extern uint32_t rig_segment_bytes;
 /* Records of a transaction of the apply. 0: the default. */
 extern uint32_t rig_slice_records;
+/* Records of a cell. 0: the default. */
+extern uint32_t rig_cell_records;
 /* Queues among which tokens are shared out. 0: 1, which writes them all. */
 extern uint32_t rig_owners;
 /* The files of the log lie in the store's directory itself. */
@@ -60,6 +62,9 @@ void rig_reopen(struct rig *rig);
 void rig_stop(struct rig *rig);
 void rig_start(struct rig *rig);
 
+/* Lets the store take records of buckets with their own partitions. */
+void rig_mark_own(struct store *s);
+
 /* Until the queue has been notified since it last looked. */
 void rig_wait_notified(struct rig *rig, uint32_t queue);
 /* Makes everything submitted durable and waits for n outcomes of the queue. */
@@ -77,6 +82,7 @@ struct store_scrub rig_scrub(struct rig *rig, uint32_t queue, const struct store
                              size_t bytes_max);
 int rig_load(struct rig *rig, const struct store_item *items, size_t n);
 void rig_wipe(struct rig *rig, uint64_t first, uint64_t last);
+void rig_wipe_range(struct rig *rig, struct store_range range);
 /* A purge of the tombstones up to this clock value, and of nothing else. */
 #define RIG_TOMBSTONES(floor) (&(struct store_purge){.closed.hlc = (floor), .opened.hlc = (floor)})
 void rig_purge(struct rig *rig, uint64_t first, uint64_t last, uint64_t floor);
@@ -88,6 +94,22 @@ void rig_kill_and_reopen(struct rig *rig);
 uint64_t rig_token(struct slice partition_key);
 struct key rig_key(struct slice partition_key);
 struct store_op rig_merge_op(struct slice partition_key, uint64_t hlc, struct slice value);
+
+/* Where records of a bucket with its own partitions lie. */
+struct rig_area {
+    uint32_t band, bucket, area;
+};
+
+/* Room for the bounds of an interval. */
+struct rig_bounds {
+    uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
+};
+
+uint64_t rig_area_token(struct rig_area area, struct slice partition_key);
+struct store_range rig_area_range(struct rig_area area, struct rig_bounds *bytes);
+/* The sum of an interval, in turns of this budget. */
+struct store_sum rig_sum(struct rig *rig, struct store_range range,
+                         const struct store_filter *filter, size_t budget);
 
 /* Reads on queue 0; the snapshot stays open. */
 struct state rig_get(struct rig *rig, const char *key);

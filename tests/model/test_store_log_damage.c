@@ -471,6 +471,7 @@ int main(int argc, char **argv)
     };
 
     fault_engine = (struct fault_engine){.few_zones = true,
+                                         .has_own = true,
                                          .tables_bytes = 512u << 10,
                                          .segment_bytes = 256u << 10,
                                          .log_bytes_max = 1u << 20,

@@ -291,6 +291,7 @@ int main(int argc, char **argv)
     if (argc > 1)
         step = (unsigned)strtoul(argv[1], NULL, 10);
     fault_engine = (struct fault_engine){.few_zones = true,
+                                         .has_own = true,
                                          .tables_bytes = 64u << 10,
                                          .segment_bytes = 64u << 10,
                                          .log_bytes_max = 256u << 10,

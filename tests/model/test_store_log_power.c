@@ -8,7 +8,7 @@
  * that they freeze all the time, passes have many slices, segments go round, and the store is
  * closed and opened again now and then. Then the files are rebuilt as of each entry of the journal
  * (log_disk.h): with nothing but what a sync covered, with all of it, and with a seeded choice of
- * sectors.
+ * sectors. Half of the keys are of buckets with their own partitions.
  *
  * What a key may then hold: all operations on it are in one order, of which a crash keeps a prefix
  * that includes everything acknowledged. So it must hold what some such prefix leaves: nothing
@@ -48,7 +48,9 @@ enum mark_kind {
 /* One operation, in the order of submission; its index is its cookie. */
 struct op {
     bool wipe, purge;
-    struct store_range range; /* wipe, purge */
+    struct store_range range;     /* wipe, purge */
+    struct rig_bounds bounds;     /* of an interval */
+    struct store_band_bytes band; /* or these */
     unsigned first_key, n_keys;
     uint64_t hlc;   /* not of those: version of all its keys; 0: a fact */
     uint64_t floor; /* of a put or a purge; 0: it has none */
@@ -68,7 +70,14 @@ static uint64_t first_seed = 5;
 
 /* ---- the workload -------------------------------------------------------------------------- */
 
-/* The keys of a zone, in the order of their tokens: FAULT_ZONES apart. */
+static bool is_above(unsigned a, unsigned b)
+{
+    uint8_t x[STORE_KEY_BYTES_MAX], y[STORE_KEY_BYTES_MAX];
+
+    return slice_compare(fault_store_key(a, x), fault_store_key(b, y)) > 0;
+}
+
+/* Keys of one zone or area, in the store's order: FAULT_ZONES apart. */
 static unsigned zone_keys(unsigned zone, unsigned out[N_KEYS / FAULT_ZONES])
 {
     unsigned n = 0;
@@ -76,7 +85,7 @@ static unsigned zone_keys(unsigned zone, unsigned out[N_KEYS / FAULT_ZONES])
     for (unsigned i = zone; i < N_KEYS; i += FAULT_ZONES) {
         unsigned at = n++;
 
-        for (; at > 0 && fault_token(out[at - 1]) > fault_token(i); at--)
+        for (; at > 0 && is_above(out[at - 1], i); at--)
             out[at] = out[at - 1];
         out[at] = i;
     }
@@ -94,6 +103,22 @@ static uint64_t op_new(struct world *w, struct op op)
     w->ops[w->n_ops] = op;
     log_shim_mark(MARK_SUBMITTED, w->n_ops);
     return w->n_ops++;
+}
+
+/* Gives the operation the zone or area of a key, or its part up to the key or from it on. */
+static struct store_range aim(struct op *op, unsigned key, bool is_part, struct test_random *random)
+{
+    if (!fault_is_own(key)) {
+        op->range = zone_range(zone_of(fault_token(key)));
+        op->range.last = is_part ? fault_token(key) : op->range.last;
+        return op->range;
+    }
+    op->range = rig_area_range(fault_area(key), &op->bounds);
+    if (is_part && test_random_below(random, 2))
+        op->range.low = fault_store_key(key, op->bounds.low);
+    else if (is_part)
+        op->range.high = fault_store_key(key, op->bounds.high);
+    return op->range;
 }
 
 static void reap_some(struct fault_store *f, size_t *n_out)
@@ -151,14 +176,11 @@ static void set_fact(struct world *w, struct fault_store *f, struct test_random 
 static void wipe_some(struct world *w, struct fault_store *f, struct test_random *random,
                       size_t *n_out)
 {
-    uint64_t token = fault_token((unsigned)test_random_below(random, N_KEYS));
-    struct store_range range = zone_range(zone_of(token));
-    uint64_t cookie;
+    unsigned key = (unsigned)test_random_below(random, N_KEYS);
+    uint64_t token = fault_token(key), cookie = op_new(w, (struct op){.wipe = true});
+    struct store_range range = aim(&w->ops[cookie], key, test_random_below(random, 3) == 0, random);
     int r;
 
-    if (test_random_below(random, 3) == 0)
-        range.last = token;
-    cookie = op_new(w, (struct op){.wipe = true, .range = range});
     while ((r = f->s->ops->wipe(f->s, fault_queue(token), cookie, range)) == -ERR_FULL) {
         struct store_done done;
 
@@ -172,19 +194,23 @@ static void wipe_some(struct world *w, struct fault_store *f, struct test_random
     ++*n_out;
 }
 
-/* Of a zone or of all; not waited for, unless the queue has one that is under way. */
+/* Of a zone, an interval, a band or all tokens; not waited for, unless the queue has one that is under way. */
 static void purge_some(struct world *w, struct fault_store *f, struct test_random *random,
                        size_t *n_out)
 {
-    uint64_t token = fault_token((unsigned)test_random_below(random, N_KEYS));
-    struct store_range range = zone_range(zone_of(token));
+    unsigned key = (unsigned)test_random_below(random, N_KEYS);
+    uint64_t token = fault_token(key);
+    struct store_range range;
     uint64_t cookie, floor = w->hlc - test_random_below(random, w->hlc < 8 ? w->hlc + 1 : 8);
     int r;
 
-    if (test_random_below(random, 3) == 0)
-        range = (struct store_range){0, UINT64_MAX};
     w->floor = floor > w->floor ? floor : w->floor;
-    cookie = op_new(w, (struct op){.purge = true, .range = range, .floor = w->floor});
+    cookie = op_new(w, (struct op){.purge = true, .floor = w->floor});
+    range = aim(&w->ops[cookie], key, fault_is_own(key) && test_random_below(random, 2), random);
+    if (test_random_below(random, 3) > 0)
+        range = w->ops[cookie].range =
+            fault_is_own(key) ? store_band_range(order_band(token), &w->ops[cookie].band)
+                              : (struct store_range){0, UINT64_MAX};
     while ((r = f->s->ops->purge(f->s, fault_queue(token), cookie, range,
                                  RIG_TOMBSTONES(w->floor))) == -ERR_FULL)
         reap_some(f, n_out);
@@ -302,9 +328,13 @@ struct known {
 static bool touches(const struct op *op, unsigned key)
 {
     uint64_t token = fault_token(key);
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
 
+    if (store_range_is_interval(&op->range))
+        return slice_compare(fault_store_key(key, bytes), op->range.low) >= 0 &&
+               slice_compare(fault_store_key(key, bytes), op->range.high) < 0;
     if (op->wipe || op->purge)
-        return token >= op->range.first && token <= op->range.last;
+        return !fault_is_own(key) && token >= op->range.first && token <= op->range.last;
     return op->n_keys && key % FAULT_ZONES == op->first_key % FAULT_ZONES &&
            (op->n_keys > 1 || key == op->first_key);
 }
@@ -572,6 +602,7 @@ int main(int argc, char **argv)
 
     fault_engine = (struct fault_engine){.log_beside = true,
                                          .few_zones = true,
+                                         .has_own = true,
                                          .tables_bytes = 48u << 10,
                                          .segment_bytes = 64u << 10,
                                          .log_bytes_max = 256u << 10,

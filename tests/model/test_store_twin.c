@@ -4,17 +4,25 @@
  * merges meet; few tokens, so that ranges do. Keys lie in three buckets; some records have a
  * moment, and some arrive hollow. The last bucket is strong. A scrub between any two operations has
  * nothing to complain of.
+ *
+ * In most runs there are also keys of buckets with their own partitions, of all three schemes, in
+ * areas behind the hashed keys. Cells are tiny, and intervals begin and end anywhere.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/engine/store_log_impl.h"
 #include "storage/merge.h"
 #include "storage/zone.h"
 #include "tests/model/store_rig.h"
 
 #define N_STEPS 1500u
 #define N_STEPS_QUICK 500u
-#define N_KEYS 40u
+#define N_HASHED 40u
+#define AREA_KEYS 24u
+#define N_AREAS 5u
+#define N_KEYS (N_HASHED + N_AREAS * AREA_KEYS)
+#define CELL_RECORDS 8u
 #define N_BUCKETS 3u
 #define MOMENT_MAX 50u
 #define BATCH_MAX 20u
@@ -24,11 +32,24 @@
 #define SLICE_RECORDS 40u /* many to a pass: ranges of a table are given back between them */
 #define VALUE_MAX 6000u   /* beyond a page, and beyond where values are taken by reference */
 
+#define OWN_ID(scheme, number) (BUCKET_OWN | (uint32_t)(scheme) << BUCKET_NUMBER_BITS | (number))
+#define BUCKET_RANGE OWN_ID(SCHEME_RANGE, 6)
+#define BUCKET_LIST OWN_ID(SCHEME_LIST, 7) /* strong */
+#define BUCKET_HASH OWN_ID(SCHEME_HASH, 8)
+
+static const struct rig_area areas[N_AREAS] = {{0, BUCKET_RANGE, 3},
+                                               {0, BUCKET_HASH, 1},
+                                               {ORDER_BANDS - 1, BUCKET_RANGE, 4},
+                                               {ORDER_BANDS - 1, BUCKET_RANGE, 5},
+                                               {ORDER_BANDS - 1, BUCKET_LIST, 2}};
+
 struct twins {
     struct rig mem, disk;
     struct test_random random;
     struct blob *values; /* what values are cut from */
+    unsigned n_keys;     /* that are used */
     char keys[N_KEYS][48];
+    struct rig_bounds bounds;                 /* of the last random interval */
     uint8_t hashes[61 * 3][STATE_HASH_BYTES]; /* of hollow records, by version */
     uint64_t floors[3];
     struct store_scrub_place at; /* of the scrub */
@@ -40,13 +61,29 @@ static uint64_t below(struct twins *t, uint64_t n)
 }
 
 /* Tokens collide often and reach both ends. */
-static uint64_t token_of_key(unsigned i)
+static uint64_t hashed_token(uint64_t i)
 {
-    return i % 8 == 7 ? UINT64_MAX : (uint64_t)(i % 8) << 61;
+    return i % 8 == 7 ? UINT64_MAX : i % 8 == 1 ? order_band_last(0) : i % 8 << 61;
+}
+
+static struct rig_area area_of(unsigned i)
+{
+    return areas[(i - N_HASHED) / AREA_KEYS];
+}
+
+static uint64_t token_of_key(const struct twins *t, unsigned i)
+{
+    return i < N_HASHED ? hashed_token(i) : rig_area_token(area_of(i), slice_str(t->keys[i]));
 }
 
 static struct key key_of(const struct twins *t, unsigned i)
 {
+    static const char *const sorts[] = {"", "s"};
+
+    if (i >= N_HASHED)
+        return (struct key){.bucket = area_of(i).bucket,
+                            .partition = slice_str(t->keys[i]),
+                            .sort = slice_str(sorts[i % 2])};
     return (struct key){.bucket = 1 + i % N_BUCKETS, .partition = slice_str(t->keys[i])};
 }
 
@@ -65,13 +102,13 @@ static void make_strong(struct state *state)
 
 static struct store_op random_op(struct twins *t, uint64_t cookie)
 {
-    unsigned i = (unsigned)below(t, N_KEYS);
+    unsigned i = (unsigned)below(t, t->n_keys);
     size_t len = below(t, 4) ? below(t, 60) : below(t, VALUE_MAX);
     struct store_op op = rig_merge_op(slice_str(t->keys[i]), 1 + below(t, 60), (struct slice){0});
     static const char *const names[] = {"ring", "floor", "x"};
 
     op.cookie = cookie;
-    op.token = token_of_key(i);
+    op.token = token_of_key(t, i);
     op.key = key_of(t, i);
     op.state.version.actor = below(t, 3);
     /* Equal versions are the same write. */
@@ -89,7 +126,7 @@ static struct store_op random_op(struct twins *t, uint64_t cookie)
             op.owner = NULL;
         }
     }
-    if (op.key.bucket == N_BUCKETS)
+    if (op.key.bucket == N_BUCKETS || op.key.bucket == BUCKET_LIST)
         make_strong(&op.state);
     if (below(t, 4) == 0)
         op.floor = &t->floors[below(t, ARRAY_LEN(t->floors))];
@@ -158,14 +195,10 @@ static void submit_a_batch(struct twins *t)
 static int by_key(const void *a, const void *b)
 {
     const struct store_item *x = a, *y = b;
+    uint8_t p[STORE_KEY_BYTES_MAX], q[STORE_KEY_BYTES_MAX];
 
-    if (x->token != y->token)
-        return x->token < y->token ? -1 : 1;
-    if (x->key.bucket != y->key.bucket)
-        return x->key.bucket < y->key.bucket ? -1 : 1;
-    if (x->key.partition.len != y->key.partition.len)
-        return x->key.partition.len < y->key.partition.len ? -1 : 1;
-    return slice_compare(x->key.partition, y->key.partition);
+    return slice_compare(slice_of(p, store_key_encode(x->token, &x->key, p)),
+                         slice_of(q, store_key_encode(y->token, &y->key, q)));
 }
 
 static void load_some(struct twins *t)
@@ -184,10 +217,39 @@ static void load_some(struct twins *t)
     assert_int_equal(rig_load(&t->mem, items, n), rig_load(&t->disk, items, n));
 }
 
+/* The store key of a key of the area, whole or cut short. */
+static struct slice bound_in(struct twins *t, uint64_t area, uint8_t *out)
+{
+    unsigned i = (unsigned)(N_HASHED + area * AREA_KEYS + below(t, AREA_KEYS));
+    struct key key = key_of(t, i);
+    size_t len = store_cursor_encode(token_of_key(t, i), &key, out);
+
+    return slice_of(out, len - (below(t, 2) ? 0 : below(t, len - STORE_AREA_BYTES)));
+}
+
+/* An area, a part of one, or one that reaches over several; sometimes an empty one. */
+static struct store_range random_interval(struct twins *t)
+{
+    static struct store_band_bytes band_bytes;
+    uint64_t area = below(t, N_AREAS);
+    struct store_range range = rig_area_range(areas[area], &t->bounds),
+                       band = store_band_range(areas[area].band, &band_bytes);
+
+    if (below(t, 2))
+        range.low = below(t, 4) ? bound_in(t, area, t->bounds.low) : band.low;
+    if (below(t, 2))
+        range.high = below(t, 4) ? bound_in(t, area, t->bounds.high) : band.high;
+    if (slice_compare(range.low, range.high) > 0)
+        return (struct store_range){range.first, range.last, range.high, range.low};
+    return range;
+}
+
 static struct store_range random_range(struct twins *t)
 {
-    uint64_t a = token_of_key((unsigned)below(t, 8)), b = token_of_key((unsigned)below(t, 8));
+    uint64_t a = hashed_token(below(t, 8)), b = hashed_token(below(t, 8));
 
+    if (t->n_keys > N_HASHED && below(t, 3) > 0)
+        return random_interval(t);
     a += below(t, 3);
     return (struct store_range){a < b ? a : b, a < b ? b : a};
 }
@@ -196,8 +258,8 @@ static void wipe_some(struct twins *t)
 {
     struct store_range range = random_range(t);
 
-    rig_wipe(&t->mem, range.first, range.last);
-    rig_wipe(&t->disk, range.first, range.last);
+    rig_wipe_range(&t->mem, range);
+    rig_wipe_range(&t->disk, range);
 }
 
 static void compare_key(struct twins *t, unsigned i)
@@ -206,15 +268,15 @@ static void compare_key(struct twins *t, unsigned i)
     struct state a, b;
     uint64_t lsn;
 
-    assert_int_equal(t->mem.s->ops->get(t->mem.s, 0, token_of_key(i), &key, &a, &lsn), 0);
-    assert_int_equal(t->disk.s->ops->get(t->disk.s, 0, token_of_key(i), &key, &b, &lsn), 0);
+    assert_int_equal(t->mem.s->ops->get(t->mem.s, 0, token_of_key(t, i), &key, &a, &lsn), 0);
+    assert_int_equal(t->disk.s->ops->get(t->disk.s, 0, token_of_key(t, i), &key, &b, &lsn), 0);
     assert_same_state(&a, &b);
 }
 
 /* This also leaves the address of every record on disk in the read index. */
 static void compare_keys(struct twins *t)
 {
-    for (unsigned i = 0; i < N_KEYS; i++)
+    for (unsigned i = 0; i < t->n_keys; i++)
         compare_key(t, i);
 }
 
@@ -222,7 +284,7 @@ static void compare_keys(struct twins *t)
 static void wipe_alone(struct twins *t)
 {
     static const uint32_t unused[] = {N_BUCKETS + 1, N_BUCKETS + 1};
-    uint64_t token = token_of_key((unsigned)below(t, 8));
+    uint64_t token = hashed_token(below(t, 8));
 
     end_wake_up(t);
     rig_reopen(&t->mem);
@@ -241,7 +303,7 @@ static void wipe_alone(struct twins *t)
  * written again here, which no node does: the restart makes the store forget the last drop. */
 static void purge_some(struct twins *t)
 {
-    static const uint32_t ids[] = {2, 2, 3, 3};
+    static const uint32_t ids[] = {2, 2, 3, 3, BUCKET_RANGE, BUCKET_RANGE};
     struct store_range range = random_range(t);
     struct store_purge what = {.closed = {below(t, 70), below(t, MOMENT_MAX)}};
 
@@ -252,7 +314,7 @@ static void purge_some(struct twins *t)
         rig_reopen(&t->disk);
         for (uint64_t n = below(t, 3); n > 0; n--)
             submit_a_batch(t);
-        what.dropped = (struct bucket_ids){ids + 2 * below(t, 2), below(t, 4) > 0};
+        what.dropped = (struct bucket_ids){ids + 2 * below(t, 3), below(t, 4) > 0};
     }
     compare_keys(t);
     end_wake_up(t);
@@ -265,12 +327,12 @@ static void purge_some(struct twins *t)
 /* None, or a store key: as it is, cut short, with one more byte, or at the greatest length. */
 static struct slice random_bound(struct twins *t, uint8_t out[STORE_CURSOR_BYTES_MAX])
 {
-    unsigned i = (unsigned)below(t, N_KEYS);
+    unsigned i = (unsigned)below(t, t->n_keys);
     struct key key = key_of(t, i);
     size_t len;
 
     memset(out, below(t, 2) ? 0xff : 0, STORE_CURSOR_BYTES_MAX);
-    len = store_cursor_encode(token_of_key(i), &key, out);
+    len = store_cursor_encode(token_of_key(t, i), &key, out);
     if (below(t, 2))
         return (struct slice){0};
     if (below(t, 2))
@@ -322,7 +384,7 @@ static void scrub_some(struct twins *t)
     struct store_scrub slice;
 
     if (store_scrub_at_zone(&t->at))
-        t->at.zone = zone_of(token_of_key((unsigned)below(t, 8)));
+        t->at.zone = zone_of(hashed_token(below(t, 8)));
     slice = rig_scrub(&t->disk, 0, &t->at, bytes_max);
     assert_int_equal(slice.error, 0);
     assert_int_equal(slice.n_bad, 0);
@@ -341,14 +403,13 @@ static void assert_same_buckets(const struct store_buckets *a, const struct stor
     }
 }
 
-static void compare_sums(struct twins *t)
+/* Returns the number of records. */
+static uint64_t compare_counts(struct twins *t, struct store_range range)
 {
-    struct store_range range = {0, UINT64_MAX};
-    size_t n_leaves = (size_t)1 << STORE_LEAF_BITS;
+    size_t n_leaves = store_range_is_interval(&range) ? 1 : (size_t)1 << STORE_LEAF_BITS;
     uint64_t *a = malloc(n_leaves * sizeof(*a)), *b = malloc(n_leaves * sizeof(*b));
     struct store_info info_a, info_b;
     struct store_buckets buckets_a = {0}, buckets_b = {0};
-    struct store_stats stats;
     uint64_t lsn;
 
     assert_true(a && b);
@@ -366,10 +427,69 @@ static void compare_sums(struct twins *t)
     assert_true(version_compare(info_b.max_version, info_a.max_version) >= 0);
     info_b.max_version = info_a.max_version; /* it remembers those that are gone */
     assert_memory_equal(&info_a, &info_b, sizeof(info_a));
-    assert_int_equal(t->mem.s->ops->stats(t->mem.s, 0, &stats), 0);
-    assert_int_equal(stats.n_records, info_b.n_records);
     free(a);
     free(b);
+    return info_b.n_records;
+}
+
+/* Each cell on disk has records, and not too many. That it counts them right is the scrub's word,
+ * and follows from the sums. */
+static void check_cells(struct twins *t, struct store_range band)
+{
+    struct store_log *s = log_of(t->disk.s);
+    struct lmdb_piece piece;
+    struct store_bound at;
+
+    assert_int_equal(part_look(s, 0), 0);
+    for (store_bound_set(&at, band.low); slice_compare(store_bound_slice(&at), band.high) < 0;
+         at = piece.high) {
+        assert_int_equal(lmdb_env_piece(&s->env, 0, store_bound_slice(&at), &piece), 0);
+        assert_int_not_equal(piece.kind, LMDB_PIECE_DAMAGED);
+        if (piece.kind == LMDB_PIECE_CELL)
+            assert_in_range(piece.cell.info.n_records, 1, CELL_RECORDS);
+    }
+}
+
+static void compare_sums(struct twins *t)
+{
+    uint64_t n = compare_counts(t, (struct store_range){0, UINT64_MAX});
+    struct store_band_bytes bytes;
+    struct store_stats stats;
+
+    for (uint32_t band = 0; band < ORDER_BANDS; band += ORDER_BANDS - 1) {
+        n += compare_counts(t, store_band_range(band, &bytes));
+        check_cells(t, store_band_range(band, &bytes));
+    }
+    assert_int_equal(t->mem.s->ops->stats(t->mem.s, 0, &stats), 0);
+    assert_int_equal(stats.n_records, n);
+}
+
+static void compare_sum(struct twins *t, struct store_range range,
+                        const struct store_filter *filter)
+{
+    struct store_sum a = rig_sum(&t->mem, range, filter, SIZE_MAX),
+                     b = rig_sum(&t->disk, range, filter, below(t, 2) ? below(t, 20) : SIZE_MAX);
+
+    assert_int_equal(a.n_records, b.n_records);
+    assert_int_equal(a.digest, b.digest);
+}
+
+/* As a comparison of replicas does it: the whole, then the parts of a cut. */
+static void compare_interval(struct twins *t)
+{
+    struct store_filter filter = {below(t, 90), {below(t, 40), below(t, MOMENT_MAX)}};
+    struct store_range range = random_interval(t), part = range;
+    struct store_cut cut;
+
+    compare_counts(t, range);
+    compare_sum(t, range, NULL);
+    compare_sum(t, range, &filter);
+    assert_int_equal(t->disk.s->ops->cut(t->disk.s, 0, range, &cut), 0);
+    for (uint32_t i = 0; cut.n > 0 && i <= cut.n; i++, part.low = part.high) {
+        part.high = i < cut.n ? store_bound_slice(&cut.bounds[i]) : range.high;
+        assert_true(slice_compare(part.low, part.high) < 0);
+        compare_sum(t, part, NULL);
+    }
 }
 
 static void compare_facts(struct twins *t)
@@ -396,6 +516,8 @@ static void step(struct twins *t)
 
     if (dice < 400)
         submit_a_batch(t);
+    else if (dice < 600 && t->n_keys > N_HASHED)
+        compare_interval(t);
     else if (dice < 700)
         compare_keys(t);
     else if (dice < 850)
@@ -426,17 +548,25 @@ static void step(struct twins *t)
 
 static void twins_init(struct twins *t, uint64_t seed)
 {
-    *t = (struct twins){.random = {.s = seed}, .floors = {10, 30, 50}};
+    *t = (struct twins){
+        .random = {.s = seed}, .n_keys = seed % 4 == 1 ? N_HASHED : N_KEYS, .floors = {10, 30, 50}};
     rig_open(&t->mem, RIG_MEM, 0);
     rig_slice_records = SLICE_RECORDS;
+    rig_cell_records = CELL_RECORDS;
     rig_open_with(&t->disk, RIG_LOG, RIG_MAP_BYTES, TABLES_BYTES);
+    if (t->n_keys > N_HASHED) {
+        rig_mark_own(t->mem.s);
+        rig_mark_own(t->disk.s);
+    }
     t->values = blob_new(VALUE_MAX + 1024);
     assert_non_null(t->values);
     for (size_t i = 0; i < t->values->len; i++)
         t->values->data[i] = (uint8_t)test_random_u64(&t->random);
-    for (unsigned i = 0; i < N_KEYS; i++)
+    for (unsigned i = 0; i < N_HASHED; i++)
         snprintf(t->keys[i], sizeof(t->keys[i]), "%.*s%u", (int)(i % 30),
                  "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkk", i);
+    for (unsigned i = N_HASHED; i < N_KEYS; i++) /* two records to a key */
+        snprintf(t->keys[i], sizeof(t->keys[i]), "%.*s:%u", (int)(1 + i / 2 % 3), "kkk", i / 2);
 }
 
 static void run(uint64_t seed)

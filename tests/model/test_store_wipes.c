@@ -39,21 +39,18 @@ static const struct table_wipe *newest_over(const struct twin *w, uint64_t token
 
 static void check_token(const struct twin *w, uint64_t token)
 {
-    const struct table_wipe *expected = newest_over(w, token);
-    uint64_t first, last;
-    bool done;
+    const struct table_wipe *expected = newest_over(w, token), *found;
+    struct key key = {.bucket = BUCKET_DEFAULT, .partition = slice_str("k")};
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
 
-    assert_int_equal(table_wiped(w->t, token, &done), expected ? expected->lsn : 0);
-    assert_int_equal(done, !expected || expected->done);
-    last = table_wiped_until(w->t, token);
-    if (expected && !expected->done)
-        assert_true(last >= token && last <= zone_range(zone_of(token)).last);
-    for (uint64_t at = token; at < last; at += (last - token) / 8 + 1)
-        assert_non_null(newest_over(w, at));
-    first = table_wiped_from(w->t, token);
-    assert_in_range(first, zone_range(zone_of(token)).first, token);
-    for (uint64_t at = first; at < token; at += (token - first) / 8 + 1)
-        assert_non_null(newest_over(w, at));
+    found = table_wiped(w->t, slice_of(bytes, store_key_encode(token, &key, bytes)));
+    assert_int_equal(found ? found->lsn : 0, expected ? expected->lsn : 0);
+    if (!found || !expected)
+        return;
+    assert_int_equal(found->done, expected->done);
+    assert_in_range(token, found->range.first, found->range.last);
+    assert_in_range(found->range.first, expected->range.first, expected->range.last);
+    assert_in_range(found->range.last, expected->range.first, expected->range.last);
 }
 
 /* What the apply does, zone by zone: oldest first, and in the end all that is not done is covered
@@ -130,11 +127,46 @@ static void a_thousand_wipes_are_one_to_look_at(void **state)
     free(w);
 }
 
+static uint64_t lsn_over(const struct table *t, uint64_t token, uint32_t bucket, const char *name)
+{
+    struct key key = {.bucket = bucket, .partition = slice_str(name)};
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    const struct table_wipe *w =
+        table_wiped(t, slice_of(bytes, store_key_encode(token, &key, bytes)));
+
+    return w ? w->lsn : 0;
+}
+
+/* All three lie in one zone, and none covers another. */
+static void wipes_of_tokens_and_of_intervals_keep_to_their_keys(void **state)
+{
+    uint32_t bucket = bucket_id(SCHEME_RANGE, 5);
+    uint64_t own = order_token(3, 9, 0), last = order_band_last(3);
+    uint8_t b[3][STORE_CURSOR_BYTES_MAX];
+    struct slice g = store_bound_encode(3, bucket, 9, slice_str("g"), b[0]),
+                 n = store_bound_encode(3, bucket, 9, slice_str("n"), b[1]),
+                 t = store_bound_encode(3, bucket, 9, slice_str("t"), b[2]);
+    struct table *table = table_new();
+
+    assert_non_null(table);
+    assert_int_equal(table_wipe(table, (struct store_range){last, last, g, n}, 1, 1, false), 0);
+    assert_int_equal(lsn_over(table, last, BUCKET_DEFAULT, "g"), 0);
+    assert_int_equal(table_wipe(table, zone_range(zone_of(last)), 2, 2, false), 0);
+    assert_int_equal(table_wipe(table, (struct store_range){last, last, n, t}, 3, 3, false), 0);
+    assert_int_equal(lsn_over(table, last, BUCKET_DEFAULT, "g"), 2);
+    assert_int_equal(lsn_over(table, own, bucket, "f"), 0);
+    assert_int_equal(lsn_over(table, own, bucket, "g"), 1);
+    assert_int_equal(lsn_over(table, own, bucket, "n"), 3);
+    assert_int_equal(lsn_over(table, own, bucket, "t"), 0);
+    table_free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_look_finds_the_newest_wipe),
         cmocka_unit_test(a_thousand_wipes_are_one_to_look_at),
+        cmocka_unit_test(wipes_of_tokens_and_of_intervals_keep_to_their_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,6 +54,7 @@ unit_tests = {
   'storage': {
     'map_line': storage_pure_dep,
     'merge': storage_pure_dep,
+    'cell': storage_pure_dep,
     'cold': storage_pure_dep,
     'fate': storage_pure_dep,
     'store_tally': storage_pure_dep,

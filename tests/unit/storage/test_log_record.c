@@ -175,14 +175,15 @@ static struct slice state_of_any_key(struct slice key, struct slice value, uint8
 
 static void states_beyond_the_limits_are_corrupt_although_their_checksum_is_right(void **state)
 {
+    const size_t longest = STORE_KEY_HEADER_BYTES + LIMIT_KEY_BYTES; /* on the shared ring */
     uint8_t *out = buffer(), *value = buffer(), key[STORE_KEY_BYTES_MAX + 1];
     struct slice payload;
 
     make_key(LIMIT_KEY_BYTES, key);
-    key[STORE_KEY_BYTES_MAX] = 'x';
-    payload = state_of_any_key(slice_of(key, STORE_KEY_BYTES_MAX), slice_of(value, 1), out);
+    key[longest] = 'x';
+    payload = state_of_any_key(slice_of(key, longest), slice_of(value, 1), out);
     assert_int_equal(decode_state_copy(payload.data, payload.len), 0);
-    payload = state_of_any_key(slice_of(key, STORE_KEY_BYTES_MAX + 1), slice_of(value, 1), out);
+    payload = state_of_any_key(slice_of(key, longest + 1), slice_of(value, 1), out);
     assert_int_equal(decode_state_copy(payload.data, payload.len), -ERR_CORRUPT);
     for (size_t len = 0; len <= STORE_KEY_HEADER_BYTES; len++) {
         payload = state_of_any_key(slice_of(key, len), slice_of(value, 1), out);
@@ -364,6 +365,31 @@ static void a_wipe_has_this_layout_and_comes_back(void **state)
     free(out);
 }
 
+static void a_wipe_of_an_interval_has_its_bounds_and_needs_them_in_order(void **state)
+{
+    uint8_t *out = buffer(), low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
+    uint32_t bucket = bucket_id(SCHEME_RANGE, 5);
+    struct store_range got, range = {order_band_last(2), order_band_last(2),
+                                     store_bound_encode(2, bucket, 9, slice_str("g"), low),
+                                     store_bound_encode(2, bucket, 9, slice_str("no"), high)};
+    struct log_pieces p;
+    struct slice payload;
+    uint64_t number;
+
+    log_record_wipe(range, 7, &p);
+    payload = joined(&p, out);
+    assert_int_equal(payload.len, 24 + 2 + 17 + 18);
+    assert_int_equal(bytes_get_le(out + 24, 2), 17);
+    assert_int_equal(log_record_wipe_decode(payload, &got, &number), 0);
+    assert_true(number == 7 && got.first == range.first && got.last == range.last);
+    assert_true(slice_equal(got.low, range.low) && slice_equal(got.high, range.high));
+    for (size_t n = 25; n < payload.len - 1; n++) /* up to a high bound that is the area alone */
+        assert_int_equal(log_record_wipe_decode(slice_of(out, n), &got, &number), -ERR_CORRUPT);
+    out[24 + 2 + 17]++; /* the high bound in another band */
+    assert_int_equal(log_record_wipe_decode(payload, &got, &number), -ERR_CORRUPT);
+    free(out);
+}
+
 static void a_wipe_of_another_length_or_that_ends_before_it_begins_is_corrupt(void **state)
 {
     uint8_t *out = buffer();
@@ -423,6 +449,7 @@ int main(void)
         cmocka_unit_test(facts_beyond_the_limits_are_corrupt_although_their_checksum_is_right),
         cmocka_unit_test(what_a_later_version_wrote_is_told_from_damage),
         cmocka_unit_test(a_wipe_has_this_layout_and_comes_back),
+        cmocka_unit_test(a_wipe_of_an_interval_has_its_bounds_and_needs_them_in_order),
         cmocka_unit_test(a_wipe_of_another_length_or_that_ends_before_it_begins_is_corrupt),
         cmocka_unit_test(readme_example_is_what_we_write),
     };

@@ -15,6 +15,7 @@
 #include "proto/err.h"
 #include "storage/engine/memtable.h"
 #include "storage/record.h"
+#include "storage/store.h"
 
 /* What a leaf costs per entry when it is full, and when it is a quarter full, plus inner nodes. */
 #define ENTRY_COST_FULL (24 + 2)
@@ -191,8 +192,22 @@ static void check_seek(const struct twin *t, struct slice from, size_t steps)
     }
 }
 
+static void check_skips(const struct twin *t)
+{
+    struct memtable_iter it;
+    size_t at = 0;
+
+    memtable_seek(t->m, slice_of(NULL, 0), &it);
+    for (uint32_t n = 0; at < t->n; at += n++) {
+        check_entry(it.entry, twin_key(t, at), t->records[at]->lsn);
+        memtable_skip(&it, n);
+    }
+    assert_null(it.entry);
+}
+
 static void check_all(const struct twin *t)
 {
+    check_skips(t);
     assert_int_equal(memtable_count(t->m), t->n);
     check_seek(t, slice_of(NULL, 0), SIZE_MAX);
     for (size_t i = 0; i < t->n; i++)
@@ -224,7 +239,8 @@ enum shape {
     SPREAD,   /* tokens like hashes */
     FEW,      /* four tokens, the least and the greatest among them, short endings */
     PREFIXES, /* one token, 300 bytes in common, short endings */
-    ZEROS,    /* nothing but zeros (or, half of them, ones), of all lengths */
+    OWN, /* own keys of three areas, whose nodes skip 16 bytes, or some more of a long beginning */
+    ZEROS, /* nothing but zeros (or, half of them, ones), of all lengths */
     N_SHAPES
 };
 
@@ -247,6 +263,11 @@ static struct slice random_key(struct test_random *r, enum shape shape, uint8_t 
         break;
     case PREFIXES:
         same = len = 300;
+        break;
+    case OWN:
+        store_bound_encode(5, bucket_id(SCHEME_RANGE, 1), (uint32_t)test_random_below(r, 3),
+                           (struct slice){0}, out);
+        same = len = STORE_AREA_BYTES + 11 * (size_t)test_random_below(r, 3);
         break;
     default:
         memset(out, test_random_below(r, 2) ? 0xff : 0, STORE_KEY_BYTES_MAX);
