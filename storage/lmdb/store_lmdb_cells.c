@@ -19,19 +19,31 @@ struct finder {
     struct cell cell;
 };
 
+/* True if the cursor's entry is a summary, or a cell of another band, intact or not. A cell whose
+ * checksum would be right in this band is one of this band, with a damaged key. */
+static bool is_foreign(const struct finder *f, struct slice value)
+{
+    struct store_bound here;
+    struct cell cell;
+
+    if (!store_key_is_own(f->key) || order_band(store_cursor_token(f->key)) == f->band)
+        return f->key.len == LMDB_ZONE_KEY_BYTES;
+    store_bound_set(&here, f->key);
+    bytes_put_token(here.bytes, order_band_last(f->band));
+    return cell_decode(value, store_bound_slice(&here), &cell) != 0;
+}
+
 static int move(struct finder *f, MDB_cursor_op op)
 {
     MDB_val k = lmdb_val(f->key), v;
     int rc = mdb_cursor_get(f->cursor, &k, &v, op);
-    bool is_foreign;
 
     if (rc != 0)
         return rc;
     f->key = lmdb_slice(k);
-    is_foreign = f->key.len == LMDB_ZONE_KEY_BYTES ||
-                 (store_key_is_own(f->key) && order_band(store_cursor_token(f->key)) != f->band);
-    f->is_cell = !is_foreign && cell_decode(lmdb_slice(v), f->key, &f->cell) == 0;
-    f->is_sound = is_foreign || f->is_cell;
+    f->is_sound = is_foreign(f, lmdb_slice(v));
+    f->is_cell = !f->is_sound && cell_decode(lmdb_slice(v), f->key, &f->cell) == 0;
+    f->is_sound |= f->is_cell;
     return 0;
 }
 

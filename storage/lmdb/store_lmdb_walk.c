@@ -184,6 +184,16 @@ static void note_stray(struct lmdb_walk *w, struct slice stray, struct slice nex
     w->stray = in_order ? stray : below;
 }
 
+/* An own key with a flipped band, bucket or area still matches its hash, so it is no stray. But it
+ * stops walks, and a sift of its cell removes it just the same. */
+static void note_disorder(struct lmdb_walk *w)
+{
+    if (w->broken || w->store_key.len > 0 || !store_key_is_own(w->span.low))
+        return;
+    w->met_stray = true;
+    w->stray = w->previous.len ? w->previous : scan_span_start(&w->span);
+}
+
 /* Goes on from the cursor's entry to the first one that is not to be passed. rc and key: what the
  * last move gave. */
 static int settle(struct lmdb_walk *w, int rc, struct slice key)
@@ -195,6 +205,8 @@ static int settle(struct lmdb_walk *w, int rc, struct slice key)
         struct slice passed = key;
         int r = look(w, key);
 
+        if (r == -ERR_CORRUPT)
+            note_disorder(w);
         if (r <= WALK_END)
             return r;
         if (r == WALK_PASS && ++n_passed > WALK_RUN_MAX)

@@ -106,9 +106,8 @@ struct change {
 #define NODE_KEY_LENGTH (-2)
 #define NODE_OWN_PAGES 0x01u
 
-/* Some byte of the last cell at or below the key. */
-static off_t in_cell(struct tamper *t, const struct fault_tampered *key, bool in_its_key,
-                     struct test_random *random)
+/* The key or the value of the last cell at or below the key. */
+static MDB_val cell_of(struct tamper *t, const struct fault_tampered *key, bool wants_key)
 {
     MDB_val k = val_of(key), v;
     MDB_cursor *cursor;
@@ -119,8 +118,7 @@ static off_t in_cell(struct tamper *t, const struct fault_tampered *key, bool in
     if (rc != 0 || !slice_equal(slice_of(k.mv_data, k.mv_size), slice_of(key->bytes, key->len)))
         assert_int_equal(mdb_cursor_get(cursor, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST), 0);
     mdb_cursor_close(cursor);
-    v = in_its_key ? k : v;
-    return offset_of(t, v.mv_data) + (off_t)test_random_below(random, v.mv_size);
+    return wants_key ? k : v;
 }
 
 static struct change tamper_with(struct tamper *t, enum fault_tampering what,
@@ -167,7 +165,11 @@ static struct change tamper_with(struct tamper *t, enum fault_tampering what,
         break;
     case TAMPER_CELL:
     case TAMPER_CELL_KEY:
-        c.at = in_cell(t, key, what == TAMPER_CELL_KEY, random);
+        v = cell_of(t, key, what == TAMPER_CELL_KEY);
+        c.at = offset_of(t, v.mv_data) + (off_t)test_random_below(random, v.mv_size);
+        break;
+    case TAMPER_CELL_AWAY:
+        c = (struct change){offset_of(t, cell_of(t, key, true).mv_data), 0xff, 0x80};
         break;
     case TAMPER_SUMMARY:
         bytes_put_be(zone, zone_of(bytes_get_be(key->bytes, 8)), sizeof(zone));

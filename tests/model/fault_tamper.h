@@ -21,7 +21,8 @@ enum fault_tampering {
     TAMPER_PLACE,    /* there it becomes one that is kept on pages of its own; they are not there */
     TAMPER_CELL,     /* a bit flips in the cell that counts the record */
     TAMPER_CELL_KEY, /* the same in the key of that cell */
-    TAMPER_SUMMARY   /* a bit flips in the summary of the zone; the key's record is untouched */
+    TAMPER_CELL_AWAY, /* the same; the cell seems to belong half a ring away */
+    TAMPER_SUMMARY    /* a bit flips in the summary of the zone; the key's record is untouched */
 };
 
 /* How far on a version is set. */

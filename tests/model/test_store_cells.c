@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "storage/merge.h"
 #include "storage/zone.h"
@@ -160,9 +161,9 @@ static void assert_is_healthy(struct rig *rig, uint64_t n_records)
 
 static void for_each_damage(void (*check)(struct rig *rig, enum fault_tampering what))
 {
-    static const enum fault_tampering kinds[] = {TAMPER_REMOVE, TAMPER_SET_BACK, TAMPER_RECORD,
-                                                 TAMPER_KEY,    TAMPER_KEY_AWAY, TAMPER_KEY_END_UP,
-                                                 TAMPER_CELL,   TAMPER_CELL_KEY, TAMPER_SUMMARY};
+    static const enum fault_tampering kinds[] = {
+        TAMPER_REMOVE,     TAMPER_SET_BACK, TAMPER_RECORD,   TAMPER_KEY,       TAMPER_KEY_AWAY,
+        TAMPER_KEY_END_UP, TAMPER_CELL,     TAMPER_CELL_KEY, TAMPER_CELL_AWAY, TAMPER_SUMMARY};
     struct fault_tampered which[N_TAMPERED];
     struct rig rig;
 
@@ -194,6 +195,12 @@ static void after_a_scrub_the_sums_are_those_of_the_intact_records(void **state)
     for_each_damage(scrub_and_sum);
 }
 
+/* Such a key may stop walks and hide its neighbours, until it is removed. */
+static bool is_of_a_key(enum fault_tampering what)
+{
+    return what == TAMPER_KEY || what == TAMPER_KEY_AWAY || what == TAMPER_KEY_END_UP;
+}
+
 static void wipe_and_fill(struct rig *rig, enum fault_tampering what)
 {
     struct rig_bounds bytes;
@@ -202,7 +209,8 @@ static void wipe_and_fill(struct rig *rig, enum fault_tampering what)
         scrub_band(rig, SIZE_MAX);
     for (unsigned i = 0; i < N_AREAS; i++)
         rig_wipe_range(rig, rig_area_range(area_of(i), &bytes));
-    assert_int_equal(assert_sum_is_true(rig), 0);
+    if (!is_of_a_key(what))
+        assert_int_equal(assert_sum_is_true(rig), 0);
     reopen(rig);
     assert_int_equal(assert_sum_is_true(rig), 0);
     put_all(rig, 5);
@@ -217,18 +225,50 @@ static void a_wipe_leaves_nothing_of_damaged_areas(void **state)
 
 static void write_all_again(struct rig *rig, enum fault_tampering what)
 {
-    if (what == TAMPER_KEY || what == TAMPER_KEY_AWAY || what == TAMPER_KEY_END_UP)
-        scrub_band(rig, SIZE_MAX); /* such a key hides its neighbours until it is removed */
+    if (is_of_a_key(what))
+        scrub_band(rig, SIZE_MAX);
     put_all(rig, 20);
     reopen(rig);
-    if (what == TAMPER_REMOVE || what == TAMPER_SET_BACK)
-        scrub_band(rig, SIZE_MAX); /* nothing else notices */
+    if (what == TAMPER_REMOVE || what == TAMPER_SET_BACK || what == TAMPER_CELL_KEY ||
+        what == TAMPER_CELL_AWAY)
+        scrub_band(rig, SIZE_MAX); /* nothing else is sure to notice */
     assert_int_equal(assert_sum_is_true(rig), N_KEYS);
 }
 
 static void puts_go_over_damage(void **state)
 {
     for_each_damage(write_all_again);
+}
+
+static int scan_band(struct rig *rig)
+{
+    static struct wire_record items[N_KEYS];
+    struct store_page page = {.items = items, .cap = N_KEYS};
+    struct store_scan what = {.range = band(), .bytes_max = SIZE_MAX};
+    int r;
+
+    do {
+        what.cursor = slice_of(page.cursor, page.cursor_len);
+        r = rig->s->ops->scan(rig->s, 0, &what, &page);
+    } while (r == 0 && page.more);
+    rig->s->ops->read_end(rig->s, 0);
+    return r;
+}
+
+static void a_key_of_another_band_is_removed_once_it_has_stopped_a_scan(void **state)
+{
+    struct fault_tampered one;
+    struct rig rig;
+
+    set_up(&rig);
+    tamper(&rig, TAMPER_KEY_AWAY, 1, 1, &one);
+    assert_int_equal(scan_band(&rig), -ERR_CORRUPT);
+    for (unsigned n = 0; scan_band(&rig) < 0; n++) {
+        assert_true(n < RIG_WAIT_S * 100);
+        usleep(10000);
+    }
+    assert_is_healthy(&rig, N_KEYS - 1);
+    rig_close(&rig);
 }
 
 /* ---- late puts ----------------------------------------------------------------------------- */
@@ -346,6 +386,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(after_a_scrub_the_sums_are_those_of_the_intact_records),
         cmocka_unit_test(a_wipe_leaves_nothing_of_damaged_areas),
         cmocka_unit_test(puts_go_over_damage),
+        cmocka_unit_test(a_key_of_another_band_is_removed_once_it_has_stopped_a_scan),
         cmocka_unit_test(a_late_put_loses_also_when_the_summary_was_lost),
         cmocka_unit_test(a_put_is_not_blind_to_what_came_from_elsewhere),
         cmocka_unit_test(without_room_cells_wait_for_the_next_time),

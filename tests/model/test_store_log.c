@@ -282,8 +282,7 @@ static void a_wipe_of_what_was_never_written_is_none(void **state)
     rig.s->ops->stats(rig.s, 0, &after);
     assert_int_equal(after.n_syncs, before.n_syncs);
     assert_int_equal(log_of(rig.s)->parts[0].active->n_wipes, 0);
-    assert_int_equal(rig.s->ops->wipe(rig.s, 0, 2, (struct store_range){zone, zone | 1}),
-                     -ERR_FULL);
+    assert_int_equal(rig.s->ops->wipe(rig.s, 0, 2, zone_range(zone_of(zone))), -ERR_FULL);
     log_shim_let_go();
     rig_reap(&rig, 0, dones, 1);
     assert_int_equal(get(&rig, "k", NULL), 1);
