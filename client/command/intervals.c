@@ -33,7 +33,7 @@ struct text interval_cells(const struct quoit_interval *v)
 
     if (v->is_closed)
         text_append(&t, "\t-\t-");
-    else if (v->is_counted)
+    else if (v->is_counted || v->is_opening) /* the latter is empty */
         text_append(&t, "\t%s\t%s", text_count(v->n_records).s, text_bytes(v->n_bytes).s);
     else
         text_append(&t, "\t?\t?");

@@ -44,7 +44,8 @@ class Waited:
 
     def __exit__(self, *exception):
         self.wrapped(self.inner.__aexit__(*exception))
-        self.loop.close()
+        if type(self.inner).__name__ != "Lease":  # whose client goes on
+            self.loop.close()
 
     def __iter__(self):
         return self

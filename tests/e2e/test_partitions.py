@@ -94,6 +94,11 @@ def row(screen, *cells):
     check(re.search("^ *" + " +".join(cells) + "$", screen, re.M), f"no row {cells} in\n{screen}")
 
 
+def the_list_of_buckets_keeps_its_columns_while_none_has_a_scheme(c):
+    equal(c.run("admin bucket list").splitlines()[0],
+          f"BUCKET     ID  KIND    {'TTL':12}  {'RECORDS':>18}  {'SIZE':>10}")
+
+
 def a_bucket_is_cut_as_its_options_say(c):
     for name, options, keys in [
         ("orders", "--by range --at g,n,t", [".. g", "g .. n", "n .. t", "t .."]),
@@ -104,7 +109,7 @@ def a_bucket_is_cut_as_its_options_say(c):
          [".. b", "b 1/2", "b 2/2", "after b .."]),
     ]:
         c.create(f"{name} {options}")
-        c.run(f"admin bucket create {name} {options}")
+        equal("It has only one" in c.run(f"admin bucket create {name} {options}"), len(keys) == 1)
         equal(list(c.partitions(name)), keys, options)
         equal(c.told(f"admin bucket show {name}")["scheme"], options.split()[1])
     equal([p["closed"] for p in c.partitions("shop").values()], [True, False, False, True])
@@ -152,6 +157,7 @@ def a_tag_needs_no_consent_and_makes_no_job(c):
     row(c.run("admin status n0"), "tags", "old ssd")
     c.run("admin untag n0 old --yes")
     wait_until("n0 has lost one tag", lambda: c.tags()["n0"] == (["ssd"], False))
+    has(c.run("admin untag n0 SSD --dry-run"), "has no such tag")
     c.run("admin untag n0 --yes")
     wait_until("n0 has no tag", lambda: "n0" not in c.tags())
 
@@ -200,9 +206,25 @@ def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
     equal([(p["closed"], p["opening"]) for keys, p in c.partitions("users").items()
            if keys.startswith("us ")], [(False, False)] * 2)
     c.run("put -b users us:1 new")
-    has(c.run("admin partitions open users us --yes"), "open already")
+    for repeat in "us --parts 2", "us --on any", "eu --on eu --replicas 3":
+        has(c.run(f"admin partitions open users {repeat} --yes"), "open already")
     c.settle()
     equal((c.count("users", "us:"), c.count("users", "eu:")), (1, 30))
+    for line in ('were dropped; their records are removed" keys="users us" partitions=1 ',
+                 'were opened" keys="users us" partitions=2 '):
+        wait_until(f"n0 has logged {line}", lambda: line in c.log(0))
+
+
+def plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within(c):
+    def labels(line):
+        return re.findall(r"^(Pin|Bounds) ", c.run(f"admin partitions drop {line} --dry-run"), re.M)
+    equal([labels("users eu"), labels("users us"), labels("orders --end g")],
+          [["Pin"], ["Bounds"], []])
+    has(c.run("admin partitions drop shop x --dry-run"), "nothing: these keys are closed already")
+    plan = c.run("admin partitions open shop x --dry-run")
+    row(plan, "shop", "x", "0", "0 bytes", "-", "-")
+    has(plan, "may lie on any node")
+    check("Warning" not in c.run("admin partitions open shop x --on any --dry-run"), "--on any")
 
 
 def the_json_is_what_the_page_says(c):
@@ -287,6 +309,9 @@ WRONG = [
     (CHANGE + "pin users eu --replicas 4 --yes", REFUSED, "quoit admin tag NODE eu"),
     (CHANGE + "pin shop x --on eu --yes", REFUSED, "`quoit admin partitions open`"),
     (CHANGE + "open shop --start x --parts 2 --yes", REFUSED, "name one first part"),
+    (CHANGE + "open users us --on eu --yes", REFUSED, "`quoit admin partitions pin users "),
+    (CHANGE + "open users asia --replicas 5 --yes", REFUSED, "not placed as asked"),
+    (CHANGE + "open users eu --parts 2 --yes", REFUSED, "leave --parts out"),
     (CHANGE + "open shop x --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
 ]
 
@@ -367,12 +392,14 @@ def a_lost_node_is_replaced_only_by_one_with_its_tag(c):
 
 
 def main():
-    tests = [a_bucket_is_cut_as_its_options_say, bounds_of_any_bytes_are_typed_and_shown_as_text,
+    tests = [the_list_of_buckets_keeps_its_columns_while_none_has_a_scheme,
+             a_bucket_is_cut_as_its_options_say, bounds_of_any_bytes_are_typed_and_shown_as_text,
              nodes_are_added_with_tags_and_get_no_other_data,
              a_tag_needs_no_consent_and_makes_no_job,
              a_pin_shows_its_plan_asks_and_moves_the_records,
              counts_are_those_of_the_whole_bucket_whichever_node_answers,
              a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken,
+             plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within,
              the_json_is_what_the_page_says, a_wrong_input_is_told_what_to_type_and_changes_nothing,
              an_older_node_is_told_to_be_upgraded,
              a_plan_that_adds_a_node_names_the_partitions_that_it_would_get,

@@ -79,14 +79,21 @@ static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t
     return report_order(t, order, &(struct quoit_result){.code = -QUOIT_ERR_UNKNOWN_BUCKET});
 }
 
-/* Fetches what counts it can get: the definitions are worth showing without them. */
-static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
+static size_t count_own(const struct quoit_bucket *buckets, size_t n)
 {
-    struct quoit_result r;
     size_t n_own = 0;
 
     for (size_t i = 0; i < n; i++)
         n_own += bucket_is_own(buckets[i].id);
+    return n_own;
+}
+
+/* Fetches what counts it can get: the definitions are worth showing without them. */
+static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
+{
+    struct quoit_result r;
+    size_t n_own = count_own(buckets, n);
+
     if (login_reach(t->cli, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
         return;
     if (n_own > 0)
@@ -109,23 +116,26 @@ static struct text show_records(const struct bucket_view *v)
                        v->is_counted ? text_count(v->n_records).s : "?");
 }
 
+/* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
+ * if a bucket has a scheme. */
 static void print_buckets(const struct task *task, const struct quoit_bucket *buckets, size_t n)
 {
+    bool has_own = count_own(buckets, n) > 0;
     struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
                                   {"ID", COLUMN_RIGHT | COLUMN_GROWS, 4},
                                   {"KIND", COLUMN_LEFT, 6},
-                                  {"TTL", COLUMN_GROWS, 5},
-                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, 10},
+                                  {"TTL", COLUMN_GROWS, has_own ? 5 : 12},
+                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, has_own ? 10 : 18},
                                   {"SIZE", COLUMN_RIGHT, 10},
-                                  {"SCHEME"}}};
+                                  {has_own ? "SCHEME" : NULL}}};
 
     for (size_t i = 0; i < n; i++) {
         struct bucket_view v = view(task, &buckets[i]);
 
-        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s\t%s", v.bucket.name, v.bucket.id,
+        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s%s%s", v.bucket.name, v.bucket.id,
                   bucket_view_kind(&v), life_show(v.bucket.ttl_ms).s, show_records(&v).s,
-                  v.is_counted ? text_bytes(v.n_bytes).s : "?",
-                  scheme_name(bucket_scheme(v.bucket.id)));
+                  v.is_counted ? text_bytes(v.n_bytes).s : "?", has_own ? "\t" : "",
+                  has_own ? scheme_name(bucket_scheme(v.bucket.id)) : "");
     }
     table_print(&t);
 }
@@ -198,6 +208,7 @@ static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
         printf("Values that are stored already keep their time.\n");
     else if (t->layout.asked.scheme)
         printf("Its partitions: quoit admin partitions %s\n", t->name);
+    layout_tell_if_uncut(&t->layout);
     return CLI_OK;
 }
 
@@ -356,7 +367,7 @@ const struct verb verb_admin_bucket = {
              "a key's first part, up to its first ':'; each of --listed gets --parts\n"
              "partitions, and the others share the intervals between. `hash` makes --parts\n"
              "equal partitions. In --at and --listed write \\, for a comma and \\\\ for a\n"
-             "backslash, or use --hex.",
+             "backslash, within quotes; or use --hex.",
     .examples = "  quoit admin bucket create orders\n"
                 "  quoit admin bucket create cache --ttl 30d\n"
                 "  quoit admin bucket create accounts --kind strong\n"

@@ -5,6 +5,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/text/bounds.h"
+#include "proto/order.h"
 
 static json_t *owner_json(const struct quoit_owner *o)
 {
@@ -76,8 +77,11 @@ static int find_interval(const struct cli *cli, struct slice key, const struct q
     struct quoit_query query = {.size = sizeof(query), .key = key.data, .key_len = key.len};
     struct quoit_reach reach = {.size = sizeof(reach)};
     struct quoit_options options = cli_key_options(cli);
+    const char *fault = order_key_fault(&(struct key){.bucket = cli->bucket, .partition = key});
     struct quoit_result r;
 
+    if (fault)
+        return report_exit(CLI_ERROR, "where %s: %s.", text_shown(key, 200).s, fault);
     if (quoit_explain(cli->q, &query, &reach, &options, &r) < 0)
         return report_result(cli, "where", key, &r);
     if (reach.n_intervals == 0)

@@ -67,6 +67,20 @@ int layout_read(const struct cli *cli, struct layout *ret)
     return layout_read_placing(cli, &ret->asked);
 }
 
+void layout_tell_if_uncut(const struct layout *l)
+{
+    static const char *const cuts[] = {[QUOIT_SCHEME_RANGE] = "--at g,n,t",
+                                       [QUOIT_SCHEME_LIST] = "--listed eu,us",
+                                       [QUOIT_SCHEME_HASH] = "--parts 16"};
+    const struct quoit_layout *a = &l->asked;
+
+    if (a->scheme && !a->n_at && !a->n_listed && !a->n_parts && !a->is_only_listed)
+        screen_words("", 0,
+                     "It has only one, which is not split as it grows. For more, drop the bucket "
+                     "and create it with an option like %s.",
+                     cuts[a->scheme]);
+}
+
 void layout_deinit(struct layout *l)
 {
     bounds_deinit(&l->at);

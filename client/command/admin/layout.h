@@ -18,6 +18,8 @@ struct layout {
 int layout_read(const struct cli *cli, struct layout *ret);
 /* Only --parts, --replicas and --on. */
 int layout_read_placing(const struct cli *cli, struct quoit_layout *ret);
+/* Prints a note if the options have given the bucket one partition without saying so. */
+void layout_tell_if_uncut(const struct layout *l);
 void layout_deinit(struct layout *l);
 
 #endif

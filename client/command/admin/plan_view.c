@@ -146,11 +146,24 @@ static void print_loss(const struct quoit_plan *p)
     struct bucket_view sum = bucket_view_sum(p->intervals, p->n_intervals, 0);
     struct text what =
         text_format("%s (%s)", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
+    bool is_pinned = false;
 
+    if (p->n_intervals == 0) {
+        screen_words("Deletes", LABEL_COLUMNS, "nothing: these keys are closed already");
+        return;
+    }
     screen_words("Deletes", LABEL_COLUMNS,
                  "%s for good. These keys then read as empty, and take no put until `quoit admin "
                  "partitions open`",
                  sum.is_counted ? what.s : "all their records, which could not be counted,");
+    for (size_t i = 0; i < p->n_intervals; i++)
+        is_pinned |= *p->intervals[i]->tag != '\0';
+    if (is_pinned)
+        screen_words("Pin", LABEL_COLUMNS, "ends too: give --on TAG again when you open the keys");
+    if (p->n_intervals > 1)
+        screen_words("Bounds", LABEL_COLUMNS,
+                     "between these partitions go too: one `open` makes one partition, unless it "
+                     "has --parts");
 }
 
 static void print_warnings(const struct quoit_plan *p)

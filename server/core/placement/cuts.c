@@ -426,6 +426,6 @@ int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *v
     }
     return cuts_refuse(why,
                        "only whole partitions can be %s, and these keys are a part of the "
-                       "partition %s. To name all of it, type: %s",
+                       "partition %s. To name all of it, with its other keys, type: %s",
                        verb, cuts_show_cut(ring, cuts_at(ring, at)).s, cuts_show_keys(ring, at).s);
 }

@@ -15,6 +15,25 @@ struct edits {
     bool *is_named; /* [LIMIT_PARTITIONS_MAX] */
 };
 
+static int warn(struct edits *x, const char *text)
+{
+    if (!text[0] || x->w->plan.warning)
+        return 0;
+    x->w->plan.warning = chars_keep(x->w->arena, slice_str(text));
+    return x->w->plan.warning ? 0 : -ERR_NO_MEMORY;
+}
+
+static int tag_member(struct edits *x, struct wire_member *m, const struct wire_change *change)
+{
+    struct wire_member old = *m;
+    int r = partitions_tag(&x->e, m, change);
+
+    if (r < 0 || change->kind != CHANGE_UNTAG || change->n_tags == 0 ||
+        !slice_equal(old.tags, m->tags))
+        return r;
+    return warn(x, "the node has no such tag: `quoit admin status` lists the tags");
+}
+
 /* A newcomer has taken the name of the lost member that it replaces. */
 static int tag(struct edits *x, const struct wire_change *change)
 {
@@ -25,19 +44,11 @@ static int tag(struct edits *x, const struct wire_change *change)
 
         chars_hex(m->id.b, WIRE_ID_BYTES, id);
         if (slice_equal(change->node, m->name) || slice_equal(change->node, slice_str(id)))
-            return partitions_tag(&x->e, m, change);
+            return tag_member(x, m, change);
     }
     return cuts_refuse(x->e.why,
                        "%s is no member of the cluster: `quoit admin status` lists the members",
                        cuts_show(change->node).s);
-}
-
-static int warn(struct edits *x, const char *text)
-{
-    if (!text[0] || x->w->plan.warning)
-        return 0;
-    x->w->plan.warning = chars_keep(x->w->arena, slice_str(text));
-    return x->w->plan.warning ? 0 : -ERR_NO_MEMORY;
 }
 
 /* Marks the partitions of the interval whose area is first_area or higher. */
@@ -51,12 +62,37 @@ static void name(struct edits *x, struct cut cut, uint32_t first_area)
             x->is_named[b->partition] = true;
 }
 
-static bool has_pin(const struct wire_ring *ring, uint32_t bucket)
+static bool has_tags(const struct plan *plan)
 {
-    for (const struct wire_bound *b = ring->bounds; b < ring->bounds + ring->n_bounds; b++)
-        if (b->bucket == bucket && b->partition && wire_ring_row(ring, b->partition)->tag.len)
+    for (size_t i = 0; i < plan->n_members; i++)
+        if (plan->members[i].tags.len)
             return true;
     return false;
+}
+
+/* An open of keys that are all open. A repeat succeeds, but none may seem to have made a pin,
+ * replicas or parts that are not there. */
+static int open_again(struct edits *x, struct cut cut, const struct wire_change *change)
+{
+    const struct wire_ring *ring = x->e.ring;
+    bool wants_pin = change->tag.len && !slice_equal(change->tag, slice_str("any"));
+    size_t first, end = cuts_find(ring, cut, &first);
+
+    for (size_t i = first; i < end; i++) {
+        uint32_t partition = ring->bounds[i].partition;
+
+        if ((wants_pin && !slice_equal(wire_ring_row(ring, partition)->tag, change->tag)) ||
+            wire_ring_replicas(ring, partition) < change->replicas)
+            return cuts_refuse(x->e.why,
+                               "these keys are open already, in the partition %s, which is not "
+                               "placed as asked: `quoit admin partitions pin %s` takes --on and "
+                               "--replicas",
+                               cuts_show_cut(ring, cuts_at(ring, i)).s, cuts_show_keys(ring, i).s);
+    }
+    if (end - first < change->parts)
+        return cuts_refuse(x->e.why, "these keys are open already, in fewer partitions, which are "
+                                     "not split: leave --parts out");
+    return warn(x, "these keys are open already, and stay as they are");
 }
 
 /* The new partitions would take no write until the member that is down has heard of them. */
@@ -67,7 +103,7 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
     int r = partitions_open(&x->e, cut, change);
 
     if (r < 0 || x->e.ring->next_area == first_area)
-        return r < 0 ? r : warn(x, "these keys are open already, and stay as they are");
+        return r < 0 ? r : open_again(x, cut, change);
     for (size_t i = 0; i < plan->n_members; i++)
         if (!plan->shares[i].up)
             return cuts_refuse(x->e.why,
@@ -75,10 +111,10 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
                                "takes writes: start that node, or remove it first",
                                cuts_show(plan->members[i].name).s);
     name(x, cut, first_area);
-    if (change->tag.len || !has_pin(x->e.ring, cut.bucket))
+    if (change->tag.len || !has_tags(plan))
         return 0;
-    return warn(x, "the bucket has pinned partitions, but the new ones may lie on any node: add "
-                   "--on TAG to pin them");
+    return warn(x, "the new partitions may lie on any node, also if dropped ones were pinned: add "
+                   "--on TAG to pin them, or --on any");
 }
 
 static int edit_cut(struct edits *x, const struct wire_change *change)
