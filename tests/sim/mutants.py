@@ -449,8 +449,8 @@ JOB_MUTANTS = [
      "        to[i].extra = slice_keep(text, m->extra);\n",
      "        to[i].extra = (struct slice){0};\n"),
     ("fields of a ring that are not known are dropped", "proto",
-     "pb_write_ring_fields(from, w, ret);",
-     "pb_write_ring_fields(from, w, ret), pb_drop_extra(ret);"),
+     "shared_part(from, w) : from, w, ret);",
+     "shared_part(from, w) : from, w, ret), pb_drop_extra(ret);"),
 ]
 
 

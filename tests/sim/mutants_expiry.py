@@ -146,7 +146,7 @@ EXPIRY_STORY_MUTANTS = {
         ("the first partitions are always purged first", "server/core",
          "fl->next = partition + 1;", ""),
         ("a slot answers for a dropped bucket from what is left", "server/core",
-         "return bucket != BUCKET_DEFAULT && bucket_ids_have(ring->wire.dropped, bucket);",
+         "return bucket != BUCKET_DEFAULT && buckets_has_dropped(&ring->wire, bucket);",
          "return false;"),
     ],
 }
