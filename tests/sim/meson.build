@@ -29,6 +29,17 @@ test('sim strong seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeo
   args: [sim_link[0], '--quiet', '--strong', '--seeds', sim_plain ? '1..100' : '1..6'])
 test('sim copies seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--copies', '--seeds', sim_plain ? '1..30' : '1..3'])
+# Buckets with partitions of their own, in each mode. From 60 seeds on, all that has to happen does
+# (COVERS_PARTITIONS in main.c).
+foreach name, run : {'': [[], 60], ' expiry': [['--expiry'], 30], ' scans': [['--scans'], 60],
+    ' strong': [['--strong'], 40], ' copies': [['--copies'], 10]}
+  test('sim partitions' + name + ' seeds', env_exe, suite: 'sim', env: sim_env,
+    timeout: sim_timeout, args: [sim_link[0], '--quiet', '--partitions', run[0], '--seeds',
+      '1..@0@'.format(sim_plain ? run[1] : 2)])
+endforeach
+test('sim partitions repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [sim_link[0], '--quiet', '--twice', '--partitions', '--seeds',
+    sim_plain ? '2001..2003' : '2001'])
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
@@ -73,6 +84,8 @@ exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_check.c', 'jobs_l
 jobs_link = custom_target(input: exe, kwargs: as_link)
 test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--seeds', sim_plain ? '1..100' : '1..10'])
+test('sim jobs with partitions', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [jobs_link[0], '--partitions', '--seeds', sim_plain ? '1..60' : '1..5'])
 test('sim jobs repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--twice', '--seeds', '1001..1005'])
 test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]
