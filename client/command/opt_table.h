@@ -57,7 +57,7 @@
     X(OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT")                                  \
     X(OPT_START_KEY, 0, "start", "KEY", NULL, "only keys at or above KEY")                         \
     X(OPT_END_KEY, 0, "end", "KEY", NULL, "only keys below KEY")                                   \
-    X(OPT_EXPLAIN, 0, "explain", NULL, NULL, "only show the partitions that it would read")        \
+    X(OPT_EXPLAIN, 0, "explain", NULL, NULL, "only show which partitions it would read")           \
     X(OPT_ALL, 0, "all", NULL, NULL, "all records of KEY; all keys of BUCKET")                     \
     X(OPT_REVERSE, 0, "reverse", NULL, NULL, "highest key or sort key first")                      \
     X(OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records")                                 \

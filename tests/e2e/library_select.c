@@ -2,7 +2,7 @@
  *
  *     library_select ENDPOINTS CASE      exit 0 if everything is as quoit.h says
  *
- * Each case makes buckets of its own. `gap` prints a line and waits for one, while test_select.py
+ * Each case makes buckets of its own. `gap` prints a line and waits for one, while its caller
  * stops a node.
  */
 #include <poll.h>

@@ -24,7 +24,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'expiry': [4, [quoitd, quoit_exe, proto_dir]],
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
-    'select': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
+    'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],

@@ -87,8 +87,8 @@ struct slice fault_store_key(unsigned i, uint8_t out[STORE_KEY_BYTES_MAX]);
 bool fault_is_own(unsigned i);
 struct rig_area fault_area(unsigned i); /* of an own key */
 
-/* Counts and leaves of all tokens and areas are those that a scan adds up: 0, or an exit status and a
- * sentence. */
+/* Counts and leaves of all tokens and areas are those that a scan adds up: 0, or an exit status and
+ * a sentence. */
 int fault_check_sums(struct store *s, char what[128]);
 
 /* Looks up key i: 0 if it is there at `acked` or newer with the right value (acked 0: or absent),

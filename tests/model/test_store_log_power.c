@@ -194,7 +194,8 @@ static void wipe_some(struct world *w, struct fault_store *f, struct test_random
     ++*n_out;
 }
 
-/* Of a zone, an interval, a band or all tokens; not waited for, unless the queue has one that is under way. */
+/* Of a zone, an interval, a band or all tokens; not waited for, unless the queue has one that is
+ * under way. */
 static void purge_some(struct world *w, struct fault_store *f, struct test_random *random,
                        size_t *n_out)
 {

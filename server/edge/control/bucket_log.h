@@ -1,5 +1,6 @@
 /* bucket_log: logs the buckets that were created, changed or dropped between two rings, and
- * the partitions that were dropped or opened. Every member does, so a drop leaves a trace in each log. */
+ * the partitions that were dropped or opened. Every member does, so a drop leaves a trace in each
+ * log. */
 #ifndef QUOIT_EDGE_BUCKET_LOG_H
 #define QUOIT_EDGE_BUCKET_LOG_H
 

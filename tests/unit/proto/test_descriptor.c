@@ -88,7 +88,12 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__login_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 8);
+    assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 10);
+    assert_int_equal(count_repeated(&quoit__change__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__layout__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
+    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__job__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
@@ -151,12 +156,13 @@ static void field_numbers_never_change(void **state)
                    {"put", 11}, {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15},
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
-                   {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27});
+                   {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
+                   {"select", 30});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
-                   {"join", 22});
+                   {"join", 22}, {"map", 23});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -182,14 +188,16 @@ static void field_numbers_never_change(void **state)
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
                    {"weights", 14});
-    ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4});
+    ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
+                   {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
+                   {"parts", 10});
     ASSERT_NUMBERS(quoit__plan_request__descriptor, {"changes", 1}, {"commit_epoch", 2}, {"by", 3});
     ASSERT_NUMBERS(quoit__plan_result__descriptor, {"epoch", 1}, {"shares", 2}, {"refusals", 3},
                    {"n_bytes", 4}, {"lower_bound", 5}, {"n_replicas_before", 6},
                    {"n_replicas_after", 7}, {"zone_member", 8}, {"zone_permille", 9}, {"rate", 10},
                    {"job", 11}, {"step_kind", 12}, {"step_partition", 13}, {"step_slot", 14},
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
-                   {"left_moves", 19});
+                   {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
@@ -198,7 +206,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__job_result__descriptor, {"epoch", 1}, {"jobs", 2}, {"n_left", 3},
                    {"n_begun", 4}, {"steps", 5}, {"pause_us", 6}, {"why", 7}, {"n_left_most", 8});
     ASSERT_NUMBERS(quoit__job_step__descriptor, {"kind", 1}, {"partition", 2}, {"slot", 3},
-                   {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7});
+                   {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7}, {"interval", 8});
     ASSERT_NUMBERS(quoit__peer__fill__descriptor, {"step", 1}, {"incarnation", 2});
     ASSERT_NUMBERS(quoit__peer__fill_reply__descriptor, {"opened", 1}, {"closed", 2}, {"sealed", 3},
                    {"opened_expiry_ms", 4}, {"closed_expiry_ms", 5});
@@ -216,7 +224,8 @@ static void field_numbers_never_change(void **state)
         {"register_prepare_reply", 27}, {"register_accept", 28}, {"register_accept_reply", 29},
         {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
-        {"promise_reply", 40}, {"position", 41});
+        {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
+        {"sizes", 62}, {"sizes_reply", 63});
     ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
@@ -265,7 +274,8 @@ static void field_numbers_never_change(void **state)
                    {"n_up", 8}, {"n_by_live", 9}, {"n_no_quorum", 10}, {"n_no_write", 11},
                    {"members", 12}, {"problems", 13}, {"ring", 14}, {"vnode_records", 15},
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
-                   {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22});
+                   {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
+                   {"n_own_partitions", 23});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10});
@@ -281,8 +291,8 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
                    {"expires_ms", 4});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4});
-    ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2});
-    ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2});
+    ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3});
+    ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
@@ -310,6 +320,27 @@ static void field_numbers_of_ranges_never_change(void **state)
                    {"unheard", 4});
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
+}
+
+static void field_numbers_of_partitions_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__layout__descriptor, {"scheme", 1}, {"at", 2}, {"listed", 3}, {"parts", 4},
+                   {"only_listed", 5}, {"replicas", 6}, {"tag", 7});
+    ASSERT_NUMBERS(quoit__keys__descriptor, {"bucket", 1}, {"prefix", 2}, {"start", 3}, {"end", 4},
+                   {"partition", 5});
+    ASSERT_NUMBERS(quoit__interval__descriptor, {"bucket", 1}, {"low", 2}, {"high", 3},
+                   {"partition", 4}, {"band", 5}, {"area", 6}, {"holders", 7}, {"waits", 8},
+                   {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
+                   {"n_bytes", 14}, {"targets", 15});
+    ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});
+    ASSERT_NUMBERS(quoit__map_result__descriptor, {"epoch", 1}, {"members", 2}, {"intervals", 3},
+                   {"unheard", 4}, {"untidy", 5});
+    ASSERT_NUMBERS(quoit__peer__reach__descriptor, {"epoch", 1});
+    ASSERT_NUMBERS(quoit__peer__reached__descriptor, {"epoch", 1}, {"hlc", 2}, {"high", 3});
+    ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1});
+    ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"area", 2}, {"n_records", 3},
+                   {"n_bytes", 4});
+    ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2});
 }
 
 static void field_numbers_of_strong_buckets_never_change(void **state)
@@ -373,6 +404,7 @@ int main(void)
         cmocka_unit_test(field_numbers_never_change),
         cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
         cmocka_unit_test(field_numbers_of_ranges_never_change),
+        cmocka_unit_test(field_numbers_of_partitions_never_change),
         cmocka_unit_test(field_numbers_of_strong_buckets_never_change),
         cmocka_unit_test(field_numbers_of_users_never_change),
     };

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Scans across keys in buckets of each scheme: through the library, and as users with few rights.
 
-    test_select.py QUOITD QUOIT SCHEMAS LIBRARY_SELECT [NAME...]        prints TAP
+    test_selections.py QUOITD QUOIT SCHEMAS LIBRARY_SELECT [NAME...]        prints TAP
 
 LIBRARY_SELECT is library_select.c, which has the checks of the library.
 """
