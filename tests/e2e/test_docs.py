@@ -131,6 +131,7 @@ def buckets_are_made_used_and_dropped(reader):
 def records_are_scanned_listed_and_deleted_in_ranges(reader):
     for heading in "Scan one key", "List and count keys", "Keys in order", "Delete a range":
         reader.follow("docs/order.md", heading)
+    reader.output("quoit admin bucket drop words --yes")  # the plans of later pages lack it
 
 
 def the_models_of_data_answer_their_questions(reader):

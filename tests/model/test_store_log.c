@@ -1601,7 +1601,9 @@ static void the_entry_of_the_log_is_synced(void **state)
 
     rig_dir_make(dir);
     log_shim_record(&journal, dir);
+    fault_engine.has_own = false; /* or the mark of their level would add its syncs */
     assert_int_equal(fault_store_open(&f, dir, FAULT_MAP_BYTES, false, why), 0);
+    fault_engine.has_own = true;
     log_shim_record(NULL, NULL);
     for (size_t i = 0; i < journal.n; i++)
         last_meta = journal.events[i].kind == LOG_SHIM_META ? i : last_meta;
