@@ -5,6 +5,8 @@
  */
 #include "server/core/access/rights.h"
 
+#include "proto/order.h"
+
 #define READ_AND_WRITE (RIGHT_READ | RIGHT_WRITE)
 
 /* ---- the table ----------------------------------------------------------------------------- */
@@ -153,8 +155,12 @@ const char *rights_name(enum access_right right)
 
 int rights_readable(const struct access_user *u, const struct need *need, struct buf *out)
 {
-    if (access_has(u, RIGHT_READ, need->bucket, need->key))
-        return 0;
+    if (access_has(u, RIGHT_READ, need->bucket, need->key)) {
+        bool hides = bucket_is_own(need->bucket) &&
+                     !access_has(u, RIGHT_READ, need->bucket, (struct slice){0});
+
+        return hides ? prefixes_append(out, need->key) : 0;
+    }
     for (size_t i = 0; i < u->n_roles; i++)
         for (size_t j = 0; j < u->roles[i].n_grants; j++) {
             const struct wire_grant *g = &u->roles[i].grants[j];

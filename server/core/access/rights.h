@@ -33,8 +33,9 @@ uint32_t rights_lacking(const struct access_user *u, const struct need *need);
 const char *rights_name(enum access_right right);
 
 /* For NEED_SOME_KEYS that the user does not lack: appends the prefixes of the keys that it may
- * read, as a list of range.h. Appends nothing if it may read all that the need names. 0 or
- * -ERR_NO_MEMORY. */
+ * read, as a list of range.h. Appends nothing if it may read all that the need names; in a bucket
+ * with partitions of its own only if it may read the whole bucket, since a scan there takes an
+ * empty list to mean that no record is hidden. 0 or -ERR_NO_MEMORY. */
 int rights_readable(const struct access_user *u, const struct need *need, struct buf *out);
 
 /* True if the request sets the password of the user of this name, and nothing else. */

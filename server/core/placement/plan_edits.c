@@ -70,9 +70,8 @@ static bool has_tags(const struct plan *plan)
     return false;
 }
 
-/* An open of keys that are all open. A repeat succeeds, but none may seem to have made a pin,
- * replicas or parts that are not there. */
-static int open_again(struct edits *x, struct cut cut, const struct wire_change *change)
+/* An open leaves alone what is open, and must not seem to have given it a pin or replicas. */
+static int check_placed(struct edits *x, struct cut cut, const struct wire_change *change)
 {
     const struct wire_ring *ring = x->e.ring;
     bool wants_pin = change->tag.len && !slice_equal(change->tag, slice_str("any"));
@@ -84,11 +83,19 @@ static int open_again(struct edits *x, struct cut cut, const struct wire_change 
         if ((wants_pin && !slice_equal(wire_ring_row(ring, partition)->tag, change->tag)) ||
             wire_ring_replicas(ring, partition) < change->replicas)
             return cuts_refuse(x->e.why,
-                               "these keys are open already, in the partition %s, which is not "
+                               "the partition %s is open already, and is not "
                                "placed as asked: `quoit admin partitions pin %s` takes --on and "
                                "--replicas",
                                cuts_show_cut(ring, cuts_at(ring, i)).s, cuts_show_keys(ring, i).s);
     }
+    return 0;
+}
+
+/* An open of keys that are all open. A repeat succeeds. */
+static int open_again(struct edits *x, struct cut cut, const struct wire_change *change)
+{
+    size_t first, end = cuts_find(x->e.ring, cut, &first);
+
     if (end - first < change->parts)
         return cuts_refuse(x->e.why, "these keys are open already, in fewer partitions, which are "
                                      "not split: leave --parts out");
@@ -102,6 +109,8 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
     uint32_t first_area = x->e.ring->next_area;
     int r = partitions_open(&x->e, cut, change);
 
+    if (r == 0)
+        r = check_placed(x, cut, change);
     if (r < 0 || x->e.ring->next_area == first_area)
         return r < 0 ? r : open_again(x, cut, change);
     for (size_t i = 0; i < plan->n_members; i++)

@@ -344,16 +344,22 @@ void admin_ring(struct admin *a, const struct ring *held, const struct ring *nex
     const struct wire_ring *w = ring_wire(next);
 
     for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++)
-        if (b->partition && ring_row(next, b->partition)->area >= ring_wire(held)->next_area &&
-            ring_has_bucket(held, b->bucket))
+        if (b->partition &&
+            (!held || (ring_row(next, b->partition)->area >= ring_wire(held)->next_area &&
+                       ring_has_bucket(held, b->bucket))))
             a->opened_epoch = w->epoch;
 }
 
-/* An open makes no job, but a drop might now destroy records that its plan has not shown. */
-static bool drops_unseen(const struct admin *a, const struct wire_plan_request *plan)
+/* An open makes no job. But a drop might now destroy records that its plan has not shown, and the
+ * number of a partition might mean other keys. */
+static bool touches_unseen(const struct admin *a, const struct wire_plan_request *plan)
 {
-    return plan->commit_epoch && plan->commit_epoch < a->opened_epoch && plan->n_changes > 0 &&
-           plan->changes[0].kind == CHANGE_DROP;
+    if (!plan->commit_epoch || plan->commit_epoch >= a->opened_epoch)
+        return false;
+    for (size_t i = 0; i < plan->n_changes; i++)
+        if (plan->changes[i].kind == CHANGE_DROP || plan->changes[i].keys.partition)
+            return true;
+    return false;
 }
 
 /* False: out of memory. */
@@ -412,10 +418,11 @@ static void make_plan(struct control *c, const struct asked *asked)
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
-    } else if (drops_unseen(&c->admin, plan)) {
-        question_refuse(c, letter, ERR_STALE_PLAN,
-                        slice_str("partitions were opened after this plan was made. Nothing was "
-                                  "changed. Ask for a new plan"));
+    } else if (touches_unseen(&c->admin, plan)) {
+        question_refuse(
+            c, letter, ERR_STALE_PLAN,
+            slice_str("partitions may have been opened after this plan was made. Nothing "
+                      "was changed. Ask for a new plan"));
     } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
                loop_now_ms(&c->loop) < asked->newcomer_ms && await_newcomer(&c->admin, asked)) {
         /* admin_look retries it */

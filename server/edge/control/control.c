@@ -196,10 +196,9 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         log_warn(&n->log,
                  "the cluster has users, but this node has no TLS and asks nobody to log in",
                  "advice=%s", LOG_STR("start it with --tls DIR"));
-    if (!first) {
+    if (!first)
         bucket_log_changes(&n->log, ring_wire(c->decided), wire);
-        admin_ring(&c->admin, c->decided, decided);
-    }
+    admin_ring(&c->admin, first ? NULL : c->decided, decided);
     ring_unref(c->ring);
     ring_unref(c->decided);
     c->ring = ring;

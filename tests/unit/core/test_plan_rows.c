@@ -406,6 +406,22 @@ static void a_plan_that_replaces_a_pin_job_keeps_its_moves(void **state)
     assert_string_equal(status(), "7 of 7 nodes up; every key has its 3 replicas");
 }
 
+static void an_open_does_not_seem_to_pin_what_is_open_already(void **state)
+{
+    struct wire_change open;
+    uint32_t b;
+
+    begin(4);
+    tag_all("123");
+    b = create_three("b", BUCKET_LWW);
+    commit_sound(plan_of(edit(CHANGE_DROP, b, "n", NULL)));
+    open = edit(CHANGE_OPEN, b, "g", NULL);
+    open.tag = eu;
+    assert_has(plan_of(open).why, "b g .. n is open already, and is not placed as asked");
+    open.keys.start = slice_str("n");
+    commit_sound(plan_of(open));
+}
+
 static void a_cancelled_pin_is_a_problem_until_a_balance(void **state)
 {
     begin_pinning();
@@ -584,6 +600,7 @@ int main(void)
         cmocka_unit_test_teardown(more_replicas_than_nodes_get_a_warning_and_can_be_taken_back,
                                   end),
         cmocka_unit_test_teardown(a_plan_that_replaces_a_pin_job_keeps_its_moves, end),
+        cmocka_unit_test_teardown(an_open_does_not_seem_to_pin_what_is_open_already, end),
         cmocka_unit_test_teardown(a_cancelled_pin_is_a_problem_until_a_balance, end),
         cmocka_unit_test_teardown(a_drop_ends_the_steps_of_its_partitions_and_no_others, end),
         cmocka_unit_test_teardown(

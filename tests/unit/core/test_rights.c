@@ -3,6 +3,8 @@
 #include "server/core/access/rights.h"
 #include "tests/unit/test.h"
 
+#include "proto/order.h"
+
 #define ORDERS 5u
 #define OTHER 6u
 
@@ -127,6 +129,22 @@ static void a_scan_is_narrowed_to_the_readable_prefixes(void **state)
     assert_int_equal(lacking(u, scan_of(ORDERS, "ex")), RIGHT_READ);
 }
 
+static void a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket(void **state)
+{
+    const uint32_t list = bucket_id(SCHEME_LIST, 7);
+    struct wire_request req = scan_of(list, "eu:ada:1");
+    struct need need = rights_needed(&req);
+    struct buf only = {0};
+
+    assert_int_equal(rights_readable(ANN({RIGHT_READ, list}), &need, &only), 0);
+    assert_int_equal(only.len, 0);
+    assert_int_equal(rights_readable(ANN({RIGHT_READ, list, slice_str("eu:ada")}), &need, &only),
+                     0);
+    assert_true(prefixes_have(buf_slice(&only), slice_str("eu:ada:1")));
+    assert_false(prefixes_have(buf_slice(&only), slice_str("eu:bob")));
+    buf_deinit(&only);
+}
+
 static void admin_of_a_bucket_is_nothing_more(void **state)
 {
     const struct access_user *u = ANN({.rights = RIGHT_ADMIN, .bucket = ORDERS});
@@ -174,6 +192,8 @@ int main(void)
         cmocka_unit_test_teardown(read_and_write_may_come_from_two_grants, forget),
         cmocka_unit_test_teardown(a_write_that_looks_needs_read, forget),
         cmocka_unit_test_teardown(a_scan_is_narrowed_to_the_readable_prefixes, forget),
+        cmocka_unit_test_teardown(a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket,
+                                  forget),
         cmocka_unit_test_teardown(admin_of_a_bucket_is_nothing_more, forget),
         cmocka_unit_test_teardown(admin_of_the_cluster_may_watch_but_not_read, forget),
         cmocka_unit_test_teardown(a_cluster_without_users_has_root, forget),
