@@ -82,8 +82,8 @@ static void add_span(struct words *w, const struct edge *low, const struct edge 
 struct slice order_words(enum scheme scheme, struct slice low, struct slice high,
                          uint8_t out[ORDER_WORDS_BYTES])
 {
-    struct edge from = scheme == SCHEME_RANGE ? (struct edge){.part = low} : edge_of(low);
-    struct edge to = scheme == SCHEME_RANGE ? (struct edge){.part = high} : edge_of(high);
+    struct edge from = scheme != SCHEME_RANGE ? edge_of(low) : (struct edge){.part = low};
+    struct edge to = scheme != SCHEME_RANGE ? edge_of(high) : (struct edge){.part = high};
     struct words w = {.out = out};
 
     if (scheme == SCHEME_HASH && (from.hash || to.hash)) {

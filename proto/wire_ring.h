@@ -37,9 +37,9 @@ size_t wire_bounds_find(const struct wire_bound *bounds, size_t n, uint32_t buck
 /* Where the interval of bounds[index] ends; empty: it has no end. */
 static inline struct slice wire_bounds_high(const struct wire_bound *bounds, size_t n, size_t index)
 {
-    bool is_last = index + 1 == n || bounds[index + 1].bucket != bounds[index].bucket;
-
-    return is_last ? (struct slice){0} : bounds[index + 1].low;
+    if (index + 1 == n || bounds[index + 1].bucket != bounds[index].bucket)
+        return (struct slice){0};
+    return bounds[index + 1].low;
 }
 
 /* True if `tag` has 1 to LIMIT_TAG_BYTES of the characters that a bucket's name may have, and is

@@ -15,7 +15,7 @@ static int compare_names(const void *a, const void *b)
 
 struct text names_show(struct quoit_names names)
 {
-    const char *sorted[TEXT_BYTES / 2]; /* more do not fit a text */
+    const char *sorted[TEXT_BYTES / 2] = {0}; /* more do not fit a text */
     size_t n = names.n < TEXT_BYTES / 2 ? names.n : TEXT_BYTES / 2;
     struct text t = {""};
 

@@ -215,6 +215,22 @@ def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
         wait_until(f"n0 has logged {line}", lambda: line in c.log(0))
 
 
+def a_drop_that_was_planned_before_an_open_is_refused_also_after_a_restart(c):
+    with Terminal([QUOIT, "-e", f"{c.host}:{c.clients[0]}", "-t", "60s",
+                   *"admin partitions drop users us".split()]) as terminal:
+        terminal.until(rb"Drop these records\?")
+        c.run("admin partitions drop users us --yes")
+        c.run("admin partitions open users us --parts 2 --yes")
+        c.run("put -b users us:1 unseen")
+        c.stop([0])
+        c.start([0])
+        c.settle()
+        terminal.type("y\r")
+        terminal.until(rb"may have been opened")
+        terminal.ends(REFUSED)
+    equal(c.count("users", "us:"), 1)
+
+
 def plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within(c):
     def labels(line):
         return re.findall(r"^(Pin|Bounds) ", c.run(f"admin partitions drop {line} --dry-run"), re.M)
@@ -399,6 +415,7 @@ def main():
              a_pin_shows_its_plan_asks_and_moves_the_records,
              counts_are_those_of_the_whole_bucket_whichever_node_answers,
              a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken,
+             a_drop_that_was_planned_before_an_open_is_refused_also_after_a_restart,
              plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within,
              the_json_is_what_the_page_says, a_wrong_input_is_told_what_to_type_and_changes_nothing,
              an_older_node_is_told_to_be_upgraded,

@@ -53,7 +53,10 @@ static int report_stale(const struct change *c, uint64_t epoch)
     struct job_view v;
     char since[400] = "another plan was committed since";
 
-    if (quoit_job(c->cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 && job_view(r.jobs, 0, NULL, &v))
+    if (c->n > 0 && c->edits[0].kind == QUOIT_CHANGE_DROP) /* no job outdates a drop */
+        snprintf(since, sizeof(since), "partitions may have been opened since");
+    else if (quoit_job(c->cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) == 0 &&
+             job_view(r.jobs, 0, NULL, &v))
         snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
                  v.job->text, *v.job->by ? ", by " : "", v.job->by);
     report("this plan was made at epoch %" PRIu64
