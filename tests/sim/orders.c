@@ -59,9 +59,18 @@ static void commit(struct world *w, struct job_edit *e, uint32_t keeps)
     sim_trace(w, "another job begins, with %zu steps of the last", e->n_left);
 }
 
+static size_t count_begun(const struct job_edit *e)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < e->next.n_steps; i++)
+        n += e->steps[i].incarnation != 0;
+    return n;
+}
+
 void orders_press(struct world *w, struct job_edit *e)
 {
-    if (orders_state(e) != JOB_RUNNING)
+    if (orders_state(e) != JOB_RUNNING || count_begun(e) < e->n_left)
         commit(w, e, 1000);
 }
 
@@ -71,15 +80,6 @@ void orders_cancel(struct world *w, struct job_edit *e)
 
     if (state == JOB_RUNNING || state == JOB_PAUSED)
         set_state(w, e, JOB_CANCELLING);
-}
-
-static size_t count_begun(const struct job_edit *e)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < e->next.n_steps; i++)
-        n += e->steps[i].incarnation != 0;
-    return n;
 }
 
 void orders_act(struct world *w, struct job_edit *e)
