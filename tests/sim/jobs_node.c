@@ -59,6 +59,19 @@ static void send(struct world *w, const struct sim_node *n, const struct wire_id
     buf_deinit(&bytes);
 }
 
+/* Before a member's workers have an open, its answer to an earlier one may come late. */
+static void echo(struct world *w, const struct sim_node *asker, const struct wire_id *to,
+                 const struct wire_peer *msg)
+{
+    const struct sim_node *n = &w->nodes[to->b[0] - 1];
+    struct wire_id id = id_of(asker->index);
+
+    if (msg->type == PEER_REACH && n->workers_epoch > 0 && n->workers_epoch < msg->u.reach.epoch &&
+        chance(w, 30))
+        send(w, n, &id,
+             &(struct wire_peer){.type = PEER_REACH_REPLY, .u.reached = parts_reached(n)});
+}
+
 /* ---- slots ------------------------------------------------------------------------------- */
 
 static void report(struct world *w, struct sim_node *n, uint64_t incarnation,
@@ -191,6 +204,7 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
         switch (e->type) {
         case REBALANCER_SEND:
             send(w, n, &e->to, &e->msg);
+            echo(w, n, &e->to, &e->msg);
             break;
         case REBALANCER_CHANGE:
         case REBALANCER_READ:

@@ -37,7 +37,7 @@ struct parts {
     uint64_t pause_us;  /* between two orders, at most */
     uint32_t dropping;  /* per mille of the orders */
     bool leaves_closed; /* after healing, what is closed of lww buckets stays so */
-    uint32_t least_strong;
+    uint32_t least_strong, n_strikes;
     struct wire_reached reached[SIM_NODES_MAX]; /* what each has told last */
 };
 

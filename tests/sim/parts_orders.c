@@ -17,6 +17,9 @@
 
 #include <stdlib.h>
 
+/* In one run. Each costs its keys an area, and seconds without writes. */
+#define STRIKES_MAX 2u
+
 /* ---- the first ring ---------------------------------------------------------------------- */
 
 static void create(struct world *w, struct wire_ring *ring, struct arena *arena, uint32_t number,
@@ -25,9 +28,24 @@ static void create(struct world *w, struct wire_ring *ring, struct arena *arena,
     w->parts->buckets[number] = edits_create(&w->prng, ring, arena, bucket, !w->is_calm);
 }
 
+/* Rows share a band only in a cluster that has more rows than bands. These few are made to, so
+ * that a wipe or a purge has neighbours to hit. */
+static void crowd(struct world *w, struct wire_ring *ring, struct wire_row *rows)
+{
+    uint32_t first = sim_chance(w, 250) ? ORDER_BANDS - 1 : (uint32_t)sim_below(w, ORDER_BANDS);
+    uint32_t n_bands = 1 + (uint32_t)sim_below(w, 2);
+
+    for (size_t i = 0; i < ring->n_rows; i++) {
+        rows[i] = ring->rows[i];
+        rows[i].band = (first + (uint32_t)sim_below(w, n_bands)) % ORDER_BANDS;
+    }
+    ring->rows = rows;
+}
+
 void parts_create(struct world *w)
 {
     struct wire_member members[SIM_NODES_MAX];
+    struct wire_row rows[SIM_ROWS_MAX];
     struct ring *first = w->rings[0];
     struct wire_ring ring = *ring_wire(first);
     struct arena arena;
@@ -50,6 +68,8 @@ void parts_create(struct world *w)
         create(w, &ring, &arena, SIM_BUCKET_STRONG,
                (struct bucket){
                    .name = slice_str("strong"), .kind = BUCKET_STRONG, .ttl_ms = strong_ttl_ms(w)});
+    if (sim_chance(w, 600))
+        crowd(w, &ring, rows);
     if (ring_new(&ring, members_intern, w, &w->rings[0]) < 0)
         abort();
     ring_unref(first);
@@ -173,23 +193,39 @@ static uint32_t some_key(struct world *w)
     return w->n_keys - 1 - (uint32_t)sim_below(w, n);
 }
 
+static void order_at(struct world *w, enum wire_change_kind kind, uint32_t key)
+{
+    order(w, edits_of_bound(&w->prng, ring_wire(rings_newest(w)), kind, (size_t)bound_of(w, key)));
+}
+
 static void give_order(struct world *w)
 {
     const struct wire_ring *ring = ring_wire(rings_newest(w));
     uint32_t key = some_key(w);
-    int bound = bound_of(w, key);
     enum wire_change_kind kind = sim_chance(w, w->parts->dropping) ? CHANGE_DROP : CHANGE_PIN;
 
-    if (bound < 0 || sim_chance(w, 200)) {
+    if (bound_of(w, key) < 0 || sim_chance(w, 200)) {
         order(w, edits_of_member(&w->prng, ring));
         return;
     }
-    order(w,
-          edits_of_bound(&w->prng, ring, has_no_row(w, key) ? CHANGE_OPEN : kind, (size_t)bound));
+    order_at(w, has_no_row(w, key) ? CHANGE_OPEN : kind, key);
     /* At once, so that requests and their repeats live through both. */
     if (kind == CHANGE_DROP && has_no_row(w, key) && sim_chance(w, 600))
-        order(w, edits_of_bound(&w->prng, ring_wire(rings_newest(w)), CHANGE_OPEN,
-                                (size_t)bound_of(w, key)));
+        order_at(w, CHANGE_OPEN, key);
+}
+
+bool parts_strike(struct world *w, uint32_t key)
+{
+    if (!w->parts || w->parts->n_strikes == STRIKES_MAX || w->parts->dropping == 0 || w->healed ||
+        w->lurks || !rings_have_room(w) || bound_of(w, key) < 0 || parts_is_closed(w, key) ||
+        !sim_chance(w, 30))
+        return false;
+    w->parts->n_strikes++;
+    order_at(w, CHANGE_DROP, key);
+    if (!has_no_row(w, key))
+        return false;
+    order_at(w, CHANGE_OPEN, key);
+    return true;
 }
 
 void parts_act(struct world *w)

@@ -756,6 +756,8 @@ bool parts_have_room(const struct world *w, const struct wire_member *members, s
 /* Rows that wait, keys that are yet to be opened, and slots that lie against the tags. */
 uint32_t parts_unfinished(const struct world *w);
 void parts_decided(struct world *w);
+/* Now and then drops the key's partition and opens it again, and returns true. */
+bool parts_strike(struct world *w, uint32_t key);
 /* False: the record is of an area that the key has had before. */
 bool parts_check_stored(struct world *w, const struct node *n, uint32_t key,
                         const struct store_op *op);

@@ -327,6 +327,12 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *res
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
     int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
 
+    if (code == 0 && t->attempt.id && !t->must_succeed && parts_strike(w, t->key)) {
+        doubt(t, 0); /* the answer is lost, and the repeat comes after the open */
+        sim_push(w, w->now_us + 300 * MS + sim_below(w, 3 * SECOND),
+                 (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
+        return;
+    }
     if (code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW) {
         w->stats.covers[COVER_STRONG_RESOLVED] += t->is_in_doubt;
         strong_note_result(w, t, res);
