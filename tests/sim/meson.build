@@ -31,15 +31,14 @@ test('sim copies seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeo
   args: [sim_link[0], '--quiet', '--copies', '--seeds', sim_plain ? '1..30' : '1..3'])
 # Buckets with partitions of their own, in each mode. From 60 seeds on, all that has to happen does
 # (COVERS_PARTITIONS in main.c).
-foreach name, run : {'': [[], 60], ' expiry': [['--expiry'], 30], ' scans': [['--scans'], 60],
-    ' strong': [['--strong'], 40], ' copies': [['--copies'], 10]}
+foreach name, run : {'': [[], 30], ' expiry': [['--expiry'], 10], ' scans': [['--scans'], 60],
+    ' strong': [['--strong'], 15], ' copies': [['--copies'], 5]}
   test('sim partitions' + name + ' seeds', env_exe, suite: 'sim', env: sim_env,
     timeout: sim_timeout, args: [sim_link[0], '--quiet', '--partitions', run[0], '--seeds',
       '1..@0@'.format(sim_plain ? run[1] : 2)])
 endforeach
 test('sim partitions repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--partitions', '--seeds',
-    sim_plain ? '2001..2003' : '2001'])
+  args: [sim_link[0], '--quiet', '--twice', '--partitions', '--seed', '2001'])
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

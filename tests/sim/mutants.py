@@ -13,7 +13,7 @@ a failure: the list has to follow the code.
 A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
 MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry, those of SCAN_MUTANTS with
 --scans, those of STRONG_MUTANTS with --strong, from the seed on that they name, and those of
-COPY_MUTANTS with --copies.
+COPY_MUTANTS with --copies. Those of PARTITION_MUTANTS name their command and their first seed.
 Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
 the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
 register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
@@ -30,17 +30,19 @@ import sys
 import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
+from mutants_partitions import PARTITION_MUTANTS, PARTITION_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
 from mutants_share import SHARE_MUTANTS, SHARE_STORY_MUTANTS
 from mutants_short import SHORT_STORY_MUTANTS
 from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
 
 STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **SHORT_STORY_MUTANTS,
-                 **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS}
+                 **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS, **PARTITION_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
 JOB_SEEDS = 500
+PARTITION_SEEDS = 1000
 
 # (name, folder, text that occurs once in the sources below the folder, replacement)
 MUTANTS = [
@@ -569,6 +571,10 @@ def try_mutant(source, build, program, folder, old, new, seed=1):
     arguments = ARGUMENTS.get(program)
     if program == "strong":
         arguments = ["--strong", "--first", "--quiet", "--seeds", f"{seed}..{seed + SEEDS - 1}"]
+    if program in PARTITION_MUTANTS:
+        program, *arguments = program.split()
+        arguments += ["--first", "--quiet"] if program == "sim" else []
+        arguments += ["--seeds", f"{seed}..{seed + PARTITION_SEEDS - 1}"]
     with tempfile.TemporaryDirectory(prefix="mutant-") as work:
         made = "sim/sim" if program in SIM_MODES else f"sim/{program}"
         if program == "unit":
@@ -599,6 +605,7 @@ def check_texts(source):
     every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS + STRONG_MUTANTS
     every += COPY_MUTANTS + SHARE_MUTANTS
     every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
+    every += [m for mutants in PARTITION_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
     failed = 0
@@ -622,6 +629,7 @@ def main():
     every += [("scans",) + m for m in SCAN_MUTANTS] + [("strong",) + m for m in STRONG_MUTANTS]
     every += [("copies",) + m for m in COPY_MUTANTS] + [("unit",) + m for m in UNIT_MUTANTS]
     every += [(test,) + m for test, mutants in STORY_MUTANTS.items() for m in mutants]
+    every += [(command,) + m for command, mutants in PARTITION_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]
     every += [("registers",) + m for m in REGISTER_MUTANTS]
     every += [("jobs",) + m for m in JOB_MUTANTS]
