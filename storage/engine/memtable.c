@@ -246,13 +246,13 @@ static struct probe probe_of(struct slice key)
 static uint64_t word_behind(const struct node *x, struct slice rest)
 {
     size_t at = x->skip - WORD_BYTES, len = rest.len > at ? rest.len - at : 0;
-    uint64_t word = 0;
 
     if (len >= WORD_BYTES)
         return bytes_get_be(rest.data + at, WORD_BYTES);
-    for (size_t i = 0; i < len; i++)
-        word |= (uint64_t)rest.data[at + i] << (56 - 8 * i);
-    return word;
+    if (len == 0)
+        return 0;
+    /* The key's last word, which may reach back into its first. */
+    return bytes_get_be(rest.data + rest.len - WORD_BYTES, WORD_BYTES) << 8 * (WORD_BYTES - len);
 }
 
 static uint64_t probe_word(const struct node *x, const struct probe *p)

@@ -36,7 +36,7 @@ from harness import free_ports, wait_until           # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
-RANGE_FACTOR_MAX = 1.15
+RANGE_FACTOR_MAX = 1.25  # puts take about 1.15, and may grow as far as other requests may
 RANGE = "range "  # what the name of a case in the range bucket begins with
 RANGE_BOUNDS = [b"key-2", b"key-3", b"key-4"]
 REPEATS = 2

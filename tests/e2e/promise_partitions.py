@@ -41,8 +41,8 @@ def the_released_command_works(c):
         check(done.returncode != 0 and not done.stdout, f"{words} is not refused: {done.stdout}")
         has(done.stderr, sentence)
     has(c.run("admin bucket list"), "tenants")
-    for line in "admin status", "admin status --vnodes", "admin balance --dry-run", "admin jobs":
-        c.run(line)
+    for line in "status", "status --vnodes -o json", "balance --dry-run", "jobs":
+        c.run(f"admin {line}")
 
 
 def its_clients_get_and_put_in_the_new_buckets(p, c):
