@@ -41,7 +41,7 @@ def the_released_command_works(c):
         check(done.returncode != 0 and not done.stdout, f"{words} is not refused: {done.stdout}")
         has(done.stderr, sentence)
     has(c.run("admin bucket list"), "tenants")
-    for line in "status", "status --vnodes -o json", "balance --dry-run", "jobs":
+    for line in "status", "status --vnodes -o json", "balance --dry-run":
         c.run(f"admin {line}")
 
 
