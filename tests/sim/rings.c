@@ -572,6 +572,15 @@ int rings_move_away(struct world *w, uint32_t partition, uint32_t node)
 
 /* ---- lost disks ---------------------------------------------------------------------------- */
 
+static bool may_hold(const struct world *w, const struct job_edit *e, uint32_t partition,
+                     uint32_t node)
+{
+    for (uint32_t m = 0; m < e->next.n_members; m++)
+        if (members_node(w, e, m) == node)
+            return edits_allow(&e->next, partition, &e->next.members[m]);
+    return false;
+}
+
 static bool may_lose(const struct world *w, const struct job_edit *e, uint32_t node)
 {
     for (uint32_t key = 0; key < w->n_keys; key++) {
@@ -581,6 +590,8 @@ static bool may_lose(const struct world *w, const struct job_edit *e, uint32_t n
 
         if (strong_has(w, key) && parts_is_closed(w, key))
             return false; /* it may be the last to know the stamps of the dropped row */
+        if (row.held >> node & 1 && !may_hold(w, e, p, node))
+            return false; /* the tags might leave no place for the new slot */
         if (!(row.held >> node & 1) ||
             (step >= 0 && members_node(w, e, e->steps[step].member) == node))
             continue; /* or it had not got to count yet */
