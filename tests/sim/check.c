@@ -580,6 +580,22 @@ void check_switched(struct world *w, uint32_t partition, uint32_t from, uint32_t
     }
 }
 
+/* A delete with a stamp may come below a floor that only one slot has closed yet. No slot stores
+ * it, and a get takes the absent key for it. That is right if no slot has an older record. */
+static bool deletes_nothing(const struct world *w, const struct ring_entry *e, uint32_t key,
+                            struct version v)
+{
+    for (uint32_t s = 0; s < e->n_slots; s++) {
+        struct version held = {0};
+
+        if (e->slots[s].state == SLOT_READY)
+            held = w->nodes[e->slots[s].node].disk.shadow.durable[key];
+        if (!version_is_none(held) && older(held, v))
+            return false;
+    }
+    return v.actor == VERSION_ACTOR_STAMPED && !older(hidden(w, key, closed_of(w, key)), v);
+}
+
 void check_owners(struct world *w)
 {
     for (uint32_t key = 0; key < w->n_keys; key++) {
@@ -592,7 +608,7 @@ void check_owners(struct world *w)
         ring_lookup(rings_newest(w), check_partition(w, key), &e);
         for (uint32_t s = 0; s < e.n_slots; s++)
             n += e.slots[s].state == SLOT_READY && has(w, e.slots[s].node, key, v);
-        if (e.n_ready - n >= e.n_counted / 2 + 1)
+        if (e.n_ready - n >= e.n_counted / 2 + 1 && !deletes_nothing(w, &e, key, v))
             sim_fail(w, "%u of %u slots have what was at a quorum of key %u: %llx.%llx", n,
                      e.n_ready, key, VERSION(v));
     }
