@@ -7,6 +7,7 @@
 #define LENGTH_AT 12u
 #define HEAD_BYTES 14u
 
+/* equal by value, which is the point: NOLINTNEXTLINE(misc-redundant-expression) */
 _Static_assert(HEAD_BYTES + LIMIT_KEY_BYTES == LIMIT_OPEN_CURSOR_BYTES, "any key fits a cursor");
 
 struct slice cursor_write(const struct cursor *cursor, uint8_t *out)

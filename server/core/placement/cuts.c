@@ -159,7 +159,9 @@ static int join(struct slice part, uint32_t tail, unsigned int n, struct arena *
 
     if (!bytes)
         return -ERR_NO_MEMORY;
-    bytes_put_be(slice_put(bytes, part), tail, n);
+    slice_put(bytes, part);
+    if (n > 0)
+        bytes_put_be(bytes + part.len, tail, n);
     *ret = slice_of(bytes, part.len + n);
     return 0;
 }

@@ -298,7 +298,7 @@ static int take_map(struct partitions_edit *e, struct cuts map, struct wire_row 
     r = n_seats < 0 ? n_seats : check_limits(e, map, n_new);
     if (r == 0)
         r = own_table(e, n_new, (uint32_t)n_seats, &t);
-    if (r < 0)
+    if (r != 0)
         return r;
     take_rows(e->ring, &t, map, like);
     e->ring->bounds = map.bounds;

@@ -82,7 +82,7 @@ static int read_forged(struct slice bytes, size_t n_more)
         buf_append(&forged, "x", 1);
     assert_int_equal(page_token_seal(&forged, &text), 0);
     r = page_token_read((const char *)text.data, &read);
-    spans_deinit(&read.spans);
+    page_token_deinit(&read);
     buf_deinit(&forged);
     buf_deinit(&text);
     return r;
