@@ -26,7 +26,7 @@ PARTITION_MUTANTS = {
          "like = {.waits_for = w->epoch};", "like = {0};", 9),
         # A closed interval takes no write.
         ("a put into a closed interval is acknowledged", CORE,
-         "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 22),
+         "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 61),
         ("a put that was sent follows its key into a new area", CORE,
          "    if (op->kind != OP_GET) {\n        op_reply_error(w, op, op_tally(op).maybe",
          "    if (op->kind != OP_GET && op->partition != RING_CLOSED) {\n"
