@@ -15,6 +15,7 @@
 #include "proto/number.h"
 #include "storage/engine/store_log_impl.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct table *table_new(void)
@@ -323,6 +324,7 @@ static bool covers(const struct store_range *a, const struct store_range *b)
 /* Makes the wipe that of an interval, in the reserved bounds. */
 static void keep_bounds(struct table *t, struct table_wipe *w, struct store_range range)
 {
+    assert(t->spare_bounds); /* an interval lies in one zone */
     w->bounds = t->spare_bounds;
     t->spare_bounds = NULL;
     store_bound_set(&w->bounds[0], range.low);

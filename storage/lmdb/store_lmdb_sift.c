@@ -48,7 +48,7 @@ static void sift_init(struct lmdb_sift *w, struct store_range range, struct slic
                             .has_from = !goes_on && store_range_is_interval(&range),
                             .from_len = from.len,
                             .first_entry = true};
-    memcpy(w->from, from.data, from.len);
+    slice_put(w->from, from);
     store_bound_set(&w->beyond, span.high);
 }
 
