@@ -128,7 +128,7 @@ static int walk(struct summing *m, struct store_range range)
     walked.info = m->fold.info;
     cell_join(&m->total, &walked);
     if (!m->has_stopped)
-        store_bound_set(&m->at, r < 0 ? (struct slice){0} : range.high);
+        store_bound_set(&m->at, r >= 0 ? range.high : (struct slice){0});
     return r < 0 ? r : m->error;
 }
 

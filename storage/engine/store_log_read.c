@@ -291,7 +291,7 @@ static void skip_wiped(struct merge_walk *w)
 static void pass_own(struct merge_walk *w)
 {
     uint64_t last = store_cursor_token(w->store_key);
-    struct scan_span_tokens here, *bytes = w->on_disk ? &w->skipped : &here;
+    struct scan_span_tokens here = {0}, *bytes = w->on_disk ? &w->skipped : &here;
     struct scan_span rest = w->span, own = {.high = slice_of(bytes->first, sizeof(bytes->first))};
 
     own.low = scan_span_of(&(struct store_range){.first = last, .last = last}, bytes).high;

@@ -808,7 +808,7 @@ static int remake(struct slice_run *run, const struct remake *what, struct versi
     int rc = zone_begin(run, what->zone);
 
     /* What cells have told a summary that was lost is news to the owner, too. */
-    *ret_before = run->recount ? (struct version){0} : run->zone->info.max_version;
+    *ret_before = !run->recount ? run->zone->info.max_version : (struct version){0};
     if (what->first.len == 0)
         run->recount = true;
     else if (rc == 0)

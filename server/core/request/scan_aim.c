@@ -164,9 +164,9 @@ static struct order_span span_left(const struct worker *w, const struct op *op, 
     } else if (aim->at.kind == CURSOR_RECORD) {
         from = order_key(key->bucket, key->partition, ring_token(w->ring, key), room);
     }
-    return order_span_common(aim->wanted, op->scan.range.reverse
-                                              ? (struct order_span){.high = from}
-                                              : (struct order_span){.low = from});
+    if (op->scan.range.reverse)
+        return order_span_common(aim->wanted, (struct order_span){.high = from});
+    return order_span_common(aim->wanted, (struct order_span){.low = from});
 }
 
 static void take_part(const struct worker *w, struct op *op, const struct search *s)
