@@ -11,12 +11,15 @@
 
 #define BUCKET_DEFAULT_NAME "default"
 
+struct wire_policy;
+
 struct bucket {
     uint32_t id;
-    uint32_t kind;      /* enum bucket_kind, or one of a later version */
-    struct slice name;  /* borrowed */
-    uint64_t ttl_ms;    /* time to live of a put that names none; 0: for ever */
-    struct slice extra; /* packed fields that this version does not know */
+    uint32_t kind;                    /* enum bucket_kind, or one of a later version */
+    struct slice name;                /* borrowed */
+    uint64_t ttl_ms;                  /* time to live of a put that names none; 0: for ever */
+    struct slice extra;               /* packed fields that this version does not know */
+    const struct wire_policy *policy; /* borrowed; may be NULL: use policy_of (policy.h) */
 };
 
 /* A set of ids. */

@@ -59,6 +59,8 @@
  * bytes travel with every ring. */
 #define LIMIT_BOUNDS_MAX (2u * LIMIT_PARTITIONS_MAX)
 #define LIMIT_BOUNDS_BYTES (1u << 20)
+/* Parts into which a partition is split by its size at once: what one look at its store gives. */
+#define LIMIT_SPLIT_PARTS_MAX 32u
 /* A tag, and the tags of one node: few and short enough for a line of a table. */
 #define LIMIT_TAG_BYTES 32u
 #define LIMIT_TAGS_MAX 8u
@@ -89,6 +91,9 @@
 #define LIMIT_JOBS_MAX 32u
 /* The text that describes a job; longer lists of nodes are truncated. */
 #define LIMIT_JOB_TEXT_BYTES 256u
+/* Deeds of the steward that the ring remembers, and each text of one. Every ring carries them. */
+#define LIMIT_DEEDS_MAX 128u
+#define LIMIT_DEED_TEXT_BYTES 256u
 /* The requester of a job, as user@host; the client truncates longer ones. */
 #define LIMIT_JOB_BY_BYTES 64u
 /* Weights that members had before a job: an id and a number for each. */

@@ -40,7 +40,7 @@ wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_ge
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
    'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'order.c',
-   'order_span.c', 'order_words.c', 'cursor.c', 'range.c', 'resolve.c',
+   'order_span.c', 'order_words.c', 'period.c', 'cursor.c', 'range.c', 'resolve.c',
    'os/clocks.c', 'os/file.c', 'os/thread.c',
    'wire.c', 'wire_access.c', 'wire_access_request.c', 'wire_copy.c', 'wire_data.c', 'wire_gap.c',
    'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_request.c', 'wire_response.c',

@@ -219,6 +219,10 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
     pb_read_bucket_request_fields(pb, r, ret);
     if (b && ((unsigned int)b->kind > BUCKET_STRONG || b->base.n_unknown_fields))
         pb_fail(r, -ERR_UNSUPPORTED);
+    if (pb->sets >= 2 * POLICY_REPLICAS ||
+        (b && b->policy &&
+         ((unsigned int)b->policy->every > PERIOD_YEAR || b->policy->base.n_unknown_fields)))
+        pb_fail(r, -ERR_UNSUPPORTED);
     if (r->error || ret->order == BUCKET_LIST)
         return;
     if (b)

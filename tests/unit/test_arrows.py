@@ -54,7 +54,9 @@ ROOMS = {
     "server/core/placement": ("server/core/value",),
     "server/core/register": ("server/core/value",),
     "server/core/membership": ("server/core/placement", "server/core/seam", "server/core/value"),
-    "server/core/rebalancer": ("server/core/register", "server/core/placement", "server/core/seam",
+    "server/core/steward": ("server/core/placement", "server/core/value"),
+    "server/core/rebalancer": ("server/core/steward",
+                               "server/core/register", "server/core/placement", "server/core/seam",
                                "server/core/value", "server/core/access"),
 
     # The headers are those of limits and defaults that options have.

@@ -267,7 +267,9 @@ static uint64_t bytes_of(const struct wire_ring *wire)
     uint64_t n = 256 + wire->n_members * 128 + wire->n_steps * 10 + wire->access.len;
 
     for (size_t i = 0; i < wire->n_bounds; i++)
-        n += 32 + wire->bounds[i].low.len; /* with its row */
+        n += 40 + wire->bounds[i].low.len; /* with its row */
+    for (size_t i = 0; i < wire->n_deeds; i++)
+        n += 48 + wire->deeds[i].what.len + wire->deeds[i].why.len;
     return n + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots);
 }
 

@@ -72,6 +72,9 @@ struct plan_input {
     const struct plan_state *states;
     size_t n_states;
     const uint64_t *partition_bytes; /* [n_partitions], of one replica; NULL: not known */
+    const struct wire_size
+        *sizes;       /* [n_rows], with bounds for a split; fence 0 or NULL: not told */
+    uint64_t wall_ms; /* since 1970 */
 };
 
 enum plan_step_kind {

@@ -158,6 +158,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
         r->started_ms = in->now_ms;
     switch (in->type) {
     case REBALANCER_TICK:
+    case REBALANCER_SIZES:
         break;
     case REBALANCER_RING:
         recv_ring(r, in->u.ring);
@@ -217,6 +218,11 @@ struct rebalancer *rebalancer_new(const struct wire_id *self, uint64_t seed)
     buf_init(&r->order.ring);
     buf_init(&r->order.text);
     return r;
+}
+
+void rebalancer_set_steward(struct rebalancer *r, uint32_t every_ms)
+{
+    r->rounds.every_ms = every_ms;
 }
 
 void rebalancer_free(struct rebalancer *r)

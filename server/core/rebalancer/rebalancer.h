@@ -30,6 +30,7 @@
 #include "server/core/placement/plan.h"
 #include "server/core/register/register.h"
 #include "server/core/seam/event.h"
+#include "server/core/steward/steward.h"
 #include "server/core/value/ring.h"
 
 enum rebalancer_event_type {
@@ -44,6 +45,7 @@ enum rebalancer_event_type {
     REBALANCER_CHANGED, /* a REBALANCER_CHANGE or REBALANCER_READ has completed */
     REBALANCER_MARKED,  /* a REBALANCER_MARK has completed */
     REBALANCER_WORKERS, /* a REBALANCER_ASK_WORKERS has completed */
+    REBALANCER_SIZES,   /* a REBALANCER_ASK_SIZES has completed */
     REBALANCER_ORDER
 };
 
@@ -86,6 +88,7 @@ struct rebalancer_event {
             int error;      /* 0: the mark is on disk; else negative */
         } marked;
         struct wire_reached workers; /* their lowest epoch, and their highest times */
+        struct steward_report sizes; /* borrowed */
         struct {
             enum rebalancer_order order;
             uint64_t id;             /* chosen by the caller; returned with the outcome */
@@ -117,6 +120,9 @@ enum rebalancer_effect_type {
     /* Read each worker's epoch, and then its clock and worker_own_high. Report them with
      * REBALANCER_WORKERS, in a later step. May be lost. */
     REBALANCER_ASK_WORKERS,
+    /* Ask all members that are up about all rows. Report what they have told with REBALANCER_SIZES,
+     * in a later step. May be lost. */
+    REBALANCER_ASK_SIZES,
     REBALANCER_DONE /* an order has its outcome */
 };
 
@@ -154,6 +160,8 @@ void rebalancer_free(struct rebalancer *r);                                   /*
 /* Sets this node's addresses; the rebalancer then proposes a ring whenever the served ring has
  * others. The strings must live as long as r. Without this call, addresses are left alone. */
 void rebalancer_set_addresses(struct rebalancer *r, struct slice client, struct slice peer);
+/* Sets the time between two rounds of the steward. Without this call there is no steward. */
+void rebalancer_set_steward(struct rebalancer *r, uint32_t every_ms);
 void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
                      struct rebalancer_effects *out);
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r);

@@ -158,6 +158,15 @@ struct rebalancer_reach {
     struct wire_reached workers; /* as last reported */
 };
 
+/* The steward's rounds. */
+struct rebalancer_rounds {
+    uint32_t every_ms; /* 0: there are none */
+    uint64_t next_ms;
+    struct buf ring; /* what the last round has made, packed; empty: nothing is to be proposed */
+    uint64_t epoch;  /* of that ring */
+    struct steward steward;
+};
+
 struct rebalancer {
     struct wire_id self;
     struct prng prng;
@@ -207,6 +216,7 @@ struct rebalancer {
     struct rebalancer_raise raise;
     struct rebalancer_opening opening;
     struct rebalancer_reach reach;
+    struct rebalancer_rounds rounds;
 };
 
 /* ---- rebalancer.c */

@@ -182,6 +182,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;
+    case BUCKET_SET_POLICY:
     case BUCKET_LIST:
     case BUCKET_FIND:
         break;

@@ -13,7 +13,8 @@
  *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
  *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
  *     source, and the target holds no slot of the partition.
- *   - Job numbers ascend, and all jobs but the last have ended.
+ *   - Job numbers ascend, and all jobs but the last have ended. Without a job, steps are MOVEs of
+ *     rows.
  *   - An access value can be unpacked, and the ring has the level for it.
  *
  * One allocation holds everything:
@@ -29,6 +30,7 @@
 #include "server/core/value/ring.h"
 
 #include "proto/level.h"
+#include "proto/policy.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/rows.h"
 #include "server/core/value/tree.h"
@@ -99,8 +101,9 @@ static bool counts_ok(const struct wire_ring *w)
            w->n_members <= LIMIT_MEMBERS_MAX && w->n_voters >= 1 &&
            w->n_voters <= LIMIT_VOTERS_MAX && w->n_voters <= w->n_members && w->n_buckets >= 1 &&
            w->n_buckets <= LIMIT_BUCKETS_MAX && w->n_steps <= LIMIT_STEPS_MAX &&
-           w->n_jobs <= LIMIT_JOBS_MAX && w->members && w->voters && w->buckets && w->fence &&
-           w->primary && w->slot_member && w->slot_incarnation && w->slot_state;
+           w->n_jobs <= LIMIT_JOBS_MAX && w->n_deeds <= LIMIT_DEEDS_MAX && w->members &&
+           w->voters && w->buckets && w->fence && w->primary && w->slot_member &&
+           w->slot_incarnation && w->slot_state;
 }
 
 static bool members_ok(const struct wire_ring *w)
@@ -156,7 +159,12 @@ static bool jobs_ok(const struct wire_ring *w)
             !text_ok(w->jobs[i].by, 0, LIMIT_JOB_BY_BYTES) ||
             (i + 1 < w->n_jobs && !wire_job_has_ended(&w->jobs[i])))
             return false;
-    return w->n_steps == 0 || (w->n_jobs > 0 && !wire_job_has_ended(&w->jobs[w->n_jobs - 1]));
+    if (w->n_jobs > 0 && !wire_job_has_ended(&w->jobs[w->n_jobs - 1]))
+        return true;
+    for (size_t i = 0; i < w->n_steps; i++) /* the steward's */
+        if (w->steps[i].kind != STEP_MOVE || w->steps[i].partition < wire_ring_n_shared(w))
+            return false;
+    return true;
 }
 
 /* Checks that the entry agrees with a step that has begun. */
@@ -250,7 +258,11 @@ static size_t strings_bytes(const struct wire_ring *w)
         n +=
             w->jobs[i].text.len + w->jobs[i].by.len + w->jobs[i].weights.len + w->jobs[i].extra.len;
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
-        n += w->definitions[i].name.len + w->definitions[i].extra.len;
+        n += w->definitions[i].name.len + w->definitions[i].extra.len +
+             policy_of(&w->definitions[i])->tag.len + policy_of(&w->definitions[i])->cold.len +
+             policy_of(&w->definitions[i])->extra.len;
+    for (const struct wire_deed *d = w->deeds; d < w->deeds + w->n_deeds; d++)
+        n += d->verb.len + d->bucket.len + d->what.len + d->why.len + d->extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
     for (size_t i = 0; i < w->n_rows; i++)
         n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
@@ -279,6 +291,19 @@ static void copy_jobs(struct wire_job *to, const struct wire_ring *w, uint8_t **
     }
 }
 
+static void copy_deeds(struct wire_ring *w, struct wire_deed *to, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_deeds; i++) {
+        to[i] = w->deeds[i];
+        to[i].verb = slice_keep(text, to[i].verb);
+        to[i].bucket = slice_keep(text, to[i].bucket);
+        to[i].what = slice_keep(text, to[i].what);
+        to[i].why = slice_keep(text, to[i].why);
+        to[i].extra = slice_keep(text, to[i].extra);
+    }
+    w->deeds = to;
+}
+
 static void copy_members(struct wire_member *to, const struct wire_ring *w, uint8_t **text)
 {
     for (size_t i = 0; i < w->n_members; i++) {
@@ -294,8 +319,8 @@ static void copy_members(struct wire_member *to, const struct wire_ring *w, uint
     }
 }
 
-static void copy_buckets(struct wire_ring *to, struct bucket *definitions, uint32_t *dropped,
-                         uint8_t **text)
+static void copy_buckets(struct wire_ring *to, struct bucket *definitions,
+                         struct wire_policy *policies, uint32_t *dropped, uint8_t **text)
 {
     if (to->dropped.n > 0)
         memcpy(dropped, to->dropped.ranges, 2 * to->dropped.n * sizeof(*dropped));
@@ -306,6 +331,13 @@ static void copy_buckets(struct wire_ring *to, struct bucket *definitions, uint3
         definitions[i] = to->definitions[i];
         definitions[i].name = slice_keep(text, definitions[i].name);
         definitions[i].extra = slice_keep(text, definitions[i].extra);
+        if (!definitions[i].policy)
+            continue;
+        policies[i] = *definitions[i].policy;
+        policies[i].tag = slice_keep(text, policies[i].tag);
+        policies[i].cold = slice_keep(text, policies[i].cold);
+        policies[i].extra = slice_keep(text, policies[i].extra);
+        definitions[i].policy = &policies[i];
     }
     to->definitions = definitions;
 }
@@ -374,6 +406,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t voters = reserve(&l, w->n_voters, sizeof(uint32_t));
     size_t buckets = reserve(&l, w->n_buckets, sizeof(uint32_t));
     size_t definitions = reserve(&l, w->n_buckets, sizeof(struct bucket));
+    size_t policies = reserve(&l, w->n_buckets, sizeof(struct wire_policy));
+    size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
     size_t steps = reserve(&l, w->n_steps, sizeof(struct wire_step));
@@ -407,8 +441,9 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.primary = memcpy(base + primary, w->primary, w->n_partitions * sizeof(uint32_t));
     ring->wire.voters = memcpy(base + voters, w->voters, w->n_voters * sizeof(uint32_t));
     ring->wire.buckets = memcpy(base + buckets, w->buckets, w->n_buckets * sizeof(uint32_t));
-    copy_buckets(&ring->wire, (struct bucket *)(base + definitions), (uint32_t *)(base + dropped),
-                 &strings);
+    copy_buckets(&ring->wire, (struct bucket *)(base + definitions),
+                 (struct wire_policy *)(base + policies), (uint32_t *)(base + dropped), &strings);
+    copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);

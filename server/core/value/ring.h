@@ -132,7 +132,7 @@ struct ring_home {
 struct ring_home ring_home(const struct ring *ring, uint32_t partition, uint32_t node);
 /* The partition's moving slot, or NULL if it has none. Valid as long as the ring. */
 const struct ring_move *ring_move(const struct ring *ring, uint32_t partition);
-/* The job that has not ended, or NULL. */
+/* The job that has not ended, or NULL. Steps of a ring without one are the steward's. */
 const struct wire_job *ring_job(const struct ring *ring);
 /* The index of the entry's slot on `node`, in any state, or -1. */
 int ring_entry_slot(const struct ring_entry *entry, uint32_t node);

@@ -187,6 +187,8 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
     case CHANGE_PIN:
     case CHANGE_OPEN:
     case CHANGE_DROP:
+    case CHANGE_SPLIT:
+    case CHANGE_MERGE:
     case CHANGE_ADD:
         return PLAN_CHANGE_ADD;
     case CHANGE_DRAIN:
@@ -278,8 +280,9 @@ static void say(char *text, size_t *len, const char *word, struct slice name)
 /* "add n4 n5, drain n2". */
 static int describe(struct work *w)
 {
-    static const char *const verbs[] = {"",    "add",   "drain", "remove", "weight", "replace",
-                                        "tag", "untag", "pin",   "open",   "drop"};
+    static const char *const verbs[] = {"",        "add",   "drain", "remove", "weight",
+                                        "replace", "tag",   "untag", "pin",    "open",
+                                        "drop",    "split", "merge"};
     const struct wire_plan_request *r = w->request;
     char *text = arena_alloc(&w->out->arena, LIMIT_JOB_TEXT_BYTES + 1);
     char weight[16];

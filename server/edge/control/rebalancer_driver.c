@@ -77,6 +77,8 @@ static void carry_out(struct rebalancer_driver *j)
         case REBALANCER_ASK_WORKERS:
             sizes_ask_workers(c);
             break;
+        case REBALANCER_ASK_SIZES:
+            break;
         case REBALANCER_DONE:
             j->on_done(c, e);
             break;

@@ -161,8 +161,8 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
     for (const struct wire_size *z = reply->sizes; z < reply->sizes + reply->n_sizes; z++) {
         uint32_t i = z->partition - s->n_shared;
 
-        if (i < s->n_rows && (z->area > s->rows[i].area ||
-                              (z->area == s->rows[i].area && z->n_records > s->rows[i].n_records)))
+        if (i < s->n_rows && (z->fence > s->rows[i].fence || (z->fence == s->rows[i].fence &&
+                                                              z->n_records > s->rows[i].n_records)))
             s->rows[i] = *z;
     }
 }
@@ -186,7 +186,8 @@ const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ri
     const struct wire_row *row = wire_ring_row(ring, partition);
     uint32_t i = partition - wire_ring_n_shared(ring);
 
-    return sizes && row && row->area && i < sizes->n_rows && sizes->rows[i].area == row->area
+    return sizes && row && row->area && i < sizes->n_rows &&
+                   sizes->rows[i].fence == ring->fence[partition]
                ? &sizes->rows[i]
                : NULL;
 }

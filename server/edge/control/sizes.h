@@ -31,7 +31,7 @@ struct sizes {
     uint32_t n_awaited;
     uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
     uint32_t n_shared, n_rows;
-    struct wire_size rows[]; /* the largest that a holder has told; area 0: none has */
+    struct wire_size rows[]; /* the largest that a holder has told; fence 0: none has */
 };
 
 struct sizes_driver {

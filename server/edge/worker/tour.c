@@ -52,7 +52,7 @@ void tour_count(struct worker_loop *wl, struct tour *t, uint32_t partition)
         return;
     t->sizes[t->n_sizes++] =
         (struct wire_size){.partition = partition,
-                           .area = ring_row(wl->ring, partition)->area,
+                           .fence = ring_wire(wl->ring)->fence[partition],
                            .n_records = minus_u64(info.n_records, info.n_tombstones),
                            .n_bytes = info.n_bytes};
 }

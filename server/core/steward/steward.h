@@ -1,0 +1,57 @@
+/* steward: what a cluster does by itself with the partitions that belong to buckets. Pure.
+ *
+ * The driver of jobs has a *round* every few seconds. It asks the members about their partitions,
+ * and gives their report to steward_round, which makes one ring with all that is due, and mostly
+ * none. Each bucket's policy (proto/policy.h) has the limits. In this order:
+ *
+ *     periods   a time bucket's are opened ahead, pinned to cold nodes, dropped   steward_periods.c
+ *     cuts      what is too large or too busy is split; what is small is merged   steward_cuts.c
+ *     moves     slots go to cold nodes, away from busy ones, and to even shares   steward_moves.c
+ *
+ * Each deed stands in the ring, with its reason. Moves are steps without a job: they are made only
+ * while the ring has no step and no job, and any plan replaces them.
+ *
+ * The steward remembers only for how many rounds a partition has been busy or small. So a new
+ * driver needs nothing from the old one, and merely waits a little longer.
+ */
+#ifndef QUOIT_CORE_STEWARD_H
+#define QUOIT_CORE_STEWARD_H
+
+#include "server/core/value/ring.h"
+
+#define STEWARD_EVERY_MS 10000u
+/* Rounds in a row for which a partition is above its rate before it is split: a minute. */
+#define STEWARD_HOT_ROUNDS 6u
+/* Rounds in a row for which neighbours are small and idle before they are merged: ten minutes. */
+#define STEWARD_SMALL_ROUNDS 60u
+/* Most periods of one bucket that are dropped at once. More fall due only after a long outage, with
+ * a wrong clock or a mistyped --keep, and then an operator should look first. */
+#define STEWARD_DROPS_MAX 2u
+/* Most deeds in one ring, so that the history outlasts a few rounds. */
+#define STEWARD_DEEDS_MAX 32u
+
+/* What the members have told in one round. */
+struct steward_report {
+    const struct wire_size
+        *rows; /* by row, of all its holders the highest; fence 0: none has told */
+    size_t n_rows;
+    uint64_t time_ms; /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
+    bool is_steady;   /* clock_is_steady held at that time, for the time of --clock-trust */
+};
+
+/* Zeroed: it remembers nothing. */
+struct steward {
+    struct steward_row {
+        uint32_t fence;  /* of the row, when it was last told of */
+        uint8_t n_hot;   /* rounds in a row above its rate */
+        uint8_t n_small; /* rounds in a row in which it was small together with the one before it */
+        uint8_t n_differ; /* rounds in a row with another obstacle than the ring has */
+    } rows[LIMIT_PARTITIONS_MAX];
+};
+
+/* up: per member. Returns 1 with the next ring, which lies in the arena and borrows from `ring` and
+ * the report; 0 if nothing is due; or -ERR_NO_MEMORY. */
+int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
+                  const bool *up, struct arena *arena, struct wire_ring *ret);
+
+#endif
