@@ -28,10 +28,8 @@ PARTITION_MUTANTS = {
         ("a put into a closed interval is acknowledged", CORE,
          "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 61),
         ("a put that was sent follows its key into a new area", CORE,
-         "    if (op->kind != OP_GET) {\n        op_reply_error(w, op, op_tally(op).maybe",
-         "    if (op->kind != OP_GET && op->partition != RING_CLOSED) {\n"
-         "        op->entry.fence = 0;\n        return true;\n    }\n"
-         "    if (op->kind != OP_GET) {\n        op_reply_error(w, op, op_tally(op).maybe", 27),
+         "if (change == OWN_MOVED && op->kind != OP_GET) {",
+         "if (op->partition == RING_CLOSED && op->kind != OP_GET) {", 27),
         # Wipes and purges end at their bounds.
         ("the wipe of a row that has left goes on to the end of its band", CORE,
          "            store_bound_set(&t->to, range.high);\n            return p;",
@@ -63,8 +61,7 @@ PARTITION_MUTANTS = {
     ],
     "sim --partitions --strong": [
         ("a write of a dropped row is done again after the open", CORE,
-         "absence_new(f.floor, ring_born_hlc(w->ring, op->partition))", "absence_new(f.floor, 0)",
-         1),
+         "hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));", "", 1),
     ],
     "jobs --partitions": [
         # An area is used once, an open waits for all workers, and pins hold.

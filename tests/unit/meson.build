@@ -111,6 +111,7 @@ unit_tests = {
     'latency': core_dep,
     'lineage': rigs['own_ring'],
     'own_requests': rigs['cluster'],
+    'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],
     'membership': core_dep,
     'membership_clock': core_dep,

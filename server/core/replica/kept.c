@@ -2,6 +2,8 @@
  * with the same index. */
 #include "server/core/replica/kept.h"
 #include "proto/err.h"
+#include "proto/number.h"
+#include "server/core/upkeep/floor.h"
 #include <stdlib.h>
 
 struct kept {
@@ -25,16 +27,20 @@ static uint64_t mix(uint64_t hash, uint64_t with)
     return hash ^ hash >> 32;
 }
 
-/* Never 0. The incarnation names the slot. */
-static uint64_t print_of(const struct wire_replica *slot, uint64_t token, struct version version)
+/* Never 0. The incarnation names the slot. In a row its number does, which outlives a split. */
+static uint64_t print_of(const struct worker *w, const struct wire_replica *slot, uint64_t token,
+                         struct version version)
 {
-    return mix(mix(mix(token, slot->incarnation), version.hlc), version.actor) | 1u << 31;
+    uint64_t name =
+        slot->partition < w->floors->n_shared ? slot->incarnation : NUMBER_GOLDEN * slot->slot;
+
+    return mix(mix(mix(token, name), version.hlc), version.actor) | 1u << 31;
 }
 
 void kept_note(struct worker *w, const struct wire_replica *slot, uint64_t token,
                struct version version)
 {
-    uint64_t print = print_of(slot, token, version);
+    uint64_t print = print_of(w, slot, token, version);
 
     if (version.actor != VERSION_ACTOR_STAMPED)
         w->kept->prints[print % KEPT_MAX] = print;
@@ -43,7 +49,7 @@ void kept_note(struct worker *w, const struct wire_replica *slot, uint64_t token
 bool kept_has(const struct worker *w, const struct wire_replica *slot, uint64_t token,
               struct version version)
 {
-    uint64_t print = print_of(slot, token, version);
+    uint64_t print = print_of(w, slot, token, version);
 
     return w->kept->prints[print % KEPT_MAX] == print;
 }

@@ -8,7 +8,8 @@
  * A write is noted when a slot stores it. It may also have come by repair, so it is noted too when
  * the slot shows it to a get, or tells a write-back that it has it. Writes stored while the slot
  * was being filled are not noted: it may have lacked a newer one then. Only the latest writes are
- * remembered, and none over a restart.
+ * remembered, and none over a restart. A slot that is born of a split or a merge remembers what the
+ * ended one held, if it has the same number.
  *
  * A delete with a stamp is never noted. It shares token and version with the deletes of other sort
  * keys, and its coordinator must hear of every newer record, so as not to rise above one.

@@ -93,7 +93,7 @@ static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out
             continue;
         }
         if (s->phase == PHASE_RETRY) {
-            due = s->asked_ms + op_backoff_ms(s);
+            due = op_retry_ms(op, s);
         } else if (s->phase == PHASE_ASKED) {
             due = s->asked_ms + op_resend_ms(w, op, i);
         }

@@ -32,7 +32,7 @@ static uint64_t read_refresh(struct worker *w, struct op *op)
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         struct op_slot *s = &op->slots[i];
-        uint64_t due = s->asked_ms + op_backoff_ms(s);
+        uint64_t due = s->phase == PHASE_RETRY ? op_retry_ms(op, s) : 0;
 
         if (s->phase == PHASE_ASKED && !op_slot_reachable(w, op, i))
             s->phase = PHASE_DOWN;

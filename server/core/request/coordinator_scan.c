@@ -18,6 +18,7 @@
  * rounds, so that neither the page's end nor its cursor depends on them. Only after SCAN_ROUNDS_MAX
  * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
  */
+#include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/own.h"
 #include "server/core/request/scan_aim.h"
@@ -26,6 +27,8 @@
 
 /* Rounds of one page: 8 MiB of each slot, and too few for op.round to wrap. */
 #define SCAN_ROUNDS_MAX 32u
+
+static void scan_reply(struct worker *w, struct op *op, struct effects *out);
 
 /* ---- the request --------------------------------------------------------------------------- */
 
@@ -148,6 +151,16 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
     return 0;
 }
 
+static void forget_pages(struct worker *w, struct op *op)
+{
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        worker_bury(w, op->scans[i].blob);
+        op->scans[i] = (struct scan_answer){0};
+        if (op->slots[i].phase == PHASE_DONE || op->slots[i].phase == PHASE_ASKED)
+            op->slots[i].phase = PHASE_IDLE;
+    }
+}
+
 bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
 {
     struct wire_response res = {0};
@@ -162,6 +175,12 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
         if (op->partition != partition || op->token != token)
             op->entry.fence = 0; /* no row has it, so a new round begins */
         return true;
+    }
+    if (!err && op->scan.aim->n_kept > 0) { /* only the rest of their partition was dropped */
+        forget_pages(w, op);
+        op->scan.aim->beyond.kind = CURSOR_NONE;
+        scan_reply(w, op, out);
+        return false;
     }
     if (err)
         res.error = (struct wire_error){
@@ -241,15 +260,6 @@ static bool has_enough(const struct worker *w, const struct op *op)
 
 /* ---- replying ------------------------------------------------------------------------------ */
 
-static void ask_again(struct worker *w, struct op *op, struct effects *out)
-{
-    op->round++;
-    for (uint32_t i = 0; i < op->entry.n_slots; i++)
-        if (op->slots[i].phase == PHASE_DONE || op->slots[i].phase == PHASE_ASKED)
-            op->slots[i].phase = PHASE_IDLE;
-    read_review(w, op, scan_ask, out);
-}
-
 /* See get_contradiction in coordinator_get.c. */
 static void scan_contradiction(struct worker *w, struct op *op, struct effects *out)
 {
@@ -259,7 +269,9 @@ static void scan_contradiction(struct worker *w, struct op *op, struct effects *
         return;
     }
     op->reread = true;
-    ask_again(w, op, out);
+    op->round++;
+    forget_pages(w, op);
+    read_review(w, op, scan_ask, out);
 }
 
 static bool needs_another_round(const struct worker *w, const struct op *op,
@@ -281,10 +293,7 @@ static void read_on(struct worker *w, struct op *op, const struct scan_merged *p
     aim->n_kept = page->n;
     aim->n_rounds++;
     aim->unheard |= slots_unheard(op);
-    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
-        worker_bury(w, op->scans[i].blob);
-        op->scans[i] = (struct scan_answer){0};
-    }
+    forget_pages(w, op);
     w->inflight_bytes -= op->charged - aim->charged;
     op->charged = aim->charged;
     if (!op->scan.kept || !op_charge(w, op, op->scan.kept->len)) {
@@ -293,8 +302,8 @@ static void read_on(struct worker *w, struct op *op, const struct scan_merged *p
     }
     scan_aim_move(aim, slice_of(page->cursor, page->cursor_len));
     op->reread = false;
-    if (scan_goes_on(w, op, out))
-        ask_again(w, op, out);
+    op->round++;
+    coordinator_review(w, op, out); /* aim and slots must come from one ring */
 }
 
 /* The bytes of a reply, which last until the next step. */

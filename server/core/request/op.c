@@ -331,12 +331,18 @@ bool op_refusal_passes(int err)
            err == ERR_OVERLOADED || err == ERR_FULL || err == ERR_NO_MEMORY;
 }
 
-uint64_t op_backoff_ms(const struct op_slot *slot)
+uint64_t op_pause_ms(const struct op *op, int err, uint32_t n_pauses)
 {
-    uint32_t shift = slot->tries > 1 ? slot->tries - 1u : 0;
+    bool is_brisk = err == ERR_NOT_YET && bucket_is_own(op->key.bucket);
+    uint32_t shift = is_brisk ? n_pauses / COORDINATOR_ROW_TRIES : n_pauses;
     uint64_t ms = shift > 6 ? COORDINATOR_RETRY_MAX_MS : (uint64_t)COORDINATOR_RETRY_MS << shift;
 
     return ms < COORDINATOR_RETRY_MAX_MS ? ms : COORDINATOR_RETRY_MAX_MS;
+}
+
+uint64_t op_retry_ms(const struct op *op, const struct op_slot *slot)
+{
+    return slot->asked_ms + op_pause_ms(op, slot->refusal, slot->tries > 1 ? slot->tries - 1u : 0);
 }
 
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot)

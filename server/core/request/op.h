@@ -23,6 +23,9 @@
 /* Pause before a retry after NOT_YET, OVERLOADED and the like. Doubles up to the maximum. */
 #define COORDINATOR_RETRY_MS 1u
 #define COORDINATOR_RETRY_MAX_MS 64u
+/* In a row the pause after NOT_YET doubles only with every so many tries. After a split or a merge
+ * the slots serve within a few syncs, and a doubled pause would double that wait. */
+#define COORDINATOR_ROW_TRIES 3u
 /* Minimum time between two TRACE_OVERLOADED. */
 #define COORDINATOR_TELL_MS 1000u
 /* Rounds of one put after which it is not stamped anew. Purge floors can supersede it
@@ -141,7 +144,7 @@ struct op_strong {
     struct addr from;            /* PEER */
     struct wire_replica replica; /* PEER: as it was addressed */
     uint8_t passed;              /* a bit for each slot whose node cannot lead */
-    uint8_t n_waits;             /* for the node that is asked to lead now */
+    uint8_t n_waits, waited_ms;  /* for the node that is asked to lead now */
     bool lacks_clock;            /* the last node that would not lead distrusts its clock */
     bool restamps;               /* ACCEPT: the record is not the client's write */
     bool confirms;               /* QUESTION: the key is known, only the term is in question */
@@ -261,7 +264,10 @@ struct op_tally op_tally(const struct op *op);
 bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot);
 /* True if the refusal is temporary: a retry within the deadline may succeed. */
 bool op_refusal_passes(int err);
-uint64_t op_backoff_ms(const struct op_slot *slot);
+/* The pause after a refusal with `err`, when n_pauses have gone before it. */
+uint64_t op_pause_ms(const struct op *op, int err, uint32_t n_pauses);
+/* When a slot in PHASE_RETRY is asked again. */
+uint64_t op_retry_ms(const struct op *op, const struct op_slot *slot);
 /* Time that the slot's reply may take before the slot counts as silent. */
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot);
 /* Time after which the slot's unanswered request is sent again. */

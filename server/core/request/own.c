@@ -9,6 +9,8 @@
 #include "proto/bucket.h"
 #include "proto/chars.h"
 #include "proto/number.h"
+#include "proto/period.h"
+#include "proto/policy.h"
 #include "server/core/value/buckets.h"
 
 #define TEXT_WAITS                                                                                 \
@@ -43,50 +45,102 @@ const char *own_closed_text(int err)
 
 /* ---- places -------------------------------------------------------------------------------- */
 
-bool own_has_moved(const struct worker *w, const struct op *op)
+/* A row that is freed and used again may have the key once more, so its number tells nothing. */
+static enum own_change change_to(const struct worker *w, const struct op *op,
+                                 struct ring_place place)
 {
-    return op->placed_epoch != ring_epoch(w->ring) &&
-           ring_partition_of(w->ring, op->token, &op->key) != op->partition;
+    if (place.token != op->token)
+        return OWN_MOVED;
+    if (place.partition == RING_CLOSED)
+        return OWN_SAME;
+    return place.partition != op->partition ||
+                   ring_row(w->ring, place.partition)->cut_epoch > op->placed_epoch
+               ? OWN_CUT
+               : OWN_SAME;
 }
 
-bool own_relocate(const struct worker *w, struct op *op)
+enum own_change own_change_of(const struct worker *w, const struct op *op)
+{
+    if (op->placed_epoch == ring_epoch(w->ring))
+        return OWN_SAME;
+    return change_to(w, op, ring_locate(w->ring, &op->key));
+}
+
+enum own_change own_relocate(const struct worker *w, struct op *op)
 {
     struct ring_place place;
-    bool has_moved;
+    enum own_change change;
 
     if (op->placed_epoch == ring_epoch(w->ring))
-        return false;
+        return OWN_SAME;
     place = ring_locate(w->ring, &op->key);
-    has_moved = place.token != op->token || place.partition != op->partition;
+    change = change_to(w, op, place);
     op->token = place.token;
     op->partition = place.partition;
     op->placed_epoch = ring_epoch(w->ring);
-    return has_moved;
+    return change;
 }
 
 /* ---- answers without slots ----------------------------------------------------------------- */
 
+static void word_period(const struct worker *w, const struct bucket *bucket, struct slice part,
+                        char *text)
+{
+    const struct wire_policy *policy = policy_of(bucket);
+    const char *word = period_word(policy->every), *name = (const char *)bucket->name.data;
+    int len = (int)bucket->name.len;
+    struct period_name period;
+    uint32_t number;
+
+    if (!period_parse(policy->every, part, &number)) {
+        period = period_name(policy->every, period_at(policy->every, w->wall_ms));
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     "a key of this time bucket begins with its %s, in UTC, and a colon: `%s:KEY`",
+                     word, period.s);
+        return;
+    }
+    period = period_name(policy->every, number);
+    chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                 "the %s %s is not open, and takes no writes. `quoit admin partitions %.*s` shows "
+                 "which are, and `quoit admin partitions open %.*s %s` opens it",
+                 word, period.s, len, name, len, name, period.s);
+    if (policy->keep_ms &&
+        period_begin_ms(policy->every, number + 1) + policy->keep_ms < w->wall_ms)
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     ". It is older than the bucket's --keep, so raise that first");
+}
+
 /* Names no bound, because bounds are pieces of keys that the client may have no right to read. A
  * first part is named only if it is a plain word, as the name of a bucket is. */
-static struct blob *closed_text(const struct worker *w, const struct key *key)
+static void word_interval(const struct bucket *bucket, struct slice keys, char *text)
 {
-    const struct wire_ring *ring = ring_wire(w->ring);
-    struct slice name = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket)).name;
-    struct slice keys = order_first_part(key->bucket, key->partition);
-    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+    struct slice name = bucket->name;
 
-    if (bucket_scheme(key->bucket) == SCHEME_RANGE)
+    if (bucket_scheme(bucket->id) == SCHEME_RANGE)
         keys = slice_str("--start KEY --end KEY");
-    else if (bucket_scheme(key->bucket) == SCHEME_HASH)
+    else if (bucket_scheme(bucket->id) == SCHEME_HASH)
         keys = slice_str("");
     else if (!bucket_name_is_valid(keys))
         keys = slice_str("FIRST_PART");
-    chars_append(text, sizeof text,
+    chars_append(text, LIMIT_ERROR_TEXT_BYTES,
                  "the key lies in a closed part of the bucket, which takes no writes. "
                  "`quoit admin partitions %.*s` shows it, and "
                  "`quoit admin partitions open %.*s%s%.*s` opens it",
                  (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data,
                  keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
+}
+
+static struct blob *closed_text(const struct worker *w, const struct key *key)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    struct bucket bucket = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket));
+    struct slice part = order_first_part(key->bucket, key->partition);
+    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+
+    if (policy_of(&bucket)->every)
+        word_period(w, &bucket, part, text);
+    else
+        word_interval(&bucket, part, text);
     return blob_copy(slice_str(text));
 }
 
@@ -152,9 +206,11 @@ bool own_begins(struct worker *w, struct op *op, struct effects *out)
 
 bool own_goes_on(struct worker *w, struct op *op, struct effects *out)
 {
-    if (!own_relocate(w, op))
+    enum own_change change = own_relocate(w, op);
+
+    if (change == OWN_SAME)
         return true;
-    if (op->kind != OP_GET) {
+    if (change == OWN_MOVED && op->kind != OP_GET) {
         op_reply_error(w, op, op_tally(op).maybe ? ERR_UNKNOWN_OUTCOME : ERR_NOT_YET, out);
         return false;
     }
@@ -162,7 +218,8 @@ bool own_goes_on(struct worker *w, struct op *op, struct effects *out)
         reply_without_slots(w, op, out);
         return false;
     }
-    get_forget(w, op);
+    if (op->kind == OP_GET)
+        get_forget(w, op);
     op->entry.fence = 0; /* no row has it, so a new round begins */
     return true;
 }

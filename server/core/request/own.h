@@ -6,9 +6,12 @@
  *            writes are refused.
  *   waiting  The row serves reads. It takes no write until all members know of it, because one
  *            that does not would still answer "absent".
+ *   cut      The row was split or merged: other slots on the same nodes have the same records, under
+ *            the same token. A read begins anew. A write is sent to them with the version that it
+ *            has. No reply of an ended slot counts with theirs.
  *   moved    The row was dropped, and the key may have another one by now. A read begins anew. A
  *            write that was sent never follows: it may have been read and dropped, and would come
- *            back. Nor do replies of two rows count together.
+ *            back.
  *
  * Scans have rules of their own, and strong keys more (../strong/route.c). Private to server/core.
  */
@@ -30,10 +33,16 @@ static inline bool op_is_own(const struct op *op)
 
 /* The rest is for operations with op_is_own. */
 
-/* True if the ring no longer has the key where the operation has it. */
-bool own_has_moved(const struct worker *w, const struct op *op);
-/* Takes the key's place from the ring, which may be RING_CLOSED. True: it has moved. */
-bool own_relocate(const struct worker *w, struct op *op);
+/* What has become of the key's row since the operation took its place from a ring. */
+enum own_change {
+    OWN_SAME,
+    OWN_CUT,
+    OWN_MOVED
+};
+
+enum own_change own_change_of(const struct worker *w, const struct op *op);
+/* The same, and takes the key's place from the ring, which may be RING_CLOSED. */
+enum own_change own_relocate(const struct worker *w, struct op *op);
 /* Why the operation cannot be carried out at its place, which is closed or waits. Code 0: it is
  * closed, and the key counts as absent. adds: it is a put or an update, and no delete. The text
  * lasts until the next step. */

@@ -9,7 +9,8 @@
  *     this page                       [----------)             and its last cursor is "t"
  *
  * So a scan ends only at the end of its interval, and no cursor depends on the map
- * (proto/cursor.h). A bound in a cursor lies within a prefix that the user may read.
+ * (proto/cursor.h): it outlives splits and merges. A page that meets one is aimed again, and asks
+ * the new slots. A bound in a cursor lies within a prefix that the user may read.
  *
  * Private to server/core.
  */

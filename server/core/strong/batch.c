@@ -53,6 +53,7 @@ static struct blob *join(struct worker *w, const struct op *first, struct op *op
 {
     struct verdict verdict;
 
+    op->partition = first->partition; /* it may have been queued before a split or a merge */
     op->entry = first->entry;
     if (!may_join(w, first, op) || !verdict_find(w, op, before, &verdict) ||
         !suits_round(first, op, &verdict) || !verdict_keep(w, op, &verdict, before))

@@ -343,7 +343,7 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     struct blob *known;
     uint64_t term;
 
-    if (op_is_own(op) && (own_has_moved(w, op) || ring_row_waits(w->ring, op->partition))) {
+    if (op_is_own(op) && !route_stays(w, op)) {
         route_pass(w, op, ERR_NOT_YET, out);
         return;
     }

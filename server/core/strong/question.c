@@ -12,6 +12,8 @@
 #include "server/core/strong/strong_impl.h"
 
 #include "proto/number.h"
+#include "server/core/request/own.h"
+#include "server/core/upkeep/floor.h"
 
 #include <assert.h>
 
@@ -108,12 +110,18 @@ static bool is_below_floor(const struct finding *f)
     return !f->is_chosen && f->answer->version.hlc <= f->floor.hlc;
 }
 
-/* A copy that stands for an absent key. Its last write, if any, was stamped up to the floor, or
- * in a dropped row up to born_hlc. */
-static struct blob *absence_new(struct purge_floor floor, uint64_t born_hlc)
+/* A copy that stands for an absent key. Its last write, if any, was stamped up to the closed floor.
+ * A row's slots have none after a split or a merge, but their opened floor covers all that the
+ * ended slots have removed. A write in a dropped row was stamped up to born_hlc. */
+static struct blob *absence_new(const struct worker *w, const struct op *op,
+                                struct purge_floor closed)
 {
-    uint64_t hlc = max_u64(max_u64(floor.hlc, born_hlc), 1);
+    uint64_t hlc = max_u64(closed.hlc, 1);
 
+    if (op_is_own(op)) {
+        hlc = max_u64(hlc, floor_of(w, op->partition)->opened.hlc);
+        hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));
+    }
     return copy_new(&(struct state){.kind = STATE_STRONG, .deleted = true, .origin = {hlc, hlc}});
 }
 
@@ -163,7 +171,7 @@ static void decide(struct worker *w, struct op *op, struct effects *out)
         round_end(w, op);
         return;
     }
-    copy = is_absent ? absence_new(f.floor, ring_born_hlc(w->ring, op->partition)) : blob_ref(copy);
+    copy = is_absent ? absence_new(w, op, f.floor) : blob_ref(copy);
     if (!copy) {
         answer_error(w, op, ERR_NO_MEMORY, out);
     } else if (f.is_chosen) {

@@ -76,7 +76,7 @@ static uint64_t due_ms_of(const struct worker *w, const struct op *op, uint32_t 
     const struct op_slot *s = &op->slots[slot];
 
     if (s->phase == PHASE_RETRY)
-        return s->asked_ms + op_backoff_ms(s);
+        return op_retry_ms(op, s);
     if (s->phase != PHASE_ASKED)
         return w->now_ms;
     return op->stage == STAGE_ELECT ? UINT64_MAX : s->asked_ms + op_resend_ms(w, op, slot);

@@ -10,6 +10,10 @@
  *
  * No slot holds the write of an operation that is being routed. So it may follow its key into
  * another row (../request/own.h).
+ *
+ * After a split or a merge another node may be the one to lead a queued request. The request then
+ * goes back, since two leaders would end each other's terms. If its write is open, the client
+ * repeats it there. It stays only if a repeat could not tell what has become of that write.
  */
 #include "server/core/strong/strong_impl.h"
 
@@ -18,9 +22,10 @@
 #include "server/core/seam/settle.h"
 #include "server/core/strong/rule.h"
 
-/* A node that refuses for a temporary reason is asked again this many times, then the next one. The
- * pauses double from 1 ms, and together outlast the seal of a move. */
-#define ROUTE_WAITS_MAX 7u
+/* A node that refuses for a temporary reason is asked again until the pauses add up to this time,
+ * which outlasts the seal of a move. Then the next one is asked. */
+#define ROUTE_WAITS_MS 127u
+_Static_assert(ROUTE_WAITS_MS + COORDINATOR_RETRY_MAX_MS <= UINT8_MAX, "fits op_strong.waited_ms");
 /* A leader's deadline is earlier than the front's by 1/ROUTE_MARGIN_PARTS of the time left, at most
  * by ROUTE_MARGIN_MS, so that its "nothing was written" still arrives. */
 #define ROUTE_MARGIN_PARTS 8u
@@ -87,10 +92,21 @@ static void answer_without_slots(struct worker *w, struct op *op, struct effects
     }
 }
 
-/* False: the operation has ended. Scans and upkeep ask about one row, and do not follow the key. */
+/* What the slots of an ended row have said does not hold for the key's new one. */
+static enum own_change follow_key(const struct worker *w, struct op *op)
+{
+    enum own_change change = own_relocate(w, op);
+
+    if (change != OWN_SAME)
+        op->strong.passed = op->strong.n_waits = op->strong.waited_ms = 0;
+    return change;
+}
+
+/* False: the operation has ended. Scans and upkeep ask about one record, and do not follow its key
+ * into another area. */
 static bool finds_row(struct worker *w, struct op *op, struct effects *out)
 {
-    bool has_moved = own_relocate(w, op), is_closed = op->partition == RING_CLOSED;
+    bool has_moved = follow_key(w, op) == OWN_MOVED, is_closed = op->partition == RING_CLOSED;
 
     if (op->strong.asker == ASKER_INSIDE && (has_moved || is_closed)) {
         answer_error(w, op, ERR_NOT_YET, out);
@@ -100,8 +116,6 @@ static bool finds_row(struct worker *w, struct op *op, struct effects *out)
         answer_without_slots(w, op, out);
         return false;
     }
-    if (has_moved)
-        op->strong.passed = 0;
     return true;
 }
 
@@ -143,12 +157,15 @@ static void choose_again(struct worker *w, struct op *op, int err, struct effect
         answer_error(w, op, err, out); /* another leader would not help */
         return;
     }
-    if (passes && s->n_waits < ROUTE_WAITS_MAX) {
-        op_arm(w, op, w->now_ms + ((uint64_t)1 << s->n_waits++));
+    if (passes && s->waited_ms < ROUTE_WAITS_MS) {
+        uint64_t ms = op_pause_ms(op, err, s->n_waits++);
+
+        s->waited_ms += (uint8_t)ms;
+        op_arm(w, op, w->now_ms + ms);
         return;
     }
     s->passed |= (uint8_t)(1u << op->holder);
-    s->n_waits = 0;
+    s->n_waits = s->waited_ms = 0;
     if (choose_slot(w, op) < 0 && passes) /* they are all asked again, until the deadline */
         s->passed = 0;
     if (choose_slot(w, op) < 0) {
@@ -206,6 +223,27 @@ void route_settle(struct worker *w, struct effects *out)
 }
 
 /* ---- the leader's side --------------------------------------------------------------------- */
+
+static bool needs_this_leader(const struct op *op)
+{
+    return strong_is_open(op) && (!op->strong.attempt.id || rule_shows_old(&op->strong.update));
+}
+
+bool route_stays(struct worker *w, struct op *op)
+{
+    enum own_change change = own_change_of(w, op);
+    int slot;
+
+    if (change != OWN_CUT)
+        return change == OWN_SAME && !ring_row_waits(w->ring, op->partition);
+    (void)follow_key(w, op);
+    op_enter(w, op);
+    slot = ring_entry_slot(&op->entry, w->node);
+    if (slot < 0 || ring_row_waits(w->ring, op->partition) || !term_prepare(w, op->partition))
+        return false;
+    op->holder = (uint32_t)slot;
+    return choose_slot(w, op) == slot || needs_this_leader(op);
+}
 
 void route_pass(struct worker *w, struct op *op, int err, struct effects *out)
 {

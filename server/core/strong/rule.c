@@ -135,6 +135,11 @@ int rule_apply(const struct rule_input *in, struct ruling *ret)
     return u->kind == UPDATE_ADD ? add(in, ret) : 0;
 }
 
+bool rule_shows_old(const struct wire_update *update)
+{
+    return update->gives_old && update->condition != IF_VALUE && update->condition != IF_ABSENT;
+}
+
 bool rule_recall(const struct wire_update *update, const struct state *written, uint64_t time_ms,
                  struct wire_update_result *ret)
 {
@@ -152,5 +157,5 @@ bool rule_recall(const struct wire_update *update, const struct state *written, 
     }
     if (update->gives_old && update->condition == IF_VALUE)
         ret->value = update->if_value;
-    return !update->gives_old || update->condition == IF_VALUE || update->condition == IF_ABSENT;
+    return !rule_shows_old(update);
 }

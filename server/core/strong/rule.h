@@ -29,6 +29,8 @@ bool rule_adds_data(const struct wire_update *update);
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
 /* 0, -ERR_NOT_NUMBER or -ERR_OVERFLOW. */
 int rule_apply(const struct rule_input *in, struct ruling *ret);
+/* True if the result shows a value that only the replaced record has. */
+bool rule_shows_old(const struct wire_update *update);
 /* Makes the result of an update that was done earlier, from the record that it wrote. False: a
  * value that the result needs is gone. */
 bool rule_recall(const struct wire_update *update, const struct state *written, uint64_t time_ms,

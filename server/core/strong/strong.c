@@ -6,6 +6,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/request/own.h"
 #include "server/core/strong/verdict.h"
 
 #include <stdlib.h>
@@ -91,6 +92,8 @@ void strong_review(struct worker *w, struct op *op, struct effects *out)
         question_review(w, op, out);
     else if (op->stage == STAGE_ACCEPT)
         leader_review(w, op, out);
+    else if (op->stage == STAGE_ROUTE && op_is_own(op) && own_change_of(w, op) != OWN_SAME)
+        strong_wake(w, op); /* it may be pausing after a refusal by an ended slot */
 }
 
 void strong_timer(struct worker *w, struct op *op, struct effects *out)

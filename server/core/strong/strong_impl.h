@@ -92,6 +92,9 @@ void route_choose(struct worker *w, struct op *op, struct effects *out);
 void route_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                 struct effects *out);
 void route_review(struct worker *w, struct op *op, struct effects *out);
+/* For a queued operation with op_is_own: true if this worker goes on leading it, in the row that
+ * its key has now. */
+bool route_stays(struct worker *w, struct op *op);
 /* This node cannot lead the queued operation, because of `err`: another may. */
 void route_pass(struct worker *w, struct op *op, int err, struct effects *out);
 /* Begins an operation for the oldest wish in worker.settles. */

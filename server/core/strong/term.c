@@ -10,6 +10,7 @@
 #include "proto/number.h"
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/request/own.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 
@@ -161,6 +162,11 @@ void term_take(struct worker *w, struct op *op, struct effects *out)
     int err = t->is_electing ? 0 : check_own(w, op, t);
 
     term_end(w, op->partition, t->number);
+    if (op_is_own(op) && t->fence != op->entry.fence) { /* a split has ended it, and no rival */
+        t->fence = op->entry.fence;
+        t->n_duels = 0;
+        t->rest_ms = 0;
+    }
     if (err) {
         route_pass(w, op, err, out);
     } else if (t->is_electing) {

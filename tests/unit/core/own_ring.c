@@ -94,6 +94,7 @@ static void bear(struct draft *d, uint32_t partition, uint32_t replicas)
 
     d->wire.next_area += d->wire.next_area == 0;
     row->area = d->wire.next_area++;
+    row->open_epoch = row->cut_epoch = d->wire.epoch;
     row->n_replicas = replicas;
     seat(d, partition, replicas ? replicas : d->wire.n_replicas);
 }
@@ -140,8 +141,10 @@ uint32_t own_ring_create(struct ring **ring, struct own_bucket bucket)
 
     begin(&d, *ring, bucket.replicas);
     d.wire.level = LEVEL_PARTITIONS;
-    add_definition(&d,
-                   (struct bucket){.id = id, .kind = bucket.kind, .name = slice_str(bucket.name)});
+    add_definition(&d, (struct bucket){.id = id,
+                                       .kind = bucket.kind,
+                                       .name = slice_str(bucket.name),
+                                       .policy = bucket.policy});
     add_interval(&d, id, (struct slice){0}, bucket.replicas);
     for (const char *at = bucket.at; at && *at;) {
         size_t len = strcspn(at, ",");
@@ -183,6 +186,72 @@ uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low)
     bound->partition = partition;
     end(&d, ring);
     return partition;
+}
+
+/* Gives the row new slots where those of `like` lie, under a fence version above `fence`. */
+static void bear_again(struct draft *d, uint32_t partition, uint32_t like, uint32_t fence)
+{
+    *row_of(d, partition) = *row_of(d, like);
+    row_of(d, partition)->cut_epoch = d->wire.epoch;
+    d->fence[partition] = fence + 1;
+    for (size_t s = 0, n = d->wire.n_slots; s < n; s++) {
+        d->member[partition * n + s] = d->member[like * n + s];
+        d->state[partition * n + s] = d->state[like * n + s];
+        d->incarnation[partition * n + s] =
+            d->incarnation[like * n + s] ? d->wire.next_incarnation++ : 0;
+    }
+}
+
+static uint32_t higher_fence(const struct draft *d, uint32_t a, uint32_t b)
+{
+    return d->fence[a] > d->fence[b] ? d->fence[a] : d->fence[b];
+}
+
+uint32_t own_ring_split_at(struct ring **ring, uint32_t bucket, struct slice at)
+{
+    uint32_t left, right = wire_ring_n_shared(ring_wire(*ring)), fence;
+    struct ring_entry entry;
+    struct wire_bound *bound;
+    struct draft d;
+
+    begin(&d, *ring, 0);
+    bound = &d.bounds[wire_bounds_find(d.bounds, d.wire.n_bounds, bucket, at)];
+    left = bound->partition;
+    assert_int_not_equal(left, 0);
+    while (right < d.wire.n_partitions &&
+           (row_of(&d, right)->area || row_of(&d, right)->band != row_of(&d, left)->band))
+        right++;
+    d.wire.n_rows += right == d.wire.n_partitions;
+    d.wire.n_partitions += right == d.wire.n_partitions;
+    memmove(bound + 1, bound, (size_t)(d.bounds + d.wire.n_bounds++ - bound) * sizeof *bound);
+    bound[1] = (struct wire_bound){.bucket = bucket, .low = at, .partition = right};
+    fence = higher_fence(&d, left, right);
+    bear_again(&d, left, left, fence);
+    bear_again(&d, right, left, fence);
+    ring_lookup(*ring, left, &entry);
+    d.primary[right] = (entry.primary + 1) % entry.n_ready;
+    end(&d, ring);
+    return right;
+}
+
+uint32_t own_ring_merge_at(struct ring **ring, uint32_t bucket, struct slice at)
+{
+    struct wire_bound *bound;
+    uint32_t left, right;
+    struct draft d;
+
+    begin(&d, *ring, 0);
+    bound = &d.bounds[wire_bounds_find(d.bounds, d.wire.n_bounds, bucket, at)];
+    assert_true(slice_equal(bound->low, at));
+    left = bound[-1].partition;
+    right = bound->partition;
+    memmove(bound, bound + 1, (size_t)(d.bounds + --d.wire.n_bounds - bound) * sizeof *bound);
+    bear_again(&d, left, left, higher_fence(&d, left, right));
+    *row_of(&d, right) = (struct wire_row){.band = row_of(&d, right)->band};
+    seat(&d, right, 0);
+    d.fence[right] = d.fence[left];
+    end(&d, ring);
+    return left;
 }
 
 void own_ring_admit(struct ring **ring, uint64_t born_hlc)

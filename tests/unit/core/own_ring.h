@@ -15,6 +15,7 @@ struct own_bucket {
     enum bucket_kind kind;
     const char *at;    /* its bounds after the first, ascending: "g,n,t". NULL: none */
     uint32_t replicas; /* 0: as the shared ring has */
+    const struct wire_policy *policy;
 };
 
 /* Raises the level and creates the bucket. Its rows are added to the end of the table, in the
@@ -25,6 +26,13 @@ void own_ring_drop(struct ring **ring, uint32_t partition);
 /* Gives the closed interval that begins at `low` the first free row, in a new area. The row waits
  * for this epoch. Returns the partition. */
 uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low);
+/* Cuts the partition in which `at` lies. The right half gets a free row of the band, or a new one,
+ * and the next slot as its primary. Returns that partition. */
+uint32_t own_ring_split_at(struct ring **ring, uint32_t bucket, struct slice at);
+/* Removes the bound `at`, and frees the row that begins there. Returns the merged partition. */
+uint32_t own_ring_merge_at(struct ring **ring, uint32_t bucket, struct slice at);
+#define own_ring_split(ring, bucket, at) own_ring_split_at(ring, bucket, slice_str(at))
+#define own_ring_merge(ring, bucket, at) own_ring_merge_at(ring, bucket, slice_str(at))
 /* Ends the wait of all rows. */
 void own_ring_admit(struct ring **ring, uint64_t born_hlc);
 

@@ -1,126 +1,7 @@
 /* test_own_requests: gets, puts and updates in buckets with partitions of their own, while these
- * are closed, wait, or are dropped under a request.
- *
- * Both buckets are cut at "m", and the key of most tests lies below that. Slot i is on node i. */
-#include "proto/chars.h"
-#include "tests/unit/core/cluster.h"
-#include "tests/unit/core/own_ring.h"
-
-#define KEY "ada"
-#define ID 77u
-
-struct scene {
-    struct cluster *c;
-    uint32_t lww, strong;
-    enum wire_peer_type held; /* messages of this type are held */
-    char why[LIMIT_ERROR_TEXT_BYTES + 1];
-};
-
-static enum cluster_fate fate(struct cluster *c, uint32_t from, uint32_t to,
-                              const struct wire_peer *msg)
-{
-    const struct scene *s = c->ctx;
-
-    return msg->type == s->held ? CLUSTER_HOLD : CLUSTER_CARRY;
-}
-
-static void on_reply(struct cluster *c, const struct wire_response *res)
-{
-    struct scene *s = c->ctx;
-
-    chars_copy(s->why, sizeof s->why, res->error.text);
-}
-
-static int start(void **state, struct cluster_options options)
-{
-    static struct scene s;
-
-    s = (struct scene){.c = cluster_new(&options)};
-    s.c->ctx = &s;
-    s.c->fate = fate;
-    s.c->on_reply = on_reply;
-    s.lww = own_ring_create(&s.c->ring, (struct own_bucket){.name = "orders", .at = "m"});
-    s.strong = own_ring_create(
-        &s.c->ring, (struct own_bucket){.name = "locks", .kind = BUCKET_STRONG, .at = "m"});
-    cluster_start(s.c);
-    cluster_pass(s.c, 3000); /* nobody waits for first links any more */
-    *state = &s;
-    return 0;
-}
-
-static int setup(void **state)
-{
-    return start(state, (struct cluster_options){.glances = true});
-}
-
-static int setup_alone(void **state)
-{
-    return start(state, (struct cluster_options){.replicas = 1, .glances = true});
-}
-
-static int teardown(void **state)
-{
-    const struct scene *s = *state;
-
-    cluster_free(s->c);
-    return 0;
-}
-
-static struct key key_of(uint32_t bucket, const char *text)
-{
-    return (struct key){.bucket = bucket, .partition = slice_str(text)};
-}
-
-static struct wire_request get(uint32_t bucket)
-{
-    return (struct wire_request){.op = OP_GET, .key = key_of(bucket, KEY)};
-}
-
-/* value NULL: a delete. */
-static struct wire_request put(uint32_t bucket, const char *value)
-{
-    return (struct wire_request){.op = value ? OP_PUT : OP_DELETE,
-                                 .key = key_of(bucket, KEY),
-                                 .value = slice_str(value ? value : "")};
-}
-
-static struct wire_request add(const struct scene *s, struct wire_attempt attempt)
-{
-    return (struct wire_request){.op = OP_UPDATE,
-                                 .key = key_of(s->strong, KEY),
-                                 .attempt = attempt,
-                                 .u.update = {.kind = UPDATE_ADD, .amount = 1}};
-}
-
-static void begin(struct scene *s, uint32_t node, struct wire_request r)
-{
-    cluster_request(s->c, node, &r);
-}
-
-static int ask(struct scene *s, uint32_t node, struct wire_request r)
-{
-    begin(s, node, r);
-    cluster_await_answer(s->c);
-    return s->c->answer.error;
-}
-
-static const char *value_of(struct scene *s, uint32_t node, uint32_t bucket)
-{
-    assert_int_equal(ask(s, node, get(bucket)), 0);
-    return s->c->answer.found ? s->c->answer.value : "-";
-}
-
-static uint64_t in_ms(const struct scene *s, uint64_t ms)
-{
-    return version_hlc_from_ms(s->c->wall_ms + ms);
-}
-
-static uint32_t row_of(const struct scene *s, uint32_t bucket)
-{
-    struct key key = key_of(bucket, KEY);
-
-    return ring_locate(s->c->ring, &key).partition;
-}
+ * are closed, wait, or are dropped under a request. */
+#include "proto/period.h"
+#include "tests/unit/core/own_scene.h"
 
 static void drop(struct scene *s, uint32_t bucket)
 {
@@ -135,14 +16,6 @@ static void reopen(struct scene *s, uint32_t bucket, uint64_t born_hlc)
     own_ring_open(&s->c->ring, bucket, "");
     own_ring_admit(&s->c->ring, born_hlc);
     cluster_publish_all(s->c);
-}
-
-static int resume(struct scene *s)
-{
-    s->held = PEER_NONE;
-    cluster_release(s->c);
-    cluster_await_answer(s->c);
-    return s->c->answer.error;
 }
 
 /* ---- open partitions ----------------------------------------------------------------------- */
@@ -274,6 +147,26 @@ static void the_refusal_names_a_first_part_only_if_it_is_a_plain_word(void **sta
     assert_non_null(strstr(s->why, "open users eu`"));
     ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(users, "e;\033u:ada")});
     assert_non_null(strstr(s->why, "open users FIRST_PART`"));
+}
+
+static void a_time_bucket_says_what_form_a_key_has_or_how_to_open_its_period(void **state)
+{
+    static const struct wire_policy daily = {.every = PERIOD_DAY, .keep_ms = 1000};
+    struct scene *s = *state;
+    uint32_t events = own_ring_create(
+        &s->c->ring,
+        (struct own_bucket){.name = "events", .scheme = SCHEME_LIST, .policy = &daily});
+
+    drop(s, events);
+    assert_int_equal(ask(s, 0, put(events, "v")), ERR_REFUSED);
+    assert_non_null(strstr(s->why, "begins with its day"));
+    assert_non_null(
+        strstr(s->why, period_name(PERIOD_DAY, period_at(PERIOD_DAY, s->c->wall_ms)).s));
+    ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(events, "2999-01-31:a")});
+    assert_non_null(strstr(s->why, "`quoit admin partitions open events 2999-01-31`"));
+    assert_null(strstr(s->why, "--keep"));
+    ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(events, "1970-01-01:a")});
+    assert_non_null(strstr(s->why, "--keep"));
 }
 
 static void a_conditional_delete_of_a_closed_key_fails_its_condition(void **state)
@@ -463,13 +356,6 @@ static void a_repeat_from_after_the_birth_is_done(void **state)
     assert_string_equal(s->c->answer.value, "1");
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-/* With one replica, requests try the short way. */
-#define TEST_ALONE(f)                                                                              \
-    {                                                                                              \
-#f "_alone", f, setup_alone, teardown, NULL                                                \
-    }
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,6 +380,7 @@ int main(void)
         TEST(versions_in_a_reopened_row_lie_above_its_birth),
         TEST(a_write_of_the_dropped_row_is_not_done_again),
         TEST(a_repeat_from_after_the_birth_is_done),
+        TEST(a_time_bucket_says_what_form_a_key_has_or_how_to_open_its_period),
         TEST_ALONE(every_scheme_and_kind_keeps_what_is_put),
         TEST_ALONE(a_key_that_the_scheme_forbids_is_refused_with_the_reason),
         TEST_ALONE(a_closed_key_is_absent_and_can_be_deleted_but_not_put),

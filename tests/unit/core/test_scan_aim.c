@@ -2,6 +2,7 @@
  *
  * The range bucket is cut at g, n and t. Its keys have no sort key and no value.
  */
+#include "proto/chars.h"
 #include "proto/cursor.h"
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/core/scan_scene.h"
@@ -142,6 +143,104 @@ static void a_page_under_way_leaves_a_dropped_partition(void **state)
     assert_string_equal(s->text, "n/ ...");
 }
 
+static void split(struct scene *s, const char *at)
+{
+    own_ring_split(&s->c->ring, s->key.bucket, at);
+    cluster_publish_all(s->c);
+}
+
+static void merge(struct scene *s, const char *at)
+{
+    own_ring_merge(&s->c->ring, s->key.bucket, at);
+    cluster_publish_all(s->c);
+}
+
+static void cursors_outlive_splits_and_merges(void **state)
+{
+    struct scene *s = with_bucket(state, (struct own_bucket){.name = "o"}, "a b c d e");
+
+    s->scan->limit = 2;
+    assert_string_equal(scene_page(s), "a/ b/ ...");
+    split(s, "b");
+    split(s, "d");
+    assert_string_equal(scene_page(s), "c/ ...");
+    merge(s, "d");
+    assert_string_equal(scene_pages(s), "d/ e/");
+    s->scan->range.reverse = true;
+    assert_string_equal(scene_page(s), "e/ d/ ...");
+    split(s, "d");
+    assert_string_equal(scene_page(s), "...");
+    assert_string_equal(scene_page(s), "c/ b/ ...");
+    merge(s, "b");
+    assert_string_equal(scene_pages(s), "a/");
+}
+
+static void a_scan_by_hash_outlives_a_cut_within_its_first_part(void **state)
+{
+    struct scene *s = with_bucket(state, (struct own_bucket){.name = "u", .scheme = SCHEME_LIST},
+                                  "de:1 eu:1 eu:2 eu:3 eu:4 eu:5 eu:6 us:1");
+    char whole[128], cut[128] = "";
+    uint8_t room[ORDER_KEY_BYTES];
+    struct key third = {.bucket = s->key.bucket, .partition = slice_str("eu:3")};
+    struct slice at =
+        order_key(third.bucket, third.partition, ring_token(s->c->ring, &third), room);
+
+    chars_copy(whole, sizeof whole, slice_str(scene_pages(s)));
+    s->scan->limit = 1;
+    for (uint32_t i = 0; i == 0 || s->scan->cursor.len > 0; i++) {
+        const char *page = scene_page(s);
+
+        if (*page && *page != '.')
+            test_note(cut, sizeof cut, "%s%.5s", *cut ? " " : "", page);
+        (i % 2 ? own_ring_merge_at : own_ring_split_at)(&s->c->ring, third.bucket, at);
+        cluster_publish_all(s->c);
+    }
+    assert_string_equal(cut, whole);
+}
+
+static void a_page_under_way_is_read_again_from_the_born_slots(void **state)
+{
+    struct scene *s = with_bucket(state, (struct own_bucket){.name = "o"}, "a b c d");
+
+    s->late = N2;
+    assert_string_equal(scene_page(s), "waits");
+    split(s, "c");
+    scene_release(s);
+    assert_string_equal(s->text, "a/ b/ ...");
+    s->scan->cursor.len = 0;
+    s->late = N2;
+    assert_string_equal(scene_page(s), "waits");
+    merge(s, "c");
+    scene_release(s);
+    assert_string_equal(s->text, "a/ b/ c/ d/");
+}
+
+static void a_page_keeps_its_earlier_rounds_if_the_rest_is_dropped(void **state)
+{
+    struct scene *s =
+        with_bucket(state, (struct own_bucket){.name = "u", .scheme = SCHEME_LIST}, "ea:1");
+    struct wire_request request = s->request;
+    struct buf only = {0};
+    char hidden[16];
+
+    for (uint32_t i = 0; i < LIMIT_SCAN_PAGE_RECORDS; i++) {
+        snprintf(hidden, sizeof hidden, "eb:%u", i);
+        write_keys(s, EVERY, hidden, NULL);
+    }
+    assert_int_equal(prefixes_append(&only, slice_str("e")), 0);
+    request.u.scan.is_screened = true;
+    request.u.scan.only = buf_slice(&only);
+    s->late = N2;
+    cluster_request(s->c, 0, &request);
+    s->late = N1;
+    cluster_release(s->c); /* the first round ends, and the second is late */
+    assert_int_equal(s->c->n_held, 1);
+    drop(s, own_ring_split(&s->c->ring, s->key.bucket, "eb"));
+    assert_string_equal(s->text, "ea:1/");
+    scene_release(s);
+    buf_deinit(&only);
+}
+
 static void a_probe_visits_each_partition_once(void **state)
 {
     struct scene *s = with_range(state);
@@ -214,18 +313,23 @@ static void what_would_find_nothing_is_refused(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {scene_test(keys_come_in_order_both_ways),
-                                       scene_test(slots_read_only_what_is_wanted),
-                                       scene_test(slots_that_differ_are_merged_by_key),
-                                       scene_test(a_list_bucket_is_pruned_by_first_part),
-                                       scene_test(closed_intervals_are_skipped),
-                                       scene_test(a_node_that_is_behind_skips_nothing),
-                                       scene_test(a_cursor_outlives_its_partition),
-                                       scene_test(a_page_under_way_leaves_a_dropped_partition),
-                                       scene_test(a_probe_visits_each_partition_once),
-                                       scene_test(a_user_is_led_only_through_its_prefixes),
-                                       scene_test(the_longest_cursor_fits_released_clients),
-                                       scene_test(what_would_find_nothing_is_refused)};
+    const struct CMUnitTest tests[] = {
+        scene_test(keys_come_in_order_both_ways),
+        scene_test(slots_read_only_what_is_wanted),
+        scene_test(slots_that_differ_are_merged_by_key),
+        scene_test(a_list_bucket_is_pruned_by_first_part),
+        scene_test(closed_intervals_are_skipped),
+        scene_test(a_node_that_is_behind_skips_nothing),
+        scene_test(a_cursor_outlives_its_partition),
+        scene_test(a_page_under_way_leaves_a_dropped_partition),
+        scene_test(cursors_outlive_splits_and_merges),
+        scene_test(a_scan_by_hash_outlives_a_cut_within_its_first_part),
+        scene_test(a_page_under_way_is_read_again_from_the_born_slots),
+        scene_test(a_page_keeps_its_earlier_rounds_if_the_rest_is_dropped),
+        scene_test(a_probe_visits_each_partition_once),
+        scene_test(a_user_is_led_only_through_its_prefixes),
+        scene_test(the_longest_cursor_fits_released_clients),
+        scene_test(what_would_find_nothing_is_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
