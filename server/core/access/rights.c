@@ -60,6 +60,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_CREATE_OWN:
         return of_cluster(RIGHT_ADMIN, "creating a bucket");
     case BUCKET_SET:
+    case BUCKET_SET_POLICY:
         need.what = "changing a bucket";
         return need;
     case BUCKET_DROP:
