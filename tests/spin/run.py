@@ -255,6 +255,38 @@ RUNS = [
      ["STRONG", "BUG_CLOCK_ONLY"], False),
     ("mistake: the stamps of an ended slot are lost in a restart", "reopen",
      ["STRONG", "BUG_HIGH_VOLATILE"], False),
+    ("a partition is split and merged under purge rounds", "split", [], True),
+    ("mistake: a born slot has no opened floor", "split", ["BUG_NO_OPENED"], False),
+    ("mistake: a floor is inherited in memory only", "split", ["BUG_MEMORY"], False),
+    ("mistake: no floor is inherited over a skipped ring", "split", ["BUG_PARENT_ONLY"], False),
+    ("mistake: the legacy gets a floor after the answer", "split", ["BUG_LATE_LEGACY"], False),
+    ("mistake: an ended slot's floor is cleared under a put", "split", ["BUG_ROW_ZERO"], False),
+    ("mistake: a born slot serves before its first fact", "split", ["BUG_NO_FIRST_FACT"], False),
+    ("mistake: the pull of an ended slot is taken", "split", ["BUG_OLD_PULL"], False),
+    ("a partition is split and merged under slow reads", "split", ["READS"], True),
+    ("mistake: a merge takes the higher closed floor", "split", ["READS", "BUG_MERGE_MAX"], False),
+    ("mistake: a half's CLOSE is taken after the merge", "split",
+     ["READS", "BUG_OLD_CLOSE"], False),
+    ("mistake: replies from before and after a split count together", "split",
+     ["READS", "BUG_MIX"], False),
+    ("mistake: halves on different nodes are merged", "split", ["READS", "BUG_UNALIGNED"], False),
+    ("mistake: a born slot judges a repeat by its closed floor", "split",
+     ["READS", "BUG_REPEAT_CLOSED"], False),
+    ("a strong partition is split and merged under three leaders", "split_strong", [], True),
+    ("mistake: a born slot has no promise", "split_strong", ["BUG_NO_PROMISE"], False),
+    ("mistake: a merge keeps the left half's promise", "split_strong", ["BUG_LEFT_ONLY"], False),
+    ("mistake: the legacy gets a promise after the answer", "split_strong",
+     ["BUG_LATE_LEGACY"], False),
+    ("mistake: no promise is inherited over a skipped ring", "split_strong",
+     ["BUG_PARENT_ONLY"], False),
+    ("mistake: an ended slot takes strong writes", "split_strong", ["BUG_BOTH_SERVE"], False),
+    ("a half leaves a node, is wiped, and comes back", "halves", [], True),
+    ("mistake: a wipe by the parent's bounds", "halves", ["BUG_PARENT"], False),
+    ("mistake: a wipe of the whole area", "halves", ["BUG_AREA"], False),
+    ("mistake: a half is wiped by an earlier ring", "halves", ["BUG_TIDY_STALE"], False),
+    ("mistake: only rows that were seen to leave are wiped", "halves", ["BUG_ROWS_ONLY"], False),
+    ("mistake: a wipe waits only for its own row's records", "halves", ["BUG_OWN_ROW"], False),
+    ("mistake: a fill's first fact precedes its wipe", "halves", ["BUG_FACT_FIRST"], False),
 ]
 
 LARGE_RUNS = [
@@ -280,8 +312,10 @@ def limit_time():
 
 def effort(model, holds, is_large):
     """(options for gcc, for the search). For a short search the compiler's time counts most."""
-    if is_large or model not in ("strong", "terms", "repeats", "batches", "reopen"):
+    if is_large or model in ("purge", "voters", "stamps", "owners"):
         return ["-O2", "-DCOLLAPSE"], ["-w24"]
+    if model.startswith("split"):  # millions of small states
+        return ["-O2" if holds else "-O1", "-DNOREDUCE"], ["-w24"]
     return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
 
 
