@@ -27,7 +27,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/own.h"
-#include "server/core/upkeep/fill.h"
+#include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
 static bool is_open(const struct worker *w)
@@ -46,7 +46,7 @@ static int own_slot(const struct worker *w, uint32_t partition, const struct rin
         if (entry->slots[s].state == SLOT_READY && entry->slots[s].node == w->node)
             own = (int)s;
     }
-    if (ring_owner(w->ring, partition, w->n_workers) != w->index || fill_is_sealed(w, partition))
+    if (ring_owner(w->ring, partition, w->n_workers) != w->index || !floor_serves(w, partition))
         return -1;
     return own;
 }

@@ -17,6 +17,7 @@
 #include "server/core/short_way.h"
 #include "server/core/strong/strong.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/birth.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -391,6 +392,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     purge_recv_ring(w);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
+    birth_recv_ring(w, held);
     ring_unref(held);
     start_sweep(w);
 }

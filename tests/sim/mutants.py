@@ -282,7 +282,7 @@ MOVE_MUTANTS = [
      "if (!floor_note(w, partition, pending_cookie(w, p), out))\n"
      "        pending_refuse(w, p, ERR_NO_MEMORY, out);", "answer(w, p, out);"),
     ("a sealed slot still answers", "server/core",
-     "return use != USE_FILL && fill_is_sealed(w, partition) ? ERR_NOT_YET : 0;", "return 0;"),
+     "if (use == USE_FILL && fill_is_sealed(w, partition))", "if (fill_is_sealed(w, partition))"),
     ("a sealed slot serves again after a while", "server/core",
      "return move && move->incarnation == f->sealed_for;",
      "return move && move->incarnation == f->sealed_for && w->now_ms % 200 < 100;"),

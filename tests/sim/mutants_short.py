@@ -13,7 +13,7 @@ SHORT_STORY_MUTANTS = {
         ("one slot is a quorum on the short way", "server/core",
          "req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1", "false"),
         ("a sealed slot answers the short way", "server/core",
-         "!= w->index || fill_is_sealed(w, partition))", "!= w->index)"),
+         "!= w->index || !floor_serves(w, partition))", "!= w->index)"),
         ("the short way overlooks a joining slot", "server/core",
          "if (ring_slot_fills(&entry->slots[s]))\n            return -1;", ""),
         ("a suspect store answers the short way", "server/core",

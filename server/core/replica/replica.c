@@ -4,7 +4,8 @@
  * names that incarnation as living here, under the same fence version. The refusal is NOT_YET if
  * the sender knows a newer fence version or row, and NOT_OWNER if it uses an older one or the slot
  * lives elsewhere. The check is repeated when the store has answered. A request for a sibling
- * worker's partition is relayed to that worker. A row that waits takes no put (../request/own.h).
+ * worker's partition is relayed to that worker. A row that waits takes no put (../request/own.h),
+ * and a slot that a split or merge has just made serves nobody for one sync (../upkeep/birth.h).
  *
  *   request --check--> pending --effect--> store --done event--> check --> gate --> reply
  *
@@ -118,6 +119,16 @@ void pending_rest(struct worker *w, struct pending *p)
     list_append(&w->resting, &p->gated);
 }
 
+uint64_t replica_bands_landing(const struct worker *w)
+{
+    uint64_t bands = 0;
+
+    for (const struct pending *p = w->pendings; p < w->pendings + w->pendings_high; p++)
+        if (p->kind == PENDING_PUT)
+            bands |= birth_ended_bit(w, p->replica.partition, p->replica.incarnation);
+    return bands;
+}
+
 void replica_deinit(struct worker *w)
 {
     for (uint32_t i = 0; w->pendings && i < w->pendings_high; i++)
@@ -208,7 +219,9 @@ static int check_use(const struct worker *w, uint32_t partition, const struct ri
         return 0;
     if (ring_slot_fills(slot))
         return use == USE_WRITE && fill_takes_puts(w, partition) ? 0 : ERR_NOT_YET;
-    return use != USE_FILL && fill_is_sealed(w, partition) ? ERR_NOT_YET : 0;
+    if (use == USE_FILL && fill_is_sealed(w, partition))
+        return 0;
+    return floor_serves(w, partition) ? 0 : ERR_NOT_YET;
 }
 
 int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use)

@@ -506,6 +506,19 @@ bool antientropy_is_merging(const struct worker *w, uint32_t partition)
     return false;
 }
 
+uint64_t antientropy_bands_landing(const struct worker *w)
+{
+    uint64_t bands = 0;
+
+    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+        const struct comparison *s = &w->antientropy->comparisons[i];
+
+        if (s->stage != COMPARISON_FREE && s->pull.n_merging > s->n_settling)
+            bands |= birth_ended_bit(w, s->partition, s->own_incarnation);
+    }
+    return bands;
+}
+
 /* ---- what becomes runnable ----------------------------------------------------------------- */
 
 /* False: no room. */

@@ -258,6 +258,7 @@ struct comparison {
     uint32_t n_arcs, at, n_asked, n_next;
     uint64_t n_looked; /* own records that were read */
     uint64_t n_pulled;
+    uint32_t n_settling; /* of pull.n_merging: records that wait for their leader, not the store */
     struct pull pull;
 };
 
@@ -318,6 +319,11 @@ uint32_t antientropy_n_behind(const struct worker *w);
 bool antientropy_is_full(const struct worker *w);
 /* Ends the partition's comparisons. Replies to their requests are dropped. */
 void antientropy_freeze(struct worker *w, uint32_t partition);
+/* Our slot of a row has ended: so do its comparisons. True: it may have lacked something. */
+bool antientropy_slot_ended(struct worker *w, uint32_t partition);
+/* Our slot of a row is born with records. is_behind: the node counts as behind until it has
+ * compared. */
+void antientropy_slot_born(struct worker *w, uint32_t partition, bool is_behind);
 /* Records of the partition that were fetched are on their way into the store. */
 bool antientropy_is_merging(const struct worker *w, uint32_t partition);
 /* True if this worker is fetching the partition from a slot other than `slot`, or soon will. */

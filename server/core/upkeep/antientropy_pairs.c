@@ -5,6 +5,7 @@
  *              that took puts which the other missed; those go first (antientropy_missed.c)
  *   missed     a coordinator that could not reach us says so: with all other slots, shortly. They
  *              may have reached us all the time, and know of no outage
+ *   born       a split or merge has made our slot: shortly, with all other slots, and urgently
  *   refused    our store had no space for a put: soon, with all other slots
  *   differs    the last comparison found a difference: both sides ask, soon, then less and less
  *              often while there is nothing to pull, down to once per round, or once in ten
@@ -244,6 +245,35 @@ static void may_have_missed(struct worker *w, struct pair *p)
 void antientropy_missed_puts(struct worker *w)
 {
     each_pair_in(w, (struct store_range){.last = UINT64_MAX}, may_have_missed);
+}
+
+bool antientropy_slot_ended(struct worker *w, uint32_t partition)
+{
+    bool was_behind = false;
+    struct pair *p;
+
+    antientropy_freeze(w, partition);
+    for (uint32_t s = 0; (p = pair_of(w, partition, s)) != NULL; s++) {
+        was_behind |= p->ours;
+        set_differs(w->antientropy, p, false);
+        *p = (struct pair){.due_ms = p->due_ms};
+    }
+    return was_behind;
+}
+
+/* Both sides ask: either may be the one that took the ring late. */
+static void is_born(struct worker *w, struct pair *p)
+{
+    set_differs(w->antientropy, p, true);
+    p->urgent = true;
+    set_due(w->antientropy, p, w->now_ms + ANTIENTROPY_ECHO_MS);
+}
+
+void antientropy_slot_born(struct worker *w, uint32_t partition, bool is_behind)
+{
+    each_pair_of(w, partition, is_born);
+    if (is_behind)
+        each_pair_of(w, partition, may_have_missed);
 }
 
 static void may_lack(struct worker *w, struct pair *p)

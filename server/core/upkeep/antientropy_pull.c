@@ -559,6 +559,7 @@ static bool take_next(struct worker *w, struct comparison *s, struct effects *ou
         return false;
     s->failed |= rc < 0;
     p->n_merging += rc == 0;
+    s->n_settling += rc == 0;
     p->n_emitted++;
     return true;
 }
@@ -649,8 +650,11 @@ void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, stru
                               struct effects *out)
 {
     uint32_t number;
-    struct comparison *s = merge_ended(w, cookie, &number);
+    struct comparison *s = comparison_of_cookie(w, cookie, &number);
 
+    if (s)
+        s->n_settling--;
+    s = merge_ended(w, cookie, &number);
     if (!s)
         return;
     if (error || !comparison_holds(w, s))

@@ -602,12 +602,26 @@ static bool is_stuck(const struct worker *w, const struct fill *f)
            f->sealed_ms + FILL_FINAL_MS <= w->now_ms;
 }
 
-/* True if records of an earlier incarnation are under way. They would land in the range after the
- * wipe. */
-static bool is_something_on_its_way(const struct worker *w, uint32_t partition)
+/* A fill that is past its wipe has waited for what was passed on to earlier ones. */
+uint64_t fill_bands_landing(const struct worker *w)
+{
+    uint64_t bands = 0;
+
+    for (uint32_t p = w->floors->n_shared; p < w->floors->n; p++) {
+        const struct fill *f = w->fills->n_landing[p] > 0 ? fill_of(w, p) : NULL;
+
+        if (w->fills->n_landing[p] > 0 && (!f || f->stage == FILL_STAGE_WIPE))
+            bands |= birth_band_bit(w, p);
+    }
+    return bands;
+}
+
+/* True if records of an earlier incarnation are under way, or of an ended slot in another row that
+ * may have had these keys. They would land in the range after the wipe. */
+static bool is_something_on_its_way(struct worker *w, uint32_t partition)
 {
     return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition) ||
-           w->fills->n_landing[partition] > 0;
+           w->fills->n_landing[partition] > 0 || birth_is_landing(w, partition);
 }
 
 static void go_on(struct worker *w, struct fill *f, struct effects *out)

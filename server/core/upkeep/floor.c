@@ -22,14 +22,15 @@
 
 enum floor_work {
     WORK_CLOSE,
-    WORK_PURGE
+    WORK_PURGE,
+    WORK_BIRTH
 };
 
-/* Incarnation (27 bits), work (1), partition (32). What was stored for one incarnation says nothing
+/* Incarnation (26 bits), work (2), partition (32). What was stored for one incarnation says nothing
  * about the next. */
 static uint64_t floor_cookie(enum floor_work work, uint32_t partition, uint64_t incarnation)
 {
-    return id_make(OWNER_FLOOR, incarnation << 33 | (uint64_t)work << 32 | partition);
+    return id_make(OWNER_FLOOR, incarnation << 34 | (uint64_t)work << 32 | partition);
 }
 
 /* ---- the table ----------------------------------------------------------------------------- */
@@ -75,11 +76,18 @@ static bool wants_to_close(const struct floor *f)
     return !purge_floor_covers(f->closed, f->closing);
 }
 
+bool floor_serves(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    return !f || (f->birth == BIRTH_OVER && !(f->sealed_for && fill_is_sealed(w, partition)));
+}
+
 bool floor_takes_healed(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return !f || (f->frozen_ms <= w->now_ms && !wants_to_close(f));
+    return !f || (f->frozen_ms <= w->now_ms && !wants_to_close(f) && f->birth == BIRTH_OVER);
 }
 
 bool floor_takes_in(const struct worker *w, uint32_t partition)
@@ -142,7 +150,7 @@ static int grow(struct worker *w, const struct wire_ring *ring)
     return 0;
 }
 
-/* Raises a row's legacy. `kept` is the part of the promise that is durable. */
+/* Raises the opened floor and the promise. `kept` is the part of the promise that is durable. */
 static void inherit(struct floor *f, struct purge_floor opened, struct promise promised,
                     struct promise kept)
 {
@@ -159,10 +167,10 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
     if (f->incarnation == incarnation)
         return;
     before = *f;
-    fl->n_due -= wants_to_close(f) + f->purge;
+    fl->n_due -= wants_to_close(f) + f->purge + (f->birth != BIRTH_OVER);
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
-    if (partition >= fl->n_shared)
-        inherit(f, before.opened, promise_max(before.promised, before.written), before.kept);
+    if (partition >= fl->n_shared) /* also without a slot: parked puts point at this floor */
+        inherit(f, before.opened, before.promised, before.kept);
     /* A random start, so that a round which remembers the count from before a restart sees a
      * change. */
     if (incarnation)
@@ -251,6 +259,33 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
         want_purge(w, f, FLOOR_LOOKS);
 }
 
+/* Starts each new slot of a row from the legacy of its band, unless it has a fact of its own. */
+static void pass_legacy(struct worker *w, const struct ring *ring)
+{
+    struct floors *fl = w->floors;
+    struct floor legacy[ORDER_BANDS] = {0};
+
+    for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
+        const struct floor *f = floor_at(fl, p);
+
+        inherit(&legacy[ring_row(ring, p)->band], f->opened, f->promised, f->kept);
+    }
+    for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
+        const struct wire_row *row = ring_row(ring, p);
+        const struct floor *band = &legacy[row->band];
+        struct floor *f = floor_at(fl, p);
+
+        if (!f->fresh || !f->incarnation || f->noted)
+            continue;
+        inherit(f, band->opened, band->promised, band->kept);
+        if (row->cut_epoch == row->open_epoch || ring_home(ring, p, w->node).stay != STAY_READY)
+            continue;
+        f->birth = BIRTH_TO_NOTE;
+        fl->n_due++;
+        floors_look(w);
+    }
+}
+
 static bool is_source(const struct worker *w, const struct ring *ring, uint32_t partition)
 {
     const struct ring_move *move = ring_move(ring, partition);
@@ -276,6 +311,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
                   : 0);
     for (size_t i = 0; i < n_facts; i++)
         take_fact(w, &facts[i]);
+    pass_legacy(w, ring);
     fl->n_dropped = n_dropped;
     for (uint32_t p = 0; p < fl->n; p++) {
         floor_at(fl, p)->fresh = false;
@@ -406,13 +442,15 @@ void floors_recv_stored(struct worker *w, const struct event *in)
 {
     uint64_t cookie = in->u.stored.cookie;
     uint32_t partition = (uint32_t)cookie;
-    enum floor_work work = (enum floor_work)(cookie >> 32 & 1);
+    enum floor_work work = (enum floor_work)(cookie >> 32 & 3);
     struct floor *f = floor_of(w, partition);
 
     if (f && cookie != floor_cookie(work, partition, f->incarnation))
         f = NULL; /* of an incarnation that is gone */
     if (work == WORK_PURGE)
         recv_purged(w, f, in->u.stored.error);
+    else if (f && work == WORK_BIRTH)
+        birth_recv_noted(w, partition, in->u.stored.error);
     else if (f)
         recv_closed(w, f, in->u.stored.error);
 }
@@ -464,13 +502,16 @@ bool floors_drain(struct worker *w, struct effects *out)
         struct floor *f = floor_at(fl, p);
 
         /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
-        if (!wants_to_close(f) && (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
+        if (f->birth == BIRTH_OVER && !wants_to_close(f) &&
+            (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
             continue;
         if (!worker_room(w, out)) {
             fl->look_ms = w->now_ms;
             return false;
         }
-        if (wants_to_close(f))
+        if (f->birth != BIRTH_OVER)
+            birth_go_on(w, p, floor_cookie(WORK_BIRTH, p, f->incarnation), out);
+        else if (wants_to_close(f))
             begin_close(w, p, out);
         else
             begin_purge(w, p, out);

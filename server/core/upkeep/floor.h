@@ -28,10 +28,12 @@
  * and one that was filled without those records becomes READY only in a ring that has the drop. So
  * each slot removes them on its own, whoever is away.
  *
- * A row of a bucket with its own partitions (proto/order.h) may be freed and used again. Its
- * opened floor and its promise, the *legacy*, pass from each slot that this node has had in it to
- * the next, so the row's fact never falls. A closed floor does not pass on. A slot that is born
- * empty needs no fact, and serves at once.
+ * The records of a bucket with its own partitions (proto/order.h) change their row by splits and
+ * merges, but never their band. The *legacy* of a band is the highest opened floor and promise that
+ * a slot of this node has had in any of its rows. Each new slot there starts from it, born or
+ * filled, so a row's fact never falls. A start finds the legacy in the facts of the band's rows,
+ * whatever their incarnations. Too high a promise costs an election, and too high an opened floor a
+ * new stamp. A closed floor does not pass on: a neighbour's would call live records deleted.
  *
  * A worker has the floors of the partitions that it owns. Private to server/core, except for the
  * facts (floor_facts.h).
@@ -40,6 +42,7 @@
 #define QUOIT_CORE_FLOOR_H
 
 #include "server/core/seam/core.h"
+#include "server/core/upkeep/birth.h"
 #include "server/core/value/floor_facts.h"
 
 /* Time after which a frozen slot thaws. Longer than the driver waits for all to freeze and
@@ -67,6 +70,7 @@ struct floor {
     bool noted;                 /* a fact of this incarnation is on disk */
     struct purge_floor writing; /* closed floor of the fact being written; hlc 0: none */
     uint8_t n_looks;            /* remaining checks for leftover tombstones */
+    uint8_t birth;              /* enum birth_stage */
     bool fresh;                 /* new with the ring that is being taken */
     bool purge;                 /* there may be records to remove or to hollow */
     bool dropped_only;          /* purge: only those of dropped buckets */
@@ -83,11 +87,12 @@ struct floors {
     struct floor *list;   /* [n_shared], by partition */
     struct floor *blocks[LIMIT_PARTITIONS_MAX / FLOOR_BLOCK]; /* of the partitions after those */
     struct floors *older; /* the table of an earlier shape: store operations may point into it */
-    uint32_t n_due;       /* slots that wait to close, plus slots that wait to purge */
+    uint32_t n_due;       /* slots that wait to close, plus those that wait to purge or to serve */
     uint64_t look_ms;     /* when to search for those; UINT64_MAX: after the next change */
     bool purging;         /* the store is purging one partition */
     uint32_t next;        /* partition that is looked at first, so that none waits for ever */
     uint64_t n_dropped;   /* buckets that the last ring has dropped */
+    uint64_t bands_landing; /* a bit for each band for which birth_is_landing may be true */
 };
 
 int floors_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -105,7 +110,9 @@ struct floor *floor_of(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
-/* True if the slot may request and take in records now: it is not frozen, closing or sealed. */
+/* False if our slot is sealed, or is born and still waits (birth.h). */
+bool floor_serves(const struct worker *w, uint32_t partition);
+/* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
 bool floor_takes_in(const struct worker *w, uint32_t partition);
 /* The same for records that replace damaged ones. A sealed slot may take those: it is complete only
  * with them, and the node that takes it over waits for them. */

@@ -219,6 +219,24 @@ void heal_freeze(struct worker *w, uint32_t partition)
     }
 }
 
+void heal_slot_ended(struct worker *w, uint32_t partition)
+{
+    for (uint32_t i = 0; i < HEAL_MAX && w->heals->n > 0; i++) {
+        struct heal *h = &w->heals->list[i];
+        uint32_t heir;
+
+        if (h->stage == HEAL_FREE || h->partition != partition)
+            continue;
+        heir = h->source ? RING_CLOSED : place_of(w, heal_key_slice(h)).partition;
+        if (heir != RING_CLOSED)
+            h->partition = heir;
+        if (heir == RING_CLOSED && h->stage != HEAL_MERGE)
+            heal_end(w, h);
+        else if (h->stage == HEAL_ASK)
+            heal_later(w, h);
+    }
+}
+
 void heal_node_back(struct worker *w)
 {
     for (uint32_t i = 0; i < HEAL_MAX && w->heals->n > 0; i++) {
@@ -453,6 +471,16 @@ static bool still_holds(const struct worker *w, const struct heal *h)
             e.slots[i].state != h->entry.slots[i].state)
             return false;
     return true;
+}
+
+uint64_t heal_bands_landing(const struct worker *w)
+{
+    uint64_t bands = 0;
+
+    for (const struct heal *h = w->heals->list; h < w->heals->list + HEAL_MAX; h++)
+        if (h->stage == HEAL_MERGE && !still_holds(w, h))
+            bands |= birth_band_bit(w, h->partition);
+    return bands;
 }
 
 /* Asks the leader for a record above all that the slots have shown. Nobody waits for its answer. */

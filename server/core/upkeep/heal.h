@@ -83,6 +83,9 @@ void heal_record(struct worker *w, struct slice store_key);
 void heal_fetch(struct worker *w, struct slice store_key, uint32_t slot);
 /* Drops the partition's requests: their replies are not taken any more. */
 void heal_freeze(struct worker *w, uint32_t partition);
+/* Our slot of a row has ended. Each known damaged record passes to the row that has its key now.
+ * One whose key was still being sought is met again by the next read, scrub or fill. */
+void heal_slot_ended(struct worker *w, uint32_t partition);
 /* A node is reachable again: retries the waiting heals at once. */
 void heal_node_back(struct worker *w);
 /* A record of the partition is on its way into the store. */

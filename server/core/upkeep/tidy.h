@@ -12,7 +12,8 @@
  * dropped. A later ring does not say where those lie. So their band is *swept*: the worker looks up
  * the next record, skips its row if the present ring gives that to this node, and else wipes up to
  * the next row or the end of the area. That needs no memory of earlier rings. Dropped records have
- * no grace, but a second sweep follows after it, for writes that were under way.
+ * no grace, but a second sweep follows after it, for writes that were under way. A split or merge
+ * by itself leaves nothing behind, and causes no sweep.
  *
  * Private to server/core.
  */

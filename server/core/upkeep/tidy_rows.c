@@ -11,11 +11,42 @@ static uint64_t bit_of(uint32_t band)
     return (uint64_t)1 << band;
 }
 
+/* Follows the keys of a row of the held ring into the present one, which may have cut them into
+ * pieces. A piece that is on other nodes now is due at due_ms. One that is dropped is due at once,
+ * and once more then. */
+static void note_pieces(struct worker *w, const struct ring *held, uint32_t partition,
+                        uint64_t due_ms)
+{
+    const struct wire_ring *old = ring_wire(held), *ring = ring_wire(w->ring);
+    const struct wire_bound *bound = ring_bound(held, partition);
+    const struct wire_row *row = ring_row(held, partition);
+    struct slice high = wire_bounds_high(old->bounds, old->n_bounds, (size_t)(bound - old->bounds));
+    bool is_dropped = !ring_has_bucket(w->ring, bound->bucket);
+    struct tidy *t = w->tidy;
+
+    for (size_t i = is_dropped
+                        ? ring->n_bounds
+                        : wire_bounds_find(ring->bounds, ring->n_bounds, bound->bucket, bound->low);
+         i < ring->n_bounds && ring->bounds[i].bucket == bound->bucket &&
+         (high.len == 0 || slice_compare(ring->bounds[i].low, high) < 0);
+         i++) {
+        uint32_t p = ring->bounds[i].partition;
+
+        if (p == 0 || ring_row(w->ring, p)->area != row->area)
+            is_dropped = true;
+        else if (ring_home(w->ring, p, w->node).stay == STAY_NONE && t->due_ms[p] < due_ms)
+            t->due_ms[p] = due_ms;
+    }
+    if (!is_dropped)
+        return;
+    t->bands_due |= bit_of(row->band);
+    t->due_ms[partition] = w->now_ms + TIDY_GRACE_MS;
+}
+
 void tidy_note_row(struct worker *w, const struct ring *held, uint32_t partition)
 {
     const struct wire_row *row = ring_row(w->ring, partition);
     struct tidy *t = w->tidy;
-    uint32_t area;
 
     if (ring_owner(w->ring, partition, w->n_workers) != w->index)
         return;
@@ -24,14 +55,12 @@ void tidy_note_row(struct worker *w, const struct ring *held, uint32_t partition
         t->bands_unseen |= bit_of(row->band);
         return;
     }
-    if (partition >= ring_wire(held)->n_partitions)
+    if (partition >= ring_wire(held)->n_partitions || !ring_bound(held, partition))
         return;
-    area = ring_row(held, partition)->area;
-    if (area != 0 && area != row->area)
-        t->bands_due |= bit_of(row->band);
-    if (ring_home(held, partition, w->node).stay != STAY_NONE &&
-        (area != row->area || ring_home(w->ring, partition, w->node).stay == STAY_NONE))
-        t->due_ms[partition] = w->now_ms + TIDY_GRACE_MS;
+    if (ring_home(held, partition, w->node).stay != STAY_NONE)
+        note_pieces(w, held, partition, w->now_ms + TIDY_GRACE_MS);
+    else if (t->due_ms[partition])
+        note_pieces(w, held, partition, t->due_ms[partition]);
 }
 
 uint32_t tidy_n_left(const struct worker *w)

@@ -12,7 +12,7 @@
  * the node ever held, and a store can take thousands of facts, not millions.
  *
  * The fact of a row is read whatever its incarnation, also if the node has no slot there: it holds
- * the row's legacy (upkeep/floor.h).
+ * a part of its band's legacy (upkeep/floor.h).
  */
 #include "server/core/value/floor_facts.h"
 #include "server/core/value/ring.h"
