@@ -136,6 +136,7 @@ unit_tests = {
     'fill': rigs['fill'],
     'fill_faults': rigs['fill'],
     'fill_pace': rigs['fill'],
+    'row_birth': rigs['row'],
     'row_fill': rigs['row'],
     'row_upkeep': rigs['row'],
     'short_way': rigs['fill'],
