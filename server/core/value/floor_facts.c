@@ -83,12 +83,14 @@ int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact
     return 1;
 }
 
+/* A worker remembers the legacy of each row that it has seen, with a more exact `high`. */
 static bool is_known(const struct ring *held, const struct ring *ring, uint32_t partition,
                      uint32_t node, uint64_t incarnation)
 {
     return held && wire_ring_n_shared(ring_wire(held)) == wire_ring_n_shared(ring_wire(ring)) &&
            partition < ring_wire(held)->n_partitions &&
-           ring_home(held, partition, node).incarnation == incarnation;
+           (ring_row(held, partition) ||
+            ring_home(held, partition, node).incarnation == incarnation);
 }
 
 int floor_facts_read(struct store *store, uint32_t queue, const struct ring *ring,

@@ -40,8 +40,8 @@ size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYT
 int floor_fact_read(struct store *store, uint32_t queue, struct floor_fact *fact);
 
 /* Reads the facts of the slots that this node holds or is receiving, in the partitions of one
- * worker, and the last fact of each of its rows. Skips slots that this node already had in `held`,
- * an earlier ring (may be NULL). Call on the thread that owns the queue.
+ * worker, and the last fact of each of its rows. Skips the rows of `held`, an earlier ring (may be
+ * NULL), and the slots that this node had in it. Call on the thread that owns the queue.
  * Returns 0, -ERR_NO_MEMORY, or -ERR_IO or -ERR_CORRUPT, after which the worker must not serve.
  * Call floor_facts_free afterwards, also on failure. */
 int floor_facts_read(struct store *store, uint32_t queue, const struct ring *ring,

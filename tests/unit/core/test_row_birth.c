@@ -204,7 +204,7 @@ static void a_born_slot_serves_when_its_first_fact_is_durable(void **state)
         cluster_pass(s.c, 100);
         assert_int_equal(ask_get(&s, s.p, 0, LEFT), ERR_NOT_YET);
         assert_int_equal(ask_get(&s, right, 0, RIGHT), ERR_NOT_YET);
-        assert_int_equal(ask_purge(&s, right, PURGE_LIST, 0), ERR_NOT_YET);
+        assert_int_equal(ask_purge(&s, right, PURGE_LIST, 1), ERR_NOT_YET);
         cluster_sync(s.c, 0);
         assert_int_equal(ask_get(&s, s.p, 0, LEFT), 0);
         assert_int_equal(ask_get(&s, right, 0, RIGHT), 0);
