@@ -25,6 +25,11 @@ def orders_are_listed_in_order(reader):
     reader.follow(PAGE, "Orders by customer")
 
 
+def partitions_are_split_and_merged_by_hand_or_not(reader):
+    reader.follow(PAGE, "Split and merge")
+    reader.follow(PAGE, "The steward")
+
+
 def the_records_of_a_region_are_pinned_to_its_nodes(reader):
     reader.follow(PAGE, "Residency")
     equal(reader.output("quoit ls -b orders --consistency all").split(),
@@ -35,8 +40,12 @@ def a_partition_is_dropped_and_opened(reader):
     reader.follow(PAGE, "Drop and open")
 
 
-def a_large_tenant_gets_its_nodes(reader):
-    reader.follow(PAGE, "A large tenant")
+def a_tenant_gets_its_nodes(reader):
+    reader.follow(PAGE, "One tenant moves")
+
+
+def a_time_bucket_takes_the_writes_of_today(reader):
+    reader.follow(PAGE, "Time series")
 
 
 def no_example_was_left_out(reader):
@@ -46,8 +55,10 @@ def no_example_was_left_out(reader):
 
 def main():
     tests = [the_tour_makes_three_nodes, orders_are_listed_in_order,
+             partitions_are_split_and_merged_by_hand_or_not,
              the_records_of_a_region_are_pinned_to_its_nodes, a_partition_is_dropped_and_opened,
-             a_large_tenant_gets_its_nodes, no_example_was_left_out]
+             a_tenant_gets_its_nodes, a_time_bucket_takes_the_writes_of_today,
+             no_example_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
         reader = Reader(Path(scratch))
         try:
