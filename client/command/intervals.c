@@ -4,9 +4,19 @@
 #include <stdlib.h>
 
 #include "client/command/text/bounds.h"
+#include "client/json/status_json.h"
 #include "proto/order.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
+
+static const struct {
+    const char *word, *sentence;
+} obstacles[] = {
+    [QUOIT_OBSTACLE_LARGE_KEY] = {"large_key", "its records belong to one key"},
+    [QUOIT_OBSTACLE_HOT_KEY] = {"hot_key", "most requests are for one key"},
+    [QUOIT_OBSTACLE_GROWING_END] = {"growing_end", "most requests are for its newest keys"},
+    [QUOIT_OBSTACLE_NO_ROOM] = {"no_room", "the cluster may have no more partitions"},
+};
 
 static int compare_names(const void *a, const void *b)
 {
@@ -30,11 +40,13 @@ struct text names_show(struct quoit_names names)
 struct text interval_cells(const struct quoit_interval *v)
 {
     struct text t = text_shown(slice_str(bounds_show(v).s), KEYS_BYTES);
+    const char *most = v->is_part ? "<= " : "";
 
     if (v->is_closed)
         text_append(&t, "\t-\t-");
     else if (v->is_counted || v->is_opening) /* the latter is empty */
-        text_append(&t, "\t%s\t%s", text_count(v->n_records).s, text_bytes(v->n_bytes).s);
+        text_append(&t, "\t%s%s\t%s%s", most, text_count(v->n_records).s, most,
+                    text_bytes(v->n_bytes).s);
     else
         text_append(&t, "\t?\t?");
     text_append(&t, "\t%s", *v->tag ? v->tag : "-");
@@ -55,6 +67,20 @@ static struct text show_nodes(const struct quoit_interval *v)
     return t;
 }
 
+static void print_notes(const struct quoit_interval *const *list, size_t n)
+{
+    bool has_auto = false;
+
+    for (size_t i = 0; i < n; i++)
+        has_auto |= list[i]->is_auto && !list[i]->is_closed;
+    if (has_auto)
+        puts("* begins at a bound that the steward has set, and may remove");
+    for (size_t i = 0; i < n; i++)
+        if (list[i]->obstacle)
+            screen_words("", 0, "%u cannot be split: %s. `quoit admin status` tells the cure.",
+                         list[i]->partition, obstacles[list[i]->obstacle].sentence);
+}
+
 void intervals_print(const struct quoit_interval *const *list, size_t n)
 {
     struct table t = {.columns = {{"PARTITION", COLUMN_RIGHT},
@@ -62,13 +88,19 @@ void intervals_print(const struct quoit_interval *const *list, size_t n)
                                   {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS},
                                   {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
                                   {"TAG", COLUMN_GROWS},
+                                  {"REQ/S", COLUMN_RIGHT | COLUMN_GROWS},
                                   {"NODES"}}};
 
-    for (size_t i = 0; i < n; i++)
-        table_row(&t, "%s\t%s\t%s",
-                  list[i]->is_closed ? "-" : text_format("%u", list[i]->partition).s,
-                  interval_cells(list[i]).s, show_nodes(list[i]).s);
+    for (size_t i = 0; i < n; i++) {
+        const struct quoit_interval *v = list[i];
+
+        table_row(&t, "%s\t%s\t%s\t%s",
+                  v->is_closed ? "-" : text_format("%s%u", v->is_auto ? "*" : "", v->partition).s,
+                  interval_cells(v).s, v->is_counted ? text_count(v->requests_per_s).s : "-",
+                  show_nodes(v).s);
+    }
     table_print(&t);
+    print_notes(list, n);
 }
 
 /* Only the bounds of a range bucket are keys. */
@@ -94,6 +126,12 @@ static json_t *interval_json(const struct quoit_interval *v)
         field_int("replicas", v->n_replicas),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
+        field_bool("at_most", v->is_part),
+        field_known("requests_per_s", v->is_counted && v->nodes.n > 0, v->requests_per_s),
+        field_text("bound_by", v->low.len == 0 ? NULL
+                               : v->is_auto    ? "steward"
+                                               : "operator"),
+        field_text("obstacle", obstacles[v->obstacle].word),
         field_texts("nodes", v->nodes.names, v->nodes.n),
         field_texts("targets", v->targets.names, v->targets.n),
     });
@@ -106,4 +144,16 @@ json_t *intervals_json(const struct quoit_interval *const *list, size_t n)
     for (size_t i = 0; i < n; i++)
         json_array_append_new(array, interval_json(list[i]));
     return array;
+}
+
+const char *intervals_scheme(struct quoit *q, uint32_t bucket)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+
+    if (bucket_scheme(bucket) == SCHEME_LIST) /* only the policy tells a time bucket from a list */
+        quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, NULL);
+    for (size_t i = 0; i < told.n_buckets; i++)
+        if (told.buckets[i].id == bucket)
+            return bucket_scheme_word(bucket, told.policies[i]);
+    return bucket_scheme_word(bucket, NULL);
 }

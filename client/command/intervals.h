@@ -6,9 +6,12 @@
 
 /* The cells KEYS, RECORDS, SIZE and TAG of a table's row. */
 struct text interval_cells(const struct quoit_interval *v);
-/* A row for each: its number, those cells, and its nodes. */
+/* A row for each: its number, those cells, its requests and its nodes. Notes stand below. */
 void intervals_print(const struct quoit_interval *const *list, size_t n);
 json_t *intervals_json(const struct quoit_interval *const *list, size_t n); /* an array */
+
+/* The scheme of a bucket as --by has it, or "shared". May ask a node for the buckets. */
+const char *intervals_scheme(struct quoit *q, uint32_t bucket);
 
 /* "n2 n10", in that order. */
 struct text names_show(struct quoit_names names);

@@ -243,8 +243,9 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"expire", OPT_TTL, "the time is its argument: `quoit expire KEY 10m`"},
         {"admin bucket set", OPT_BY,
          "a scheme cannot be changed; make a new bucket, and copy with export and import"},
-        {"admin bucket set", OPT_ON, "`quoit admin partitions pin BUCKET --on TAG` pins it"},
-        {"admin bucket set", OPT_REPLICAS, "see `quoit admin partitions pin BUCKET --replicas N`"},
+        {"admin bucket set", OPT_EVERY,
+         "the keys name the periods, so these cannot be changed; make a new bucket"},
+        {"admin bucket set", OPT_AT, "`quoit admin partitions split BUCKET --at KEY` adds a bound"},
         {"admin bucket set", OPT_KIND,
          "a kind cannot be changed; make a new bucket, and copy with export and import"},
     };

@@ -43,13 +43,21 @@
     X(OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]")                 \
     X(OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held")                \
     X(OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]")                   \
-    X(OPT_BY, 0, "by", "range|list|hash", NULL, "give the bucket partitions of its own")           \
+    X(OPT_BY, 0, "by", "range|list|hash|time", NULL, "give it partitions of its own")              \
     X(OPT_AT, 0, "at", "KEY,...", NULL, "begin a partition at each of these")                      \
     X(OPT_LISTED, 0, "listed", "PART,...", NULL, "first parts that get their own partitions")      \
     X(OPT_ONLY_LISTED, 0, "only-listed", NULL, NULL, "refuse the keys of other first parts")       \
-    X(OPT_PARTS, 0, "parts", "N", NULL, "hash the keys into N partitions [1]")                     \
+    X(OPT_PARTS, 0, "parts", "N", NULL, "cut the keys into N partitions [1]")                      \
     X(OPT_REPLICAS, 0, "replicas", "N", NULL, "replicas of each partition [the cluster's]")        \
     X(OPT_ON, 0, "on", "TAG", NULL, "only on nodes with this tag; any: no pin")                    \
+    X(OPT_STEWARD, 0, "steward", "on|off", NULL, "split, merge, move and age by itself [on]")      \
+    X(OPT_SPLIT_SIZE, 0, "split-size", "BYTES", NULL, "split a larger partition [512MiB]")         \
+    X(OPT_SPLIT_RATE, 0, "split-rate", "N", NULL, "split at more requests a second [5000]")        \
+    X(OPT_EVERY, 0, "every", "hour|day|month|year", NULL, "the periods of a time bucket")          \
+    X(OPT_AHEAD, 0, "ahead", "N", NULL, "periods to open early [2; hours: 24]")                    \
+    X(OPT_KEEP, 0, "keep", "TIME", NULL, "drop a period TIME after its end [forever]")             \
+    X(OPT_COLD, 0, "cold", "TAG", NULL, "pin old periods to this tag; any: do not")                \
+    X(OPT_COLD_AFTER, 0, "cold-after", "TIME", NULL, "a period is old TIME after its end")         \
     X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to its tags")                     \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \

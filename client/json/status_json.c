@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "proto/order.h"
+#include "proto/period.h"
 
 static const char *const problem_words[] = {
-    "other",     "down",       "stopped",      "never_came",  "no_space",  "clock",
-    "more",      "voters",     "behind",       "hangs",       "leaving",   "unfinished",
-    "unreached", "low_space",  "uprooted",     "was_suspect", "expired",   "tls_files",
-    "expires",   "plain_text", "user_expires", "pin_unkept",  "pin_unmet", "opening"};
+    "other",     "down",        "stopped",      "never_came",  "no_space",  "clock",
+    "more",      "voters",      "behind",       "hangs",       "leaving",   "unfinished",
+    "unreached", "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
+    "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
+    "no_period", "next_period", "overdue",      "no_cold",     "unsplit"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -56,9 +58,8 @@ static const char *problem_word(uint32_t kind)
 
 bool status_is_note(const struct quoit_problem *p)
 {
-    const char *word = problem_word(p->kind);
-
-    return !strcmp(word, "expires") || !strcmp(word, "plain_text") || !strcmp(word, "user_expires");
+    return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
+           (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_UNSPLIT);
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)
@@ -77,20 +78,22 @@ struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals
         if (!intervals[i]->is_closed && !intervals[i]->is_counted)
             return (struct bucket_view){0};
         v.is_counted = true;
+        v.is_estimate |= intervals[i]->is_part;
         v.n_records += intervals[i]->n_records;
         v.n_bytes += intervals[i]->n_bytes;
     }
     return v;
 }
 
-struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status,
-                               const struct quoit_map *map)
+struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_policy *policy,
+                               const struct quoit_status *status, const struct quoit_map *map)
 {
     struct bucket_view v = {0};
 
     if (map && bucket_is_own(bucket->id))
         v = bucket_view_sum(map->intervals, map->n_intervals, bucket->id);
     v.bucket = *bucket;
+    v.policy = policy;
     if (bucket_is_own(bucket->id))
         return v;
     for (size_t i = 0; status && status->n_counted > 0 && i < status->n_buckets; i++) {
@@ -111,7 +114,29 @@ const char *bucket_view_kind(const struct bucket_view *v)
     return kind == QUOIT_BUCKET_LWW ? "lww" : kind == QUOIT_BUCKET_STRONG ? "strong" : "other";
 }
 
+const char *bucket_scheme_word(uint32_t id, const struct quoit_policy *policy)
+{
+    return policy && policy->every ? "time" : scheme_name(bucket_scheme(id));
+}
+
 /* ---- the tables of fields ---------------------------------------------------------------- */
+
+static json_t *policy_json(const struct quoit_policy *p)
+{
+    return FIELDS({
+        field_bool("steward", !p->is_manual),
+        field_int("split_bytes", p->split_bytes),
+        field_int("split_rate", p->split_rate),
+        field_text("every", p->every ? period_word((enum period)p->every) : NULL),
+        field_known("parts", p->every, p->n_parts),
+        field_known("ahead", p->every, p->n_ahead),
+        field_known("keep_ms", p->keep_ms > 0, p->keep_ms),
+        field_text("cold", *p->cold ? p->cold : NULL),
+        field_known("cold_after_ms", *p->cold, p->cold_after_ms),
+        field_text("tag", *p->tag ? p->tag : NULL),
+        field_known("replicas", p->n_replicas > 0, p->n_replicas),
+    });
+}
 
 json_t *bucket_view_json(const struct bucket_view *v)
 {
@@ -119,11 +144,12 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_text("bucket", v->bucket.name),
         field_int("id", v->bucket.id),
         field_text("kind", bucket_view_kind(v)),
-        field_text("scheme", scheme_name(bucket_scheme(v->bucket.id))),
+        field_text("scheme", bucket_scheme_word(v->bucket.id, v->policy)),
         field_known("ttl_ms", v->bucket.ttl_ms > 0, v->bucket.ttl_ms),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
         field_bool("estimated", v->is_estimate),
+        field_json("policy", v->policy ? policy_json(v->policy) : json_null()),
     });
 }
 
@@ -257,7 +283,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         if (status_concerns(s->problems[i].member, only))
             json_array_append_new(problems, problem_json(&s->problems[i]));
     for (size_t i = 0; i < s->n_buckets; i++) {
-        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s, map);
+        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s->policies[i], s, map);
 
         json_array_append_new(buckets, bucket_view_json(&v));
     }

@@ -43,18 +43,22 @@ const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
 
 struct bucket_view {
     struct quoit_bucket bucket;
+    const struct quoit_policy *policy; /* NULL: it lies on the shared ring */
     bool is_counted, is_estimate;
     uint64_t n_records, n_bytes; /* in the whole cluster, each record once */
 };
 
 /* The bucket with its counts from `status`, or from `map` if it has partitions of its own. Both
  * may be NULL, or lack the bucket. */
-struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_status *status,
-                               const struct quoit_map *map);
-/* Only the counts, of those intervals that belong to the bucket; with 0, of all. */
+struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_policy *policy,
+                               const struct quoit_status *status, const struct quoit_map *map);
+/* Only the counts, of those intervals that belong to the bucket; with 0, of all. They are an
+ * estimate, and too high, if an interval has those of a wider partition. */
 struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals, size_t n,
                                    uint32_t bucket);
 const char *bucket_view_kind(const struct bucket_view *v); /* "lww", "strong" or "other" */
+/* "shared", "range", "list", "hash" or "time" */
+const char *bucket_scheme_word(uint32_t id, const struct quoit_policy *policy);
 json_t *bucket_view_json(const struct bucket_view *v);
 
 #endif

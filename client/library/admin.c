@@ -184,6 +184,25 @@ static void fill_job_step(const struct wire_job_step *from, struct arena *arena,
                                   .why = status_text(arena, from->why, ok)};
 }
 
+static const struct quoit_deed *const *keep_deeds(const struct wire_deed *from, size_t n,
+                                                  struct arena *arena, bool *ok)
+{
+    const struct quoit_deed **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    struct quoit_deed *deeds = arena_alloc(arena, (n + 1) * sizeof(*deeds));
+
+    *ok &= list && deeds;
+    for (size_t i = 0; list && deeds && i < n; i++) {
+        deeds[i] = (struct quoit_deed){.number = from[i].number,
+                                       .at_ms = from[i].at_ms,
+                                       .verb = status_text(arena, from[i].verb, ok),
+                                       .bucket = status_text(arena, from[i].bucket, ok),
+                                       .what = status_text(arena, from[i].what, ok),
+                                       .why = status_text(arena, from[i].why, ok)};
+        list[i] = &deeds[i];
+    }
+    return list;
+}
+
 int admin_fill_jobs(const struct wire_job_result *from, struct arena *arena,
                     const struct quoit_jobs **ret)
 {
@@ -214,7 +233,9 @@ int admin_fill_jobs(const struct wire_job_result *from, struct arena *arena,
                               .n_left_most = from->n_left_most,
                               .pause_us = from->pause_us,
                               .why = status_text(arena, from->why, &ok),
-                              .intervals = intervals};
+                              .intervals = intervals,
+                              .deeds = keep_deeds(from->steward, from->n_steward, arena, &ok),
+                              .n_deeds = from->n_steward};
     if (!ok)
         return -ERR_NO_MEMORY;
     *ret = to;
@@ -251,15 +272,21 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
                        struct quoit_buckets *theirs)
 {
     struct quoit_bucket *buckets = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*buckets));
-    struct quoit_buckets ours = {
-        .epoch = from->epoch, .buckets = buckets, .n_buckets = from->n_buckets};
-    bool ok = buckets != NULL;
+    const struct quoit_policy **policies =
+        arena_alloc(arena, (from->n_buckets + 1) * sizeof(*policies));
+    struct quoit_buckets ours = {.epoch = from->epoch,
+                                 .buckets = buckets,
+                                 .n_buckets = from->n_buckets,
+                                 .policies = policies};
+    bool ok = buckets && policies;
 
     if (!ok)
         return -ERR_NO_MEMORY;
     ours.warning = status_text(arena, from->warning, &ok);
-    for (size_t i = 0; ok && i < from->n_buckets; i++)
+    for (size_t i = 0; ok && i < from->n_buckets; i++) {
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
+        policies[i] = partitions_policy(arena, &from->buckets[i], &ok);
+    }
     if (!ok)
         return -ERR_NO_MEMORY;
     sized_write(theirs, &ours, sizeof(ours));

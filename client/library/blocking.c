@@ -233,6 +233,17 @@ int quoit_bucket_create(struct quoit *q, const struct quoit_bucket *bucket,
     return wait_for(q, r, ret);
 }
 
+int quoit_bucket_set_policy(struct quoit *q, const struct quoit_bucket *bucket,
+                            const struct quoit_policy *policy, uint32_t fields,
+                            struct quoit_buckets *told, const struct quoit_options *options,
+                            struct quoit_result *ret)
+{
+    int r = quoit_bucket_set_policy_async(q, bucket, policy, fields, told, options,
+                                          handle_on_waited, NULL);
+
+    return wait_for(q, r, ret);
+}
+
 int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
               const struct quoit_options *options, struct quoit_result *ret)
 {

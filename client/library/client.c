@@ -487,7 +487,8 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
         req.u.bucket.bucket = (struct bucket){.id = bucket->id,
                                               .kind = bucket->kind,
                                               .name = slice_str(bucket->name ? bucket->name : ""),
-                                              .ttl_ms = bucket->ttl_ms};
+                                              .ttl_ms = bucket->ttl_ms,
+                                              .policy = asked.bucket.policy};
     return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -515,6 +516,19 @@ int quoit_bucket_create_async(struct quoit *q, const struct quoit_bucket *bucket
         r = submit_bucket(q, asked, bucket, told, options, callback, ctx);
     arena_deinit(&arena);
     return r;
+}
+
+int quoit_bucket_set_policy_async(struct quoit *q, const struct quoit_bucket *bucket,
+                                  const struct quoit_policy *policy, uint32_t fields,
+                                  struct quoit_buckets *told, const struct quoit_options *options,
+                                  quoit_callback callback, void *ctx)
+{
+    struct wire_policy ours;
+    struct wire_bucket_request asked = {
+        .order = BUCKET_SET_POLICY, .bucket.policy = &ours, .sets = fields};
+    int r = partitions_read_policy(policy, &ours, &q->wrong);
+
+    return r < 0 ? r : submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 
 int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,

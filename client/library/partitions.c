@@ -6,9 +6,13 @@
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "proto/order.h"
+#include "proto/policy.h"
 
-static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_DROP == CHANGE_DROP,
-              "schemes and kinds");
+static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE == CHANGE_MERGE &&
+                  (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR &&
+                  (int)QUOIT_POLICY_REPLICAS == POLICY_REPLICAS &&
+                  (int)QUOIT_OBSTACLE_NO_ROOM == OBSTACLE_NO_ROOM,
+              "the enums of quoit.h are those of the wire");
 
 enum quoit_scheme quoit_bucket_scheme(uint32_t id)
 {
@@ -16,6 +20,11 @@ enum quoit_scheme quoit_bucket_scheme(uint32_t id)
 }
 
 /* ---- asking ------------------------------------------------------------------------------ */
+
+#define WRONG_SIZE(name)                                                                           \
+    WIRE_MALFORMED "the size of struct " name                                                      \
+                   " was not set, or a field is set that this version of libquoit does not know"
+#define TOO_MANY_BOUNDS "a cluster has at most 16384 partitions: give fewer bounds"
 
 static int wrong(const char *why, const char **ret_why)
 {
@@ -43,26 +52,51 @@ static const struct slice *read_bounds(const struct quoit_bytes *from, size_t n,
     return list;
 }
 
+int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy *ret,
+                           const char **ret_why)
+{
+    struct quoit_policy p;
+
+    if (!theirs || !sized_valid(theirs) || !sized_read(&p, sizeof(p), theirs))
+        return wrong(WRONG_SIZE("quoit_policy"), ret_why);
+    *ret = (struct wire_policy){.is_manual = p.is_manual,
+                                .split_bytes = p.split_bytes,
+                                .split_rate = p.split_rate,
+                                .every = (enum period)p.every,
+                                .parts = p.n_parts,
+                                .ahead = p.n_ahead,
+                                .keep_ms = p.keep_ms,
+                                .cold = slice_of_text(p.cold),
+                                .cold_after_ms = p.cold_after_ms,
+                                .tag = slice_of_text(p.tag),
+                                .replicas = p.n_replicas};
+    return 0;
+}
+
 int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
                            struct wire_bucket_request *ret, const char **ret_why)
 {
     struct quoit_layout l = {0};
+    struct wire_policy *policy;
     struct wire_layout *to;
 
     if (theirs && (!sized_valid(theirs) || !sized_read(&l, sizeof(l), theirs)))
-        return wrong(WIRE_MALFORMED "the size of struct quoit_layout was not set, or a field is "
-                                    "set that this version of libquoit does not know",
-                     ret_why);
+        return wrong(WRONG_SIZE("quoit_layout"), ret_why);
     if (l.n_at > LIMIT_PARTITIONS_MAX || l.n_listed > LIMIT_PARTITIONS_MAX)
-        return wrong("a cluster has at most 16384 partitions: give fewer bounds", ret_why);
+        return wrong(TOO_MANY_BOUNDS, ret_why);
     if (l.scheme == QUOIT_SCHEME_SHARED)
-        return l.n_at || l.n_listed || l.is_only_listed || l.n_parts || l.n_replicas || l.tag
-                   ? wrong("bounds, parts, replicas and a tag need a scheme: range, list or hash",
+        return l.n_at || l.n_listed || l.is_only_listed || l.n_parts || l.n_replicas || l.tag ||
+                       l.policy
+                   ? wrong("bounds, parts, replicas, a tag and a policy need a scheme: range, list "
+                           "or hash",
                            ret_why)
                    : 0;
     to = arena_alloc(arena, sizeof(*to));
-    if (!to)
+    policy = arena_alloc(arena, sizeof(*policy));
+    if (!to || !policy)
         return -ERR_NO_MEMORY;
+    if (l.policy && partitions_read_policy(l.policy, policy, ret_why) < 0)
+        return -ERR_BAD_REQUEST;
     *to = (struct wire_layout){.scheme = l.scheme,
                                .at = read_bounds(l.at, l.n_at, arena),
                                .n_at = l.n_at,
@@ -74,6 +108,7 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
                                .tag = slice_of_text(l.tag)};
     ret->order = BUCKET_CREATE_OWN;
     ret->layout = to;
+    ret->bucket.policy = l.policy ? policy : NULL;
     return to->at && to->listed ? 0 : -ERR_NO_MEMORY;
 }
 
@@ -99,8 +134,10 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                          .partition = e->partition},
                                 .tag = slice_of_text(e->tag),
                                 .replicas = e->n_replicas,
-                                .parts = e->n_parts};
-    return 0;
+                                .parts = e->n_parts,
+                                .at = read_bounds(e->at, e->n_at, arena),
+                                .n_at = e->n_at};
+    return ret->at ? 0 : -ERR_NO_MEMORY;
 }
 
 int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct arena *arena,
@@ -113,11 +150,11 @@ int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct aren
         struct quoit_edit e;
 
         if (!sized_valid(at) || !sized_read(&e, sizeof(e), at))
-            return wrong(WIRE_MALFORMED "the size of struct quoit_edit was not set, or a field is "
-                                        "set that this version of libquoit does not know",
-                         ret_why);
+            return wrong(WRONG_SIZE("quoit_edit"), ret_why);
         if (e.tags.n > LIMIT_TAGS_MAX)
             return wrong("a node has at most 8 tags: give fewer", ret_why);
+        if (e.n_at > LIMIT_PARTITIONS_MAX)
+            return wrong(TOO_MANY_BOUNDS, ret_why);
         r = read_edit(&e, arena, &ret[i]);
         at += sized_bytes(at);
     }
@@ -172,7 +209,11 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
                                   .n_replicas = from->n_replicas,
                                   .is_counted = from->counted,
                                   .n_records = from->n_records,
-                                  .n_bytes = from->n_bytes};
+                                  .n_bytes = from->n_bytes,
+                                  .requests_per_s = from->requests,
+                                  .is_part = from->is_part,
+                                  .is_auto = from->is_auto,
+                                  .obstacle = (enum quoit_obstacle)from->obstacle};
     return to;
 }
 
@@ -186,6 +227,33 @@ const struct quoit_interval *const *partitions_list(struct arena *arena,
     for (size_t i = 0; list && i < n; i++)
         list[i] = partitions_interval(arena, &from[i], names, ok);
     return list;
+}
+
+const struct quoit_policy *partitions_policy(struct arena *arena, const struct bucket *from,
+                                             bool *ok)
+{
+    const struct wire_policy *p = policy_of(from);
+    struct quoit_policy *to;
+
+    if (!bucket_is_own(from->id))
+        return NULL;
+    to = arena_alloc(arena, sizeof(*to));
+    *ok &= to != NULL;
+    if (!to)
+        return NULL;
+    *to = (struct quoit_policy){.size = sizeof(*to),
+                                .is_manual = p->is_manual,
+                                .split_bytes = policy_split_bytes(p),
+                                .split_rate = policy_split_rate(p),
+                                .every = (enum quoit_period)p->every,
+                                .n_ahead = p->every ? policy_ahead(p) : 0,
+                                .keep_ms = p->keep_ms,
+                                .cold = status_text(arena, p->cold, ok),
+                                .cold_after_ms = p->cold_after_ms,
+                                .n_parts = p->every && !p->parts ? 1 : p->parts,
+                                .n_replicas = p->replicas,
+                                .tag = status_text(arena, p->tag, ok)};
+    return to;
 }
 
 int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,

@@ -1,4 +1,4 @@
-/* partitions: converts layouts, edits and maps between the structs of quoit.h and the wire's. What
+/* partitions: converts layouts, policies, edits and maps between the structs of quoit.h and the wire's. What
  * a bound, a tag or a number may be is judged by the node. */
 #ifndef QUOIT_CLIENT_PARTITIONS_H
 #define QUOIT_CLIENT_PARTITIONS_H
@@ -6,10 +6,12 @@
 #include "client/quoit.h"
 #include "proto/wire.h"
 
-/* These two borrow the program's bytes, and keep their lists in the arena. They return 0,
+/* These three borrow the program's bytes, and keep their lists in the arena. They return 0,
  * -ERR_NO_MEMORY, or -ERR_BAD_REQUEST with a static sentence in *ret_why. */
 
-/* Sets the order and the layout of *ret, unless the layout is NULL or of the shared ring. */
+int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy *ret,
+                           const char **ret_why);
+/* Sets the order, the layout and the policy of *ret, unless the layout is NULL or of the shared ring. */
 int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
                            struct wire_bucket_request *ret, const char **ret_why);
 int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct arena *arena,
@@ -23,6 +25,9 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
 const struct quoit_interval *const *partitions_list(struct arena *arena,
                                                     const struct wire_interval *from, size_t n,
                                                     const char *const *names, bool *ok);
+/* NULL for a bucket on the shared ring. */
+const struct quoit_policy *partitions_policy(struct arena *arena, const struct bucket *from,
+                                             bool *ok);
 /* Fills the program's struct up to its `size` field. 0, or -ERR_NO_MEMORY with nothing written. */
 int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,
                         struct quoit_map *theirs);

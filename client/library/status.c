@@ -1,6 +1,8 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "client/library/status.h"
 
+#include "client/library/partitions.h"
+
 #include "proto/chars.h"
 
 const char *status_text(struct arena *arena, struct slice from, bool *ok)
@@ -130,14 +132,19 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
                         struct quoit_status *to)
 {
     struct quoit_bucket_status *list = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*list));
-    bool ok = list != NULL;
+    const struct quoit_policy **policies =
+        arena_alloc(arena, (from->n_buckets + 1) * sizeof(*policies));
+    bool ok = list && policies;
 
-    for (size_t i = 0; ok && i < from->n_buckets; i++)
+    for (size_t i = 0; ok && i < from->n_buckets; i++) {
+        policies[i] = partitions_policy(arena, &from->buckets[i].bucket, &ok);
         list[i] = (struct quoit_bucket_status){
             .bucket = status_bucket(arena, &from->buckets[i].bucket, &ok),
             .n_records = from->buckets[i].n_records,
             .n_bytes = from->buckets[i].n_bytes};
+    }
     to->buckets = list;
+    to->policies = policies;
     to->n_buckets = from->n_buckets;
     to->n_counted = from->n_counted;
     return ok ? 0 : -ERR_NO_MEMORY;

@@ -35,13 +35,16 @@ enum quoit_bucket_order {
     QUOIT_BUCKET_DROP = 4    /* with all its records, for good */
 };
 
+struct quoit_policy;
+
 struct quoit_buckets {
     size_t size;    /* sizeof(struct quoit_buckets), set by the program */
     uint64_t epoch; /* of the ring that has these buckets */
     /* All buckets afterwards, by id; valid until the next quoit_buckets or quoit_bucket_id. */
     const struct quoit_bucket *buckets;
     size_t n_buckets;
-    const char *warning; /* of quoit_bucket_create, a sentence; "": none */
+    const char *warning;                        /* of a change, a sentence; "": none */
+    const struct quoit_policy *const *policies; /* [n_buckets]; NULL: of the shared ring */
 };
 
 /* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for

@@ -14,9 +14,11 @@ enum quoit_change_kind {
     /* The others are for quoit_plan_edits, and need level 5 of the cluster. */
     QUOIT_CHANGE_TAG = 6, /* a member, or a newcomer of the same plan, gets tags */
     QUOIT_CHANGE_UNTAG = 7,
-    QUOIT_CHANGE_PIN = 8,  /* partitions move to the nodes that have a tag */
-    QUOIT_CHANGE_OPEN = 9, /* closed keys get empty partitions */
-    QUOIT_CHANGE_DROP = 10 /* partitions are closed, and their records destroyed */
+    QUOIT_CHANGE_PIN = 8,   /* partitions move to the nodes that have a tag */
+    QUOIT_CHANGE_OPEN = 9,  /* closed keys get empty partitions */
+    QUOIT_CHANGE_DROP = 10, /* keys are closed, and their records destroyed */
+    QUOIT_CHANGE_SPLIT = 11,
+    QUOIT_CHANGE_MERGE = 12 /* the partitions within some keys become one, as far as they can */
 };
 
 struct quoit_change {
@@ -74,8 +76,8 @@ struct quoit_plan {
     const struct quoit_job *replaces;
     uint32_t n_replaces_moved;
     uint32_t n_left; /* slots that balancing would move afterwards */
-    /* The partitions of buckets that it moves, pins, opens or drops: as they are after a pin or an
-     * open, and before a drop. */
+    /* The partitions of buckets that it moves or names: as they are after the change, but before a
+     * drop or a merge. */
     const struct quoit_interval *const *intervals;
     const char *const *warnings; /* sentences */
     size_t n_intervals, n_warnings;
@@ -138,6 +140,15 @@ struct quoit_job_step {
     const char *why; /* why the step is waiting; "": it makes progress */
 };
 
+/* One thing that the steward has done with the partitions of a bucket. */
+struct quoit_deed {
+    uint64_t number;  /* from 1 */
+    uint64_t at_ms;   /* since 1970 */
+    const char *verb; /* "split", "merge", "move", "open", "pin" or "drop" */
+    const char *bucket;
+    const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
+};
+
 struct quoit_jobs {
     uint64_t epoch;
     size_t n_jobs, n_steps;
@@ -148,6 +159,8 @@ struct quoit_jobs {
     uint64_t pause_us; /* p99 of the time without service of slots that moved lately */
     const char *why;   /* why the whole job is waiting; "": it is not, or see its steps */
     const struct quoit_interval *const *intervals; /* [n_steps]; NULL: of the shared ring */
+    const struct quoit_deed *const *deeds;         /* the last ones, oldest first */
+    size_t n_deeds;
 };
 
 /* Lists the jobs (QUOIT_JOB_LOOK), or changes job `number` (0: the running job). value:

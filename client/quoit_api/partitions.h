@@ -13,7 +13,7 @@ enum quoit_scheme {
     QUOIT_SCHEME_HASH = 3    /* by the hash of the key, into partitions of its own */
 };
 
-/* The scheme of a bucket, which its id tells. */
+/* The scheme of a bucket, which its id tells. A time bucket is a LIST whose policy has `every`. */
 QUOIT_API enum quoit_scheme quoit_bucket_scheme(uint32_t id);
 
 struct quoit_bytes {
@@ -24,6 +24,33 @@ struct quoit_bytes {
 struct quoit_names {
     const char *const *names;
     size_t n;
+};
+
+/* The time that a first part of a time bucket names, in UTC. */
+enum quoit_period {
+    QUOIT_PERIOD_NONE = 0,
+    QUOIT_PERIOD_HOUR = 1,  /* 2026-12-29T13 */
+    QUOIT_PERIOD_DAY = 2,   /* 2026-12-29 */
+    QUOIT_PERIOD_MONTH = 3, /* 2026-12 */
+    QUOIT_PERIOD_YEAR = 4   /* 2026 */
+};
+
+/* What the cluster's steward does by itself with the partitions of a bucket. A policy that the
+ * library tells has the defaults filled in, and "" for no tag. */
+struct quoit_policy {
+    size_t size;          /* sizeof(struct quoit_policy), set by the program */
+    bool is_manual;       /* it does nothing at all */
+    uint64_t split_bytes; /* a larger partition is split; 0: 512 MiB */
+    uint32_t split_rate;  /* so is one with more requests a second; 0: 5000 */
+    /* The rest is for a time bucket. */
+    enum quoit_period every; /* never changes */
+    uint32_t n_ahead;        /* periods that are open beyond the present one; 0: 2, of hours 24 */
+    uint64_t keep_ms;        /* a period is dropped this long after its end; 0: never */
+    const char *cold;        /* it is pinned to this tag cold_after_ms after its end; NULL: never */
+    uint64_t cold_after_ms;
+    /* Of a new period, as in struct quoit_layout, from which a new bucket takes them. */
+    uint32_t n_parts, n_replicas;
+    const char *tag;
 };
 
 /* The partitions of a new bucket. */
@@ -38,6 +65,7 @@ struct quoit_layout {
     uint32_t n_parts;    /* partitions of a HASH bucket, or of each listed part; 0: one */
     uint32_t n_replicas; /* 0: as many as the shared ring has */
     const char *tag;     /* only nodes with this tag hold the partitions; NULL: any node */
+    const struct quoit_policy *policy; /* NULL: the defaults */
 };
 
 /* Like quoit_buckets with QUOIT_BUCKET_CREATE, for a bucket of any scheme. -QUOIT_ERR_REFUSED also
@@ -50,6 +78,42 @@ QUOIT_API int quoit_bucket_create_async(struct quoit *q, const struct quoit_buck
 QUOIT_API int quoit_bucket_create(struct quoit *q, const struct quoit_bucket *bucket,
                                   const struct quoit_layout *layout, struct quoit_buckets *told,
                                   const struct quoit_options *options, struct quoit_result *ret);
+
+/* The fields of struct quoit_policy, as bits. */
+enum quoit_policy_field {
+    QUOIT_POLICY_IS_MANUAL = 1,
+    QUOIT_POLICY_SPLIT_BYTES = 2,
+    QUOIT_POLICY_SPLIT_RATE = 4,
+    QUOIT_POLICY_PARTS = 8,
+    QUOIT_POLICY_AHEAD = 16,
+    QUOIT_POLICY_KEEP = 32,
+    QUOIT_POLICY_COLD = 64,
+    QUOIT_POLICY_COLD_AFTER = 128,
+    QUOIT_POLICY_TAG = 256,
+    QUOIT_POLICY_REPLICAS = 512
+};
+
+/* Like quoit_buckets with QUOIT_BUCKET_SET, but leaves the time to live, and sets those fields of
+ * the bucket's policy whose bits are in `fields`. */
+QUOIT_API int quoit_bucket_set_policy_async(struct quoit *q, const struct quoit_bucket *bucket,
+                                            const struct quoit_policy *policy, uint32_t fields,
+                                            struct quoit_buckets *told,
+                                            const struct quoit_options *options,
+                                            quoit_callback callback, void *ctx);
+QUOIT_API int quoit_bucket_set_policy(struct quoit *q, const struct quoit_bucket *bucket,
+                                      const struct quoit_policy *policy, uint32_t fields,
+                                      struct quoit_buckets *told,
+                                      const struct quoit_options *options,
+                                      struct quoit_result *ret);
+
+/* Why a partition that is too large or too busy cannot be split. */
+enum quoit_obstacle {
+    QUOIT_OBSTACLE_NONE = 0,        /* or one of a newer version */
+    QUOIT_OBSTACLE_LARGE_KEY = 1,   /* its records belong to one key */
+    QUOIT_OBSTACLE_HOT_KEY = 2,     /* most requests are for one key */
+    QUOIT_OBSTACLE_GROWING_END = 3, /* most requests are for the newest keys, at one end */
+    QUOIT_OBSTACLE_NO_ROOM = 4      /* the cluster may have no more partitions or bounds */
+};
 
 /* An interval of a bucket: one of its partitions, or closed. The bounds of a RANGE bucket are keys.
  * Those of the others are a first part (none in a HASH bucket), a zero byte and up to three bytes
@@ -67,8 +131,12 @@ struct quoit_interval {
     const char *bucket_name;
     const char *tag;     /* that it is pinned to; "": none */
     uint32_t n_replicas; /* wanted */
-    bool is_counted;     /* the next two fields are set */
+    bool is_counted;     /* the next three fields are set */
     uint64_t n_records, n_bytes;
+    uint32_t requests_per_s; /* at its busiest node; in a map only */
+    bool is_part;            /* in a plan: the counts are those of a wider partition */
+    bool is_auto;            /* the steward has set `low`, and may remove it */
+    enum quoit_obstacle obstacle;
 };
 
 /* Its lists are valid until the next quoit_map. */
@@ -99,7 +167,7 @@ struct quoit_edit {
     uint32_t weight;
     struct quoit_names tags; /* TAG, UNTAG; an UNTAG without them or is_only removes all */
     bool is_only; /* TAG: the node holds only what is pinned to its tags. UNTAG: no longer */
-    /* PIN, OPEN, DROP name keys of a bucket: by a prefix, by `start` and the excluded `end`, or by
+    /* PIN and those after it name keys of a bucket: by a prefix, by `start` and the excluded `end`, or by
      * the number of a partition. With none of these they mean all its keys. In a LIST bucket the
      * three are whole first parts. */
     uint32_t bucket;
@@ -108,6 +176,10 @@ struct quoit_edit {
     const char *tag;     /* PIN, OPEN; "any": no pin; NULL: PIN keeps it, OPEN sets none */
     uint32_t n_replicas; /* PIN: may only rise; 0: as it is. OPEN: 0: as the shared ring has */
     uint32_t n_parts;    /* OPEN of one first part, or in a HASH bucket: partitions; 0: one */
+    /* SPLIT cuts at both ends of the keys, as PIN and DROP do, and each of their partitions into
+     * n_parts. Or it cuts at these, as in struct quoit_layout. */
+    const struct quoit_bytes *at;
+    size_t n_at;
 };
 
 /* Like quoit_plan, for changes of all kinds. */

@@ -101,6 +101,8 @@ struct quoit_member_tags {
     bool is_only; /* it holds nothing but partitions that are pinned to one of them */
 };
 
+struct quoit_policy;
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -125,6 +127,7 @@ struct quoit_status {
     /* Partitions that belong to buckets. n_by_live, n_no_quorum and n_no_write count them too;
      * n_partitions and `partitions` are of the shared ring alone. */
     uint32_t n_own_partitions;
+    const struct quoit_policy *const *policies; /* [n_buckets]; NULL: of the shared ring */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -39,6 +39,7 @@ while [ $# -gt 0 ]; do
                 admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
                 admin:bucket:* | admin:bucket-named:*) exit 0 ;;
                 admin:partitions:show | admin:partitions:pin) verb=bucket-named ;;
+                admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
                 admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
                 admin:partitions:*) exit 0 ;;
                 admin:user:grant | admin:user:revoke) verb=user-roles ;;
@@ -78,7 +79,7 @@ case $group:$verb:$((n_args % 2)) in
     admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
     admin:tag:* | admin:untag:*) [ "$n_args" -gt 0 ] || ask status 'nodes|candidates' node ;;
     admin:partitions:*)
-        printf '%s\n' show pin open drop
+        printf '%s\n' show split merge pin open drop
         ask bucket buckets bucket
         ;;
     admin:bucket:*) printf '%s\n' create list show set drop ;;

@@ -201,7 +201,7 @@ static int show_and_ask(const struct change *c, const struct quoit_plan *plan)
     int code = can_ask(c);
 
     if (code == CLI_OK && cli_talks(c->cli))
-        code = plan_print(plan, c->asked.s, drops);
+        code = plan_print(plan, c->asked.s, c->n > 0 ? c->edits[0].kind : QUOIT_CHANGE_WEIGHT);
     if (code != CLI_OK || c->cli->opt.of[OPT_DRY_RUN])
         return code;
     code = plan->is_at_once ? CLI_OK : refuse_unnamed(c, plan);

@@ -20,6 +20,7 @@ struct task {
     enum quoit_bucket_kind kind; /* of --kind */
     struct layout layout;        /* of --by and its options */
     struct quoit_buckets told;
+    const struct quoit_policy *policy; /* of the bucket that was found, in `told` */
     /* The counts, of the shared ring and of the other buckets; NULL and empty without them. */
     const struct quoit_status *status;
     struct quoit_map map;
@@ -40,14 +41,15 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_unknown_change(t->what, text_shown(slice_str(r->text), CLI_REASON_BYTES).s,
                                      NULL);
-    if (r->code == -QUOIT_ERR_UNSUPPORTED && t->layout.asked.scheme)
+    if (r->code == -QUOIT_ERR_UNSUPPORTED && (t->layout.asked.scheme || t->layout.fields))
         return report_too_old(t->what, r);
     if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
         return report_request(t->cli, t->what, r);
     return report_change(t->cli, t->what, r);
 }
 
-/* Gives the order and fills t->told. CLI_OK, or an exit code after a message. */
+/* Gives the order and fills t->told. SET is of the policy while t->layout names fields of it.
+ * CLI_OK, or an exit code after a message. */
 static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 {
     struct quoit_bucket bucket = {
@@ -56,9 +58,16 @@ static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 
     if (order == QUOIT_BUCKET_CREATE)
         quoit_bucket_create(t->cli->q, &bucket, &t->layout.asked, &t->told, &cli_at_once, &r);
+    else if (order == QUOIT_BUCKET_SET && t->layout.fields)
+        quoit_bucket_set_policy(t->cli->q, &bucket, &t->layout.policy, t->layout.fields, &t->told,
+                                &cli_at_once, &r);
     else
         quoit_buckets(t->cli->q, order, &bucket, &t->told, &cli_at_once, &r);
-    return r.code < 0 ? report_order(t, order, &r) : CLI_OK;
+    if (r.code < 0)
+        return report_order(t, order, &r);
+    if (*t->told.warning)
+        report("warning: %s.", t->told.warning);
+    return CLI_OK;
 }
 
 /* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
@@ -73,6 +82,7 @@ static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t
         if (!strcmp(t->told.buckets[i].name, t->name)) {
             *ret = t->told.buckets[i];
             ret->name = t->name; /* outlives the next order */
+            t->policy = t->told.policies[i];
             return CLI_OK;
         }
     }
@@ -102,9 +112,10 @@ static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
         t->status = r.status;
 }
 
-static struct bucket_view view(const struct task *t, const struct quoit_bucket *bucket)
+static struct bucket_view view(const struct task *t, const struct quoit_bucket *bucket,
+                               const struct quoit_policy *policy)
 {
-    return bucket_view(bucket, t->status, &t->map);
+    return bucket_view(bucket, policy, t->status, &t->map);
 }
 
 /* ---- list, show -------------------------------------------------------------------------- */
@@ -118,7 +129,8 @@ static struct text show_records(const struct bucket_view *v)
 
 /* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
  * if a bucket has a scheme. */
-static void print_buckets(const struct task *task, const struct quoit_bucket *buckets, size_t n)
+static void print_buckets(const struct task *task, const struct quoit_bucket *buckets,
+                          const struct quoit_policy *const *policies, size_t n)
 {
     bool has_own = count_own(buckets, n) > 0;
     struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
@@ -130,12 +142,12 @@ static void print_buckets(const struct task *task, const struct quoit_bucket *bu
                                   {has_own ? "SCHEME" : NULL}}};
 
     for (size_t i = 0; i < n; i++) {
-        struct bucket_view v = view(task, &buckets[i]);
+        struct bucket_view v = view(task, &buckets[i], policies[i]);
 
         table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s%s%s", v.bucket.name, v.bucket.id,
                   bucket_view_kind(&v), life_show(v.bucket.ttl_ms).s, show_records(&v).s,
                   v.is_counted ? text_bytes(v.n_bytes).s : "?", has_own ? "\t" : "",
-                  has_own ? scheme_name(bucket_scheme(v.bucket.id)) : "");
+                  has_own ? bucket_scheme_word(v.bucket.id, v.policy) : "");
     }
     table_print(&t);
 }
@@ -145,7 +157,7 @@ static int list_json(const struct task *t)
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->told.n_buckets; i++) {
-        struct bucket_view v = view(t, &t->told.buckets[i]);
+        struct bucket_view v = view(t, &t->told.buckets[i], t->told.policies[i]);
 
         json_array_append_new(list, bucket_view_json(&v));
     }
@@ -162,7 +174,7 @@ static int list(struct task *t)
     count(t, t->told.buckets, t->told.n_buckets);
     if (cli_is_json(t->cli))
         return list_json(t);
-    print_buckets(t, t->told.buckets, t->told.n_buckets);
+    print_buckets(t, t->told.buckets, t->told.policies, t->told.n_buckets);
     return CLI_OK;
 }
 
@@ -175,54 +187,71 @@ static int show(struct task *t)
     if (code != CLI_OK)
         return code;
     count(t, &bucket, 1);
-    v = view(t, &bucket);
+    v = view(t, &bucket, t->policy);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, bucket_view_json(&v));
-    print_buckets(t, &bucket, 1);
+    print_buckets(t, &bucket, &t->policy, 1);
+    if (t->policy) {
+        putchar('\n');
+        policy_print(t->policy);
+    }
     return CLI_OK;
 }
 
 /* ---- create, set ------------------------------------------------------------------------- */
 
-static int define(struct task *t, enum quoit_bucket_order order, uint32_t id)
+static void print_life(const struct quoit_bucket *bucket, const char *state)
 {
-    struct quoit_bucket bucket = {0};
-    struct bucket_view v;
-    int code = give_and_find(t, order, id, &bucket);
-
-    if (code != CLI_OK)
-        return code;
-    if (*t->told.warning)
-        report("warning: %s.", t->told.warning);
-    v = view(t, &bucket);
-    if (cli_is_json(t->cli))
-        return cli_json_print(t->cli, bucket_view_json(&v));
-    if (t->cli->quiet)
-        return CLI_OK;
     printf("%s %s is %s: values put without --ttl %s%s.\n",
-           bucket.kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", t->name,
-           order == QUOIT_BUCKET_SET ? "set" : "ready",
-           bucket.ttl_ms ? "expire after " : "never expire",
-           bucket.ttl_ms ? life_show(bucket.ttl_ms).s : "");
-    if (order == QUOIT_BUCKET_SET)
-        printf("Values that are stored already keep their time.\n");
-    else if (t->layout.asked.scheme)
-        printf("Its partitions: quoit admin partitions %s\n", t->name);
-    layout_tell_if_uncut(&t->layout);
-    return CLI_OK;
+           bucket->kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", bucket->name, state,
+           bucket->ttl_ms ? "expire after " : "never expire",
+           bucket->ttl_ms ? life_show(bucket->ttl_ms).s : "");
+}
+
+static int end_definition(const struct task *t, const struct quoit_bucket *bucket)
+{
+    struct bucket_view v = view(t, bucket, t->policy);
+
+    if (cli_talks(t->cli) && t->policy)
+        policy_print(t->policy);
+    return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
 }
 
 static int create(struct task *t)
 {
-    return define(t, QUOIT_BUCKET_CREATE, 0);
+    struct quoit_bucket bucket = {0};
+    int code = give_and_find(t, QUOIT_BUCKET_CREATE, 0, &bucket);
+
+    if (code != CLI_OK)
+        return code;
+    if (cli_talks(t->cli))
+        print_life(&bucket, "ready");
+    if (cli_talks(t->cli) && t->policy)
+        printf("Its partitions: quoit admin partitions %s\n", t->name);
+    return end_definition(t, &bucket);
 }
 
+/* The policy goes first, since only it can be refused for what was typed. */
 static int set(struct task *t)
 {
+    bool sets_life = t->cli->opt.of[OPT_TTL] != NULL;
     struct quoit_bucket bucket = {0};
     int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
 
-    return code == CLI_OK ? define(t, QUOIT_BUCKET_SET, bucket.id) : code;
+    if (code == CLI_OK && t->layout.fields)
+        code = give_and_find(t, QUOIT_BUCKET_SET, bucket.id, &bucket);
+    t->layout.fields = 0;
+    if (code == CLI_OK && sets_life)
+        code = give_and_find(t, QUOIT_BUCKET_SET, bucket.id, &bucket);
+    if (code != CLI_OK)
+        return code;
+    if (cli_talks(t->cli) && sets_life) {
+        print_life(&bucket, "set");
+        printf("Values that are stored already keep their time.\n");
+    } else if (cli_talks(t->cli)) {
+        printf("Bucket %s is set.\n", t->name);
+    }
+    return end_definition(t, &bucket);
 }
 
 /* ---- drop -------------------------------------------------------------------------------- */
@@ -259,7 +288,7 @@ static int drop(struct task *t)
     if (code != CLI_OK)
         return code;
     count(t, &bucket, 1);
-    v = view(t, &bucket);
+    v = view(t, &bucket, t->policy);
     if (talks)
         print_loss(&v);
     if (t->cli->opt.of[OPT_DRY_RUN])
@@ -284,7 +313,7 @@ static const struct action {
     {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPTS_OF_LAYOUT)},
     {"list", list, NULL},
     {"show", show, NULL},
-    {"set", set, OPTIONS(OPT_TTL)},
+    {"set", set, OPTIONS(OPT_TTL, OPTS_OF_POLICY)},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
 };
 
@@ -313,10 +342,18 @@ static int check_line(const struct task *t, const struct action *action)
         return report_usage(cli, "%s needs the NAME of the bucket", verb);
     if (cli_bucket_name(cli, t->name) != CLI_OK)
         return CLI_USAGE;
-    if (action->run == set && !cli->opt.of[OPT_TTL])
-        return report_usage(cli, "%s needs --ttl with a time, like 30d, or --ttl never", verb);
     if (action->run == drop)
         return ask_possible(cli, "drops the bucket", "counts its records and changes nothing");
+    return CLI_OK;
+}
+
+static int read_setting(struct task *t)
+{
+    if (policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
+        return CLI_USAGE;
+    if (!t->layout.fields && !t->cli->opt.of[OPT_TTL])
+        return report_usage(t->cli, "admin bucket set needs --ttl with a time, like 30d, or --ttl "
+                                    "never; or an option of the steward, like --split-size 1GiB");
     return CLI_OK;
 }
 
@@ -338,7 +375,7 @@ static int cmd_admin_bucket(struct cli *cli)
     if (code == CLI_OK)
         code = cli_choice(cli, OPT_KIND, &t.kind);
     if (code == CLI_OK)
-        code = layout_read(cli, &t.layout);
+        code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
     if (code == CLI_OK)
         code = cli_connect(cli);
     if (code == CLI_OK)
@@ -367,13 +404,21 @@ const struct verb verb_admin_bucket = {
              "a key's first part, up to its first ':'; each of --listed gets --parts\n"
              "partitions, and the others share the intervals between. `hash` makes --parts\n"
              "equal partitions. In --at and --listed write \\, for a comma and \\\\ for a\n"
-             "backslash, within quotes; or use --hex.",
+             "backslash, within quotes; or use --hex. `time` goes by a first part that names\n"
+             "a period in UTC, like 2026-12-29 for --every day; each gets --parts partitions.\n"
+             "The cluster's steward splits partitions that are too large or too busy, spreads\n"
+             "them, and merges small ones. In a time bucket it opens periods --ahead, pins old\n"
+             "ones to --cold, and drops them after --keep. `set` changes only the options that\n"
+             "it is given; its --parts, --replicas and --on are for periods yet to be opened.",
     .examples = "  quoit admin bucket create orders\n"
                 "  quoit admin bucket create cache --ttl 30d\n"
                 "  quoit admin bucket create accounts --kind strong\n"
                 "  quoit admin bucket create sales --by range --at g,n,t\n"
                 "  quoit admin bucket create users --by list --listed eu,us --parts 4\n"
                 "  quoit admin bucket create hot --by hash --parts 64 --replicas 5 --on ssd\n"
+                "  quoit admin bucket create events --by time --every day --parts 8 --keep 90d\n"
+                "  quoit admin bucket set events --cold hdd --cold-after 7d\n"
+                "  quoit admin bucket set sales --steward off\n"
                 "  quoit admin bucket list\n"
                 "  quoit admin bucket show cache -o json\n"
                 "  quoit admin bucket set cache --ttl never\n"

@@ -15,6 +15,7 @@
 #include "client/command/text/bounds.h"
 
 #define LABEL_COLUMNS 11
+#define WHEN_COLUMNS 18
 #define GROUPS_SHOWN 8 /* lines of waiting slots, and of moving ones; more do not fit a screen */
 #define VALUE_MAX 1000000u /* a terabyte a second: anything above is a typing error */
 
@@ -44,13 +45,28 @@ static json_t *job_json(const struct quoit_job *job)
     });
 }
 
+static json_t *deed_json(const struct quoit_deed *deed)
+{
+    return FIELDS({
+        field_int("number", deed->number),
+        field_int("at_ms", deed->at_ms),
+        field_text("did", deed->verb),
+        field_text("bucket", deed->bucket),
+        field_text("what", deed->what),
+        field_text("why", deed->why),
+    });
+}
+
 static json_t *jobs_json(const struct quoit_jobs *all)
 {
-    json_t *list = json_array();
+    json_t *list = json_array(), *deeds = json_array();
 
     for (size_t i = 0; i < all->n_jobs; i++)
         json_array_append_new(list, job_json(&all->jobs[i]));
-    return FIELDS({field_int("epoch", all->epoch), field_json("jobs", list)});
+    for (size_t i = 0; i < all->n_deeds; i++)
+        json_array_append_new(deeds, deed_json(all->deeds[i]));
+    return FIELDS(
+        {field_int("epoch", all->epoch), field_json("jobs", list), field_json("steward", deeds)});
 }
 
 static json_t *step_json(const struct quoit_job_step *step, const struct quoit_interval *own)
@@ -139,6 +155,18 @@ static void print_jobs(const struct quoit_jobs *all)
     table_print(&t);
 }
 
+static void print_deeds(const struct quoit_jobs *all)
+{
+    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs > 0 ? "\n" : "", WHEN_COLUMNS,
+           "WHEN");
+    for (size_t i = 0; i < all->n_deeds; i++) {
+        const struct quoit_deed *d = all->deeds[i];
+
+        screen_words(show_time(d->at_ms).s, WHEN_COLUMNS, "%s %s %s: %s", d->verb, d->bucket,
+                     d->what, d->why);
+    }
+}
+
 static int cmd_admin_jobs(struct cli *cli)
 {
     struct quoit_result r;
@@ -148,14 +176,15 @@ static int cmd_admin_jobs(struct cli *cli)
         return code;
     if (quoit_job(cli->q, QUOIT_JOB_LOOK, 0, 0, NULL, &r) < 0)
         return report_request(cli, "admin jobs", &r);
-    if (cli_is_json(cli)) {
-        code = cli_json_print(cli, jobs_json(r.jobs));
-    } else if (r.jobs->n_jobs > 0) {
+    if (cli_is_json(cli))
+        return cli_json_print(cli, jobs_json(r.jobs));
+    if (r.jobs->n_jobs > 0)
         print_jobs(r.jobs);
-    } else {
+    if (r.jobs->n_deeds > 0 && cli_is_verb(cli, "admin history"))
+        print_deeds(r.jobs);
+    else if (r.jobs->n_jobs == 0)
         report("there has been no job yet: nobody has changed the cluster");
-    }
-    return code;
+    return CLI_OK;
 }
 
 /* ---- one job ----------------------------------------------------------------------------- */
@@ -450,9 +479,13 @@ const struct verb verb_admin_jobs = {
 const struct verb verb_admin_history = {
     .name = "admin history",
     .usage = "",
-    .summary = "Who changed the cluster, and when; the same as admin jobs.",
-    .about = ABOUT_JOBS,
-    .examples = "  quoit admin history\n",
+    .summary = "Who changed the cluster and when, and what the steward did.",
+    .about =
+        ABOUT_JOBS "\n"
+                   "Below the jobs stand the last things that the steward did by itself with the\n"
+                   "partitions of buckets, each with its reason.",
+    .examples = "  quoit admin history\n"
+                "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,
     .see_also = "quoit admin jobs",
 };

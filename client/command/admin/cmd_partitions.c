@@ -1,4 +1,4 @@
-/* cmd_partitions: `quoit admin partitions` shows, pins, opens and drops the partitions of buckets.
+/* cmd_partitions: `quoit admin partitions` shows and changes the partitions of buckets.
  *
  * A change names its bucket by the id, so it never touches a later bucket of the same name. Whether
  * the keys fit the bucket's bounds is judged by the node.
@@ -20,6 +20,8 @@ static const struct action {
     const enum opt_id *options;
 } actions[] = {
     {"show", 0, NULL},
+    {"split", QUOIT_CHANGE_SPLIT, OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_PARTS, OPTS_OF_PLAN)},
+    {"merge", QUOIT_CHANGE_MERGE, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN, OPT_DETACH)},
     {"pin", QUOIT_CHANGE_PIN,
      OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPTS_OF_PLAN, OPT_DETACH)},
     {"open", QUOIT_CHANGE_OPEN,
@@ -35,6 +37,7 @@ struct task {
     struct quoit_edit edit;
     struct text asked;
     struct buf keys[3]; /* of the edit's prefix, start and end */
+    struct bounds at;
 };
 
 /* Connects, and sets the edit's bucket if one is named. */
@@ -57,15 +60,15 @@ static int find_bucket(struct task *t)
 
 /* ---- show -------------------------------------------------------------------------------- */
 
-static void print_bucket(const struct quoit_interval *const *list, size_t n)
+static void print_bucket(struct quoit *q, const struct quoit_interval *const *list, size_t n)
 {
     struct bucket_view sum = bucket_view_sum(list, n, 0);
     size_t n_open = 0;
 
     for (size_t i = 0; i < n; i++)
         n_open += !list[i]->is_closed;
-    printf("Bucket %s, by %s: %s", list[0]->bucket_name,
-           scheme_name(bucket_scheme(list[0]->bucket)), text_counted(n_open, "partition").s);
+    printf("Bucket %s, by %s: %s", list[0]->bucket_name, intervals_scheme(q, list[0]->bucket),
+           text_counted(n_open, "partition").s);
     if (sum.is_counted)
         printf(", %s, %s", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
     printf("\n\n");
@@ -82,7 +85,7 @@ static void print_waits(const struct quoit_map *map)
         opens |= map->intervals[i]->is_opening;
     }
     if (moves)
-        screen_words("Moving", LABEL_COLUMNS, "to the nodes behind ->: see `quoit admin job`");
+        screen_words("Moving", LABEL_COLUMNS, "to the nodes behind ->: see `quoit admin history`");
     if (opens)
         screen_words("Opening", LABEL_COLUMNS,
                      "such a partition takes no write until every member has heard of it");
@@ -97,13 +100,13 @@ static void print_waits(const struct quoit_map *map)
         screen_words("Tidy", LABEL_COLUMNS, "no node has records of a partition that has left it");
 }
 
-static void print_map(const struct quoit_map *map)
+static void print_map(struct quoit *q, const struct quoit_map *map)
 {
     for (size_t first = 0, end = 0; first < map->n_intervals; first = end) {
         while (end < map->n_intervals &&
                map->intervals[end]->bucket == map->intervals[first]->bucket)
             end++;
-        print_bucket(map->intervals + first, end - first);
+        print_bucket(q, map->intervals + first, end - first);
     }
     print_waits(map);
 }
@@ -128,17 +131,17 @@ static int show(struct task *t)
                         field_texts("untidy", map.untidy.names, map.untidy.n),
                     }));
     if (map.n_intervals > 0)
-        print_map(&map);
+        print_map(t->cli->q, &map);
     else if (bucket_is_own(t->edit.bucket))
         report("%s: you may read no key of %s. " CLI_SEE_RIGHTS, t->what.s, t->name);
     else
         report("%s has partitions of its own. `quoit admin bucket create NAME --by "
-               "range|list|hash` makes such a bucket.",
+               "range|list|hash|time` makes such a bucket.",
                t->name ? "only a bucket that was created with --by" : "no bucket");
     return CLI_OK;
 }
 
-/* ---- pin, open, drop --------------------------------------------------------------------- */
+/* ---- changes ----------------------------------------------------------------------------- */
 
 /* Reads KEYS (`label` is ""), --start or --end, unless `text` is NULL. An empty one, as of a
  * variable that is not set, would mean all keys. */
@@ -163,9 +166,12 @@ static int read_keys(struct task *t)
     const char *const *of = t->cli->opt.of;
     int n_ways =
         !!t->prefix + (of[OPT_START_KEY] || of[OPT_END_KEY]) + !!of[OPT_PARTITION] + !!of[OPT_ALL];
+    bool needs_keys = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_MERGE;
     uint64_t partition = 0;
 
-    if (n_ways > 1 || (n_ways == 0 && t->edit.kind == QUOIT_CHANGE_DROP))
+    if (of[OPT_AT] && (n_ways > 0 || of[OPT_PARTS]))
+        return report_usage(t->cli, "%s takes either --at, or KEYS and --parts", t->what.s);
+    if (n_ways > 1 || (n_ways == 0 && needs_keys))
         return report_usage(t->cli,
                             "%s takes one of these: KEYS (a prefix, or a first part), --start and "
                             "--end, --partition N, or --all",
@@ -185,11 +191,12 @@ static int read_keys(struct task *t)
 
 static int read_placing(struct task *t)
 {
-    struct quoit_layout l = {0};
+    struct quoit_policy l;
+    uint32_t given;
 
-    if (layout_read_placing(t->cli, &l) != CLI_OK)
+    if (policy_read(t->cli, &l, &given) != CLI_OK)
         return CLI_USAGE;
-    if (t->edit.kind == QUOIT_CHANGE_PIN && !l.tag && !l.n_replicas)
+    if (t->edit.kind == QUOIT_CHANGE_PIN && !given)
         return report_usage(t->cli, "%s needs --on TAG, --on any or --replicas N", t->what.s);
     t->edit.tag = l.tag;
     t->edit.n_replicas = l.n_replicas;
@@ -203,6 +210,24 @@ static int read_placing(struct task *t)
     return CLI_OK;
 }
 
+static int read_cuts(struct task *t)
+{
+    struct quoit_edit *e = &t->edit;
+
+    if (layout_read_bounds(t->cli, OPT_AT, &t->at) != CLI_OK)
+        return CLI_USAGE;
+    e->at = t->at.items;
+    e->n_at = t->at.n;
+    if (!e->n_at && e->n_parts < 2 && !e->prefix.len && !e->start.len && !e->end.len)
+        return report_usage(t->cli,
+                            "%s needs to know where: give --at g,n, or KEYS, or --parts 2 or more",
+                            t->what.s);
+    if (e->n_at)
+        text_append(&t->asked, " %s--at %s", t->cli->opt.of[OPT_HEX] ? "--hex " : "",
+                    text_shown(slice_str(t->cli->opt.of[OPT_AT]), KEY_SHOWN_BYTES).s);
+    return CLI_OK;
+}
+
 static int change(struct task *t)
 {
     int code;
@@ -212,6 +237,8 @@ static int change(struct task *t)
     code = read_keys(t);
     if (code == CLI_OK)
         code = read_placing(t);
+    if (code == CLI_OK && t->edit.kind == QUOIT_CHANGE_SPLIT)
+        code = read_cuts(t);
     if (code == CLI_OK)
         code = find_bucket(t);
     if (code == CLI_OK)
@@ -219,6 +246,7 @@ static int change(struct task *t)
             &(struct change){.cli = t->cli, .edits = &t->edit, .n = 1, .asked = t->asked});
     for (size_t i = 0; i < sizeof(t->keys) / sizeof(t->keys[0]); i++)
         buf_deinit(&t->keys[i]);
+    bounds_deinit(&t->at);
     return code;
 }
 
@@ -245,8 +273,9 @@ static int cmd_admin_partitions(struct cli *cli)
         .prefix = o->n_args > at + 1 ? o->args[at + 1] : NULL};
 
     if (!t.action->kind && t.prefix)
-        return report_usage(cli, "admin partitions takes one BUCKET, or show, pin, open or drop "
-                                 "in front of it");
+        return report_usage(
+            cli, "admin partitions takes one BUCKET, or show, split, merge, pin, open or drop "
+                 "in front of it");
     if (cli_check_options(cli, t.what.s, t.action->options) != CLI_OK)
         return CLI_USAGE;
     if (opt_is_typed(o, OPT_BUCKET))
@@ -260,25 +289,31 @@ static int cmd_admin_partitions(struct cli *cli)
 
 const struct verb verb_admin_partitions = {
     .name = "admin partitions",
-    .usage = "[show|pin|open|drop] [BUCKET] [KEYS]",
-    .summary = "Show, pin, open and drop the partitions of a bucket.",
-    .about = "For buckets that were created with --by. `show` lists keys, size, tag and nodes\n"
-             "of each partition; what stands behind `..` belongs to the next one. `pin` moves\n"
-             "partitions to the nodes that have a tag, or gives them more replicas. `drop`\n"
-             "deletes their records for good, and closes their keys: these read as empty and\n"
-             "take no put. `open` gives closed keys new partitions, and ends when they take\n"
-             "writes; it needs all nodes up. These three show a plan, and ask.\n"
-             "KEYS is a first part in a list bucket, and a prefix in a range bucket. In its\n"
-             "place give --start and the excluded --end, or --partition, or --all. `pin` and\n"
-             "`drop` take whole partitions only. Without any of these, `pin` and `open` mean\n"
-             "all keys.",
+    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS]",
+    .summary = "Show, split, merge, pin, open and drop partitions.",
+    .about = "For buckets that were created with --by. `show` lists keys, size, tag, requests\n"
+             "and nodes of each partition; what stands behind `..` belongs to the next one.\n"
+             "`split` cuts at the keys of --at; or at both ends of KEYS, and each of their\n"
+             "partitions into --parts. It copies nothing, and its bounds stay until `merge`\n"
+             "joins the partitions within KEYS. `pin` moves KEYS to the nodes that have a tag,\n"
+             "or gives them more replicas. `drop` deletes their records for good, and closes\n"
+             "them: they read as empty and take no put. `open` gives closed keys new\n"
+             "partitions, and ends when they take writes; it needs all nodes up.\n"
+             "All five show a plan, and ask. Clients go on reading and writing.\n"
+             "KEYS is a prefix in a range bucket, a first part in a list bucket, and a period\n"
+             "in a time bucket. In its place give --start and the excluded --end, or\n"
+             "--partition, or --all. Without any, `split`, `pin` and `open` mean all keys.",
     .examples = "  quoit admin partitions users\n"
-                "  quoit admin partitions pin users eu --on eu\n"
+                "  quoit admin partitions split orders --at g,n\n"
+                "  quoit admin partitions split users acme --parts 8\n"
+                "  quoit admin partitions merge orders --start g --end t\n"
+                "  quoit admin partitions pin users acme --on big\n"
                 "  quoit admin partitions pin orders --start g --end n --replicas 5\n"
                 "  quoit admin partitions drop users us --dry-run\n"
-                "  quoit admin partitions open users acme --parts 8 --on big\n",
+                "  quoit admin partitions open events --start 2026-11-01 --end 2026-12-01\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
+    .options =
+        OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",

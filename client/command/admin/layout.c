@@ -1,25 +1,9 @@
 /* layout: see layout.h. */
 #include "client/command/admin/layout.h"
 
-#include "proto/limits.h"
+#define BY_TIME 3u /* the place of "time" among the values of --by */
 
-int layout_read_placing(const struct cli *cli, struct quoit_layout *ret)
-{
-    uint64_t n_parts = 0, n_replicas = 0;
-    const char *tag = cli->opt.of[OPT_ON];
-
-    if (cli_number(cli, OPT_PARTS, 1, LIMIT_PARTITIONS_MAX, &n_parts) != CLI_OK ||
-        cli_number(cli, OPT_REPLICAS, 1, LIMIT_REPLICAS_MAX, &n_replicas) != CLI_OK)
-        return CLI_USAGE;
-    if (tag && (!*tag || cli->opt.is_repeated[OPT_ON]))
-        return report_usage(cli, "--on takes one tag, like --on eu; --on any means no pin");
-    ret->n_parts = (uint32_t)n_parts;
-    ret->n_replicas = (uint32_t)n_replicas;
-    ret->tag = tag;
-    return CLI_OK;
-}
-
-static int read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret)
+int layout_read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret)
 {
     const char *text = cli->opt.of[id], *name = opt_find(id)->name, *why;
 
@@ -31,54 +15,78 @@ static int read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret
                : CLI_OK;
 }
 
-/* The options that mean nothing without --by, and the scheme to suggest for each. */
-static int refuse_without_scheme(const struct cli *cli)
+/* Refuses the options that mean nothing without --by, or without --by time. */
+static int refuse_without_scheme(const struct cli *cli, bool is_time)
 {
     static const struct {
         enum opt_id id;
         const char *scheme;
-    } needs[] = {{OPT_LISTED, "list"}, {OPT_ONLY_LISTED, "list"}, {OPT_AT, "range"},
-                 {OPT_HEX, "range"},   {OPT_PARTS, "hash"},       {OPT_REPLICAS, "hash"},
-                 {OPT_ON, "hash"}};
+    } needs[] = {{OPT_EVERY, "time"},       {OPT_AHEAD, "time"},       {OPT_KEEP, "time"},
+                 {OPT_COLD, "time"},        {OPT_COLD_AFTER, "time"},  {OPT_LISTED, "list"},
+                 {OPT_ONLY_LISTED, "list"}, {OPT_AT, "range"},         {OPT_HEX, "range"},
+                 {OPT_STEWARD, "range"},    {OPT_SPLIT_SIZE, "range"}, {OPT_SPLIT_RATE, "range"},
+                 {OPT_PARTS, "hash"},       {OPT_REPLICAS, "hash"},    {OPT_ON, "hash"}};
 
-    for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++)
-        if (cli->opt.of[needs[i].id])
+    for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++) {
+        const char *name = opt_find(needs[i].id)->name;
+
+        if (!cli->opt.of[needs[i].id])
+            continue;
+        if (!cli->opt.of[OPT_BY])
             return report_usage(cli, "--%s is for a bucket with partitions of its own: add --by %s",
-                                opt_find(needs[i].id)->name, needs[i].scheme);
+                                name, needs[i].scheme);
+        if (!is_time && !strcmp(needs[i].scheme, "time"))
+            return report_usage(cli, "--%s is for a bucket of periods: it goes with --by time",
+                                name);
+    }
+    return CLI_OK;
+}
+
+static int check_time(const struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+
+    if (!of[OPT_EVERY])
+        return report_usage(cli, "--by time needs --every hour, day, month or year");
+    if (of[OPT_AT] || of[OPT_LISTED] || of[OPT_ONLY_LISTED])
+        return report_usage(
+            cli, "a time bucket is cut at its periods: leave out --at, --listed and --only-listed");
+    if (!of[OPT_COLD] != !of[OPT_COLD_AFTER])
+        return report_usage(cli,
+                            "--cold and --cold-after go together, like --cold hdd --cold-after 7d");
     return CLI_OK;
 }
 
 int layout_read(const struct cli *cli, struct layout *ret)
 {
-    unsigned place = 0;
+    unsigned by = 0;
 
     ret->asked.size = sizeof(ret->asked);
-    if (!cli->opt.of[OPT_BY])
-        return refuse_without_scheme(cli);
-    if (cli_choice(cli, OPT_BY, &place) != CLI_OK || read_bounds(cli, OPT_AT, &ret->at) != CLI_OK ||
-        read_bounds(cli, OPT_LISTED, &ret->listed) != CLI_OK)
+    if (cli_choice(cli, OPT_BY, &by) != CLI_OK ||
+        refuse_without_scheme(cli, by == BY_TIME) != CLI_OK)
         return CLI_USAGE;
-    ret->asked.scheme = (enum quoit_scheme)(QUOIT_SCHEME_RANGE + place);
-    ret->asked.at = ret->at.items;
-    ret->asked.n_at = ret->at.n;
-    ret->asked.listed = ret->listed.items;
-    ret->asked.n_listed = ret->listed.n;
-    ret->asked.is_only_listed = cli->opt.of[OPT_ONLY_LISTED] != NULL;
-    return layout_read_placing(cli, &ret->asked);
-}
-
-void layout_tell_if_uncut(const struct layout *l)
-{
-    static const char *const cuts[] = {[QUOIT_SCHEME_RANGE] = "--at g,n,t",
-                                       [QUOIT_SCHEME_LIST] = "--listed eu,us",
-                                       [QUOIT_SCHEME_HASH] = "--parts 16"};
-    const struct quoit_layout *a = &l->asked;
-
-    if (a->scheme && !a->n_at && !a->n_listed && !a->n_parts && !a->is_only_listed)
-        screen_words("", 0,
-                     "It has only one, which is not split as it grows. For more, drop the bucket "
-                     "and create it with an option like %s.",
-                     cuts[a->scheme]);
+    if (!cli->opt.of[OPT_BY])
+        return CLI_OK;
+    if ((by == BY_TIME && check_time(cli) != CLI_OK) ||
+        layout_read_bounds(cli, OPT_AT, &ret->at) != CLI_OK ||
+        layout_read_bounds(cli, OPT_LISTED, &ret->listed) != CLI_OK ||
+        policy_read(cli, &ret->policy, &ret->fields) != CLI_OK)
+        return CLI_USAGE;
+    ret->asked = (struct quoit_layout){
+        .size = sizeof(ret->asked),
+        .scheme = by == BY_TIME ? QUOIT_SCHEME_LIST : (enum quoit_scheme)(QUOIT_SCHEME_RANGE + by),
+        .at = ret->at.items,
+        .n_at = ret->at.n,
+        .listed = ret->listed.items,
+        .n_listed = ret->listed.n,
+        .is_only_listed = cli->opt.of[OPT_ONLY_LISTED] != NULL,
+        .n_parts = ret->policy.n_parts,
+        .n_replicas = ret->policy.n_replicas,
+        .tag = ret->policy.tag,
+        .policy = &ret->policy};
+    ret->policy.n_parts = ret->policy.n_replicas = 0; /* the layout has them now */
+    ret->policy.tag = NULL;
+    return CLI_OK;
 }
 
 void layout_deinit(struct layout *l)

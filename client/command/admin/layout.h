@@ -2,24 +2,24 @@
 #ifndef QUOIT_CLIENT_LAYOUT_H
 #define QUOIT_CLIENT_LAYOUT_H
 
-#include "client/command/cli.h"
+#include "client/command/admin/policy.h"
 #include "client/command/text/bounds.h"
 
 #define OPTS_OF_LAYOUT                                                                             \
-    OPT_BY, OPT_AT, OPT_LISTED, OPT_ONLY_LISTED, OPT_PARTS, OPT_REPLICAS, OPT_ON, OPT_HEX
+    OPT_BY, OPT_AT, OPT_LISTED, OPT_ONLY_LISTED, OPT_HEX, OPT_EVERY, OPTS_OF_POLICY
 
 /* Zeroed at first. */
 struct layout {
-    struct quoit_layout asked; /* points into the lists below, and into the command line */
+    struct quoit_layout asked; /* points into the fields below, and into the command line */
     struct bounds at, listed;
+    struct quoit_policy policy;
+    uint32_t fields; /* of the policy, whose options are given */
 };
 
-/* Both return CLI_OK, or CLI_USAGE after a message. */
+/* These return CLI_OK, or CLI_USAGE after a message. */
 int layout_read(const struct cli *cli, struct layout *ret);
-/* Only --parts, --replicas and --on. */
-int layout_read_placing(const struct cli *cli, struct quoit_layout *ret);
-/* Prints a note if the options have given the bucket one partition without saying so. */
-void layout_tell_if_uncut(const struct layout *l);
+/* Only --at or --listed. */
+int layout_read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret);
 void layout_deinit(struct layout *l);
 
 #endif

@@ -145,7 +145,8 @@ static void print_loss(const struct quoit_plan *p)
 {
     struct bucket_view sum = bucket_view_sum(p->intervals, p->n_intervals, 0);
     struct text what =
-        text_format("%s (%s)", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
+        text_format("%s%s (%s)", sum.is_estimate ? "at most " : "",
+                    text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
     bool is_pinned = false;
 
     if (p->n_intervals == 0) {
@@ -156,6 +157,10 @@ static void print_loss(const struct quoit_plan *p)
                  "%s for good. These keys then read as empty, and take no put until `quoit admin "
                  "partitions open`",
                  sum.is_counted ? what.s : "all their records, which could not be counted,");
+    if (sum.is_estimate)
+        screen_words("Count", LABEL_COLUMNS,
+                     "that is all of the partition in which they lie, whose other keys stay. "
+                     "`quoit count` counts a prefix exactly");
     for (size_t i = 0; i < p->n_intervals; i++)
         is_pinned |= *p->intervals[i]->tag != '\0';
     if (is_pinned)
@@ -318,7 +323,7 @@ static void print_head(const struct quoit_plan *p, const char *asked)
     printf("Nothing has been changed yet; %s.\n", epoch.s);
 }
 
-int plan_print(const struct quoit_plan *p, const char *asked, bool drops)
+int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_kind kind)
 {
     int code;
 
@@ -326,8 +331,14 @@ int plan_print(const struct quoit_plan *p, const char *asked, bool drops)
     code = p->is_at_once ? CLI_OK : print_shares(p);
     print_partitions(p);
     putchar('\n');
-    if (drops)
+    if (kind == QUOIT_CHANGE_DROP)
         print_loss(p);
+    if (kind == QUOIT_CHANGE_SPLIT && p->n_intervals > 0)
+        screen_words("Splits", LABEL_COLUMNS,
+                     "into the partitions above, whose bounds stay until you merge them");
+    if (kind == QUOIT_CHANGE_MERGE && p->n_intervals > 1)
+        screen_words("Merges", LABEL_COLUMNS, "the partitions above%s",
+                     p->n_steps > 0 ? ", once they lie on the same nodes" : "");
     print_warnings(p);
     if (p->is_at_once) {
         screen_words("Moves", LABEL_COLUMNS, "none: it takes effect at once");

@@ -4,9 +4,9 @@
 
 #include "client/command/cli.h"
 
-/* `asked` is the request in words: "add n4 n5, drain n1". `drops`: the plan's partitions are
- * dropped. CLI_OK or CLI_ERROR. */
-int plan_print(const struct quoit_plan *plan, const char *asked, bool drops);
+/* `asked` is the request in words: "add n4 n5, drain n1". `kind` is that of its first change.
+ * CLI_OK or CLI_ERROR. */
+int plan_print(const struct quoit_plan *plan, const char *asked, enum quoit_change_kind kind);
 json_t *plan_json(const struct quoit_plan *plan, const char *asked, bool is_committed);
 /* Estimated duration in seconds; 0: not known. */
 uint64_t plan_seconds(const struct quoit_plan *plan);

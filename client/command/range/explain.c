@@ -3,7 +3,6 @@
 
 #include "client/command/intervals.h"
 #include "client/command/range/ending.h"
-#include "proto/order.h"
 
 /* How much of its partitions the query reads, and in which order it gives the records. */
 static const char *manner(const struct cli *cli, const struct selection *selection)
@@ -24,10 +23,10 @@ static const char *manner(const struct cli *cli, const struct selection *selecti
     }
 }
 
-static json_t *reach_json(const struct cli *cli, const struct quoit_reach *reach)
+static json_t *reach_json(const char *scheme, const struct quoit_reach *reach)
 {
     return FIELDS({
-        field_text("scheme", scheme_name(bucket_scheme(cli->bucket))),
+        field_text("scheme", scheme),
         field_int("needed", reach->n_needed),
         field_int("total", reach->n_partitions),
         field_bool("ordered", reach->is_ordered),
@@ -39,6 +38,7 @@ int explain(const struct cli *cli, const struct selection *selection)
 {
     struct quoit_reach reach = {.size = sizeof(reach)};
     struct ending e = ending_of(cli, selection);
+    const char *scheme = cli_is_json(cli) ? intervals_scheme(cli->q, cli->bucket) : NULL;
     struct quoit_result r;
 
     e.code = quoit_explain(cli->q, &selection->asked, &reach, &selection->options, &r);
@@ -47,7 +47,7 @@ int explain(const struct cli *cli, const struct selection *selection)
     if (e.code < 0)
         return report_request(cli, selection->what, &r);
     if (cli_is_json(cli))
-        return cli_json_print(cli, reach_json(cli, &reach));
+        return cli_json_print(cli, reach_json(scheme, &reach));
     printf("%u of %u partition%s\n", reach.n_needed, reach.n_partitions,
            text_plural(reach.n_partitions));
     if (reach.n_intervals > 0) {

@@ -13,6 +13,8 @@ struct request {
     struct quoit_bucket bucket;
     struct quoit_layout layout; /* of a new bucket; its size is 0 in other orders */
     struct quoit_bytes *bounds; /* of the layout: `at`, then `listed` */
+    struct quoit_policy policy;
+    uint32_t fields; /* of the policy, if the order is to set them */
 };
 
 static void request_deinit(struct request *r)
@@ -56,6 +58,21 @@ static bool read_update(PyObject *rest, struct request *r)
     return true;
 }
 
+static bool read_policy(PyObject *tuple, struct request *r)
+{
+    struct quoit_policy *p = &r->policy;
+    int is_manual;
+
+    if (!PyArg_ParseTuple(tuple, "I(pKIiIKzKIIz):Policy", &r->fields, &is_manual, &p->split_bytes,
+                          &p->split_rate, &p->every, &p->n_ahead, &p->keep_ms, &p->cold,
+                          &p->cold_after_ms, &p->n_parts, &p->n_replicas, &p->tag))
+        return false;
+    p->size = sizeof(*p);
+    p->is_manual = is_manual;
+    r->layout.policy = p;
+    return true;
+}
+
 static bool read_layout(PyObject *tuple, struct request *r)
 {
     struct quoit_layout *l = &r->layout;
@@ -86,7 +103,7 @@ static bool read_layout(PyObject *tuple, struct request *r)
 /* `ret_waiter` is set if the arguments have a third one. */
 static bool read_request(PyObject *args, struct request *r, PyObject **ret_waiter)
 {
-    PyObject *rest, *layout = NULL;
+    PyObject *rest, *layout, *policy;
 
     if (!PyArg_ParseTuple(args, "I(i" NATIVE_OPTIONS "y#y#O)|O", &r->options.bucket, &r->op,
                           NATIVE_OPTIONS_INTO(r->options), &r->key, &r->key_len,
@@ -99,9 +116,10 @@ static bool read_request(PyObject *args, struct request *r, PyObject **ret_waite
     case NATIVE_UPDATE:
         return read_update(rest, r);
     case NATIVE_BUCKETS:
-        return PyArg_ParseTuple(rest, "isIK|O:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
-                                &r->bucket.ttl_ms, &layout) &&
-               (!layout || read_layout(layout, r));
+        return PyArg_ParseTuple(rest, "isIKOO:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
+                                &r->bucket.ttl_ms, &layout, &policy) &&
+               (layout == Py_None || read_layout(layout, r)) &&
+               (policy == Py_None || read_policy(policy, r));
     default:
         return true;
     }
@@ -128,6 +146,9 @@ static int call(struct native_handle *h, const struct request *r, struct quoit_r
     case NATIVE_BUCKETS:
         if (r->layout.size > 0)
             return quoit_bucket_create(h->q, &r->bucket, &r->layout, &h->told, o, ret);
+        if (r->fields)
+            return quoit_bucket_set_policy(h->q, &r->bucket, &r->policy, r->fields, &h->told, o,
+                                           ret);
         return quoit_buckets(h->q, r->order, &r->bucket, &h->told, o, ret);
     default:
         return quoit_ping(h->q, o, ret);
@@ -194,6 +215,9 @@ static int queue(struct native_handle *h, const struct request *r, void *ctx)
         if (r->layout.size > 0)
             return quoit_bucket_create_async(h->q, &r->bucket, &r->layout, &h->told, o, on_answer,
                                              ctx);
+        if (r->fields)
+            return quoit_bucket_set_policy_async(h->q, &r->bucket, &r->policy, r->fields, &h->told,
+                                                 o, on_answer, ctx);
         return quoit_buckets_async(h->q, r->order, &r->bucket, &h->told, o, on_answer, ctx);
     default:
         return quoit_ping_async(h->q, o, on_answer, ctx);

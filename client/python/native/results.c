@@ -51,16 +51,28 @@ static PyObject *status_tuple(const struct quoit_status *s)
                          nodes, problems);
 }
 
-static PyObject *bucket_list(const struct quoit_bucket *buckets, size_t n)
+static PyObject *policy_tuple(const struct quoit_policy *p)
+{
+    if (!p)
+        return Py_NewRef(Py_None);
+    return Py_BuildValue("iKIiIKNKIIN", p->is_manual, (unsigned long long)p->split_bytes,
+                         p->split_rate, (int)p->every, p->n_ahead, (unsigned long long)p->keep_ms,
+                         native_text(p->cold), (unsigned long long)p->cold_after_ms, p->n_parts,
+                         p->n_replicas, native_text(p->tag));
+}
+
+static PyObject *bucket_list(const struct quoit_bucket *buckets,
+                             const struct quoit_policy *const *policies, size_t n)
 {
     static const char *const kinds[] = {"lww", "strong"};
     PyObject *list = PyList_New(0);
 
     for (size_t i = 0; list && i < n; i++)
-        list = native_append(list, Py_BuildValue("sIsKi", buckets[i].name, buckets[i].id,
+        list = native_append(list, Py_BuildValue("sIsKiN", buckets[i].name, buckets[i].id,
                                                  WORD(kinds, buckets[i].kind),
                                                  (unsigned long long)buckets[i].ttl_ms,
-                                                 (int)quoit_bucket_scheme(buckets[i].id)));
+                                                 (int)quoit_bucket_scheme(buckets[i].id),
+                                                 policy_tuple(policies[i])));
     return list;
 }
 
@@ -115,7 +127,8 @@ PyObject *native_last_answer(struct native_handle *h, const struct quoit_result 
 
     h->told.n_buckets = 0;
     if (r->code == 0 && n_buckets > 0) /* there is always the bucket "default" */
-        return answer(r, bucket_list(h->told.buckets, n_buckets), 0, 0, QUOIT_EXISTED_NOT_KNOWN);
+        return answer(r, bucket_list(h->told.buckets, h->told.policies, n_buckets), 0, 0,
+                      QUOIT_EXISTED_NOT_KNOWN);
     quoit_expiry(h->q, &expiry);
     return native_answer(h, r, expiry.expires_ms, expiry.ttl_ms, quoit_existed(h->q));
 }

@@ -14,7 +14,7 @@ from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
 from . import _native
 from ._errors import invalid
-from ._results import SCHEMES
+from ._results import PERIODS, SCHEMES, Policy
 
 Data: TypeAlias = str | bytes | bytearray | memoryview
 Place: TypeAlias = Data | tuple[Data, Data]  # a key, or a key and a sort key
@@ -22,7 +22,7 @@ Seconds: TypeAlias = float | timedelta
 Ttl: TypeAlias = float | timedelta | datetime
 Consistency: TypeAlias = Literal["one", "quorum", "all"]
 Kind: TypeAlias = Literal["lww", "strong"]
-By: TypeAlias = Literal["range", "list", "hash"]
+By: TypeAlias = Literal["range", "list", "hash", "time"]
 Folder: TypeAlias = str | os.PathLike[str]
 
 FOREVER: Final = math.inf
@@ -47,6 +47,7 @@ NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"")
 
 _LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
 _KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
+_SPLIT_FIELDS, _ALL_FIELDS = 0x7, 0x3ff
 _TIMESTAMP_S = 10**9  # 31 years: whoever means so long a life gives a timedelta
 _VERSION = re.compile(r"([0-9a-f]{16})-([0-9a-f]{16})")
 
@@ -211,32 +212,63 @@ def bucket_name(name: str) -> str:
     return name
 
 
+def _tag(tag: str | None, what: str) -> str | None:
+    if not isinstance(tag, str | None):
+        raise TypeError(f"{what} must be one tag, as str, not {type(tag).__name__}")
+    if tag is not None and not (tag and tag.isprintable()):
+        raise invalid(f"{what} must be a tag that nodes have, or None, not {tag!r}")
+    return tag
+
+
+def _count(number: int | None, what: str, most: int = 2**32 - 1) -> int:
+    return 0 if number is None else whole(number, what, 1, most)
+
+
+def _policy(p: Policy) -> "tuple[int, _native.Policy]":
+    """With the bits of the fields that its kind of bucket has (enum quoit_policy_field)."""
+    def age(time: Seconds | None, what: str) -> int:
+        return 0 if time is None or time == FOREVER else to_ms(time, what, _native.TTL_MS_MAX)
+
+    if not isinstance(p, Policy):
+        raise TypeError(f"policy must be a quoit.Policy, not {type(p).__name__}")
+    if p.every not in PERIODS:
+        raise invalid(f"every is 'hour', 'day', 'month' or 'year', not {p.every!r}")
+    of_periods = p.every, p.ahead, p.keep, p.cold, p.cold_after, p.parts, p.replicas, p.on
+    return _ALL_FIELDS if any(of_periods) else _SPLIT_FIELDS, (
+        not p.steward, _count(p.split_size, "split_size", 2**63 - 1),
+        _count(p.split_rate, "split_rate"), PERIODS.index(p.every), _count(p.ahead, "ahead"),
+        age(p.keep, "keep"), _tag(p.cold, "cold"), age(p.cold_after, "cold_after"),
+        _count(p.parts, "parts"), _count(p.replicas, "replicas"), _tag(p.on, "on"))
+
+
 def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_listed: bool,
-           parts: int | None, replicas: int | None, on: str | None) -> "_native.Layout":
+           parts: int | None, replicas: int | None, on: str | None,
+           policy: Policy | None) -> "_native.Layout":
     """Refuses what cannot be handed to the library. The node checks the rest."""
     def items(given: Iterable[Data], what: str) -> list[bytes]:
         if isinstance(given, (str, bytes, bytearray, memoryview)):
             raise TypeError(f"{what} must be a list, not one {type(given).__name__}")
         return [to_bytes(item, f"an item of {what}") for item in given]
 
-    if by is not None and by not in SCHEMES:
-        raise invalid(f"by is 'range', 'list' or 'hash', not {by!r}")
-    if not isinstance(on, str | None):
-        raise TypeError(f"on must be one tag, as str, not {type(on).__name__}")
-    if on is not None and not (on and on.isprintable()):
-        raise invalid(f"on must be a tag that nodes have, or None, not {on!r}")
+    if by not in (None, "time", *SCHEMES):
+        raise invalid(f"by is 'range', 'list', 'hash' or 'time', not {by!r}")
+    p = policy if isinstance(policy, Policy) else Policy()
+    if (by == "time") != bool(p.every):
+        raise invalid("by='time' and a policy like quoit.Policy(every='day') go together")
     bounds = items(at, "at")
-    return (SCHEMES[by] if by else _native.SCHEME_SHARED, (*bounds, *items(listed, "listed")),
-            len(bounds), bool(only_listed),
-            0 if parts is None else whole(parts, "parts", 1, 2**32 - 1),
-            0 if replicas is None else whole(replicas, "replicas", 1, 2**32 - 1), on)
+    return (SCHEMES["list" if by == "time" else by] if by else _native.SCHEME_SHARED,
+            (*bounds, *items(listed, "listed")), len(bounds), bool(only_listed),
+            _count(p.parts if parts is None else parts, "parts"),
+            _count(p.replicas if replicas is None else replicas, "replicas"),
+            _tag(p.on if on is None else on, "on"))
 
 
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",
-                 ttl: Seconds | None = None,
-                 cut: "_native.Layout | None" = None) -> "_native.Request":
+                 ttl: Seconds | None = None, cut: "_native.Layout | None" = None,
+                 policy: Policy | None = None) -> "_native.Request":
     if kind not in _KINDS:
         raise invalid(f"kind is 'lww' or 'strong', not {kind!r}")
     ttl_ms = 0 if ttl is None or ttl == FOREVER else to_ms(ttl, "ttl", _native.TTL_MS_MAX)
-    rest = order, bucket_name(name), _KINDS[kind], ttl_ms
-    return _native.BUCKETS, options(None, timeout), b"", b"", (*rest, cut) if cut else rest
+    rest = order, bucket_name(name), _KINDS[kind], ttl_ms, cut
+    return (_native.BUCKETS, options(None, timeout), b"", b"",
+            (*rest, None if policy is None else _policy(policy)))

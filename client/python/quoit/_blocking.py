@@ -309,7 +309,7 @@ class Client(Bucket[bytes, Data]):
                       by: By | None = None, at: Iterable[Data] = (),
                       listed: Iterable[Data] = (), only_listed: bool = False,
                       parts: int | None = None, replicas: int | None = None,
-                      on: str | None = None,
+                      on: str | None = None, policy: Policy | None = None,
                       timeout: Seconds | None = None) -> Bucket[bytes, Data]:
         """Creates a bucket and returns it. Succeeds too if it exists with this definition.
 
@@ -317,21 +317,28 @@ class Client(Bucket[bytes, Data]):
         ttl: the time to live of puts that name none.
         by: gives the bucket partitions of its own, which need level 5 of the cluster. "range" cuts
             it by the key, "list" by the key's first part, up to its first ":", and "hash" by the
-            key's hash. The arguments below need it.
+            key's hash. "time" is a list whose first parts are periods, like 2026-12-29, and needs
+            a policy with `every`. The arguments below need `by`.
         at: the keys, or for "list" the first parts, at which partitions begin.
         listed: for "list", first parts that get partitions of their own.
         only_listed: keys with other first parts are closed: a put of one raises Invalid.
         parts: the number of partitions of a "hash" bucket, or of each listed first part.
         replicas: of each partition. None: as in other buckets.
-        on: only nodes with this tag hold the partitions."""
-        cut = layout(by, at, listed, only_listed, parts, replicas, on)
-        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut))
+        on: only nodes with this tag hold the partitions.
+        policy: when partitions are split, and how periods age."""
+        cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut, policy))
         self._pool.forget_buckets()
         return self.bucket(name)
 
     def set_bucket(self, name: str, *, ttl: Seconds | None, timeout: Seconds | None = None) -> None:
         """Gives a bucket another time to live, or none, for later puts."""
         self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
+
+    def set_policy(self, name: str, policy: Policy, *, timeout: Seconds | None = None) -> None:
+        """Replaces the whole policy of a bucket. To change one field, pass
+        dataclasses.replace(info.policy, keep=...) with the info that `buckets` gives."""
+        self._call(bucket_order(_native.BUCKET_SET, timeout, name, policy=policy or Policy()))
 
     def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         """Drops a bucket with all its records, for good."""

@@ -12,11 +12,11 @@ Condition: TypeAlias = tuple[int, int, int, bytes]  # IF_x, hlc, actor, value
 # Operation, options, key, sort key, and what the operation needs besides:
 #   PUT      value, life
 #   UPDATE   UPDATE_x, condition, value, amount, life, keeps_life, gives_old
-#   BUCKETS  BUCKET_x, name, kind, ttl_ms, and for a new bucket with a scheme its layout
+#   BUCKETS  BUCKET_x, name, kind, ttl_ms, layout or None, (fields to set, policy) or None
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of
-# (name, id, kind, ttl_ms, SCHEME_x).
+# (name, id, kind, ttl_ms, SCHEME_x, policy or None).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
 Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a put the value
 # Key, prefix, start, end, from, to, reverse, keys_only, as in struct quoit_query.
@@ -24,6 +24,8 @@ Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bytes, bytes, bool, bool]
 # SCHEME_x, the bounds and then the listed parts, the number of bounds, only_listed, parts,
 # replicas, tag.
 Layout: TypeAlias = tuple[int, tuple[bytes, ...], int, bool, int, int, str | None]
+# The fields of struct quoit_policy, in their order.
+Policy: TypeAlias = tuple[bool, int, int, int, int, int, str | None, int, int, int, str | None]
 # Closed, partition, low, high, tag, nodes, counted, records, bytes.
 Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, int]
 Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, ordered, intervals

@@ -9,6 +9,7 @@ from . import _native
 V = TypeVar("V", covariant=True)
 
 SCHEMES = {"range": _native.SCHEME_RANGE, "list": _native.SCHEME_LIST, "hash": _native.SCHEME_HASH}
+PERIODS = (None, "hour", "day", "month", "year")  # by enum quoit_period
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MS = timedelta(milliseconds=1)
@@ -34,15 +35,45 @@ class Record(Generic[V]):
     ttl: timedelta | None = field(default=None, compare=False)
 
 
+@dataclass(frozen=True, kw_only=True)
+class Policy:
+    """What the cluster's steward does with the partitions of a bucket that was created with `by`.
+    None is the default. Times are a timedelta or seconds.
+
+    steward: False: it does nothing at all.
+    split_size, split_rate: it splits a partition with more bytes, or more requests a second.
+    The rest is for a bucket by "time":
+    every: "hour", "day", "month" or "year". It never changes.
+    ahead: the number of periods that are open beyond the present one.
+    keep: a period is dropped for good this long after its end. None: never.
+    cold, cold_after: it is pinned to this tag, this long after its end.
+    parts, replicas, on: the number of partitions of a new period, their replicas, and their tag.
+    """
+
+    steward: bool = True
+    split_size: int | None = None
+    split_rate: int | None = None
+    every: str | None = None
+    ahead: int | None = None
+    keep: float | timedelta | None = None
+    cold: str | None = None
+    cold_after: float | timedelta | None = None
+    parts: int | None = None
+    replicas: int | None = None
+    on: str | None = None
+
+
 @dataclass(frozen=True)
 class BucketInfo:
     """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none.
-    `by` is "range", "list" or "hash" if the bucket has partitions of its own."""
+    `by` is "range", "list", "hash" or "time" if the bucket has partitions of its own, and then it
+    has a `policy`."""
 
     name: str
     kind: str
     ttl: timedelta | None
     by: str | None = None
+    policy: Policy | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -129,10 +160,20 @@ def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms
     return Record(key, sort, value, version(hlc, actor), expires, ttl)
 
 
+def _policy(told: "_native.Policy") -> Policy:
+    is_manual, size, rate, every, ahead, keep_ms, cold, cold_ms, parts, replicas, on = told
+    return Policy(steward=not is_manual, split_size=size, split_rate=rate, every=PERIODS[every],
+                  ahead=ahead or None, keep=keep_ms * _MS or None, cold=cold or None,
+                  cold_after=cold_ms * _MS or None, parts=parts or None, replicas=replicas or None,
+                  on=on or None)
+
+
 def buckets(told: list[tuple[str, int, str, int, int]]) -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
-    return [BucketInfo(name, kind, ttl_ms * _MS or None, words.get(scheme))
-            for name, _, kind, ttl_ms, scheme in told]
+    policies = [bucket[-1] and _policy(bucket[-1]) for bucket in told]
+    return [BucketInfo(name, kind, ttl_ms * _MS or None,
+                       "time" if policy and policy.every else words.get(scheme), policy)
+            for (name, _, kind, ttl_ms, scheme, _), policy in zip(told, policies)]
 
 
 def explanation(told: "_native.Reach") -> Explanation:

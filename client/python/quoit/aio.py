@@ -238,16 +238,21 @@ class Client(Bucket[bytes, Data]):
                             by: By | None = None, at: Iterable[Data] = (),
                             listed: Iterable[Data] = (), only_listed: bool = False,
                             parts: int | None = None, replicas: int | None = None,
-                            on: str | None = None,
+                            on: str | None = None, policy: Policy | None = None,
                             timeout: Seconds | None = None) -> Bucket[bytes, Data]:
-        cut = layout(by, at, listed, only_listed, parts, replicas, on)
-        await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut))
+        cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut,
+                                      policy))
         self._drivers.forget_buckets()
         return self.bucket(name)
 
     async def set_bucket(self, name: str, *, ttl: Seconds | None,
                          timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
+
+    async def set_policy(self, name: str, policy: Policy, *,
+                         timeout: Seconds | None = None) -> None:
+        await self._call(bucket_order(_native.BUCKET_SET, timeout, name, policy=policy or Policy()))
 
     async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))

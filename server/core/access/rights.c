@@ -59,6 +59,11 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_CREATE:
     case BUCKET_CREATE_OWN:
         return of_cluster(RIGHT_ADMIN, "creating a bucket");
+    case BUCKET_SET_POLICY:
+        if (req->sets & (POLICY_COLD | POLICY_TAG | POLICY_REPLICAS)) /* as a pin does */
+            return of_cluster(RIGHT_ADMIN, "choosing the nodes of a bucket");
+        need.what = "changing a bucket";
+        return need;
     case BUCKET_SET:
     case BUCKET_SET_POLICY:
         need.what = "changing a bucket";

@@ -2,6 +2,8 @@
  * "user grant ann writer", and is cut where it is too long. It names no hash, lock or proof. */
 #include "server/edge/control/change_audit.h"
 
+#include "proto/period.h"
+#include "proto/policy.h"
 #include "proto/tls/secret.h"
 #include "server/core/access/access_change.h"
 #include "server/core/placement/cuts.h"
@@ -51,7 +53,9 @@ static void say_plan(struct words *w, const struct control *c, const struct wire
                                         [CHANGE_UNTAG] = " untag ",
                                         [CHANGE_PIN] = " partitions pin ",
                                         [CHANGE_OPEN] = " partitions open ",
-                                        [CHANGE_DROP] = " partitions drop "};
+                                        [CHANGE_DROP] = " partitions drop ",
+                                        [CHANGE_SPLIT] = " partitions split ",
+                                        [CHANGE_MERGE] = " partitions merge "};
 
     say(w, "commit");
     for (size_t i = 0; i < plan->n_changes; i++) {
@@ -83,10 +87,39 @@ static void say_job(struct words *w, const struct wire_request *req)
         say(w, " of job %u", req->u.job.number);
 }
 
-static void say_layout(struct words *w, const struct wire_layout *layout)
+/* The fields that are not 0, and those that `sets` names. */
+static void say_policy(struct words *w, const struct wire_policy *p, uint32_t sets)
 {
-    say(w, " by %s",
-        layout->scheme <= SCHEME_HASH ? scheme_name((enum scheme)layout->scheme) : "?");
+    const struct {
+        uint32_t field;
+        const char *name, *unit;
+        uint64_t value;
+    } numbers[] = {{POLICY_SPLIT_BYTES, "split-size", "", p->split_bytes},
+                   {POLICY_SPLIT_RATE, "split-rate", "", p->split_rate},
+                   {POLICY_PARTS, "parts", "", p->parts},
+                   {POLICY_REPLICAS, "replicas", "", p->replicas},
+                   {POLICY_AHEAD, "ahead", "", p->ahead},
+                   {POLICY_KEEP, "keep", "ms", p->keep_ms},
+                   {POLICY_COLD_AFTER, "cold-after", "ms", p->cold_after_ms}};
+
+    if (p->is_manual || sets & POLICY_IS_MANUAL)
+        say(w, " steward %s", p->is_manual ? "off" : "on");
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        if (numbers[i].value || sets & numbers[i].field)
+            say(w, " %s %" PRIu64 "%s", numbers[i].name, numbers[i].value, numbers[i].unit);
+    if (p->cold.len || sets & POLICY_COLD)
+        say_word(w, " cold ", p->cold.len ? p->cold : slice_str("any"));
+    if (p->tag.len || sets & POLICY_TAG)
+        say_word(w, " on ", p->tag.len ? p->tag : slice_str("any"));
+}
+
+static void say_layout(struct words *w, const struct wire_layout *layout, enum period every)
+{
+    if (every)
+        say(w, " by time every %s", period_word(every));
+    else
+        say(w, " by %s",
+            layout->scheme <= SCHEME_HASH ? scheme_name((enum scheme)layout->scheme) : "?");
     if (layout->tag.len)
         say_word(w, " on ", layout->tag);
     if (layout->replicas)
@@ -108,7 +141,8 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     static const char *const verbs[] = {[BUCKET_CREATE] = "bucket create ",
                                         [BUCKET_SET] = "bucket set ",
                                         [BUCKET_DROP] = "bucket drop ",
-                                        [BUCKET_CREATE_OWN] = "bucket create "};
+                                        [BUCKET_CREATE_OWN] = "bucket create ",
+                                        [BUCKET_SET_POLICY] = "bucket set "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
     say_word(w, verbs[req->order], req->bucket.name);
@@ -117,7 +151,8 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     if (req->order == BUCKET_SET || (creates && req->bucket.ttl_ms))
         say(w, " ttl %" PRIu64 "ms", req->bucket.ttl_ms);
     if (req->layout)
-        say_layout(w, req->layout);
+        say_layout(w, req->layout, policy_of(&req->bucket)->every);
+    say_policy(w, policy_of(&req->bucket), req->sets);
 }
 
 /* ---- the access value ---------------------------------------------------------------------- */

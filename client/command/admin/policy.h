@@ -1,0 +1,18 @@
+/* policy: what the steward does with a bucket, as options and in words. */
+#ifndef QUOIT_CLIENT_POLICY_H
+#define QUOIT_CLIENT_POLICY_H
+
+#include "client/command/cli.h"
+
+/* Those that `admin bucket set` takes too. */
+#define OPTS_OF_POLICY                                                                             \
+    OPT_PARTS, OPT_REPLICAS, OPT_ON, OPT_STEWARD, OPT_SPLIT_SIZE, OPT_SPLIT_RATE, OPT_AHEAD,       \
+        OPT_KEEP, OPT_COLD, OPT_COLD_AFTER
+
+/* Reads those and --every. *ret points into the command line, and *ret_fields has a bit of enum
+ * quoit_policy_field for each that is given. CLI_OK, or CLI_USAGE after a message. */
+int policy_read(const struct cli *cli, struct quoit_policy *ret, uint32_t *ret_fields);
+/* Prints a policy that the library has told. */
+void policy_print(const struct quoit_policy *p);
+
+#endif
