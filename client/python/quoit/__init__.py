@@ -18,13 +18,13 @@ from ._blocking import Bucket, Client, Lease, Scan, connect
 from ._codecs import Codec
 from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
                       NoSuchBucket, OutcomeUnknown, Refused, Unavailable)
-from ._results import BucketInfo, Explanation, Node, Partition, Problem, Record, Status
+from ._results import BucketInfo, Explanation, Node, Partition, Policy, Problem, Record, Status
 
 __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Data", "Denied", "Error",
     "Explanation", "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket",
-    "Node", "OutcomeUnknown", "Partition", "Problem", "Record", "Refused", "Scan", "Status",
+    "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Record", "Refused", "Scan", "Status",
     "Unavailable", "connect",
 ]
 

@@ -224,13 +224,17 @@ def _count(number: int | None, what: str, most: int = 2**32 - 1) -> int:
     return 0 if number is None else whole(number, what, 1, most)
 
 
+def _checked(policy: Policy) -> Policy:
+    if not isinstance(policy, Policy):
+        raise TypeError(f"policy must be a quoit.Policy, not {type(policy).__name__}")
+    return policy
+
+
 def _policy(p: Policy) -> "tuple[int, _native.Policy]":
     """With the bits of the fields that its kind of bucket has (enum quoit_policy_field)."""
     def age(time: Seconds | None, what: str) -> int:
         return 0 if time is None or time == FOREVER else to_ms(time, what, _native.TTL_MS_MAX)
 
-    if not isinstance(p, Policy):
-        raise TypeError(f"policy must be a quoit.Policy, not {type(p).__name__}")
     if p.every not in PERIODS:
         raise invalid(f"every is 'hour', 'day', 'month' or 'year', not {p.every!r}")
     of_periods = p.every, p.ahead, p.keep, p.cold, p.cold_after, p.parts, p.replicas, p.on
@@ -252,7 +256,7 @@ def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_liste
 
     if by not in (None, "time", *SCHEMES):
         raise invalid(f"by is 'range', 'list', 'hash' or 'time', not {by!r}")
-    p = policy if isinstance(policy, Policy) else Policy()
+    p = Policy() if policy is None else _checked(policy)
     if (by == "time") != bool(p.every):
         raise invalid("by='time' and a policy like quoit.Policy(every='day') go together")
     bounds = items(at, "at")
@@ -272,3 +276,7 @@ def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind
     rest = order, bucket_name(name), _KINDS[kind], ttl_ms, cut
     return (_native.BUCKETS, options(None, timeout), b"", b"",
             (*rest, None if policy is None else _policy(policy)))
+
+
+def policy_order(timeout: Seconds | None, name: str, policy: Policy) -> "_native.Request":
+    return bucket_order(_native.BUCKET_SET, timeout, name, policy=_checked(policy))

@@ -12,7 +12,7 @@ from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._lease import BaseLease
 from ._pool import SIZE_DEFAULT, Pool
-from ._results import BucketInfo, Explanation, Record, Status
+from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan
 
 V = TypeVar("V")
@@ -338,7 +338,7 @@ class Client(Bucket[bytes, Data]):
     def set_policy(self, name: str, policy: Policy, *, timeout: Seconds | None = None) -> None:
         """Replaces the whole policy of a bucket. To change one field, pass
         dataclasses.replace(info.policy, keep=...) with the info that `buckets` gives."""
-        self._call(bucket_order(_native.BUCKET_SET, timeout, name, policy=policy or Policy()))
+        self._call(_arguments.policy_order(timeout, name, policy))
 
     def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         """Drops a bucket with all its records, for good."""

@@ -168,9 +168,9 @@ def _policy(told: "_native.Policy") -> Policy:
                   on=on or None)
 
 
-def buckets(told: list[tuple[str, int, str, int, int]]) -> list[BucketInfo]:
+def buckets(told: "list[tuple[str, int, str, int, int, _native.Policy | None]]") -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
-    policies = [bucket[-1] and _policy(bucket[-1]) for bucket in told]
+    policies = [_policy(bucket[-1]) if bucket[-1] else None for bucket in told]
     return [BucketInfo(name, kind, ttl_ms * _MS or None,
                        "time" if policy and policy.every else words.get(scheme), policy)
             for (name, _, kind, ttl_ms, scheme, _), policy in zip(told, policies)]

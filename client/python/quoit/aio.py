@@ -22,7 +22,7 @@ from ._codecs import Codec
 from ._lease import BaseLease
 from ._loop import Drivers, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
-from ._results import BucketInfo, Explanation, Record, Status
+from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan, Task
 
 __all__ = ["Bucket", "Client", "Lease", "Scan", "connect"]
@@ -252,7 +252,7 @@ class Client(Bucket[bytes, Data]):
 
     async def set_policy(self, name: str, policy: Policy, *,
                          timeout: Seconds | None = None) -> None:
-        await self._call(bucket_order(_native.BUCKET_SET, timeout, name, policy=policy or Policy()))
+        await self._call(_arguments.policy_order(timeout, name, policy))
 
     async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
