@@ -24,8 +24,8 @@ __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Data", "Denied", "Error",
     "Explanation", "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket",
-    "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Record", "Refused", "Scan", "Status",
-    "Unavailable", "connect",
+    "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Record", "Refused", "Scan",
+    "Status", "Unavailable", "connect",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -168,7 +168,8 @@ def _policy(told: "_native.Policy") -> Policy:
                   on=on or None)
 
 
-def buckets(told: "list[tuple[str, int, str, int, int, _native.Policy | None]]") -> list[BucketInfo]:
+def buckets(
+        told: "list[tuple[str, int, str, int, int, _native.Policy | None]]") -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
     policies = [_policy(bucket[-1]) if bucket[-1] else None for bucket in told]
     return [BucketInfo(name, kind, ttl_ms * _MS or None,

@@ -65,7 +65,6 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         need.what = "changing a bucket";
         return need;
     case BUCKET_SET:
-    case BUCKET_SET_POLICY:
         need.what = "changing a bucket";
         return need;
     case BUCKET_DROP:
