@@ -15,6 +15,7 @@ def to_end_of_band(effect):
 
 
 FILL_WIPE = "    e->u.wipe.range = ring_range(w->ring, f->partition);\n"
+INHERIT = "inherit(f, band->opened, band->promised, band->kept);"
 PURGE = "    e->u.purge.range = ring_range(w->ring, partition);\n"
 
 # By the command that catches them: (name, folder, text, replacement, seed). The seed catches the
@@ -94,6 +95,56 @@ PARTITION_STORY_MUTANTS = {
          "if (is_known && !has_risen(a->fence[partition], b->fence[partition]))", "if (false)"),
         ("a ring is taken in which a row has another band", CORE,
          "if (is_known && ring_row(held, partition)->band != row->band)", "if (false)"),
+    ],
+    "unit/test_row_birth": [
+        # Nothing of an ended slot counts for a born one.
+        ("an ended slot's close is taken", CORE,
+         "if (r->slot >= entry.n_slots || r->fence < entry.fence ||\n"
+         "        entry.slots[r->slot].state == SLOT_NONE || "
+         "entry.slots[r->slot].node != w->node ||\n"
+         "        entry.slots[r->slot].incarnation != r->incarnation)",
+         "if (r->slot >= entry.n_slots || entry.slots[r->slot].node != w->node)"),
+        ("a damaged record is forgotten at a split", CORE,
+         "heir = h->source ? RING_CLOSED : place_of(w, heal_key_slice(h)).partition;",
+         "heir = RING_CLOSED;"),
+        ("born slots do not compare", CORE, "each_pair_of(w, partition, is_born);",
+         "(void)is_born;"),
+        ("a slot that is behind leaves halves that are not", CORE, "was_behind |= p->ours;", ""),
+        # A born slot starts from the legacy, and has no closed floor.
+        ("a born slot inherits no opened floor", CORE, INHERIT,
+         "inherit(f, f->opened, band->promised, band->kept);"),
+        ("a born slot inherits no promise", CORE, INHERIT,
+         "inherit(f, band->opened, f->promised, f->kept);"),
+        ("a fill inherits nothing", CORE, INHERIT,
+         "if (ring_home(ring, p, w->node).stay == STAY_READY)\n" + INHERIT),
+        ("a start reads no legacy from a free row", CORE,
+         "(f->fresh || !f->incarnation)))", "f->fresh))"),
+        ("an ended row's floor is cleared", CORE,
+         "if (partition >= fl->n_shared) /* also",
+         "if (partition >= fl->n_shared && incarnation) /*"),
+        ("a born slot keeps the closed floor of its row", CORE,
+         "    /* A random start, so that",
+         "    if (partition >= fl->n_shared)\n        f->closed = before.closed;\n    /* So that"),
+        ("a healed strong tombstone is older than the write that was purged", CORE,
+         "max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))", "0"),
+        # A born slot and a fill's wipe wait.
+        ("a born slot serves at once", CORE,
+         "return !f || (f->birth == BIRTH_OVER && !(f->sealed_for",
+         "return !f || (!(f->sealed_for"),
+        ("a born slot waits only for its fact", CORE,
+         "    if (birth_is_landing(w, partition)) {", "    if (false) {"),
+        ("a born slot on a full disk never serves", CORE,
+         "if (error && error != -ERR_NO_SPACE) {\n        f->birth",
+         "if (error) {\n        f->birth"),
+        ("a wipe waits only for its own row", CORE, " || birth_is_landing(w, partition);", ";"),
+        ("a wipe does not wait for puts", CORE, "replica_bands_landing(w) | ", ""),
+        # Tidying follows the pieces of an interval.
+        ("a dropped part is not noticed", CORE,
+         "!= row->area)\n            is_dropped = true;", "!= row->area)\n            continue;"),
+        ("a half that has moved away has no grace", CORE,
+         "    else if (t->due_ms[partition])\n", "    else if (false)\n"),
+        ("the wipe of a dropped part takes the rest of its area", CORE,
+         "if (slice_compare(range.low, store_bound_slice(&t->to)) < 0)", "if (false)"),
     ],
     "unit/test_own_requests": [
         ("a slot that waits takes a put", CORE,

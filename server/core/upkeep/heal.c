@@ -28,6 +28,7 @@
  * No reply counts whose request was sent before the slot's floor was frozen or closed.
  */
 #include "server/core/upkeep/heal.h"
+#include "proto/number.h"
 #include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -495,13 +496,24 @@ static void have_settled(struct worker *w, struct heal *h)
     heal_later(w, h);
 }
 
-static struct state tombstone_at(const struct worker *w, uint32_t bucket, uint64_t hlc)
+/* The stamp of a strong tombstone tells a leader when the key was last written. In a row the closed
+ * floor is no bound for that: see absence_new in ../strong/question.c. The term stays low, because
+ * the other slots may still take writes of terms below our opened floor. */
+static uint64_t last_written(const struct worker *w, uint32_t partition, uint64_t closed)
+{
+    const struct floor *f = ring_row(w->ring, partition) ? floor_of(w, partition) : NULL;
+
+    return f ? max_u64(closed, max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))) : closed;
+}
+
+static struct state tombstone_at(const struct worker *w, const struct heal *h, uint32_t bucket,
+                                 uint64_t hlc)
 {
     struct state state = {.kind = STATE_LWW, .deleted = true, .version = {.hlc = hlc}};
 
     if (ring_bucket_is_strong(w->ring, bucket)) {
         state.kind = STATE_STRONG;
-        state.version.actor = hlc;
+        state.version.actor = last_written(w, h->partition, hlc);
         state.origin = state.version;
     }
     return state;
@@ -534,12 +546,13 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
         return;
     }
     e = worker_emit(out, EFFECT_STORE);
-    e->u.store = (struct store_op){.type = STORE_OP_MERGE,
-                                   .cookie = heal_cookie(w, h),
-                                   .token = token,
-                                   .key = key,
-                                   .state = dead ? tombstone_at(w, key.bucket, lowest) : h->state,
-                                   .heal = !h->source};
+    e->u.store =
+        (struct store_op){.type = STORE_OP_MERGE,
+                          .cookie = heal_cookie(w, h),
+                          .token = token,
+                          .key = key,
+                          .state = dead ? tombstone_at(w, h, key.bucket, lowest) : h->state,
+                          .heal = !h->source};
     floor_note_entry(w, h->partition, e->u.store.state.version);
     heal_move(h, HEAL_MERGE);
 }

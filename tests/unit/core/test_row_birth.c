@@ -484,6 +484,30 @@ static void a_damaged_record_is_healed_in_the_half_that_has_it(void **state)
     cluster_free(s.c);
 }
 
+/* The others have purged the key. A repeat of its delete must not pass for a first attempt. */
+static void a_healed_strong_tombstone_is_stamped_at_the_opened_floor(void **state)
+{
+    struct state gone = {.kind = STATE_STRONG, .deleted = true, .version = {500, 600}};
+    struct row_scene s;
+    struct key key;
+
+    row_init(&s, NULL, BUCKET_STRONG, 3);
+    s.c->fate = lose_repairs;
+    key = row_key(&s, LEFT);
+    gone.origin = gone.version;
+    cluster_write_state(s.c, 0, key, gone);
+    assert_int_equal(ask_purge(&s, s.p, PURGE_OPEN, 1000), 0);
+    split(&s);
+    publish(&s);
+    assert_int_equal(store_mem_corrupt(s.c->stores[0], ring_token(s.c->ring, &key), &key), 0);
+    assert_int_equal(ask_get(&s, s.p, 0, LEFT), ERR_CORRUPT);
+    cluster_pass(s.c, LIMIT_DEADLINE_DEFAULT_MS + 1000);
+    gone = cluster_state(s.c, 0, key);
+    assert_true(gone.deleted && gone.version.hlc < 500);
+    assert_int_equal(gone.origin.actor, 1000);
+    cluster_free(s.c);
+}
+
 static void a_purge_ends_at_the_bound_between_the_halves(void **state)
 {
     struct row_scene s;
@@ -662,6 +686,7 @@ int main(void)
         cmocka_unit_test(born_slots_compare_soon_and_are_not_behind),
         cmocka_unit_test(a_slot_that_is_behind_leaves_halves_that_are),
         cmocka_unit_test(a_damaged_record_is_healed_in_the_half_that_has_it),
+        cmocka_unit_test(a_healed_strong_tombstone_is_stamped_at_the_opened_floor),
         cmocka_unit_test(a_purge_ends_at_the_bound_between_the_halves),
         cmocka_unit_test(tombstones_that_one_slot_has_purged_go_in_the_next_round),
         cmocka_unit_test(splits_and_merges_leave_nothing_to_tidy),
