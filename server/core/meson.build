@@ -13,7 +13,8 @@ core_lib = static_library('core', [
   'placement/claim_quota.c', 'placement/claim_roles.c', 'placement/claim_seats.c',
   'placement/claim_walk.c', 'placement/job.c', 'placement/job_members.c', 'placement/job_wait.c',
   'placement/job_weights.c', 'placement/cuts.c', 'placement/partitions.c', 'placement/spread.c',
-  'placement/plan_edits.c', 'placement/plan_rows.c',
+  'placement/partitions_cut.c', 'placement/partitions_table.c', 'placement/periods.c',
+  'placement/plan_edits.c', 'placement/plan_split.c', 'placement/plan_rows.c',
   'placement/plan.c', 'placement/plan_settle.c', 'placement/plan_steps.c',
   'placement/plan_target.c', 'placement/refusal.c', 'placement/ring_form.c',
   'rebalancer/rebalancer_access.c',
@@ -41,7 +42,7 @@ core_lib = static_library('core', [
   'value/admission.c', 'value/amount.c', 'value/buckets.c', 'value/clock.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
-  'value/voters.c',
+  'value/policies.c', 'value/voters.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

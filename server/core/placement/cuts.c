@@ -5,6 +5,7 @@
 #include "proto/chars.h"
 #include "proto/order_span.h"
 #include "proto/order_words.h"
+#include "server/core/placement/periods.h"
 #include "server/core/value/buckets.h"
 
 #include <stdarg.h>
@@ -51,6 +52,13 @@ static struct cuts_text name_of(const struct wire_ring *ring, uint32_t bucket)
     return cuts_show(wire_ring_bucket(ring, (size_t)buckets_find(ring, bucket)).name);
 }
 
+struct cuts_text cuts_show_words(struct cut cut)
+{
+    uint8_t words[ORDER_WORDS_BYTES];
+
+    return cuts_show(order_words(bucket_scheme(cut.bucket), cut.low, cut.high, words));
+}
+
 struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut)
 {
     struct cuts_text t = name_of(ring, cut.bucket);
@@ -61,18 +69,16 @@ struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut)
     return t;
 }
 
-/* What stands before the zero byte of a bound, or all of it. */
-static struct slice part_of(struct slice bound)
+struct slice cuts_part_of(struct slice bound)
 {
     const uint8_t *zero = bound.len ? memchr(bound.data, 0, bound.len) : NULL;
 
     return zero ? slice_of(bound.data, (size_t)(zero - bound.data)) : bound;
 }
 
-/* True if all keys of the interval have the same first part. */
-static bool is_one_part(struct cut cut)
+bool cuts_is_one_part(struct cut cut)
 {
-    struct slice part = part_of(cut.low);
+    struct slice part = cuts_part_of(cut.low);
 
     if (bucket_scheme(cut.bucket) != SCHEME_LIST)
         return bucket_scheme(cut.bucket) == SCHEME_HASH;
@@ -86,10 +92,10 @@ struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index)
 {
     struct cut cut = cuts_at(ring, index);
     struct cuts_text t = name_of(ring, cut.bucket);
-    struct slice part = part_of(cut.low);
+    struct slice part = cuts_part_of(cut.low);
     bool is_range = bucket_scheme(cut.bucket) == SCHEME_RANGE;
 
-    if (is_one_part(cut) && bucket_name_is_valid(part) && cut.low.len == part.len + 1 &&
+    if (cuts_is_one_part(cut) && bucket_name_is_valid(part) && cut.low.len == part.len + 1 &&
         cut.high.len == part.len + 1) {
         chars_append(t.s, sizeof(t.s), " %s", cuts_show(part).s);
     } else if (is_range && cut.low.len + cut.high.len <= LIMIT_NAME_BYTES &&
@@ -133,6 +139,8 @@ struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wir
     show_option(&t, " --start ", keys->start);
     show_option(&t, " --end ", keys->end);
     show_number(&t, " --partition ", keys->partition);
+    for (size_t i = 0; i < change->n_at; i++)
+        show_option(&t, i ? "," : " --at ", change->at[i]);
     show_option(&t, " --on ", change->tag);
     show_number(&t, " --replicas ", change->replicas);
     show_number(&t, " --parts ", change->parts);
@@ -169,7 +177,7 @@ static int join(struct slice part, uint32_t tail, unsigned int n, struct arena *
 /* The hash at which a bound lies within its first part; `otherwise` if it names none. */
 static uint32_t hash_of(struct slice bound, uint32_t otherwise)
 {
-    size_t at = part_of(bound).len + 1;
+    size_t at = cuts_part_of(bound).len + 1;
 
     return bound.len == at + ORDER_HASH_BYTES
                ? (uint32_t)bytes_get_be(bound.data + at, ORDER_HASH_BYTES)
@@ -182,31 +190,30 @@ int cuts_add_parts(struct cuts *map, struct cut cut, uint32_t n_parts, struct ar
     struct wire_bound bound = {.bucket = cut.bucket, .low = cut.low, .partition = CUTS_NEW};
     uint32_t first = hash_of(cut.low, 0), width = hash_of(cut.high, HASHES) - first;
 
-    if (n_parts > 1 && !is_one_part(cut))
+    if (n_parts > 1 && !cuts_is_one_part(cut))
         return cuts_refuse(why, "--parts cuts one first part of a list bucket, or a hash bucket, "
                                 "by hash: name one first part, or leave --parts out");
     if (n_parts > 1 && n_parts > width)
         return cuts_refuse(why, "these keys have only %u hashes: ask for fewer --parts", width);
     cuts_add(map, bound);
     for (uint64_t i = 1; i < n_parts; i++) {
-        if (join(part_of(cut.low), first + (uint32_t)(i * width / n_parts), 1 + ORDER_HASH_BYTES,
-                 arena, &bound.low) < 0)
+        if (join(cuts_part_of(cut.low), first + (uint32_t)(i * width / n_parts),
+                 1 + ORDER_HASH_BYTES, arena, &bound.low) < 0)
             return -ERR_NO_MEMORY;
         cuts_add(map, bound);
     }
     return 0;
 }
 
-/* The bound in front of a key of a range bucket, or of a first part, that was typed. */
-static int bound_of(uint32_t bucket, struct slice typed, struct arena *arena, struct slice *ret,
-                    char why[CUTS_WHY_BYTES])
+int cuts_bound_of(uint32_t bucket, struct slice typed, struct arena *arena, struct slice *ret,
+                  char why[CUTS_WHY_BYTES])
 {
     bool is_list = bucket_scheme(bucket) == SCHEME_LIST;
     size_t most = is_list ? LIMIT_FIRST_PART_BYTES : LIMIT_KEY_BYTES;
 
     if (typed.len == 0)
         return cuts_refuse(why, "a bound is empty: write them like g,n,t");
-    if (typed.len > most || part_of(typed).len < typed.len)
+    if (typed.len > most || cuts_part_of(typed).len < typed.len)
         return cuts_refuse(why, "`%s` is no %s: that has at most %zu bytes, and no zero byte",
                            cuts_show(typed).s, is_list ? "first part" : "key of a range bucket",
                            most);
@@ -259,7 +266,7 @@ static int list_cuts(const struct wire_layout *l, uint32_t bucket, struct arena 
         struct slice typed = i < l->n_at ? l->at[i] : l->listed[i - l->n_at];
 
         list[i] = (struct cut){.bucket = bucket};
-        r = bound_of(bucket, typed, arena, &list[i].low, why);
+        r = cuts_bound_of(bucket, typed, arena, &list[i].low, why);
         if (r == 0 && i >= l->n_at)
             r = join(typed, 1, 1, arena, &list[i].high);
     }
@@ -269,7 +276,7 @@ static int list_cuts(const struct wire_layout *l, uint32_t bucket, struct arena 
     for (size_t i = 1; i < n; i++)
         if (compare_cuts(&list[i - 1], &list[i]) == 0)
             return cuts_refuse(why, "`%s` is named twice: name it once",
-                               cuts_show(part_of(list[i].low)).s);
+                               cuts_show(cuts_part_of(list[i].low)).s);
     return 0;
 }
 
@@ -306,10 +313,25 @@ int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct are
 
 /* ---- keys of a bucket that exists ---------------------------------------------------------- */
 
+const struct wire_policy *cuts_policy(const struct wire_ring *ring, uint32_t bucket)
+{
+    return policy_of(&ring->definitions[buckets_find(ring, bucket)]);
+}
+
 struct cut cuts_at(const struct wire_ring *ring, size_t index)
 {
     return (struct cut){ring->bounds[index].bucket, ring->bounds[index].low,
                         wire_bounds_high(ring->bounds, ring->n_bounds, index)};
+}
+
+bool cuts_is_within(struct cut cut, struct slice bound)
+{
+    bool is_sound = bucket_scheme(cut.bucket) == SCHEME_RANGE
+                        ? bound.len <= LIMIT_KEY_BYTES && cuts_part_of(bound).len == bound.len
+                        : bound.len <= ORDER_KEY_BYTES;
+
+    return is_sound && slice_compare(cut.low, bound) < 0 &&
+           (!cut.high.len || slice_compare(bound, cut.high) < 0);
 }
 
 size_t cuts_find(const struct wire_ring *ring, struct cut cut, size_t *ret_first)
@@ -340,7 +362,7 @@ static int cut_of_number(const struct wire_ring *ring, const struct wire_keys *k
 static int cut_of_prefix(struct slice prefix, struct arena *arena, struct cut *ret,
                          char why[CUTS_WHY_BYTES])
 {
-    int r = bound_of(ret->bucket, prefix, arena, &ret->low, why);
+    int r = cuts_bound_of(ret->bucket, prefix, arena, &ret->low, why);
     uint8_t *end = r == 0 ? arena_alloc(arena, ret->low.len) : NULL;
 
     if (!end)
@@ -352,10 +374,10 @@ static int cut_of_prefix(struct slice prefix, struct arena *arena, struct cut *r
 static int cut_of_ends(const struct wire_keys *keys, struct arena *arena, struct cut *ret,
                        char why[CUTS_WHY_BYTES])
 {
-    int r = keys->start.len ? bound_of(keys->bucket, keys->start, arena, &ret->low, why) : 0;
+    int r = keys->start.len ? cuts_bound_of(keys->bucket, keys->start, arena, &ret->low, why) : 0;
 
     if (r == 0 && keys->end.len)
-        r = bound_of(keys->bucket, keys->end, arena, &ret->high, why);
+        r = cuts_bound_of(keys->bucket, keys->end, arena, &ret->high, why);
     if (r == 0 && keys->end.len && slice_compare(ret->low, ret->high) >= 0)
         return cuts_refuse(why, "--end is excluded, and must lie behind --start: no key is named");
     return r;
@@ -379,6 +401,8 @@ int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, str
                                 "by --partition");
     if (keys->partition)
         return cut_of_number(ring, keys, ret, why);
+    if (cuts_policy(ring, keys->bucket)->every && (keys->prefix.len || has_ends))
+        return periods_of_keys(cuts_policy(ring, keys->bucket)->every, keys, arena, ret, why);
     if (bucket_scheme(keys->bucket) == SCHEME_HASH && (keys->prefix.len || has_ends))
         return cuts_refuse(why,
                            "the keys of a hash bucket lie in all its partitions: name one with "
@@ -414,20 +438,4 @@ int cuts_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena
     *ret = list;
     *ret_n = n_apart;
     return 0;
-}
-
-int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *verb,
-                     char why[CUTS_WHY_BYTES])
-{
-    size_t at, last = cuts_find(ring, cut, &at) - 1;
-
-    if (!ring->bounds[at].partition || slice_equal(ring->bounds[at].low, cut.low)) {
-        at = last;
-        if (!ring->bounds[at].partition || slice_equal(cuts_at(ring, at).high, cut.high))
-            return 0;
-    }
-    return cuts_refuse(why,
-                       "only whole partitions can be %s, and these keys are a part of the "
-                       "partition %s. To name all of it, with its other keys, type: %s",
-                       verb, cuts_show_cut(ring, cuts_at(ring, at)).s, cuts_show_keys(ring, at).s);
 }

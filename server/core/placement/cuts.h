@@ -10,7 +10,7 @@
 #ifndef QUOIT_CORE_CUTS_H
 #define QUOIT_CORE_CUTS_H
 
-#include "proto/wire.h"
+#include "proto/policy.h"
 
 #define CUTS_WHY_BYTES LIMIT_ERROR_TEXT_BYTES
 /* In place of a partition's number: the interval is to get a new one. */
@@ -35,6 +35,9 @@ void cuts_add(struct cuts *map, struct wire_bound bound);
 int cuts_add_parts(struct cuts *map, struct cut cut, uint32_t n_parts, struct arena *arena,
                    char why[CUTS_WHY_BYTES]);
 
+/* The bound in front of a key of a range bucket, or of a first part, that was typed. */
+int cuts_bound_of(uint32_t bucket, struct slice typed, struct arena *arena, struct slice *ret,
+                  char why[CUTS_WHY_BYTES]);
 /* The map of a new bucket, whose id has the layout's scheme. */
 int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct arena *arena,
                    struct cuts *ret, char why[CUTS_WHY_BYTES]);
@@ -51,9 +54,14 @@ int cuts_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena
 struct cut cuts_at(const struct wire_ring *ring, size_t index);
 /* The bounds whose intervals overlap the cut: those from *ret_first to below the result. */
 size_t cuts_find(const struct wire_ring *ring, struct cut cut, size_t *ret_first);
-/* Refuses a cut that begins or ends within a partition. verb: "dropped" or "pinned". */
-int cuts_check_whole(const struct wire_ring *ring, struct cut cut, const char *verb,
-                     char why[CUTS_WHY_BYTES]);
+/* True if the interval can be split at this order key, which another node has proposed. */
+bool cuts_is_within(struct cut cut, struct slice bound);
+/* The policy of a bucket that has partitions of its own in the ring. Never NULL. */
+const struct wire_policy *cuts_policy(const struct wire_ring *ring, uint32_t bucket);
+/* What stands before the zero byte of a bound, or all of it. */
+struct slice cuts_part_of(struct slice bound);
+/* True if all keys of the interval have the same first part, so that it can be cut by hash. */
+bool cuts_is_one_part(struct cut cut);
 
 /* Printable ASCII for a sentence. What is too long ends with "...". */
 struct cuts_text {
@@ -61,6 +69,8 @@ struct cuts_text {
 };
 
 struct cuts_text cuts_show(struct slice bytes);
+/* "eu 2/4" */
+struct cuts_text cuts_show_words(struct cut cut);
 /* "users eu 2/4" */
 struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut);
 /* The words by which a command names the interval of ring->bounds[index]: "users eu", or "orders

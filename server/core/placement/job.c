@@ -15,6 +15,7 @@
 #include "server/core/placement/job.h"
 
 #include "server/core/placement/claim.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/placement/spread.h"
 
 #include <assert.h>
@@ -203,8 +204,10 @@ static struct wire_job replace_job(struct job_edit *e, const struct plan *plan, 
     uint64_t slot_bytes = old && old->n_steps ? old->n_bytes / old->n_steps : 0;
     struct wire_job before;
 
-    if (!old)
+    if (!old) {
+        e->next.n_steps = e->n_left = 0; /* the steward's */
         return (struct wire_job){0};
+    }
     for (size_t i = 0; i < e->next.n_steps; i++)
         if (e->steps[i].incarnation == 0)
             drop(e, i);
@@ -241,8 +244,8 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     assert(plan->epoch == ring_epoch(e->ring));
     if (plan->at_once)
         return commit_at_once(e, plan);
-    if (plan->is_named)
-        e->next.rows = plan->edited.rows;
+    if (plan->is_named && job_reopen(e, &plan->edited) < 0)
+        return -ERR_NO_MEMORY;
     before = replace_job(e, plan, wall_ms);
     if (take_members(e, plan, number) < 0 || job_note_weights(e, before.weights, &weights) < 0 ||
         take_slots(e, plan->n_slots, number) < 0 || take_steps(e, plan, number) < 0)
@@ -314,6 +317,17 @@ static void share_roles(struct job_edit *e)
             spread_primaries(&own, e->next.buckets[i], 0, e->primary);
 }
 
+/* Without memory the partitions stay apart, until the next job ends. */
+static void merge_aligned(struct job_edit *e)
+{
+    struct wire_ring next = *job_close(e);
+    struct partitions_edit edit = {.ring = &next, .arena = e->arena};
+    struct job_edit merged = *e;
+
+    if (partitions_merge(&edit) == 0 && job_reopen(&merged, &next) == 0)
+        *e = merged;
+}
+
 void job_end(struct job_edit *e, uint64_t wall_ms)
 {
     struct wire_job *job = job_of(e);
@@ -322,6 +336,8 @@ void job_end(struct job_edit *e, uint64_t wall_ms)
     job->state = job->state == JOB_CANCELLING ? JOB_CANCELLED : JOB_DONE;
     job->ended_ms = wall_ms;
     job->weights = (struct slice){0};
+    if (e->next.n_rows > 0)
+        merge_aligned(e);
     share_roles(e);
     e->is_edited = true;
 }

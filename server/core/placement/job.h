@@ -78,7 +78,8 @@ void job_vote(struct job_edit *e, struct voters_step change);
  * voter of the base ring stays for one more ring, because it may be asked to accept this one.
  * Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);
-/* Ends the job, which must have no step left, and balances the primaries. */
+/* Ends the job, which must have no step left, merges what it has aligned, and balances the
+ * primaries. */
 void job_end(struct job_edit *e, uint64_t wall_ms);
 
 /* ---- job_weights.c: weights from before a job ---------------------------------------------- */

@@ -3,65 +3,14 @@
  * Create, drop and open each write a new map, in which CUTS_NEW stands for the partitions to be
  * born. take_map then makes the table agree with that map.
  */
-#include "server/core/placement/partitions.h"
+#include "server/core/placement/partitions_impl.h"
 
 #include "proto/number.h"
+#include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/buckets.h"
 
 #include <stdio.h>
-
-/* The arrays of the ring, while they are changed. */
-struct table {
-    struct wire_row *rows;
-    uint32_t *fence, *primary, *member, *state;
-    uint64_t *incarnation;
-};
-
-static void *zeroed(struct arena *arena, size_t n, size_t size)
-{
-    void *array = arena_alloc(arena, (n + 1) * size);
-
-    return array ? memset(array, 0, n * size) : NULL;
-}
-
-static struct wire_row *own_rows(struct partitions_edit *e, size_t n_more)
-{
-    struct wire_row *rows = zeroed(e->arena, e->ring->n_rows + n_more, sizeof(*rows));
-
-    for (size_t i = 0; rows && i < e->ring->n_rows; i++)
-        rows[i] = e->ring->rows[i];
-    if (rows)
-        e->ring->rows = rows;
-    return rows;
-}
-
-/* Copies the table, with room for more rows, and with at least n_slots columns. */
-static int own_table(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t)
-{
-    struct wire_ring *w = e->ring, old = *w;
-    size_t n = old.n_partitions + n_more;
-
-    w->n_slots = n_slots > old.n_slots ? n_slots : old.n_slots;
-    t->rows = own_rows(e, n_more);
-    w->fence = t->fence = zeroed(e->arena, n, sizeof(uint32_t));
-    w->primary = t->primary = zeroed(e->arena, n, sizeof(uint32_t));
-    w->slot_member = t->member = zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
-    w->slot_state = t->state = zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
-    w->slot_incarnation = t->incarnation = zeroed(e->arena, n * w->n_slots, sizeof(uint64_t));
-    if (!t->rows || !t->fence || !t->primary || !t->member || !t->state || !t->incarnation)
-        return -ERR_NO_MEMORY;
-    memcpy(t->fence, old.fence, old.n_partitions * sizeof(uint32_t));
-    memcpy(t->primary, old.primary, old.n_partitions * sizeof(uint32_t));
-    for (size_t k = 0; k < (size_t)old.n_partitions * old.n_slots; k++) {
-        size_t at = k / old.n_slots * w->n_slots + k % old.n_slots;
-
-        t->member[at] = old.slot_member[k];
-        t->state[at] = old.slot_state[k];
-        t->incarnation[at] = old.slot_incarnation[k];
-    }
-    return 0;
-}
 
 /* ---- what was ordered ---------------------------------------------------------------------- */
 
@@ -112,52 +61,22 @@ static int count_seats(struct partitions_edit *e, const struct wire_row *like)
 
 /* ---- rows that end ------------------------------------------------------------------------- */
 
-static int end_steps(struct partitions_edit *e)
-{
-    struct wire_ring *w = e->ring;
-    struct wire_step *steps = zeroed(e->arena, w->n_steps, sizeof(*steps));
-    size_t n = 0;
-
-    if (!steps)
-        return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < w->n_steps; i++)
-        if (wire_ring_replicas(w, w->steps[i].partition) > 0)
-            steps[n++] = w->steps[i];
-    w->steps = steps;
-    w->n_steps = n;
-    return 0;
-}
-
-static void free_row(struct wire_ring *w, struct table *t, uint32_t partition)
-{
-    struct wire_row *row = &t->rows[partition - wire_ring_n_shared(w)];
-
-    *row = (struct wire_row){.band = row->band};
-    t->fence[partition]++;
-    t->primary[partition] = 0;
-    for (size_t at = (size_t)partition * w->n_slots; at < (partition + 1ull) * w->n_slots; at++) {
-        t->member[at] = 0;
-        t->state[at] = SLOT_NONE;
-        t->incarnation[at] = 0;
-    }
-}
-
 /* Frees the rows of the interval, which must be whole. is_gone: the bucket keeps no bound. */
 static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 {
     struct wire_ring *w = e->ring;
-    struct cuts map = {.bounds = zeroed(e->arena, w->n_bounds, sizeof(*map.bounds))};
+    struct cuts map = {.bounds = table_zeroed(e->arena, w->n_bounds, sizeof(*map.bounds))};
     size_t first, end = cuts_find(w, cut, &first);
     struct table t;
 
-    if (!map.bounds || own_table(e, 0, 0, &t) < 0)
+    if (!map.bounds || table_own(e, 0, 0, &t) < 0)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_bounds; i++) {
         struct wire_bound bound = w->bounds[i];
         bool is_hit = i >= first && i < end;
 
         if (is_hit && bound.partition) {
-            free_row(w, &t, bound.partition);
+            table_free_row(w, &t, bound.partition);
             bound.partition = 0;
         }
         if (!is_hit || !is_gone)
@@ -165,41 +84,17 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
     }
     w->bounds = map.bounds;
     w->n_bounds = map.n;
-    return end_steps(e);
+    return table_end_steps(e);
 }
 
 int partitions_drop(struct partitions_edit *e, struct cut cut)
 {
-    int r = cuts_check_whole(e->ring, cut, "dropped", e->why);
+    int r = partitions_cut_out(e, cut);
 
     return r < 0 ? r : close_cut(e, cut, false);
 }
 
 /* ---- rows that are born -------------------------------------------------------------------- */
-
-static int check_limits(struct partitions_edit *e, struct cuts map, size_t n_new)
-{
-    const struct wire_ring *w = e->ring;
-    size_t n_left = LIMIT_PARTITIONS_MAX - w->n_partitions, n_bytes = 0;
-
-    for (size_t i = 0; i < w->n_rows; i++)
-        n_left += w->rows[i].area == 0;
-    for (size_t i = 0; i < map.n; i++)
-        n_bytes += map.bounds[i].low.len;
-    if (n_new > n_left)
-        return cuts_refuse(e->why,
-                           "this needs %zu more of a cluster's %u partitions, and %zu are left: "
-                           "ask for fewer, or drop some first",
-                           n_new, LIMIT_PARTITIONS_MAX, n_left);
-    if (n_bytes > LIMIT_BOUNDS_BYTES || map.n > LIMIT_BOUNDS_MAX)
-        return cuts_refuse(e->why,
-                           "the bounds of all buckets would have more than %u bytes: use fewer or "
-                           "shorter ones",
-                           LIMIT_BOUNDS_BYTES);
-    if (w->next_area + n_new >= 1u << ORDER_AREA_BITS)
-        return cuts_refuse(e->why, "the cluster has used up its numbers for new partitions");
-    return 0;
-}
 
 /* The index of a free row in the least used band. It is a new row if none is free. */
 static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_in_band,
@@ -242,6 +137,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
         i = take_row(w, t, n_in_band, &n_free);
         like.band = t->rows[i].band;
         like.area = w->next_area++;
+        like.open_epoch = like.cut_epoch = w->epoch;
         t->rows[i] = like;
         n_in_band[like.band]++;
         b->partition = wire_ring_n_shared(w) + (uint32_t)i;
@@ -259,7 +155,7 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
                        .members = w->members,
                        .n_members = w->n_members,
                        .up = e->up,
-                       .table = zeroed(e->arena, n_flat, sizeof(uint32_t)),
+                       .table = table_zeroed(e->arena, n_flat, sizeof(uint32_t)),
                        .n_slots = w->n_slots};
     uint32_t bucket = 0;
 
@@ -295,9 +191,9 @@ static int take_map(struct partitions_edit *e, struct cuts map, struct wire_row 
 
     for (size_t i = 0; i < map.n; i++)
         n_new += map.bounds[i].partition == CUTS_NEW;
-    r = n_seats < 0 ? n_seats : check_limits(e, map, n_new);
+    r = n_seats < 0 ? n_seats : table_check_limits(e, map, n_new);
     if (r == 0)
-        r = own_table(e, n_new, (uint32_t)n_seats, &t);
+        r = table_own(e, n_new, (uint32_t)n_seats, &t);
     if (r != 0)
         return r;
     take_rows(e->ring, &t, map, like);
@@ -306,7 +202,15 @@ static int take_map(struct partitions_edit *e, struct cuts map, struct wire_row 
     return seat_rows(e, &t, first_area, (uint32_t)n_seats);
 }
 
-/* Appends the bounds for a closed interval, of which all that lies in `cut` is opened. */
+/* What is to be opened. */
+struct opening {
+    const struct cut *cuts; /* ascending, and apart */
+    size_t n_cuts;
+    uint32_t n_parts; /* of each piece */
+    struct wire_row like;
+};
+
+/* Appends the bounds for the piece of a closed interval that lies in `cut`, if there is one. */
 static int add_opened(struct partitions_edit *e, struct cuts *map, struct cut closed,
                       struct cut cut, uint32_t n_parts)
 {
@@ -314,40 +218,77 @@ static int add_opened(struct partitions_edit *e, struct cuts *map, struct cut cl
         cut.high.len && (!closed.high.len || slice_compare(cut.high, closed.high) < 0);
     int r;
 
-    cuts_add(map, (struct wire_bound){.bucket = cut.bucket, .low = closed.low});
     if (slice_compare(cut.low, closed.low) > 0)
         closed.low = cut.low;
     if (ends_within)
         closed.high = cut.high;
+    if (closed.high.len && slice_compare(closed.low, closed.high) >= 0)
+        return 0;
     r = cuts_add_parts(map, closed, n_parts, e->arena, e->why);
     if (ends_within)
         cuts_add(map, (struct wire_bound){.bucket = cut.bucket, .low = cut.high});
     return r;
 }
 
-int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
+static size_t count_closed(const struct wire_ring *ring, const struct opening *o)
+{
+    size_t n = 0;
+
+    for (size_t k = 0; k < o->n_cuts; k++) {
+        size_t at, end = cuts_find(ring, o->cuts[k], &at);
+
+        for (; at < end; at++)
+            n += ring->bounds[at].partition == 0;
+    }
+    return n;
+}
+
+static int open_cuts(struct partitions_edit *e, const struct opening *o)
 {
     const struct wire_ring *w = e->ring;
-    struct wire_row like = {.waits_for = w->epoch};
-    size_t first, end = cuts_find(w, cut, &first), n_closed = 0;
-    int r = take_wishes(e, change->tag, change->replicas, &like);
+    size_t n_closed = count_closed(w, o), n_new = n_closed * max_u64(o->n_parts, 1), k = 0;
     struct cuts map = {0};
+    int r = table_check_limits(e, map, n_new);
 
-    for (size_t i = first; i < end; i++)
-        n_closed += w->bounds[i].partition == 0;
-    if (r == 0)
-        r = check_limits(e, map, n_closed * change->parts);
     if (r < 0 || n_closed == 0)
         return r;
-    map.bounds = zeroed(e->arena, w->n_bounds + n_closed * change->parts + 2, sizeof(*map.bounds));
+    map.bounds = table_zeroed(e->arena, w->n_bounds + n_new + n_closed, sizeof(*map.bounds));
     if (!map.bounds)
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < w->n_bounds && r == 0; i++)
-        if (i >= first && i < end && w->bounds[i].partition == 0)
-            r = add_opened(e, &map, cuts_at(w, i), cut, change->parts);
-        else
-            cuts_add(&map, w->bounds[i]);
-    return r < 0 ? r : take_map(e, map, like);
+    for (size_t i = 0; i < w->n_bounds && r == 0; i++) {
+        struct cut closed = cuts_at(w, i);
+
+        cuts_add(&map, w->bounds[i]);
+        if (w->bounds[i].partition || closed.bucket != o->cuts[0].bucket)
+            continue;
+        for (; k < o->n_cuts && r == 0; k++) {
+            r = add_opened(e, &map, closed, o->cuts[k], o->n_parts);
+            if (closed.high.len &&
+                (!o->cuts[k].high.len || slice_compare(o->cuts[k].high, closed.high) > 0))
+                break; /* this cut goes on behind the closed interval */
+        }
+    }
+    return r < 0 ? r : take_map(e, map, o->like);
+}
+
+static int open_keys(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
+                     uint64_t waits_for)
+{
+    const struct wire_policy *p = cuts_policy(e->ring, cut.bucket);
+    struct opening o = {.cuts = &cut,
+                        .n_cuts = 1,
+                        .n_parts = change->parts ? change->parts : p->parts,
+                        .like = {.n_replicas = p->replicas, .tag = p->tag, .waits_for = waits_for}};
+    int r = take_wishes(e, change->tag, change->replicas, &o.like);
+
+    if (r == 0 && p->every)
+        r = periods_list(p, cut, e->wall_ms, e->arena, &o.cuts, &o.n_cuts, e->why);
+    return r < 0 ? r : open_cuts(e, &o);
+}
+
+int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
+{
+    return open_keys(e, cut, change, e->ring->epoch);
 }
 
 /* ---- buckets ------------------------------------------------------------------------------- */
@@ -361,17 +302,30 @@ static int read_layout(struct partitions_edit *e, const struct wire_layout *layo
     return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, ret_like);
 }
 
+/* A time bucket begins as one closed interval. Nobody knows it yet, so its periods need not wait. */
+static int create_timed(struct partitions_edit *e, uint32_t bucket)
+{
+    const struct wire_policy *p = cuts_policy(e->ring, bucket);
+    uint32_t now = period_at(p->every, e->wall_ms);
+    struct cut cut;
+    int r = periods_cut(bucket, p->every, now, now + policy_ahead(p) + 1, e->arena, &cut);
+
+    return r < 0 ? r : open_keys(e, cut, &(struct wire_change){0}, 0);
+}
+
 static int create(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket)
 {
+    const struct wire_layout closed = {.scheme = SCHEME_LIST, .only_listed = true};
     const struct wire_ring *w = e->ring;
+    bool is_timed = cuts_policy(w, bucket)->every != PERIOD_NONE;
     struct cuts own, map = {0};
     struct wire_row like;
     size_t at = 0;
-    int r = read_layout(e, layout, bucket, &own, &like);
+    int r = read_layout(e, is_timed ? &closed : layout, bucket, &own, &like);
 
     if (r < 0)
         return r;
-    map.bounds = zeroed(e->arena, w->n_bounds + own.n, sizeof(*map.bounds));
+    map.bounds = table_zeroed(e->arena, w->n_bounds + own.n, sizeof(*map.bounds));
     if (!map.bounds)
         return -ERR_NO_MEMORY;
     while (at < w->n_bounds && w->bounds[at].bucket < bucket)
@@ -380,7 +334,11 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
         cuts_add(&map, own.bounds[i]);
     while (at < w->n_bounds)
         cuts_add(&map, w->bounds[at++]);
-    return take_map(e, map, like);
+    if (!is_timed)
+        return take_map(e, map, like);
+    e->ring->bounds = map.bounds;
+    e->ring->n_bounds = map.n;
+    return create_timed(e, bucket);
 }
 
 int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
@@ -395,27 +353,36 @@ int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket
     return r;
 }
 
-/* A repeated order: 0 if the bucket has the partitions that the layout would give it. */
+static bool is_as_laid_out(const struct wire_ring *w, const struct wire_bound *b,
+                           const struct wire_bound *wanted, const struct wire_row *like)
+{
+    const struct wire_row *row = wire_ring_row(w, b->partition);
+
+    return slice_equal(b->low, wanted->low) && !row == !wanted->partition &&
+           (!row || (slice_equal(row->tag, like->tag) &&
+                     wire_ring_replicas(w, b->partition) ==
+                         (like->n_replicas ? like->n_replicas : w->n_replicas)));
+}
+
+/* A repeated order: 0 if the bucket has the partitions that the layout would give it, but for what
+ * the steward has done. */
 static int judge_taken(struct partitions_edit *e, const struct wire_bucket_request *order)
 {
     const struct wire_ring *w = e->ring;
     uint32_t bucket = w->buckets[wire_ring_find_bucket(w, order->bucket.name)];
-    size_t first, end = cuts_find(w, (struct cut){.bucket = bucket}, &first);
+    size_t at, end = cuts_find(w, (struct cut){.bucket = bucket}, &at), n = 0;
     struct wire_row like;
     struct cuts map;
-    int r = read_layout(e, order->layout, bucket, &map, &like);
-    bool is_same = r == 0 && map.n == end - first;
+    bool is_same = true;
+    int r;
 
-    for (size_t i = 0; is_same && i < map.n; i++) {
-        const struct wire_bound *b = &w->bounds[first + i];
-        const struct wire_row *row = wire_ring_row(w, b->partition);
-
-        is_same = slice_equal(b->low, map.bounds[i].low) && !row == !map.bounds[i].partition &&
-                  (!row || (slice_equal(row->tag, like.tag) &&
-                            wire_ring_replicas(w, b->partition) ==
-                                (like.n_replicas ? like.n_replicas : w->n_replicas)));
-    }
-    if (r < 0 || is_same)
+    if (cuts_policy(w, bucket)->every)
+        return 0;
+    r = read_layout(e, order->layout, bucket, &map, &like);
+    for (; r == 0 && is_same && at < end; at++)
+        if (!w->bounds[at].is_auto)
+            is_same = n < map.n && is_as_laid_out(w, &w->bounds[at], &map.bounds[n++], &like);
+    if (r < 0 || (is_same && n == map.n))
         return r;
     return cuts_refuse(e->why,
                        "a bucket of this name exists, with other partitions: `quoit admin "
@@ -443,20 +410,11 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
 
 /* ---- pins and tags ------------------------------------------------------------------------- */
 
-static uint32_t count_slots(const struct wire_ring *ring, uint32_t partition)
-{
-    uint32_t n = 0;
-
-    for (uint32_t slot = 0; slot < ring->n_slots; slot++)
-        n += ring->slot_state[(size_t)partition * ring->n_slots + slot] != SLOT_NONE;
-    return n;
-}
-
 /* Replicas that were asked for and never made may be taken back. */
 static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row,
                    const struct wire_change *change)
 {
-    uint32_t n_now = count_slots(e->ring, e->ring->bounds[index].partition);
+    uint32_t n_now = table_count_slots(e->ring, e->ring->bounds[index].partition);
     int r = take_wishes(e, change->tag, change->replicas, row);
 
     if (r == 0 && change->replicas && change->replicas < n_now)
@@ -470,9 +428,9 @@ static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
 {
     const struct wire_ring *w = e->ring;
+    int r = partitions_cut_out(e, cut);
     size_t first, end = cuts_find(w, cut, &first), n_pinned = 0;
-    int r = cuts_check_whole(w, cut, "pinned", e->why);
-    struct wire_row *rows = own_rows(e, 0);
+    struct wire_row *rows = table_own_rows(e, 0);
 
     if (!rows)
         return -ERR_NO_MEMORY;
@@ -559,7 +517,7 @@ uint64_t partitions_awaited(const struct wire_ring *ring)
 int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *all)
 {
     const struct wire_ring *w = e->ring;
-    struct wire_row *rows = own_rows(e, 0);
+    struct wire_row *rows = table_own_rows(e, 0);
 
     if (!rows)
         return -ERR_NO_MEMORY;
@@ -581,8 +539,14 @@ int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *al
 void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS_WHY_BYTES])
 {
     size_t first, end = cuts_find(ring, cut, &first);
+    const struct wire_policy *p = cuts_policy(ring, cut.bucket);
 
     ret[0] = '\0';
+    if (!periods_can_cool(ring, p))
+        cuts_refuse(ret,
+                    "too few nodes have the tag %s, so old periods will stay where they are: "
+                    "`quoit admin tag NODE %s` gives it to a node",
+                    cuts_show(p->cold).s, cuts_show(p->cold).s);
     for (size_t i = first; i < end && !ret[0]; i++) {
         const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
         uint32_t n_fit;

@@ -1,5 +1,5 @@
-/* partitions: the next ring when a bucket's own partitions are made, pinned, dropped or opened.
- * Pure.
+/* partitions: the next ring when a bucket's own partitions are made, split, merged, pinned,
+ * dropped or opened. Pure.
  *
  * Each function changes a plain ring, whose epoch the caller has raised, by giving it new arrays in
  * the arena; the old arrays stay as they are. Bytes are borrowed from the order. It returns 0,
@@ -8,7 +8,8 @@
  *     free --create--> serving --drop--> free --open--> waiting --partitions_end_wait--> serving
  *
  * A partition that is born gets a new area, so nothing old can show in it, and is READY at once on
- * members that fit (spread.h). A row that is freed or used again gets a higher fence version.
+ * members that fit (spread.h). The parts of a split or merge keep the area, and the records in it.
+ * A row that is freed or used again gets a higher fence version.
  */
 #ifndef QUOIT_CORE_PARTITIONS_H
 #define QUOIT_CORE_PARTITIONS_H
@@ -18,7 +19,8 @@
 struct partitions_edit {
     struct wire_ring *ring;
     struct arena *arena;
-    const bool *up; /* per member: those that are up get new slots first; NULL: all are */
+    const bool *up;   /* per member: those that are up get new slots first; NULL: all are */
+    uint64_t wall_ms; /* since 1970: for the periods of time buckets */
     char why[CUTS_WHY_BYTES];
 };
 
@@ -29,16 +31,43 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
 int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
                              uint32_t *ret_id);
 
-/* Closes the interval, frees its rows and ends their steps. */
+/* Cuts the interval out, closes it, frees its rows and ends their steps. */
 int partitions_drop(struct partitions_edit *e, struct cut cut);
 /* Gives partitions to what is closed of the interval. They wait for the ring's epoch. Of `change`,
- * tag, replicas and parts count. */
+ * tag, replicas and parts count. In a time bucket each period is opened by itself, and what
+ * `change` leaves out is the policy's. */
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
-/* Sets tag and replicas of the interval's rows. It moves no slot: that needs a plan (plan.h). */
+/* Cuts the interval out, and sets tag and replicas of its rows. It moves no slot: that needs a plan (plan.h). */
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
 /* Carries out a CHANGE_TAG or CHANGE_UNTAG on one member. It moves no slot either. */
 int partitions_tag(struct partitions_edit *e, struct wire_member *member,
                    const struct wire_change *change);
+
+/* ---- partitions_cut.c ---------------------------------------------------------------------- */
+
+/* Per partition: it can be neither split nor merged, because a slot is being filled, or a job has a
+ * step for it. NULL: no memory. */
+const bool *partitions_busy(const struct wire_ring *ring, struct arena *arena);
+
+/* Splits at each of the bounds, which ascend; of them bucket, low and is_auto count. A closed
+ * interval is not cut, and a bound that exists only ceases to be the steward's. Steps of the steward
+ * for the partitions that are cut are given up. */
+int partitions_split(struct partitions_edit *e, const struct wire_bound *at, size_t n_at);
+/* Splits at both ends of the interval. */
+int partitions_cut_out(struct partitions_edit *e, struct cut cut);
+
+/* Why the partitions on both sides of ring->bounds[index] cannot become one, even on the same
+ * members; NULL: they can. */
+const char *partitions_apart(const struct wire_ring *ring, size_t index);
+/* True if two partitions have READY slots on the same members, and no others. */
+bool partitions_are_aligned(const struct wire_ring *ring, uint32_t a, uint32_t b);
+/* Marks as leaving the bounds within the interval at which partitions can become one. Returns their
+ * number. It refuses if a partition beside one is busy. */
+int partitions_mark(struct partitions_edit *e, struct cut cut);
+/* Merges at the leaving bounds whose sides are aligned. Without a job, the others stop leaving. */
+int partitions_merge(struct partitions_edit *e);
+
+/* ---- waits and warnings -------------------------------------------------------------------- */
 
 /* The highest epoch that a row waits for; 0: none waits. */
 uint64_t partitions_awaited(const struct wire_ring *ring);

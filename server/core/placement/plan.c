@@ -94,6 +94,7 @@ int plan_make(const struct plan_input *in, struct arena *arena, struct plan *ret
 {
     struct plan_work w = {.in = in,
                           .ring = ring_wire(in->ring),
+                          .bytes = in->partition_bytes,
                           .arena = arena,
                           .plan = {.epoch = ring_epoch(in->ring),
                                    .edited = *ring_wire(in->ring),

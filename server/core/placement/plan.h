@@ -19,10 +19,11 @@
  * when the job's begun steps have ended, so its figures are accurate. Steps that have not begun are
  * dropped, unless the new plan needs them for its own reasons.
  *
- * A request may also have *edits*: it tags members, or pins, opens or drops partitions that belong
+ * A request may also have *edits*: it tags members, or splits, merges, pins, opens or drops partitions that belong
  * to buckets (partitions.h). Tags and pins change where slots may lie, and the plan moves those
- * that no longer fit. No step ever leads to a member that does not fit. An open, a drop, and tags
- * that only allow more take effect *at once*: they make no job, and leave the one under way alone.
+ * that no longer fit. No step ever leads to a member that does not fit. A merge first moves
+ * its partitions to the same members. Edits that move nothing take effect *at once*: they make no
+ * job, and leave the one under way alone. Any other plan ends the steward's steps.
  *
  * Each refusal is a reason, with the member and the figure concerned. A plan with refusals is still
  * complete, so that it can be shown. The exception is an invalid request (the first group of enum
@@ -159,7 +160,9 @@ struct plan {
     uint32_t n_kept;
     /* The ring with the edits. It has the epoch of the next ring, and the members of the input. */
     struct wire_ring edited;
-    const bool *is_named; /* per partition of `edited`: an edit names it; NULL: there is no edit */
+    struct wire_ring
+        shown;            /* the same, but it still has the partitions that are dropped or merged */
+    const bool *is_named; /* per partition of `shown`: an edit names it; NULL: there is no edit */
     const char *why, *warning; /* sentences about the edits; NULL: none */
     bool at_once;
 };

@@ -1,17 +1,18 @@
-/* plan_edits: carries out a request's tags, pins, open or drop on the plan's members and on its
+/* plan_edits: carries out a request's tags, pins, open, drop, split or merge on the plan's members and on its
  * copy of the ring.
  *
- * An open or a drop stands alone in its request. It changes the table and the steps, from which the
- * rest of a plan would start.
+ * Each of the last four stands alone in its request. The rest of the plan starts from the edited
+ * ring, because a pin may have split partitions.
  */
 #include "proto/chars.h"
 #include "proto/level.h"
-#include "server/core/placement/partitions.h"
 #include "server/core/placement/plan_impl.h"
 
 struct edits {
     struct plan_work *w;
     struct partitions_edit e;
+    bool moves;     /* slots may now lie where they must not, or be too few */
+    bool is_shown;  /* plan.shown is set */
     bool *is_named; /* [LIMIT_PARTITIONS_MAX] */
 };
 
@@ -97,8 +98,9 @@ static int open_again(struct edits *x, struct cut cut, const struct wire_change 
     size_t first, end = cuts_find(x->e.ring, cut, &first);
 
     if (end - first < change->parts)
-        return cuts_refuse(x->e.why, "these keys are open already, in fewer partitions, which are "
-                                     "not split: leave --parts out");
+        return cuts_refuse(x->e.why,
+                           "these keys are open already, in fewer partitions: `quoit admin "
+                           "partitions split` takes --parts");
     return warn(x, "these keys are open already, and stay as they are");
 }
 
@@ -126,6 +128,74 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
                    "--on TAG to pin them, or --on any");
 }
 
+static void show(struct edits *x)
+{
+    x->w->plan.shown = *x->e.ring;
+    x->is_shown = true;
+}
+
+static int drop_cut(struct edits *x, struct cut cut)
+{
+    int r = partitions_cut_out(&x->e, cut);
+
+    if (r < 0)
+        return r;
+    name(x, cut, 0);
+    show(x);
+    return partitions_drop(&x->e, cut);
+}
+
+static int split_cut(struct edits *x, struct cut cut, const struct wire_change *change)
+{
+    const struct wire_ring *ring = x->e.ring;
+    size_t n_before = ring->n_bounds;
+    int r = plan_split(&x->e, cut, change, x->w->in->sizes);
+
+    for (uint32_t p = wire_ring_n_shared(ring); r == 0 && p < ring->n_partitions; p++)
+        x->is_named[p] = wire_ring_row(ring, p)->cut_epoch == ring->epoch;
+    if (r < 0 || ring->n_bounds > n_before)
+        return r;
+    return warn(x, "nothing is split: partitions begin there already, or these keys are closed");
+}
+
+/* If all sides are aligned, they are merged at once; else all when the job ends. */
+static int merge_cut(struct edits *x, struct cut cut)
+{
+    const struct wire_ring *ring = x->e.ring;
+    size_t first, end = cuts_find(ring, cut, &first);
+    int n = partitions_mark(&x->e, cut);
+    char text[CUTS_WHY_BYTES] = "";
+
+    for (size_t i = first + 1; n >= 0 && i < end; i++) {
+        uint32_t left = ring->bounds[i - 1].partition, right = ring->bounds[i].partition;
+
+        if (!partitions_apart(ring, i)) {
+            x->is_named[left] = x->is_named[right] = true;
+            x->moves |= !partitions_are_aligned(ring, left, right);
+        } else if (!text[0] && left && right) {
+            cuts_refuse(text, "the partitions %s and %s cannot be merged: %s",
+                        cuts_show_cut(ring, cuts_at(ring, i - 1)).s,
+                        cuts_show_words(cuts_at(ring, i)).s, partitions_apart(ring, i));
+        }
+    }
+    if (n == 0 && text[0])
+        return cuts_refuse(x->e.why, "%s", text);
+    if (n <= 0)
+        return n ? n : warn(x, "nothing is merged: no two partitions touch within these keys");
+    show(x);
+    return warn(x, text) < 0 ? -ERR_NO_MEMORY : x->moves ? 0 : partitions_merge(&x->e);
+}
+
+static int pin_cut(struct edits *x, struct cut cut, const struct wire_change *change)
+{
+    int r = partitions_pin(&x->e, cut, change);
+
+    if (r == 0)
+        name(x, cut, 0);
+    x->moves = true;
+    return r;
+}
+
 static int edit_cut(struct edits *x, const struct wire_change *change)
 {
     struct wire_ring seen;
@@ -136,12 +206,15 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     if (r < 0)
         return r;
     if (change->kind != CHANGE_PIN && x->w->in->n_changes + x->w->in->n_edits > 1)
-        return cuts_refuse(x->e.why, "an open or a drop stands alone: ask for it by itself");
-    if (change->kind != CHANGE_OPEN)
-        name(x, cut, 0);
+        return cuts_refuse(x->e.why,
+                           "an open, drop, split or merge stands alone: ask for it by itself");
     if (change->kind == CHANGE_DROP)
-        return partitions_drop(&x->e, cut);
-    r = change->kind == CHANGE_PIN ? partitions_pin(&x->e, cut, change) : open_cut(x, cut, change);
+        return drop_cut(x, cut);
+    if (change->kind == CHANGE_SPLIT)
+        return split_cut(x, cut, change);
+    if (change->kind == CHANGE_MERGE)
+        return merge_cut(x, cut);
+    r = change->kind == CHANGE_PIN ? pin_cut(x, cut, change) : open_cut(x, cut, change);
     if (r < 0)
         return r;
     seen = *x->e.ring;
@@ -151,17 +224,50 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     return warn(x, text);
 }
 
-/* False for an edit after which slots may lie where they must not, or be too few. */
-static bool moves_nothing(const struct wire_change *change)
+/* Gives the bytes of an old partition to the new ones that hold its keys, in equal shares. If only
+ * some of those are named, they get all: nobody knows their size, and disks must have room. */
+static void share_bytes(const struct edits *x, struct cut old, uint64_t n_bytes, uint64_t *bytes)
 {
-    return change->kind == CHANGE_OPEN || change->kind == CHANGE_DROP ||
-           (change->kind == CHANGE_TAG && !change->only);
+    const struct wire_ring *ring = x->e.ring;
+    size_t first, end = cuts_find(ring, old, &first), n_open = 0, n_named = 0;
+
+    for (size_t i = first; i < end; i++) {
+        n_open += ring->bounds[i].partition != 0;
+        n_named += x->is_named[ring->bounds[i].partition];
+    }
+    for (size_t i = first; i < end && n_open > 0; i++) {
+        uint32_t p = ring->bounds[i].partition;
+
+        if (p && (x->is_named[p] || n_named == 0))
+            bytes[p] += n_bytes / (n_named ? n_named : n_open);
+    }
+}
+
+static int estimate_bytes(const struct edits *x)
+{
+    const struct wire_ring *old = ring_wire(x->w->in->ring);
+    const uint64_t *known = x->w->in->partition_bytes;
+    uint64_t *bytes;
+
+    if (!known)
+        return 0;
+    bytes = arena_alloc(&x->w->scratch, x->e.ring->n_partitions * sizeof(*bytes));
+    if (!bytes)
+        return -ERR_NO_MEMORY;
+    for (uint32_t p = 0; p < x->e.ring->n_partitions; p++)
+        bytes[p] = p < wire_ring_n_shared(old) ? known[p] : 0;
+    for (size_t i = 0; i < old->n_bounds; i++)
+        if (old->bounds[i].partition)
+            share_bytes(x, cuts_at(old, i), known[old->bounds[i].partition], bytes);
+    x->w->bytes = bytes;
+    return 0;
 }
 
 int plan_edits(struct plan_work *w)
 {
-    struct edits x = {.w = w, .e = {.ring = &w->plan.edited, .arena = w->arena}};
-    bool at_once = w->in->n_changes == 0;
+    struct edits x = {.w = w,
+                      .e = {.ring = &w->plan.edited, .arena = w->arena, .wall_ms = w->in->wall_ms},
+                      .moves = w->in->n_changes > 0};
     int r = 0;
 
     if (w->in->n_edits == 0)
@@ -179,9 +285,16 @@ int plan_edits(struct plan_work *w)
         const struct wire_change *change = &w->in->edits[i];
 
         r = change->kind >= CHANGE_PIN ? edit_cut(&x, change) : tag(&x, change);
-        at_once &= moves_nothing(change);
+        x.moves |= change->kind == CHANGE_UNTAG || (change->kind == CHANGE_TAG && change->only);
     }
-    w->plan.at_once = at_once;
+    w->plan.at_once = !x.moves;
+    if (x.moves && !ring_job(w->in->ring))
+        w->plan.edited.n_steps = 0;
+    if (!x.is_shown)
+        show(&x);
+    w->ring = &w->plan.edited;
+    if (r == 0)
+        return estimate_bytes(&x);
     if (r != -ERR_REFUSED)
         return r;
     w->plan.why = chars_keep(w->arena, slice_str(x.e.why));

@@ -4,12 +4,14 @@
 #define QUOIT_CORE_PLAN_IMPL_H
 
 #include "server/core/placement/claim.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/placement/plan.h"
 #include "server/core/placement/spread.h"
 
 struct plan_work {
     const struct plan_input *in;
-    const struct wire_ring *ring; /* the input's ring, or `settled` */
+    const struct wire_ring *ring; /* the input's ring, then plan.edited, or `settled` */
+    const uint64_t *bytes;        /* per partition of `ring`; NULL: not known */
     struct wire_ring settled;     /* the ring after the kept steps of the job under way */
     struct arena *arena, scratch;
     struct plan plan;
@@ -41,10 +43,14 @@ uint32_t plan_member_of(const struct plan_work *w, const struct wire_id *id);
  * (the refusals say why), or -ERR_NO_MEMORY. */
 int plan_target(struct plan_work *w);
 
-/* ---- plan_edits.c: tags, pins, open and drop ---------------------------------------------- */
+/* ---- plan_edits.c: tags, and what is done to partitions --------------------------------- */
 
 /* Carries out the edits on the plan's members and on plan.edited. Returns as plan_target. */
 int plan_edits(struct plan_work *w);
+
+/* plan_split.c: carries out a CHANGE_SPLIT of the interval. Returns as in partitions.h. */
+int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
+               const struct wire_size *sizes);
 
 /* ---- plan_rows.c: the partitions that belong to buckets ----------------------------------- */
 

@@ -3,6 +3,7 @@
  *   vacate   slots leave holders that are lost, are leaving, or do not fit the partition's pin
  *   grow     partitions get the replicas that they lack, as far as members fit
  *   balance  if the plan balances at all (spread.h)
+ *   align    a partition that is to be merged gets the holders of the one before it
  *   seat     a holder that stays keeps its slot
  *
  * Every plan vacates and, in place of a job, grows. So it carries on the moves of a pin, whatever
@@ -149,6 +150,27 @@ static void grow(struct rows *r, const struct wire_bound *b)
 
 /* ---- the whole ----------------------------------------------------------------------------- */
 
+static void align(struct rows *r, size_t index)
+{
+    const struct plan_work *w = r->w;
+    const struct wire_bound *b = &w->plan.edited.bounds[index];
+    const uint32_t *left, *row;
+
+    if (!b->is_leaving || partitions_apart(&w->plan.edited, index))
+        return;
+    left = plan_row(w, w->after, b[-1].partition);
+    row = plan_row(w, w->after, b->partition);
+    if (count_slots(w, left) != count_slots(w, row))
+        return;
+    for (uint32_t slot = 0; slot < w->plan.n_slots; slot++) {
+        if (row[slot] == PLAN_NONE)
+            continue;
+        while (*left == PLAN_NONE)
+            left++;
+        spread_set(&r->spread, b, slot, *left++);
+    }
+}
+
 /* A member may have left one slot and been chosen for another. It gets its own back. */
 static void seat(const struct plan_work *w, uint32_t partition)
 {
@@ -195,7 +217,7 @@ int plan_rows(struct plan_work *w)
                                   .up = r->up,
                                   .table = w->after,
                                   .n_slots = w->plan.n_slots,
-                                  .bytes = w->in->partition_bytes}};
+                                  .bytes = w->bytes}};
     for (size_t i = 0; i < w->plan.n_members; i++)
         r->up[i] = w->plan.shares[i].up;
     spread_begin(&r->spread);
@@ -204,6 +226,8 @@ int plan_rows(struct plan_work *w)
             return 1;
     if (w->balances)
         spread_balance(&r->spread);
+    for (size_t i = 0; i < ring->n_bounds; i++)
+        align(r, i);
     for (uint32_t p = wire_ring_n_shared(ring); p < ring->n_partitions; p++)
         seat(w, p);
     return 0;

@@ -51,8 +51,8 @@ static int copy_slots(struct plan_work *w, uint32_t **ret_member, uint32_t **ret
 static void count_kept(struct plan_work *w, uint32_t partition, uint32_t to)
 {
     w->plan.n_kept++;
-    if (w->in->partition_bytes)
-        w->plan.shares[to].begun_bytes += w->in->partition_bytes[partition];
+    if (w->bytes)
+        w->plan.shares[to].begun_bytes += w->bytes[partition];
 }
 
 /* Marks as dead the members that are down and whose copies the job had yet to rebuild. */

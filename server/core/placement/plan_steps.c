@@ -204,7 +204,7 @@ static uint32_t choose_source(const struct plan_work *w, const struct plan_step 
 
 static void count_step(struct plan_work *w, const struct plan_step *step)
 {
-    uint64_t bytes = w->in->partition_bytes ? w->in->partition_bytes[step->partition] : 0;
+    uint64_t bytes = w->bytes ? w->bytes[step->partition] : 0;
 
     w->plan.bytes += bytes;
     w->plan.shares[step->to].in++;

@@ -407,7 +407,7 @@ static void count_shares(struct plan_work *w)
 {
     for (uint32_t p = 0; p < w->ring->n_partitions; p++) {
         const uint32_t *before = plan_row(w, w->before, p), *after = plan_row(w, w->after, p);
-        uint64_t bytes = w->in->partition_bytes ? w->in->partition_bytes[p] : 0;
+        uint64_t bytes = w->bytes ? w->bytes[p] : 0;
 
         for (uint32_t s = 0; s < w->plan.n_slots; s++) {
             if (before[s] != PLAN_NONE) {
@@ -497,13 +497,13 @@ static int make_tables(struct plan_work *w)
 /* Counts the slots of the ring before and after edits that take effect at once. */
 static void count_at_once(struct plan_work *w)
 {
-    const struct wire_ring *rings[] = {w->ring, &w->plan.edited};
+    const struct wire_ring *rings[] = {ring_wire(w->in->ring), &w->plan.edited};
+    const uint64_t *all_bytes[] = {w->in->partition_bytes, w->bytes};
 
     for (size_t i = 0; i < 2; i++)
         for (size_t k = 0; k < (size_t)rings[i]->n_partitions * rings[i]->n_slots; k++) {
             size_t p = k / rings[i]->n_slots;
-            uint64_t bytes =
-                w->in->partition_bytes && p < w->ring->n_partitions ? w->in->partition_bytes[p] : 0;
+            uint64_t bytes = all_bytes[i] ? all_bytes[i][p] : 0;
             struct plan_share *share;
 
             if (rings[i]->slot_state[k] == SLOT_NONE)

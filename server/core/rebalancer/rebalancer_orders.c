@@ -211,7 +211,8 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
 static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
 {
     struct wire_ring next = edit->next;
-    struct partitions_edit e = {.ring = &next, .arena = edit->arena, .up = r->up};
+    struct partitions_edit e = {
+        .ring = &next, .arena = edit->arena, .up = r->up, .wall_ms = r->wall_ms};
     int rc = partitions_change_bucket(&e, &r->order.bucket, &r->order.bucket_id);
 
     return rc < 0 ? rc : job_reopen(edit, &next);
@@ -325,7 +326,7 @@ static int judge_bucket(struct rebalancer *r)
 {
     struct wire_ring ring = *ring_wire(r->ring);
     struct arena arena;
-    struct partitions_edit e = {.ring = &ring, .arena = &arena};
+    struct partitions_edit e = {.ring = &ring, .arena = &arena, .wall_ms = r->wall_ms};
     int rc;
 
     arena_init(&arena, JOB_ARENA_BUDGET);

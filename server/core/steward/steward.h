@@ -35,8 +35,9 @@ struct steward_report {
     const struct wire_size
         *rows; /* by row, of all its holders the highest; fence 0: none has told */
     size_t n_rows;
-    uint64_t time_ms; /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
-    bool is_steady;   /* clock_is_steady held at that time, for the time of --clock-trust */
+    const bool *is_unfit; /* per member: it lacks room, or is unwell; NULL: none is */
+    uint64_t time_ms;     /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
+    bool is_steady;       /* clock_is_steady held at that time, for the time of --clock-trust */
 };
 
 /* Zeroed: it remembers nothing. */

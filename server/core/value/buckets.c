@@ -12,6 +12,7 @@
 
 #include "proto/array.h"
 #include "proto/level.h"
+#include "server/core/value/policies.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
@@ -43,7 +44,8 @@ static bool definition_is_sound(const struct wire_ring *ring, size_t i)
 
     return b->id == ring->buckets[i] && bucket_number(b->id) < ring->next_bucket &&
            kind_is_sound(ring, b) && b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
-           wire_ring_find_bucket(ring, b->name) == (int)i && !buckets_has_dropped(ring, b->id);
+           wire_ring_find_bucket(ring, b->name) == (int)i && !buckets_has_dropped(ring, b->id) &&
+           (!b->policy || !policies_fault(bucket_scheme(b->id), b->policy));
 }
 
 static bool dropped_are_sound(const struct wire_ring *ring)
@@ -136,8 +138,9 @@ static int judge_taken(struct bucket held, const struct wire_bucket_request *ord
                        const char **ret_why)
 {
     const struct bucket *ordered = &order->bucket;
+    struct wire_policy policy = policies_of_order(order, NULL);
 
-    if (bucket_scheme(held.id) != scheme_of(order))
+    if (bucket_scheme(held.id) != scheme_of(order) || policy_of(&held)->every != policy.every)
         return refuse("a bucket of this name exists and is cut in another way, and a bucket's --by "
                       "cannot be changed: choose another name",
                       ret_why);
@@ -152,7 +155,36 @@ static int judge_taken(struct bucket held, const struct wire_bucket_request *ord
         return refuse("a bucket of this name exists, with another time to live: "
                       "`quoit admin bucket set` changes that",
                       ret_why);
+    if (!policies_equal(policy_of(&held), &policy))
+        return refuse("a bucket of this name exists, with other settings for its partitions: "
+                      "`quoit admin bucket set` changes those",
+                      ret_why);
     return 0;
+}
+
+static int judge_policy(struct bucket held, const struct wire_bucket_request *order,
+                        const char **ret_why)
+{
+    struct wire_policy policy = policies_of_order(order, policy_of(&held));
+    const char *fault = policies_fault(bucket_scheme(held.id), &policy);
+
+    if (fault)
+        return refuse(fault, ret_why);
+    return policies_equal(policy_of(&held), &policy) ? 0 : BUCKETS_TO_CHANGE;
+}
+
+static const char *creation_fault(const struct wire_bucket_request *order)
+{
+    const struct wire_layout *l = order->layout;
+    struct wire_policy policy = policies_of_order(order, NULL);
+
+    if (!l)
+        return order->bucket.policy ? policies_fault(SCHEME_SHARED, &policy) : NULL;
+    if (l->scheme < SCHEME_RANGE || l->scheme > SCHEME_HASH)
+        return "this node knows --by range, --by list, --by time and --by hash";
+    if (policy.every && (l->n_at || l->n_listed || l->only_listed))
+        return "a time bucket is cut into its periods: leave --at, --listed and --only-listed out";
+    return policies_fault((enum scheme)l->scheme, &policy);
 }
 
 /* As buckets_judge, whatever the level. */
@@ -161,9 +193,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 {
     int at = find_ordered(ring, order);
 
-    if (order->order == BUCKET_CREATE_OWN &&
-        (order->layout->scheme < SCHEME_RANGE || order->layout->scheme > SCHEME_HASH))
-        return refuse("this node knows --by range, --by list and --by hash", ret_why);
+    if (creates(order) && creation_fault(order))
+        return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))
         return judge_new(ring, ret_why);
     if (at < 0)
@@ -183,6 +214,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;
     case BUCKET_SET_POLICY:
+        return judge_policy(wire_ring_bucket(ring, (size_t)at), order, ret_why);
     case BUCKET_LIST:
     case BUCKET_FIND:
         break;
@@ -192,7 +224,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 
 uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
-    if (order->order == BUCKET_CREATE_OWN)
+    if (order->order >= BUCKET_CREATE_OWN)
         return LEVEL_PARTITIONS;
     return order->order == BUCKET_CREATE ? level_of_kind(order->bucket.kind) : LEVEL_BUCKETS;
 }
@@ -220,21 +252,27 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
     struct bucket *list = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*list));
     uint32_t *ids = arena_alloc(arena, (ring->n_buckets + 1) * sizeof(*ids));
     uint32_t *dropped = arena_alloc(arena, 2 * (ring->dropped.n + 1) * sizeof(*dropped));
+    struct wire_policy *policy = arena_alloc(arena, sizeof(*policy));
     size_t n = 0;
 
-    if (!list || !ids || !dropped)
+    if (!list || !ids || !dropped || !policy)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (order->order != BUCKET_DROP || ring->buckets[i] != id)
             list[n++] = wire_ring_bucket(ring, i);
     ring->next_bucket = buckets_next_id(ring) + (at < 0);
+    *policy =
+        policies_of_order(order, order->order == BUCKET_SET_POLICY ? policy_of(&list[at]) : NULL);
     if (at < 0)
         list[n++] = (struct bucket){.id = id,
                                     .kind = order->bucket.kind,
                                     .name = order->bucket.name,
-                                    .ttl_ms = order->bucket.ttl_ms};
+                                    .ttl_ms = order->bucket.ttl_ms,
+                                    .policy = bucket_is_own(id) ? policy : NULL};
     else if (order->order == BUCKET_DROP)
         ring->dropped = bucket_ids_add(ring->dropped, bucket_number(id), dropped);
+    else if (order->order == BUCKET_SET_POLICY)
+        list[at].policy = policy;
     else
         list[at].ttl_ms = order->bucket.ttl_ms;
     qsort(list, n, sizeof(*list), compare_ids);

@@ -17,9 +17,10 @@
  * users and revoked keys would be valid again.
  *
  * The row of a bucket's own partition keeps its band. While it holds the same keys in the same area
- * it is compared like any partition. Otherwise it was dropped or opened: then its fence version and
- * its incarnations are higher, and its area is new. A recovered ring must neither bring back a
- * dropped area, nor pass for the drop of a partition that it has never heard of.
+ * it is compared like any partition. Otherwise it was split, merged, dropped or opened: then its
+ * fence version and its incarnations are higher, and its area is new, or the one that all its keys
+ * had. A recovered ring must neither undo a split, nor bring back a dropped area, nor pass for the
+ * drop of a partition that it has never heard of.
  */
 #include "server/core/value/ring.h"
 
@@ -136,6 +137,28 @@ static bool has_only_new_slots(const struct ring *held, const struct ring *next,
     return true;
 }
 
+/* True if the held ring has all keys of the partition in its area. */
+static bool keeps_area(const struct wire_ring *held, const struct ring *next, uint32_t partition)
+{
+    const struct wire_ring *w = ring_wire(next);
+    const struct wire_bound *bound = ring_bound(next, partition), *b;
+    struct slice high = wire_bounds_high(w->bounds, w->n_bounds, (size_t)(bound - w->bounds));
+    size_t at = wire_bounds_find(held->bounds, held->n_bounds, bound->bucket, bound->low);
+
+    if (at >= held->n_bounds || held->bounds[at].bucket != bound->bucket)
+        return false;
+    for (b = &held->bounds[at]; b < held->bounds + held->n_bounds && b->bucket == bound->bucket &&
+                                (!high.len || slice_compare(b->low, high) < 0);
+         b++) {
+        const struct wire_row *row = wire_ring_row(held, b->partition);
+
+        if (!row || row->area != ring_row(next, partition)->area ||
+            row->band != ring_row(next, partition)->band)
+            return false;
+    }
+    return true;
+}
+
 static const char *row_fault(const struct ring *held, const struct ring *next, uint32_t partition)
 {
     const struct wire_ring *a = ring_wire(held), *b = ring_wire(next);
@@ -149,12 +172,12 @@ static const char *row_fault(const struct ring *held, const struct ring *next, u
     if (is_known && b->fence[partition] < a->fence[partition])
         return TEXT_FENCE;
     if (is_known && !has_risen(a->fence[partition], b->fence[partition]))
-        return "it misses the drop or the opening of a partition: was it recovered from an older "
-               "ring?";
+        return "it misses the split, merge, drop or opening of a partition: was it recovered from "
+               "an older ring?";
     /* The held ring may stem from a recovery on the wrong node, and have skipped these numbers. */
     if (b->fence[0] - a->fence[0] >= RING_FENCE_JUMP / 2)
         return NULL;
-    if (row->area != 0 && row->area < a->next_area)
+    if (row->area != 0 && row->area < a->next_area && !keeps_area(a, next, partition))
         return "a new partition has an old area";
     return has_only_new_slots(held, next, partition) ? NULL : "a new partition has an old slot";
 }

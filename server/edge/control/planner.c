@@ -412,12 +412,27 @@ static int tell_steps(struct work *w)
     return 0;
 }
 
-/* A drop is told by the ring that still has its partitions. */
+/* The size of a part of a partition is not known, so it is told with that of the whole. */
+static struct wire_interval interval_at(const struct work *w, const struct wire_ring *ring,
+                                        size_t index)
+{
+    const struct wire_ring *old = wire_of(w);
+    struct wire_interval v = maps_interval(ring, index, w->sizes);
+    size_t at = wire_bounds_find(old->bounds, old->n_bounds, v.bucket, v.low);
+    const struct wire_size *whole = sizes_of(w->sizes, old, old->bounds[at].partition);
+
+    if (!v.counted && whole) {
+        v.counted = v.is_part = true;
+        v.n_records = whole->n_records;
+        v.n_bytes = whole->n_bytes;
+    }
+    return v;
+}
+
 static int tell_intervals(struct work *w)
 {
     const struct plan *plan = &w->out->plan;
-    bool drops = w->in.n_edits > 0 && w->edits[0].kind == CHANGE_DROP;
-    const struct wire_ring *ring = drops ? wire_of(w) : &plan->edited;
+    const struct wire_ring *ring = plan->is_named ? &plan->shown : wire_of(w);
     struct wire_interval *list = arena_alloc(&w->out->arena, (ring->n_rows + 1) * sizeof(*list));
     bool is_moved[LIMIT_PARTITIONS_MAX] = {false};
 
@@ -430,7 +445,7 @@ static int tell_intervals(struct work *w)
         uint32_t p = ring->bounds[i].partition;
 
         if (p && (is_moved[p] || (plan->is_named && plan->is_named[p])))
-            list[w->out->told.n_intervals++] = maps_interval(ring, i, w->sizes);
+            list[w->out->told.n_intervals++] = interval_at(w, ring, i);
     }
     return 0;
 }
@@ -454,7 +469,7 @@ static uint32_t n_replicas_after(const struct work *w)
     uint32_t most = n_replicas(w->out->ring);
 
     for (const struct plan_step *s = plan->steps; s < plan->steps + plan->n_steps; s++)
-        if (!ring_row(w->out->ring, s->partition) && s->slot >= most)
+        if (s->partition < wire_ring_n_shared(wire_of(w)) && s->slot >= most)
             most = s->slot + 1;
     return wire_of(w)->n_rows ? most : plan->n_slots;
 }
@@ -541,7 +556,8 @@ static int prepare(struct work *w)
                                 .changes = w->changes,
                                 .edits = w->edits,
                                 .states = w->states,
-                                .partition_bytes = w->partition_bytes};
+                                .partition_bytes = w->partition_bytes,
+                                .wall_ms = loop_wall_ms(&w->c->loop)};
     w->out->told.epoch = ring->epoch;
     w->out->told.refusals = w->refusals;
     return describe(w);

@@ -1,0 +1,27 @@
+/* partitions_impl: the ring's table while its rows are changed. Private to partitions*.c. */
+#ifndef QUOIT_CORE_PARTITIONS_IMPL_H
+#define QUOIT_CORE_PARTITIONS_IMPL_H
+
+#include "server/core/placement/partitions.h"
+
+/* The arrays of the ring, while they are changed. */
+struct table {
+    struct wire_row *rows;
+    uint32_t *fence, *primary, *member, *state;
+    uint64_t *incarnation;
+};
+
+/* n elements; NULL: no memory. */
+void *table_zeroed(struct arena *arena, size_t n, size_t size);
+/* Copies the rows, with room for more. NULL: no memory. */
+struct wire_row *table_own_rows(struct partitions_edit *e, size_t n_more);
+/* Copies the table, with room for more rows, and with at least n_slots columns. */
+int table_own(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t);
+uint32_t table_count_slots(const struct wire_ring *ring, uint32_t partition);
+void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition);
+/* Removes the steps of the rows that are free, or that this ring has cut. */
+int table_end_steps(struct partitions_edit *e);
+/* Refuses a map that is too large, or n_new rows more. */
+int table_check_limits(struct partitions_edit *e, struct cuts map, size_t n_new);
+
+#endif

@@ -1,0 +1,150 @@
+/* periods: see periods.h. */
+#include "server/core/placement/periods.h"
+
+#include "proto/number.h"
+#include "server/core/placement/spread.h"
+
+/* The bound in front of the period, or with `behind` the one behind it. */
+static struct slice bound_in(enum period every, uint32_t number, bool behind,
+                             struct period_name *room)
+{
+    size_t len;
+
+    *room = period_name(every, number);
+    len = strlen(room->s);
+    room->s[len] = (char)behind;
+    return slice_of(room->s, len + 1);
+}
+
+int periods_cut(uint32_t bucket, enum period every, uint32_t first, uint32_t end,
+                struct arena *arena, struct cut *ret)
+{
+    struct period_name *room = arena_alloc(arena, 2 * sizeof(*room));
+
+    if (!room)
+        return -ERR_NO_MEMORY;
+    *ret = (struct cut){bucket, bound_in(every, first, false, &room[0]),
+                        bound_in(every, end - 1, true, &room[1])};
+    return 0;
+}
+
+/* The periods from *ret_first to below *ret_end make up the one that was typed. */
+static int read_typed(enum period every, struct slice typed, uint32_t *ret_first, uint32_t *ret_end,
+                      char why[CUTS_WHY_BYTES])
+{
+    for (enum period kind = every; kind <= PERIOD_YEAR; kind++) {
+        uint32_t number;
+
+        if (!period_parse(kind, typed, &number))
+            continue;
+        *ret_first = period_at(every, period_begin_ms(kind, number));
+        *ret_end = period_at(every, period_begin_ms(kind, number + 1));
+        return 0;
+    }
+    return cuts_refuse(why, "`%s` names no %s: write it like %s", cuts_show(typed).s,
+                       period_word(every), period_name(every, period_at(every, 1798549200000)).s);
+}
+
+int periods_of_keys(enum period every, const struct wire_keys *keys, struct arena *arena,
+                    struct cut *ret, char why[CUTS_WHY_BYTES])
+{
+    uint32_t first = 0, end = 0, unused;
+    int r = keys->prefix.len ? read_typed(every, keys->prefix, &first, &end, why) : 0;
+
+    if (r == 0 && keys->start.len)
+        r = read_typed(every, keys->start, &first, &unused, why);
+    if (r == 0 && keys->end.len)
+        r = read_typed(every, keys->end, &end, &unused, why);
+    if (r == 0 && (keys->prefix.len || keys->end.len) && first >= end)
+        r = cuts_refuse(why, "--end is excluded, and must lie behind --start: no key is named");
+    if (r == 0)
+        r = periods_cut(keys->bucket, every, first, end ? end : 1, arena, ret);
+    if (r == 0 && !keys->prefix.len && !keys->start.len)
+        ret->low = (struct slice){0};
+    if (r == 0 && !keys->prefix.len && !keys->end.len)
+        ret->high = (struct slice){0};
+    return r;
+}
+
+uint32_t periods_ended(enum period every, uint64_t now_ms, uint64_t age_ms)
+{
+    return period_at(every, minus_u64(now_ms, age_ms));
+}
+
+int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, struct arena *arena,
+                 const struct cut **ret, size_t *ret_n, char why[CUTS_WHY_BYTES])
+{
+    uint32_t first, last, oldest = p->keep_ms ? periods_ended(p->every, now_ms, p->keep_ms) : 0;
+    struct cut *list;
+
+    if (!period_parse(p->every, cuts_part_of(cut.low), &first) || cut.high.len == 0 ||
+        !period_parse(p->every, slice_of(cut.high.data, cut.high.len - 1), &last))
+        return cuts_refuse(why, "name the periods to open: one, such as %s, or --start and --end",
+                           period_name(p->every, period_at(p->every, now_ms)).s);
+    if (first < oldest && !p->is_manual)
+        return cuts_refuse(why,
+                           "%s is older than the bucket keeps its periods, and would be dropped at "
+                           "once: begin with %s, or raise --keep with `quoit admin bucket set`",
+                           period_name(p->every, first).s, period_name(p->every, oldest).s);
+    if (last - first >= LIMIT_PARTITIONS_MAX)
+        return cuts_refuse(why, "a cluster has at most %u partitions: name fewer periods",
+                           LIMIT_PARTITIONS_MAX);
+    list = arena_alloc(arena, (last - first + 1) * sizeof(*list));
+    for (uint32_t k = first; k <= last; k++)
+        if (!list || periods_cut(cut.bucket, p->every, k, k + 1, arena, &list[k - first]) < 0)
+            return -ERR_NO_MEMORY;
+    *ret = list;
+    *ret_n = last - first + 1;
+    return 0;
+}
+
+bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
+{
+    enum period every = cuts_policy(ring, bucket)->every;
+    struct period_name room[2];
+    struct cut cut = {bucket, bound_in(every, number, false, &room[0]),
+                      bound_in(every, number, true, &room[1])};
+    size_t at, end = cuts_find(ring, cut, &at);
+
+    while (at < end && ring->bounds[at].partition)
+        at++;
+    return at < end;
+}
+
+/* A bound that names no period counts as the newest: nothing is ever due for it. */
+uint32_t periods_of_bound(enum period every, const struct wire_bound *bound)
+{
+    uint32_t number = UINT32_MAX;
+
+    (void)period_parse(every, cuts_part_of(bound->low), &number);
+    return number;
+}
+
+struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms)
+{
+    const struct wire_policy *p = cuts_policy(ring, bucket);
+    uint32_t oldest = p->keep_ms ? periods_ended(p->every, now_ms, p->keep_ms) : 0;
+    size_t at, end = cuts_find(ring, (struct cut){.bucket = bucket}, &at);
+    struct periods_due due = {0};
+
+    for (; at < end; at++) {
+        uint32_t number;
+
+        if (ring->bounds[at].partition == 0)
+            continue;
+        number = periods_of_bound(p->every, &ring->bounds[at]);
+        if (number >= oldest)
+            break;
+        due.first = due.n ? due.first : number;
+        due.n += due.n == 0 || number != due.last;
+        due.last = number;
+    }
+    return due;
+}
+
+bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p)
+{
+    return !p->cold.len || spread_n_fit(ring->members, ring->n_members, p->cold) >=
+                               spread_n_needed(ring->members, ring->n_members,
+                                               p->replicas ? p->replicas : ring->n_replicas);
+}

@@ -1,0 +1,43 @@
+/* periods: the intervals of a time bucket, and what its policy asks for them. Pure.
+ *
+ * A period (proto/period.h) is one first part of a list bucket. All keys between two periods are
+ * closed for ever. Results and sentences are as in cuts.h.
+ */
+#ifndef QUOIT_CORE_PERIODS_H
+#define QUOIT_CORE_PERIODS_H
+
+#include "proto/period.h"
+#include "server/core/placement/cuts.h"
+
+/* Most periods of one bucket that are dropped without an operator. More fall due at once only after
+ * a long outage, by a wrong clock, or by a mistyped --keep. */
+#define PERIODS_DROPS_MAX 2u
+
+/* The interval from the period `first` to the one before `end`. */
+int periods_cut(uint32_t bucket, enum period every, uint32_t first, uint32_t end,
+                struct arena *arena, struct cut *ret);
+/* The interval that an operator has named by periods, or by longer ones: 2026-11 for its days. */
+int periods_of_keys(enum period every, const struct wire_keys *keys, struct arena *arena,
+                    struct cut *ret, char why[CUTS_WHY_BYTES]);
+/* The interval of each period in `cut`, in order to open them. It refuses a cut without two ends,
+ * and periods that would be dropped at once. */
+int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, struct arena *arena,
+                 const struct cut **ret, size_t *ret_n, char why[CUTS_WHY_BYTES]);
+
+/* True if any key of the period is closed. */
+bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);
+/* The number of the period in which a bound of a partition lies. */
+uint32_t periods_of_bound(enum period every, const struct wire_bound *bound);
+/* The periods below the result ended at least age_ms before now_ms. */
+uint32_t periods_ended(enum period every, uint64_t now_ms, uint64_t age_ms);
+
+/* The periods that have a partition although they are older than the policy keeps them. */
+struct periods_due {
+    uint32_t n, first, last;
+};
+
+struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms);
+/* False if the policy has a cold tag, and too few members have that. */
+bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p);
+
+#endif

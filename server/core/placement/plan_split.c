@@ -1,0 +1,107 @@
+/* plan_split: finds the bounds for an operator's split.
+ *
+ *     KEYS        both ends
+ *     --at        what was typed
+ *     --parts N   for each partition: equal runs of hashes if it has one first part; else where its
+ *                 holders have proposed, by the sizes of its records
+ */
+#include "server/core/placement/plan_impl.h"
+
+#include <stdlib.h>
+
+static int compare_bounds(const void *a, const void *b)
+{
+    return slice_compare(((const struct wire_bound *)a)->low, ((const struct wire_bound *)b)->low);
+}
+
+static int split_at(struct partitions_edit *e, uint32_t bucket, const struct wire_change *change)
+{
+    struct wire_bound *at = arena_alloc(e->arena, change->n_at * sizeof(*at));
+    int r = at ? 0 : -ERR_NO_MEMORY;
+
+    if (bucket_scheme(bucket) == SCHEME_HASH || cuts_policy(e->ring, bucket)->every)
+        return cuts_refuse(e->why, "the partitions of this bucket are cut by hash, not at keys: "
+                                   "use --parts N");
+    for (size_t i = 0; i < change->n_at && r == 0; i++) {
+        at[i] = (struct wire_bound){.bucket = bucket};
+        r = cuts_bound_of(bucket, change->at[i], e->arena, &at[i].low, e->why);
+    }
+    if (r < 0)
+        return r;
+    qsort(at, change->n_at, sizeof(*at), compare_bounds);
+    return partitions_split(e, at, change->n_at);
+}
+
+/* Appends the bounds that the holders of the partition have proposed. */
+static int add_proposed(struct partitions_edit *e, struct cuts *at, const struct wire_bound *b,
+                        const struct wire_size *sizes, uint32_t n_parts)
+{
+    const struct wire_ring *w = e->ring;
+    const struct wire_size *size;
+    struct cut cut = cuts_at(w, (size_t)(b - w->bounds));
+
+    if (n_parts > LIMIT_SPLIT_PARTS_MAX)
+        return cuts_refuse(e->why, "--parts is at most %u here: split the parts again",
+                           LIMIT_SPLIT_PARTS_MAX);
+    if (wire_ring_row(w, b->partition)->cut_epoch == w->epoch)
+        return cuts_refuse(e->why, "these keys are only a part of a partition: first split without "
+                                   "--parts, which cuts them out, and then again with it");
+    size = sizes ? &sizes[b->partition - wire_ring_n_shared(w)] : NULL;
+    if (!size || size->fence != w->fence[b->partition])
+        return cuts_refuse(e->why,
+                           "no node has told what the partition %s holds: ask again, or name the "
+                           "bounds with --at",
+                           cuts_show_cut(w, cut).s);
+    for (size_t i = 0; i < size->n_bounds && i + 1 < n_parts; i++)
+        if (cuts_is_within(cut, size->bounds[i]))
+            at->bounds[at->n++] = (struct wire_bound){.bucket = b->bucket, .low = size->bounds[i]};
+    return 0;
+}
+
+static int split_parts(struct partitions_edit *e, struct cut cut, uint32_t n_parts,
+                       const struct wire_size *sizes)
+{
+    const struct wire_ring *w = e->ring;
+    size_t first, end = cuts_find(w, cut, &first), n_open = 0, n_before = w->n_bounds;
+    struct cuts at = {0};
+    int r = 0;
+
+    for (size_t i = first; i < end; i++)
+        n_open += w->bounds[i].partition != 0;
+    if (n_open * n_parts > LIMIT_PARTITIONS_MAX)
+        return cuts_refuse(e->why, "a cluster has at most %u partitions: ask for fewer --parts",
+                           LIMIT_PARTITIONS_MAX);
+    at.bounds = arena_alloc(e->arena, (n_open * n_parts + 1) * sizeof(*at.bounds));
+    if (!at.bounds)
+        return -ERR_NO_MEMORY;
+    for (size_t i = first; i < end && r == 0; i++)
+        if (w->bounds[i].partition)
+            r = cuts_is_one_part(cuts_at(w, i))
+                    ? cuts_add_parts(&at, cuts_at(w, i), n_parts, e->arena, e->why)
+                    : add_proposed(e, &at, &w->bounds[i], sizes, n_parts);
+    if (r < 0)
+        return r;
+    qsort(at.bounds, at.n, sizeof(*at.bounds), compare_bounds);
+    r = partitions_split(e, at.bounds, at.n);
+    if (r == 0 && n_open > 0 && w->n_bounds == n_before)
+        return cuts_refuse(e->why, "there are too few keys to find bounds between them: name the "
+                                   "bounds with --at");
+    return r;
+}
+
+int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
+               const struct wire_size *sizes)
+{
+    int r;
+
+    if (change->n_at && change->parts)
+        return cuts_refuse(e->why, "split either --at bounds or into --parts: leave one out");
+    if (change->parts == 1 || (!change->n_at && !change->parts &&
+                               (change->keys.partition || !(cut.low.len + cut.high.len))))
+        return cuts_refuse(e->why, "say where to split: --at g,n, --parts 2 or more, or name the "
+                                   "keys that are to get a partition of their own");
+    r = partitions_cut_out(e, cut);
+    if (r == 0 && change->n_at)
+        r = split_at(e, cut.bucket, change);
+    return r == 0 && change->parts ? split_parts(e, cut, change->parts, sizes) : r;
+}

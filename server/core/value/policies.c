@@ -1,0 +1,93 @@
+/* policies: see policies.h. */
+#include "server/core/value/policies.h"
+
+#include "proto/number.h"
+
+_Static_assert(POLICY_BYTES_MIN == 65536 && POLICY_AHEAD_MAX == 100 && POLICY_PARTS_MAX == 256 &&
+                   LIMIT_TAG_BYTES == 32 && LIMIT_REPLICAS_MAX == 7,
+               "the sentences below name the limits");
+
+static const char *periods_fault(const struct wire_policy *p)
+{
+    if (p->ahead > POLICY_AHEAD_MAX)
+        return "--ahead is at most 100";
+    if (p->parts > POLICY_PARTS_MAX)
+        return "--parts of a time bucket is at most 256";
+    if (p->replicas > LIMIT_REPLICAS_MAX)
+        return "--replicas is at most 7";
+    if (p->keep_ms > LIMIT_TTL_MS || p->cold_after_ms > LIMIT_TTL_MS)
+        return "--keep and --cold-after are at most 100 years";
+    if ((p->tag.len && !wire_tag_is_valid(p->tag)) || (p->cold.len && !wire_tag_is_valid(p->cold)))
+        return "a tag has 1 to 32 letters, digits, '-', '_' and '.', and begins with a letter or a "
+               "digit";
+    if (p->cold_after_ms && !p->cold.len)
+        return "--cold-after needs the tag of the cold nodes, as in --cold hdd";
+    if (p->cold.len && p->keep_ms && p->cold_after_ms >= p->keep_ms)
+        return "periods would be dropped before they move: make --cold-after shorter than --keep";
+    return NULL;
+}
+
+const char *policies_fault(enum scheme scheme, const struct wire_policy *p)
+{
+    if (scheme == SCHEME_SHARED)
+        return "a bucket on the shared ring has no partitions of its own to split or to keep: "
+               "create one with --by range, --by list, --by time or --by hash";
+    if (p->split_bytes && p->split_bytes < POLICY_BYTES_MIN)
+        return "--split-size is at least 64K";
+    if (p->every > PERIOD_YEAR || (p->every && scheme != SCHEME_LIST))
+        return "--every goes with --by time, and is hour, day, month or year";
+    if (p->every)
+        return periods_fault(p);
+    if (p->ahead || p->keep_ms || p->cold.len || p->cold_after_ms)
+        return "--ahead, --keep and --cold are for a bucket that was created with --by time";
+    if (p->parts || p->tag.len || p->replicas)
+        return "only a time bucket has settings for new partitions: use `quoit admin partitions "
+               "split` for --parts, and `pin` for --on and --replicas";
+    return NULL;
+}
+
+bool policies_equal(const struct wire_policy *a, const struct wire_policy *b)
+{
+    return a->is_manual == b->is_manual && policy_split_bytes(a) == policy_split_bytes(b) &&
+           policy_split_rate(a) == policy_split_rate(b) && a->every == b->every &&
+           max_u64(a->parts, 1) == max_u64(b->parts, 1) && policy_ahead(a) == policy_ahead(b) &&
+           a->keep_ms == b->keep_ms && slice_equal(a->cold, b->cold) &&
+           a->cold_after_ms == b->cold_after_ms && slice_equal(a->tag, b->tag) &&
+           a->replicas == b->replicas;
+}
+
+static struct slice tag_of(struct slice typed)
+{
+    return slice_equal(typed, slice_str("any")) ? (struct slice){0} : typed;
+}
+
+static void take_fields(struct wire_policy *p, const struct wire_policy *from, uint32_t sets)
+{
+    p->is_manual = (sets & POLICY_IS_MANUAL ? from : p)->is_manual;
+    p->split_bytes = (sets & POLICY_SPLIT_BYTES ? from : p)->split_bytes;
+    p->split_rate = (sets & POLICY_SPLIT_RATE ? from : p)->split_rate;
+    p->parts = (sets & POLICY_PARTS ? from : p)->parts;
+    p->ahead = (sets & POLICY_AHEAD ? from : p)->ahead;
+    p->keep_ms = (sets & POLICY_KEEP ? from : p)->keep_ms;
+    p->cold = tag_of((sets & POLICY_COLD ? from : p)->cold);
+    p->cold_after_ms = p->cold.len ? p->cold_after_ms : 0;
+    p->cold_after_ms = (sets & POLICY_COLD_AFTER ? from : p)->cold_after_ms;
+    p->tag = tag_of((sets & POLICY_TAG ? from : p)->tag);
+    p->replicas = (sets & POLICY_REPLICAS ? from : p)->replicas;
+}
+
+struct wire_policy policies_of_order(const struct wire_bucket_request *order,
+                                     const struct wire_policy *held)
+{
+    const struct wire_policy *asked = policy_of(&order->bucket);
+    const struct wire_layout *l = order->layout;
+    struct wire_policy p = held ? *held : (struct wire_policy){.every = asked->every};
+
+    take_fields(&p, asked, held ? order->sets : UINT32_MAX);
+    if (l && p.every) {
+        p.parts = l->parts ? l->parts : p.parts;
+        p.replicas = l->replicas ? l->replicas : p.replicas;
+        p.tag = l->tag.len ? tag_of(l->tag) : p.tag;
+    }
+    return p;
+}
