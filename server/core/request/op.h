@@ -158,6 +158,7 @@ struct op_strong {
     struct version open;         /* the record that carries it, while that may become chosen */
     bool changes;                /* it was judged to change the key */
     bool is_chosen;              /* `open` is chosen: only the answer is left to give */
+    bool is_on_all;              /* its write at `all` has been confirmed by all slots */
     int error;                   /* it was judged to fail with this error; 0: it has a result */
     struct wire_update_result result;    /* as it was judged */
     struct blob *shown;                  /* holds result.value */

@@ -69,7 +69,8 @@ static void write_state(struct worker *w, struct op *op, struct blob *holder, ui
     leader_review(w, op, out);
 }
 
-void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob *copy, bool expires,
+/* Writes the record of the copy anew, to op.need slots. */
+static void restamp(struct worker *w, struct op *op, uint64_t term, struct blob *copy, bool expires,
                     struct effects *out)
 {
     const struct state *old = copy_state(copy);
@@ -84,7 +85,14 @@ void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
     op->state.version = term_stamp(w, op->partition, old->version.actor);
     op->strong.restamps = true;
     w->stats.n_rewritten++;
-    write_state(w, op, copy, strong_majority(op), out);
+    write_state(w, op, copy, op->need, out);
+}
+
+void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob *copy, bool expires,
+                    struct effects *out)
+{
+    op->need = (uint8_t)strong_majority(op);
+    restamp(w, op, term, copy, expires, out);
 }
 
 /* 0, or why the client's write is refused before it is sent. A write for which too few slots have
@@ -160,6 +168,7 @@ void leader_review(struct worker *w, struct op *op, struct effects *out)
         return;
     if (state == ROUND_WON) {
         note_chosen(w, op);
+        s->is_on_all |= op->need > strong_majority(op);
         if (s->restamps)
             round_end(w, op);
         else
@@ -178,13 +187,19 @@ void leader_review(struct worker *w, struct op *op, struct effects *out)
 
 /* ---- deciding ------------------------------------------------------------------------------ */
 
+/* The number of slots that are known to have the chosen record. */
+static uint32_t n_holders(const struct op *op)
+{
+    return op->strong.is_on_all ? op->entry.n_counted : strong_majority(op);
+}
+
 /* Answers from the known record, without a write. */
 static void answer_known(struct worker *w, struct op *op, struct wire_update_result *result,
                          struct effects *out)
 {
     worker_bury(w, op->strong.shown);
     op->strong.shown = blob_ref(op->strong.key->known);
-    result->replicas = strong_majority(op);
+    result->replicas = n_holders(op);
     answer_result(w, op, result, out);
 }
 
@@ -201,6 +216,17 @@ static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *
         answer_known(w, op, &result, out);
 }
 
+/* A write at `all` is chosen, but only a majority is known to have it. In a row a split may have
+ * cut its round short, so it is written anew if all slots are up. */
+static void confirm_by_all(struct worker *w, struct op *op, struct effects *out)
+{
+    op->need = (uint8_t)op->entry.n_counted;
+    if (op_is_own(op) && !check_slots(w, op))
+        restamp(w, op, op->strong.key->term, op->strong.key->known, false, out);
+    else
+        answer_unknown(w, op, TEXT_NOT_ALL, out);
+}
+
 /* Finds out what has become of the writes in doubt: our open one, and the client's earlier
  * attempts. False: none of them is in the key's history so far, and the request goes on. */
 static bool answer_doubt(struct worker *w, struct op *op, const struct state *chosen,
@@ -215,10 +241,10 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
     if (strong_is_carried(op) && s->open.actor - 1 < before)
         before = s->open.actor - 1;
     if ((is_open_write || is_earlier_attempt) && strong_writes_to_all(op) &&
-        strong_majority(op) < op->entry.n_counted) {
-        answer_unknown(w, op, TEXT_NOT_ALL, out);
+        n_holders(op) < op->entry.n_counted) {
+        confirm_by_all(w, op, out);
     } else if (is_open_write) {
-        batch_answer(w, op, s->open, strong_majority(op), out);
+        batch_answer(w, op, s->open, n_holders(op), out);
     } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
         if (rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))

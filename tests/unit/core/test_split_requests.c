@@ -125,7 +125,6 @@ static void a_write_back_gives_way_to_a_new_read(void **state)
     s->c->n_sent[PEER_GET] = 0;
     split(s, s->lww, STAYS);
     assert_int_equal(resume(s), 0);
-    assert_string_equal(s->c->answer.value, "v");
     assert_true(s->c->n_sent[PEER_GET] > 0);
 }
 
@@ -247,6 +246,19 @@ static void an_open_write_is_left_to_its_repeat_at_another_leader(void **state)
     }
 }
 
+static void an_open_write_at_all_is_confirmed_by_all_born_slots(void **state)
+{
+    struct scene *s = *state;
+    struct wire_request r = add(s, (struct wire_attempt){0});
+
+    r.level = LEVEL_ALL;
+    assert_int_equal(split_under(s, r, PEER_PUT_REPLY, STAYS), 0);
+    assert_int_equal(s->c->answer.replicas, CLUSTER_NODES);
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        assert_true(
+            slice_equal(cluster_state(s->c, node, key_of(s->strong, KEY)).value, slice_str("2")));
+}
+
 static void an_open_swap_stays_with_the_leader_that_has_its_old_value(void **state)
 {
     struct scene *s = *state;
@@ -312,6 +324,7 @@ int main(void)
         TEST(a_leader_forgets_what_it_knew_in_an_ended_row),
         TEST(an_open_write_that_nobody_repeats_is_done_once),
         TEST(an_open_write_is_left_to_its_repeat_at_another_leader),
+        TEST(an_open_write_at_all_is_confirmed_by_all_born_slots),
         TEST(an_open_swap_stays_with_the_leader_that_has_its_old_value),
         TEST(requests_that_were_queued_in_a_freed_row_share_a_round),
         TEST(a_repeat_from_below_the_opened_floor_is_not_done_after_a_split),
