@@ -249,7 +249,7 @@ STRONG_STORY_MUTANTS = {
          "if (r->state.version.hlc <= ask->floor &&",
          "if (state_stamp(&r->state) <= ask->floor &&"),
         ("a purged key counts as never written", STRONG,
-         "max_u64(floor.hlc, born_hlc)", "max_u64(0 * floor.hlc, born_hlc)"),
+         "max_u64(closed.hlc, 1)", "max_u64(0 * closed.hlc, 1)"),
     ],
     "unit/test_strong_fill": [
         ("a slot that has moved counts for both of its nodes", STRONG,
