@@ -237,6 +237,17 @@ struct store_sum {
     struct store_bound rest; /* the interval from here on is not summed; empty: all of it is */
 };
 
+/* The counts of an interval, while `weigh` adds them up. */
+struct store_weight {
+    int64_t bytes_max; /* it stops before the record that would take n_bytes above this */
+    /* It may take cells wholly or not at all, and look up only some of the records that recent
+     * writes replace. A count may then fall, and `rest` may be the key of a record that is gone. */
+    bool estimates;
+    int64_t n_records, n_bytes; /* as in store_info, but n_records is without tombstones */
+    bool is_full;               /* out: it has stopped for bytes_max */
+    struct store_bound rest;    /* out: as in store_sum, but it may be range.low if is_full */
+};
+
 struct store_item {
     uint64_t token;
     struct key key;
@@ -506,6 +517,10 @@ struct store_ops {
      * that has to be read is -ERR_CORRUPT instead, and ret->rest names it, if its key is known. */
     int (*sum)(struct store *s, uint32_t queue, struct store_range range,
                const struct store_filter *filter, size_t *budget, struct store_sum *ret);
+    /* Adds the counts of an interval to *weight, in turns like those of `sum`. They may include
+     * writes that are not durable. */
+    int (*weigh)(struct store *s, uint32_t queue, struct store_range range, size_t *budget,
+                 struct store_weight *weight);
 
     /* Starts one slice of a scrub at `from`. It reads about bytes_max bytes of one zone's records
      * (at most STORE_SCRUB_BYTES_MAX, at least one record) and checks them against their checksums

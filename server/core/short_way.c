@@ -24,6 +24,7 @@
 #include "server/core/short_way.h"
 #include "server/core/replica/kept.h"
 #include "server/core/replica/replica.h"
+#include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/own.h"
@@ -169,6 +170,8 @@ bool worker_step_short(struct worker *w, const struct event *in, const struct gl
     if (g->error || g->lsn > w->durable_lsn || !lives(w, &g->state, &ttl_ms))
         return false;
     replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
+    if (bucket_is_own(g->key->bucket))
+        gauge_note(w, g->replica.partition, g->token, g->key, NULL);
     if (in->type == EVENT_REQUEST)
         answer_client(w, in, &g->state, ttl_ms, out);
     else

@@ -9,6 +9,7 @@
 #include "proto/bytes.h"
 #include "server/core/replica/kept.h"
 #include "server/core/replica/replica.h"
+#include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
@@ -390,6 +391,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);
+    gauges_recv_ring(w);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
     birth_recv_ring(w, held);
@@ -650,7 +652,8 @@ struct worker *worker_new(const struct worker_config *config)
     if (!w->name || !w->software || init_tables(w) < 0 ||
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
-        kept_init(w) < 0 || settles_init(w) < 0 || strong_init(w, config->known_bytes) < 0) {
+        kept_init(w) < 0 || gauges_init(w, config->round_ms) < 0 || settles_init(w) < 0 ||
+        strong_init(w, config->known_bytes) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -673,6 +676,7 @@ void worker_free(struct worker *w)
     fill_deinit(w);
     tidy_deinit(w);
     kept_deinit(w);
+    gauges_deinit(w);
     settles_deinit(w);
     strong_deinit(w);
     floors_deinit(w);
@@ -730,6 +734,16 @@ uint64_t worker_own_high(const struct worker *w)
 uint64_t worker_clock(const struct worker *w)
 {
     return clock_is_trusted(&w->clock) ? clock_next(&w->clock, w->wall_ms) : w->clock.last;
+}
+
+uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_steady)
+{
+    uint64_t time_ms;
+    bool has_time =
+        w->ring && clock_expiry_ms(&w->clock, now_ms, ring_wire(w->ring)->n_members == 1, &time_ms);
+
+    *ret_is_steady = has_time && clock_is_steady(&w->clock, now_ms, w->purge->trust_ms);
+    return has_time ? time_ms : 0;
 }
 
 bool worker_idle(const struct worker *w)

@@ -214,6 +214,7 @@ static const struct store_ops log_ops = {
     .leaves = store_log_leaves,
     .bucket_info = store_log_bucket_info,
     .cut = store_log_cut,
+    .weigh = store_log_weigh,
     .sum = store_log_sum,
     .scrub = store_log_scrub,
     .scrubbed = store_log_scrubbed,

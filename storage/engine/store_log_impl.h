@@ -600,6 +600,8 @@ int store_log_leaves(struct store *store, uint32_t queue, struct store_range ran
                      uint64_t *ret_lsn);
 
 /* ---- store_log_interval.c */
+int store_log_weigh(struct store *store, uint32_t queue, struct store_range range, size_t *budget,
+                    struct store_weight *weight);
 int store_log_cut(struct store *store, uint32_t queue, struct store_range range,
                   struct store_cut *ret);
 int store_log_sum(struct store *store, uint32_t queue, struct store_range range,

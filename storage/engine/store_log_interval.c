@@ -1,4 +1,4 @@
-/* store_log_interval: counts, sums and cuts of an interval of own records (owner's thread).
+/* store_log_interval: counts, sums, weights and cuts of an interval of own records (owner's thread).
  *
  * A sum goes through the interval piece by piece. A cell that lies wholly in it is taken as it is,
  * and corrected by one lookup for each entry that the tables hold over it. All else is walked
@@ -23,6 +23,9 @@
 #define STRETCH_WORK_MAX 1024u
 /* Work after which counts are estimated: what the sums of a large shared partition may take. */
 #define INFO_WORK_MAX 32768u
+/* An estimated weight looks up one in this many small entries. Reading them all is a unit of work.
+ * If 100,000 replace other records, their weight is then off by about 1 %. */
+#define WEIGHT_STRIDE 16u
 
 struct summing {
     struct store_log *s;
@@ -32,6 +35,8 @@ struct summing {
     struct cell total;                 /* info.lsn included */
     struct store_bound at;             /* all below is summed */
     size_t work, work_max;             /* a walk stops at work_max */
+    uint64_t bytes_max;                /* and before a record that takes the total above this */
+    bool is_full;                      /* it has done that */
     /* of one walk */
     struct range_fold fold;
     bool has_begun, has_stopped;
@@ -53,6 +58,11 @@ static struct slice lower(struct slice a, struct slice b)
 static bool is_before(const struct summing *m, struct slice end)
 {
     return slice_compare(store_bound_slice(&m->at), end) < 0;
+}
+
+static bool fits(const struct summing *m, uint64_t n_bytes)
+{
+    return m->total.info.n_bytes + n_bytes <= m->bytes_max;
 }
 
 static void reveal(struct summing *m, uint64_t lsn)
@@ -102,7 +112,9 @@ static bool visit(void *ctx, const struct part_visit *v)
     struct summing *m = ctx;
 
     m->error = !v->state && m->filter ? -ERR_CORRUPT : 0;
-    m->has_stopped = m->error < 0 || (m->work >= m->work_max && m->has_begun && v->state);
+    m->is_full = v->state && !fits(m, m->fold.info.n_bytes + tally_bytes(v->key, v->state));
+    m->has_stopped =
+        m->error < 0 || m->is_full || (m->work >= m->work_max && m->has_begun && v->state);
     if (m->has_stopped) {
         store_bound_set(&m->at, v->store_key);
         return false;
@@ -221,7 +233,8 @@ static int step(struct summing *m, struct slice end)
         return r;
     }
     range = interval_of(store_bound_slice(&low), lower(store_bound_slice(&piece.high), end));
-    if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.cell))
+    if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.cell) ||
+        !fits(m, piece.cell.info.n_bytes))
         return walk(m, range);
     add_cell(m, &piece);
     store_bound_set(&m->at, range.high);
@@ -235,7 +248,7 @@ static int summing_begin(struct summing *m, struct store *store, uint32_t queue,
 {
     int r = store_check_range(&range);
 
-    *m = (struct summing){.s = log_of(store), .queue = queue};
+    *m = (struct summing){.s = log_of(store), .queue = queue, .bytes_max = UINT64_MAX};
     if (r < 0 || !store_range_is_interval(&range))
         return -ERR_BAD_REQUEST;
     part_begin(m->s, queue);
@@ -402,6 +415,143 @@ int interval_info(struct store *store, uint32_t queue, struct store_range range,
     if (highest.hlc != UINT64_MAX && version_compare(highest, ret->max_version) > 0)
         ret->max_version = highest;
     return 0;
+}
+
+/* ---- weights ------------------------------------------------------------------------------- */
+
+/* What lies at one store key: the beginning of a cell, and an entry of each table. */
+struct load_at {
+    int64_t n_records, n_bytes;
+};
+
+static void add_state(struct load_at *l, const struct key *key, const struct state *state,
+                      int64_t times)
+{
+    struct store_info info = {0};
+
+    if (state->kind != STATE_NONE)
+        tally_add(&info, NULL, key, state);
+    l->n_records += times * (int64_t)(info.n_records - info.n_tombstones);
+    l->n_bytes += times * (int64_t)info.n_bytes;
+}
+
+/* Adds an entry, less what it replaces on disk. The entries that are looked up are chosen by their
+ * LSN, so that the choice does not depend on where a turn begins. */
+static void add_entry(struct summing *m, const struct memtable_entry *e, struct load_at *l)
+{
+    bool is_large = e->value_len >= WORK_VALUE_BYTES;
+    struct state state = memtable_state(e);
+    struct key key;
+    uint64_t token;
+
+    if (store_key_decode(memtable_key(e), &token, &key) < 0)
+        return;
+    add_state(l, &key, &state, 1);
+    if (!is_large && mix_u64(e->lsn) % WEIGHT_STRIDE != 0)
+        return;
+    m->work += 1 + WORK_LOOKUP;
+    if (lmdb_env_get(&m->s->env, m->queue, memtable_key(e), &state) != 0)
+        return;
+    m->work += state.value.len / WORK_VALUE_BYTES;
+    add_state(l, &key, &state, is_large ? -1 : -(int64_t)WEIGHT_STRIDE);
+}
+
+/* Finds the first cell that begins at or above `from`. If there is none, it begins at `end`. */
+static int find_cell(struct summing *m, struct store_bound from, struct slice end,
+                     struct lmdb_piece *ret)
+{
+    for (; slice_compare(store_bound_slice(&from), end) < 0; from = ret->high) {
+        int r = find_piece(m->s, m->queue, store_bound_slice(&from), ret);
+
+        m->work += WORK_PIECE;
+        if (r != 0 || (ret->kind == LMDB_PIECE_CELL &&
+                       slice_equal(store_bound_slice(&ret->low), store_bound_slice(&from))))
+            return r;
+    }
+    store_bound_set(&ret->low, end);
+    return 0;
+}
+
+/* Goes through the cells and both tables side by side. A cell counts where it begins. */
+static int weigh_roughly(struct summing *m, struct slice end, struct store_weight *weight)
+{
+    const struct part *p = &m->s->parts[m->queue];
+    struct table_iter its[2] = {0};
+    struct lmdb_piece piece;
+    int r = find_cell(m, m->at, end, &piece);
+
+    table_seek(p->active, store_bound_slice(&m->at), &its[0]);
+    if (p->frozen)
+        table_seek(p->frozen, store_bound_slice(&m->at), &its[1]);
+    for (bool has_begun = false; r == 0; has_begun = true) {
+        struct slice at = lower(store_bound_slice(&piece.low), end);
+        const struct memtable_entry *newest = NULL;
+        const struct store_info *cell = &piece.cell.info;
+        struct load_at l = {0};
+        bool has_cell;
+
+        for (int i = 1; i >= 0; i--)
+            if (its[i].entry && slice_compare(memtable_key(its[i].entry), at) <= 0) {
+                newest = its[i].entry;
+                at = memtable_key(newest);
+            }
+        store_bound_set(&m->at, at);
+        if (!is_before(m, end) || (has_begun && m->work >= m->work_max))
+            break;
+        has_cell = slice_equal(at, store_bound_slice(&piece.low));
+        if (has_cell)
+            l = (struct load_at){(int64_t)(cell->n_records - cell->n_tombstones),
+                                 (int64_t)cell->n_bytes};
+        if (newest)
+            add_entry(m, newest, &l);
+        m->is_full = weight->n_bytes + l.n_bytes > weight->bytes_max;
+        if (m->is_full)
+            break;
+        weight->n_records += l.n_records;
+        weight->n_bytes += l.n_bytes;
+        for (int i = 0; i < 2; i++)
+            if (its[i].entry && slice_equal(memtable_key(its[i].entry), at))
+                table_next(&its[i]);
+        if (has_cell)
+            r = find_cell(m, piece.high, end, &piece);
+    }
+    return r;
+}
+
+static int weigh_exactly(struct summing *m, struct slice end, struct store_weight *weight)
+{
+    int r = 0;
+
+    m->bytes_max = weight->n_bytes < weight->bytes_max
+                       ? (uint64_t)weight->bytes_max - (uint64_t)weight->n_bytes
+                       : 0;
+    while (r == 0 && is_before(m, end) && !m->is_full && (!m->work || m->work < m->work_max))
+        r = step(m, end);
+    weight->n_records += (int64_t)(m->total.info.n_records - m->total.info.n_tombstones);
+    weight->n_bytes += (int64_t)m->total.info.n_bytes;
+    return r;
+}
+
+int store_log_weigh(struct store *store, uint32_t queue, struct store_range range, size_t *budget,
+                    struct store_weight *weight)
+{
+    uint64_t faults = part_faults_begin();
+    struct summing m;
+    int r = summing_begin(&m, store, queue, range);
+
+    if (r < 0)
+        return r;
+    m.work_max = *budget;
+    if (weight->estimates && !part_is_wiped(&m.s->parts[queue], range))
+        r = weigh_roughly(&m, range.high, weight);
+    else
+        r = weigh_exactly(&m, range.high, weight);
+    part_faults_end(&m.s->parts[queue], faults);
+    *budget = (size_t)minus_u64(*budget, m.work);
+    weight->is_full = m.is_full;
+    store_bound_set(&weight->rest,
+                    is_before(&m, range.high) ? store_bound_slice(&m.at) : (struct slice){0});
+    return r;
 }
 
 /* ---- cuts ---------------------------------------------------------------------------------- */

@@ -38,6 +38,7 @@
 #include "storage/scrub_box.h"
 #include "storage/scrub_fold.h"
 #include "storage/store_check.h"
+#include "storage/tally.h"
 
 /* gcc's analyzer reports memory stored behind a pointer argument as leaked; ASan finds no leak. */
 #if defined(__GNUC__) && !defined(__clang__)
@@ -687,6 +688,33 @@ static int mem_sum(struct store *s, uint32_t queue, struct store_range range,
     return 0;
 }
 
+static int mem_weigh(struct store *s, uint32_t queue, struct store_range range, size_t *budget,
+                     struct store_weight *weight)
+{
+    const struct store_mem *m = mem_of(s);
+    struct span span = entries_span(m->entries, m->n_entries, range);
+
+    weight->is_full = false;
+    weight->rest.len = 0;
+    for (size_t i = span.first; i < span.end; i++) {
+        const struct entry *e = m->entries[i];
+        struct store_info info = {0};
+
+        if (e->corrupt)
+            continue;
+        tally_add(&info, NULL, &e->key, &e->state);
+        weight->is_full = weight->n_bytes + (int64_t)info.n_bytes > weight->bytes_max;
+        if (weight->is_full || (*budget == 0 && i > span.first)) {
+            store_bound_set(&weight->rest, e->store_key);
+            break;
+        }
+        *budget -= *budget > 0;
+        weight->n_records += (int64_t)(info.n_records - info.n_tombstones);
+        weight->n_bytes += (int64_t)info.n_bytes;
+    }
+    return 0;
+}
+
 static size_t scrub_first(const struct store_mem *m, struct store_range range, struct slice cursor)
 {
     size_t first = find_token(m, range.first), after;
@@ -806,6 +834,7 @@ static const struct store_ops mem_ops = {
     .bucket_info = mem_bucket_info,
     .cut = mem_cut,
     .sum = mem_sum,
+    .weigh = mem_weigh,
     .scrub = mem_scrub,
     .scrubbed = mem_scrubbed,
     .mark = mem_mark,

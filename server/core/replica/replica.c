@@ -35,6 +35,7 @@
  */
 #include "server/core/replica/replica.h"
 #include "server/core/replica/kept.h"
+#include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -359,6 +360,8 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
     }
+    if (bucket_is_own(key->bucket))
+        gauge_note(w, msg->replica.partition, token, key, NULL);
     p->token = token;
     p->bucket = key->bucket;
     p->promise.term = msg->term;
@@ -397,6 +400,8 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
         return;
     }
     antientropy_note_put(w, msg->replica.partition);
+    if (bucket_is_own(msg->u.put.key.bucket))
+        gauge_note(w, msg->replica.partition, token, &msg->u.put.key, state);
     p->token = token;
     p->until_ms = until_ms;
     p->source = msg->u.put.source;

@@ -9,6 +9,7 @@
  * slot may have missed them, and its older value would win the merge.
  */
 #include "server/core/replica/replica.h"
+#include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -85,6 +86,18 @@ static int refusal_of(const struct wire_scan *scan)
     return range->key.len > 0 && order_key_fault(&longest) ? ERR_BAD_REQUEST : 0;
 }
 
+static void count_request(struct worker *w, const struct wire_peer *msg, uint64_t token,
+                          const struct key *key)
+{
+    const struct wire_scan *scan = &msg->u.scan;
+    struct slice end = scan->range.reverse ? scan->high : scan->low;
+
+    if (key->partition.len > 0)
+        gauge_note(w, msg->replica.partition, token, key, NULL);
+    else
+        gauge_note_scan(w, msg->replica.partition, scan->cursor.len > 0 ? scan->cursor : end);
+}
+
 void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct effects *out)
 {
@@ -110,6 +123,8 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
         pending_refuse(w, p, ERR_NO_MEMORY, out);
         return;
     }
+    if (ring_row(w->ring, msg->replica.partition))
+        count_request(w, msg, token, &key);
     p->token = token;
     p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;

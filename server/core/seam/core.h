@@ -51,6 +51,7 @@ struct floors;
 struct purge;
 struct fills;
 struct tidy;
+struct gauges;
 struct kept;
 struct settles;
 struct strong;
@@ -169,6 +170,7 @@ struct worker {
     struct purge *purge;
     struct fills *fills;
     struct tidy *tidy;
+    struct gauges *gauges;
     struct kept *kept;
     struct settles *settles;
     struct strong *strong;

@@ -53,6 +53,7 @@ struct worker_config {
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
+    uint32_t round_ms;         /* time between two rounds of the steward; 0: the default */
     uint32_t load_bytes;       /* 0 = ANTIENTROPY_LOAD_BYTES */
     size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
 };
@@ -125,6 +126,9 @@ uint64_t worker_clock(const struct worker *w);
 /* An hlc: no slot of a bucket's own partition that this worker has ever had has taken a strong
  * record with a later stamp. */
 uint64_t worker_own_high(const struct worker *w);
+/* The time by which records expire (../value/clock.h); 0: there is none. *ret_is_steady: the clock
+ * may destroy values by it. */
+uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_steady);
 /* Nothing is in flight (used to stop). */
 bool worker_idle(const struct worker *w);
 /* True if the request is a put with a time, and the level of the ring is too low for that. */

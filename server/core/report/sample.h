@@ -1,0 +1,47 @@
+/* sample: some order keys (proto/order.h) of one partition, and the bounds that they suggest. Pure.
+ *
+ * Each key stands for an equal share: of the partition's bytes, or of its recent requests. A bound
+ * is the shortest well-formed order key between two neighbours of the sorted sample:
+ *
+ *     range   a prefix of the higher key, which does not end inside a UTF-8 character
+ *     list    `part 0` if their first parts differ, else `part 0 hash`
+ *     hash    `0 hash`
+ *
+ * So it lies strictly inside the partition, and never parts the records of one key. Bounds borrow
+ * from the sample.
+ */
+#ifndef QUOIT_CORE_SAMPLE_H
+#define QUOIT_CORE_SAMPLE_H
+
+#include "proto/order.h"
+#include "proto/wire.h"
+
+/* Four keys for each part of the finest split. The middle of random ones is off by some 4 %. */
+#define SAMPLE_KEYS (4u * LIMIT_SPLIT_PARTS_MAX)
+/* Fewer requests than this suggest nothing. */
+#define SAMPLE_KEYS_MIN 32u
+
+/* Empty if n_added is 0. */
+struct sample {
+    uint64_t n_added;
+    struct sample_key {
+        uint16_t len;
+        uint8_t bytes[LIMIT_KEY_BYTES];
+    } keys[SAMPLE_KEYS]; /* a new one takes the place of the oldest */
+};
+
+void sample_add(struct sample *s, struct slice order_key);
+/* The order key at which a store key, or a bound among store keys, lies. It borrows from the store
+ * key, or from out[ORDER_KEY_BYTES]. */
+struct slice sample_order_key(uint32_t bucket, struct slice store_key, uint8_t *out);
+
+/* Writes ascending bounds that cut the sample into n_parts of about equal size, and returns their
+ * number: fewer than n_parts - 1 if too few keys differ. The first and the last part get at least
+ * n_least keys, which is 1 or more. */
+uint32_t sample_cut(const struct sample *s, enum scheme scheme, uint32_t n_parts, uint32_t n_least,
+                    struct slice *ret);
+/* Finds a bound with at least a quarter of the keys on each side, also of the newest quarter alone.
+ * Otherwise *ret is empty, and the result says why; OBSTACLE_NONE: there are too few keys. */
+enum wire_obstacle sample_share(const struct sample *s, enum scheme scheme, struct slice *ret);
+
+#endif

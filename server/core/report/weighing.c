@@ -1,0 +1,62 @@
+/* weighing: see weighing.h. */
+#include "server/core/report/weighing.h"
+
+#include "proto/number.h"
+
+static void begin_pass(struct weighing *g, size_t exact_work)
+{
+    g->exact_work = exact_work;
+    g->weight = (struct store_weight){.rest = g->low};
+}
+
+void weighing_begin(struct weighing *g, struct store_range interval, size_t exact_work,
+                    uint64_t mark_above)
+{
+    g->is_marked = false;
+    g->marks.n_added = 0;
+    g->bucket = (uint32_t)bytes_get_be(interval.low.data + 8, 4);
+    g->mark_above = mark_above;
+    store_bound_set(&g->low, interval.low);
+    store_bound_set(&g->high, interval.high);
+    begin_pass(g, exact_work);
+}
+
+/* A mark stands in the middle of its share. */
+static int64_t next_mark_bytes(const struct weighing *g)
+{
+    return (int64_t)((2 * g->marks.n_added + 1) * g->n_bytes / SAMPLE_KEYS / 2);
+}
+
+static void mark(struct weighing *g)
+{
+    uint8_t bytes[ORDER_KEY_BYTES];
+
+    sample_add(&g->marks, sample_order_key(g->bucket, store_bound_slice(&g->weight.rest), bytes));
+}
+
+int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue)
+{
+    struct slice low = store_bound_slice(&g->weight.rest);
+    uint64_t token = store_cursor_token(low);
+    struct store_range range = {token, token, low, store_bound_slice(&g->high)};
+    size_t budget = WEIGHING_TURN_WORK;
+    int rc;
+
+    g->weight.estimates = g->exact_work == 0;
+    g->weight.bytes_max = g->is_marked ? next_mark_bytes(g) : INT64_MAX;
+    rc = store->ops->weigh(store, queue, range, &budget, &g->weight);
+    if (rc < 0)
+        return rc;
+    g->exact_work = (size_t)minus_u64(g->exact_work, WEIGHING_TURN_WORK - budget);
+    if (g->weight.is_full)
+        mark(g);
+    if (g->weight.rest.len > 0)
+        return g->marks.n_added < SAMPLE_KEYS;
+    if (g->is_marked)
+        return 0;
+    g->n_records = g->weight.n_records > 0 ? (uint64_t)g->weight.n_records : 0;
+    g->n_bytes = g->weight.n_bytes > 0 ? (uint64_t)g->weight.n_bytes : 0;
+    g->is_marked = g->n_bytes > g->mark_above;
+    begin_pass(g, WEIGHING_EXACT_WORK);
+    return g->is_marked;
+}

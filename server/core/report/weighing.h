@@ -1,0 +1,39 @@
+/* weighing: counts the records and bytes of an interval, and finds where to cut it, in short turns.
+ *
+ * The first pass counts. If the interval is large enough to be cut, a second one notes the order
+ * key at each SAMPLE_KEYS-th of its bytes. Each pass is exact for some work, and lets the store
+ * estimate the rest. So small partitions have exact counts, and a large one costs a look at each of
+ * its cells. Writes go on between the turns.
+ */
+#ifndef QUOIT_CORE_WEIGHING_H
+#define QUOIT_CORE_WEIGHING_H
+
+#include "server/core/report/sample.h"
+#include "storage/store.h"
+
+/* Work, in the units of STORE_SUM_BUDGET: of one turn; for which a count is exact if a person will
+ * read it; and if only the steward will. */
+#define WEIGHING_TURN_WORK 256u
+#define WEIGHING_EXACT_WORK 32768u
+#define WEIGHING_ROUGH_WORK 2048u
+
+struct weighing {
+    uint64_t n_records, n_bytes; /* the result */
+    bool is_marked;              /* `marks` is a result too */
+    struct sample marks;
+
+    uint32_t bucket;
+    uint64_t mark_above;
+    size_t exact_work; /* left in this pass */
+    struct store_bound low, high;
+    struct store_weight weight;
+};
+
+/* There will be marks if the interval has more than mark_above bytes. */
+void weighing_begin(struct weighing *g, struct store_range interval, size_t exact_work,
+                    uint64_t mark_above);
+/* Takes one turn, on the thread that owns the queue, which calls read_end later. Returns 1 while
+ * more turns are needed, 0 at the end, or the store's error. */
+int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue);
+
+#endif
