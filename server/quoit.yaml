@@ -109,6 +109,11 @@ data: /var/lib/quoit
 # it lets expired records be removed from disk. A wrong clock would remove live ones.
 #clock-trust: 1h
 
+# Time between two looks at the partitions of buckets, after which the cluster may split, merge,
+# move, open or drop some. A partition is split after 6 looks that find it busy, and merged after 60
+# that find it small. Use the same value on all nodes.
+#steward-every: 10s
+
 # Bytes per second at which stored records are read again and checked: 4KiB or more, or 0 for never.
 # By default all records in a day, at no more than 1MiB per second. Example:
 #scrub-rate: 10MiB

@@ -6,6 +6,7 @@
  */
 #include "proto/chars.h"
 #include "proto/level.h"
+#include "proto/number.h"
 #include "server/core/placement/plan_impl.h"
 
 struct edits {
@@ -149,7 +150,7 @@ static int split_cut(struct edits *x, struct cut cut, const struct wire_change *
 {
     const struct wire_ring *ring = x->e.ring;
     size_t n_before = ring->n_bounds;
-    int r = plan_split(&x->e, cut, change, x->w->in->sizes);
+    int r = plan_split(&x->e, cut, change, x->w->in);
 
     for (uint32_t p = wire_ring_n_shared(ring); r == 0 && p < ring->n_partitions; p++)
         x->is_named[p] = wire_ring_row(ring, p)->cut_epoch == ring->epoch;
@@ -224,22 +225,32 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     return warn(x, text);
 }
 
-/* Gives the bytes of an old partition to the new ones that hold its keys, in equal shares. If only
- * some of those are named, they get all: nobody knows their size, and disks must have room. */
-static void share_bytes(const struct edits *x, struct cut old, uint64_t n_bytes, uint64_t *bytes)
+/* Gives the bytes of an old partition to the new ones that hold its keys, in equal shares: those of
+ * the named keys to the named ones, and the rest to the others. If nobody has counted the named
+ * keys, they get all, because disks must have room. */
+static void share_bytes(const struct edits *x, const struct wire_ring *old, size_t index,
+                        uint64_t *bytes)
 {
+    const struct plan_input *in = x->w->in;
     const struct wire_ring *ring = x->e.ring;
-    size_t first, end = cuts_find(ring, old, &first), n_open = 0, n_named = 0;
+    uint32_t held = old->bounds[index].partition;
+    const struct wire_size *size = in->sizes ? &in->sizes[held - wire_ring_n_shared(old)] : NULL;
+    size_t first, end = cuts_find(ring, cuts_at(old, index), &first), n_open = 0, n_named = 0;
+    uint64_t all = in->partition_bytes[held], named;
 
     for (size_t i = first; i < end; i++) {
         n_open += ring->bounds[i].partition != 0;
         n_named += x->is_named[ring->bounds[i].partition];
     }
-    for (size_t i = first; i < end && n_open > 0; i++) {
+    named = n_named > 0 ? all : 0;
+    if (size && size->has_named && end - first > 1 && n_named < end - first)
+        named = min_u64(size->n_named_bytes, all);
+    for (size_t i = first; i < end; i++) {
         uint32_t p = ring->bounds[i].partition;
+        size_t n_like = x->is_named[p] ? n_named : n_open - n_named;
 
-        if (p && (x->is_named[p] || n_named == 0))
-            bytes[p] += n_bytes / (n_named ? n_named : n_open);
+        if (p && n_like > 0)
+            bytes[p] += (x->is_named[p] ? named : all - named) / n_like;
     }
 }
 
@@ -258,7 +269,7 @@ static int estimate_bytes(const struct edits *x)
         bytes[p] = p < wire_ring_n_shared(old) ? known[p] : 0;
     for (size_t i = 0; i < old->n_bounds; i++)
         if (old->bounds[i].partition)
-            share_bytes(x, cuts_at(old, i), known[old->bounds[i].partition], bytes);
+            share_bytes(x, old, i, bytes);
     x->w->bytes = bytes;
     return 0;
 }

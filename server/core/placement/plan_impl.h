@@ -50,7 +50,7 @@ int plan_edits(struct plan_work *w);
 
 /* plan_split.c: carries out a CHANGE_SPLIT of the interval. Returns as in partitions.h. */
 int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
-               const struct wire_size *sizes);
+               const struct plan_input *in);
 
 /* ---- plan_rows.c: the partitions that belong to buckets ----------------------------------- */
 

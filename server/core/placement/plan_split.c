@@ -32,22 +32,21 @@ static int split_at(struct partitions_edit *e, uint32_t bucket, const struct wir
     return partitions_split(e, at, change->n_at);
 }
 
-/* Appends the bounds that the holders of the partition have proposed. */
+/* Appends the bounds that the holders have proposed. The partition may just have been cut out of
+ * theirs. */
 static int add_proposed(struct partitions_edit *e, struct cuts *at, const struct wire_bound *b,
-                        const struct wire_size *sizes, uint32_t n_parts)
+                        const struct plan_input *in, uint32_t n_parts)
 {
-    const struct wire_ring *w = e->ring;
-    const struct wire_size *size;
+    const struct wire_ring *w = e->ring, *old = ring_wire(in->ring);
+    uint32_t held =
+        old->bounds[wire_bounds_find(old->bounds, old->n_bounds, b->bucket, b->low)].partition;
+    const struct wire_size *size = in->sizes ? &in->sizes[held - wire_ring_n_shared(w)] : NULL;
     struct cut cut = cuts_at(w, (size_t)(b - w->bounds));
 
     if (n_parts > LIMIT_SPLIT_PARTS_MAX)
         return cuts_refuse(e->why, "--parts is at most %u here: split the parts again",
                            LIMIT_SPLIT_PARTS_MAX);
-    if (wire_ring_row(w, b->partition)->cut_epoch == w->epoch)
-        return cuts_refuse(e->why, "these keys are only a part of a partition: first split without "
-                                   "--parts, which cuts them out, and then again with it");
-    size = sizes ? &sizes[b->partition - wire_ring_n_shared(w)] : NULL;
-    if (!size || size->fence != w->fence[b->partition])
+    if (!size || size->fence != old->fence[held] || !size->has_named)
         return cuts_refuse(e->why,
                            "no node has told what the partition %s holds: ask again, or name the "
                            "bounds with --at",
@@ -59,7 +58,7 @@ static int add_proposed(struct partitions_edit *e, struct cuts *at, const struct
 }
 
 static int split_parts(struct partitions_edit *e, struct cut cut, uint32_t n_parts,
-                       const struct wire_size *sizes)
+                       const struct plan_input *in)
 {
     const struct wire_ring *w = e->ring;
     size_t first, end = cuts_find(w, cut, &first), n_open = 0, n_before = w->n_bounds;
@@ -78,7 +77,7 @@ static int split_parts(struct partitions_edit *e, struct cut cut, uint32_t n_par
         if (w->bounds[i].partition)
             r = cuts_is_one_part(cuts_at(w, i))
                     ? cuts_add_parts(&at, cuts_at(w, i), n_parts, e->arena, e->why)
-                    : add_proposed(e, &at, &w->bounds[i], sizes, n_parts);
+                    : add_proposed(e, &at, &w->bounds[i], in, n_parts);
     if (r < 0)
         return r;
     qsort(at.bounds, at.n, sizeof(*at.bounds), compare_bounds);
@@ -90,7 +89,7 @@ static int split_parts(struct partitions_edit *e, struct cut cut, uint32_t n_par
 }
 
 int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
-               const struct wire_size *sizes)
+               const struct plan_input *in)
 {
     int r;
 
@@ -103,5 +102,5 @@ int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_chan
     r = partitions_cut_out(e, cut);
     if (r == 0 && change->n_at)
         r = split_at(e, cut.bucket, change);
-    return r == 0 && change->parts ? split_parts(e, cut, change->parts, sizes) : r;
+    return r == 0 && change->parts ? split_parts(e, cut, change->parts, in) : r;
 }

@@ -393,9 +393,9 @@ static struct slice requester(const struct asker *asker, struct slice said,
 }
 
 /* Takes the letter. */
-static void await_sizes(struct control *c, const struct asked *asked, uint32_t bucket)
+static void await_sizes(struct control *c, const struct asked *asked, struct wire_sizes question)
 {
-    if (!sizes_ask(c, asked->letter, bucket, asked->until_ms, asked->newcomer_ms))
+    if (!sizes_ask(c, asked->letter, &question, asked->until_ms, asked->newcomer_ms))
         question_refuse(c, asked->letter, ERR_NO_MEMORY, (struct slice){0});
 }
 
@@ -442,10 +442,15 @@ static void make_plan(struct control *c, const struct asked *asked)
 
 static void take_plan(struct control *c, const struct asked *asked)
 {
-    if (c->serving && !asked->sizes && ring_wire(c->decided)->n_bounds > 0)
-        await_sizes(c, asked, 0);
-    else
+    struct arena arena;
+
+    if (!c->serving || asked->sizes || ring_wire(c->decided)->n_bounds == 0) {
         make_plan(c, asked);
+        return;
+    }
+    arena_init(&arena, PLANNER_ARENA_BYTES);
+    await_sizes(c, asked, planner_question(ring_wire(c->decided), &asked->req.u.plan, &arena));
+    arena_deinit(&arena);
 }
 
 static void take_map(struct control *c, const struct asked *asked)
@@ -453,7 +458,7 @@ static void take_map(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (!asked->sizes && maps_need_sizes(c, asked->letter, &asked->req))
-        await_sizes(c, asked, asked->req.u.map.bucket);
+        await_sizes(c, asked, (struct wire_sizes){.bucket = asked->req.u.map.bucket});
     else
         maps_answer(c, asked->letter, &asked->req, asked->sizes);
 }

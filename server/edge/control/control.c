@@ -424,6 +424,7 @@ static void connect_parts(struct control *c)
     c->membership.hooks = &membership;
     c->rebalancer.on_done = on_order_done;
     c->sizes.on_sized = admin_sized;
+    c->sizes.on_round = rebalancer_driver_sizes;
     c->sizes.on_reached = rebalancer_driver_workers;
     c->form.on_formed = control_set_ring;
 }

@@ -87,7 +87,9 @@ struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,
     const struct wire_size *size = sizes_of(sizes, ring, v.partition);
 
     v.name = wire_ring_bucket(ring, (size_t)buckets_find(ring, v.bucket)).name;
+    v.is_auto = ring->bounds[index].is_auto;
     if (v.partition) {
+        v.obstacle = wire_ring_row(ring, v.partition)->obstacle;
         v.tag = wire_ring_row(ring, v.partition)->tag;
         v.n_replicas = wire_ring_replicas(ring, v.partition);
     }
@@ -95,6 +97,7 @@ struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,
         v.counted = true;
         v.n_records = size->n_records;
         v.n_bytes = size->n_bytes;
+        v.requests = size->requests;
     }
     return v;
 }

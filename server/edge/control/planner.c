@@ -39,6 +39,7 @@ struct work {
     struct wire_change *edits;
     struct plan_change *changes;
     struct plan_state *states;
+    struct wire_size *row_sizes;
     uint64_t *partition_bytes;
     struct slice *refusals;
 };
@@ -235,6 +236,29 @@ static int take_change(struct work *w, const struct wire_change *change)
 
 /* ---- what is known ------------------------------------------------------------------------- */
 
+/* Keys are named only if one change has some. Wrong ones are refused later, by the plan. */
+struct wire_sizes planner_question(const struct wire_ring *ring,
+                                   const struct wire_plan_request *request, struct arena *arena)
+{
+    const struct wire_change *edit = NULL;
+    char why[CUTS_WHY_BYTES];
+    size_t n_edits = 0;
+    struct cut cut;
+
+    for (size_t i = 0; i < request->n_changes; i++)
+        if (request->changes[i].kind >= CHANGE_PIN) {
+            edit = &request->changes[i];
+            n_edits++;
+        }
+    if (n_edits != 1 || cuts_of_keys(ring, &edit->keys, arena, &cut, why) < 0)
+        return (struct wire_sizes){0};
+    return (struct wire_sizes){
+        .parts = edit->kind == CHANGE_SPLIT ? min_u32(edit->parts, LIMIT_SPLIT_PARTS_MAX) : 0,
+        .named_bucket = cut.bucket,
+        .low = cut.low,
+        .high = cut.high};
+}
+
 /* Takes the members' states, and estimates the size of the partitions. */
 static void look_at_members(struct work *w)
 {
@@ -254,6 +278,8 @@ static void look_at_members(struct work *w)
         const struct wire_size *size = sizes_of(w->sizes, ring, p);
 
         w->partition_bytes[p] = size ? size->n_bytes : 0;
+        if (p >= wire_ring_n_shared(ring))
+            w->row_sizes[p - wire_ring_n_shared(ring)] = size ? *size : (struct wire_size){0};
     }
     for (size_t i = 0; i < (size_t)ring->n_partitions * ring->n_slots; i++) {
         if (ring->slot_state[i] != SLOT_READY || !is_counted[ring->slot_member[i]])
@@ -412,19 +438,29 @@ static int tell_steps(struct work *w)
     return 0;
 }
 
-/* The size of a part of a partition is not known, so it is told with that of the whole. */
+/* A new partition has the size of what the old one had of the named keys, if it is just that. Else
+ * only an upper limit is known: the size of those keys, or of all others. */
 static struct wire_interval interval_at(const struct work *w, const struct wire_ring *ring,
                                         size_t index)
 {
     const struct wire_ring *old = wire_of(w);
     struct wire_interval v = maps_interval(ring, index, w->sizes);
     size_t at = wire_bounds_find(old->bounds, old->n_bounds, v.bucket, v.low);
-    const struct wire_size *whole = sizes_of(w->sizes, old, old->bounds[at].partition);
+    const struct wire_size *size = sizes_of(w->sizes, old, old->bounds[at].partition);
+    struct cut whole = cuts_at(old, at), named;
 
-    if (!v.counted && whole) {
-        v.counted = v.is_part = true;
-        v.n_records = whole->n_records;
-        v.n_bytes = whole->n_bytes;
+    if (v.counted || !size)
+        return v;
+    named = w->sizes->named;
+    v.counted = v.is_part = true;
+    if (size->has_named && (slice_equal(v.low, named.low) || cuts_is_within(named, v.low))) {
+        v.n_records = size->n_named_records;
+        v.n_bytes = size->n_named_bytes;
+        v.is_part = !(slice_equal(v.low, named.low) || slice_equal(v.low, whole.low)) ||
+                    !(slice_equal(v.high, named.high) || slice_equal(v.high, whole.high));
+    } else {
+        v.n_records = minus_u64(size->n_records, size->n_named_records);
+        v.n_bytes = minus_u64(size->n_bytes, size->n_named_bytes);
     }
     return v;
 }
@@ -547,16 +583,18 @@ static int prepare(struct work *w)
     w->changes = arena_alloc(arena, (n + 1) * sizeof(*w->changes));
     w->states = arena_alloc(arena, (n + ring->n_members) * sizeof(*w->states));
     w->partition_bytes = arena_alloc(arena, ring->n_partitions * sizeof(uint64_t));
+    w->row_sizes = arena_alloc(arena, (ring->n_rows + 1) * sizeof(*w->row_sizes));
     w->refusals = arena_alloc(arena, LIMIT_REFUSALS_MAX * sizeof(*w->refusals));
     w->edits = arena_alloc(arena, (n + 1) * sizeof(*w->edits));
-    if (!w->changes || !w->states || !w->partition_bytes || !w->refusals || !w->edits ||
-        keep_request(w) < 0)
+    if (!w->changes || !w->states || !w->partition_bytes || !w->row_sizes || !w->refusals ||
+        !w->edits || keep_request(w) < 0)
         return -ERR_NO_MEMORY;
     w->in = (struct plan_input){.ring = w->out->ring,
                                 .changes = w->changes,
                                 .edits = w->edits,
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes,
+                                .sizes = w->row_sizes,
                                 .wall_ms = loop_wall_ms(&w->c->loop)};
     w->out->told.epoch = ring->epoch;
     w->out->told.refusals = w->refusals;

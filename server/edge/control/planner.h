@@ -24,6 +24,10 @@ struct planned {
     size_t n_missing; /* refusals that only say that a new node is not up yet */
 };
 
+/* What the members are to be asked before the request is planned. Its bytes lie in the request or
+ * the arena. */
+struct wire_sizes planner_question(const struct wire_ring *ring,
+                                   const struct wire_plan_request *request, struct arena *arena);
 /* Plans the changes against the ring that is served; `sizes` may be NULL. 0, -ERR_NOT_READY without
  * one, -ERR_NO_MEMORY. Give it back with planned_free, which accepts NULL. */
 int planner_make(struct control *c, const struct wire_plan_request *request,

@@ -3,6 +3,7 @@
  *     rings served, states of members --> +------------+ --> reports, to other nodes
  *     reports of other nodes -----------> | rebalancer | --> rings, to the register
  *     the workers' progress in filling -> |            | --> permits, to the workers
+ *     the members' sizes (sizes.c) -----> |            | --> questions for sizes, to sizes.c
  *     orders of operators (admin.c) ----> +------------+ --> outcomes of orders, to on_done
  *
  * The machine starts once a ring names this node. It is told only of members, and of each one as
@@ -78,6 +79,7 @@ static void carry_out(struct rebalancer_driver *j)
             sizes_ask_workers(c);
             break;
         case REBALANCER_ASK_SIZES:
+            sizes_ask_round(c);
             break;
         case REBALANCER_DONE:
             j->on_done(c, e);
@@ -186,6 +188,27 @@ void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_re
 {
     struct rebalancer_event event = {.type = REBALANCER_WORKERS, .u.workers = *workers};
 
+    feed(j, &event);
+}
+
+void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *sizes)
+{
+    const uint32_t unfit =
+        LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
+    const struct ring *ring = j->control->decided;
+    bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
+    struct rebalancer_event event = {.type = REBALANCER_SIZES,
+                                     .u.sizes = {.rows = sizes->rows,
+                                                 .n_rows = sizes->n_rows,
+                                                 .is_unfit = is_unfit,
+                                                 .time_ms = sizes->agreed_ms,
+                                                 .is_steady = sizes->is_steady}};
+    struct membership_view view;
+
+    for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++)
+        is_unfit[i] =
+            membership_driver_view(&j->control->membership, ring_member_node(ring, i), &view) &&
+            (view.load.flags & unfit);
     feed(j, &event);
 }
 
@@ -312,6 +335,7 @@ static int start(struct rebalancer_driver *j, struct control *c)
         return -ERR_NO_MEMORY;
     rebalancer_set_addresses(j->core, slice_str(c->node->client_text),
                              slice_str(c->node->peer_text));
+    rebalancer_set_steward(j->core, c->node->config.steward_every_ms);
     uv_timer_init(&c->loop.uv, &j->timer);
     j->timer.data = j;
     return 0;

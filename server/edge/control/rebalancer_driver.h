@@ -8,6 +8,7 @@
 #include <uv.h>
 
 struct control;
+struct sizes;
 
 struct rebalancer_driver {
     struct control *control;
@@ -42,6 +43,8 @@ void rebalancer_driver_look(struct rebalancer_driver *j);
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling);
 /* The result of REBALANCER_ASK_WORKERS. */
 void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_reached *workers);
+/* The result of REBALANCER_ASK_SIZES. */
+void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *sizes);
 /* A report, or the answer to one, that a node has sent over its control link. */
 void rebalancer_driver_recv(struct rebalancer_driver *j, const struct wire_id *from,
                             const struct wire_peer *msg);

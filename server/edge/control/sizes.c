@@ -1,10 +1,11 @@
 /* sizes: asks all members what they hold of the partitions that belong to buckets.
  *
- *     a plan or a map --> SIZES, to each member that is up --> a tour of its workers (tour.h)
- *     on_sized        <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
+ *     a plan, a map, the steward --> SIZES, to each member that is up --> a tour of its workers
+ *     on_sized, on_round         <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
  *
  * These partitions are unequal, and a node may hold none of a bucket's. So their sizes cannot be
- * estimated like those of the shared ring. They are too many for gossip, and are needed seldom.
+ * estimated like those of the shared ring. They are too many for gossip, and only one node needs them.
+ * What a node tells, and how the answers are merged, is in core/report.
  *
  * The same tour, without the counting, tells the rebalancer which ring all workers have.
  */
@@ -26,18 +27,18 @@ static void send_round(struct control *c, struct letter *letter)
     loop_post_one(&c->node->workers[0]->loop, letter);
 }
 
-static bool count(struct control *c, uint32_t node, uint64_t id, uint32_t bucket)
+static bool count(struct control *c, uint32_t node, const struct wire_peer *msg)
 {
-    struct letter *letter = c->serving && !c->stopping && c->sizes.n_tours < SIZES_TOURS_MAX
-                                ? tour_new(c->loop.index, (uint32_t)ring_wire(c->decided)->n_rows)
-                                : NULL;
+    struct letter *letter =
+        c->serving && !c->stopping && c->sizes.n_tours < SIZES_TOURS_MAX
+            ? tour_new(c->loop.index, &msg->u.sizes, (uint32_t)ring_wire(c->decided)->n_rows)
+            : NULL;
 
     if (!letter)
         return false;
-    letter->u.question.id = id;
-    tour_of(letter)->counts = true;
-    tour_of(letter)->bucket = bucket;
+    letter->u.question.id = msg->id;
     tour_of(letter)->node = node;
+    tour_of(letter)->until_ms = loop_now_ms(&c->loop) + COUNTS_MS_MAX;
     c->sizes.n_tours++;
     send_round(c, letter);
     return true;
@@ -45,7 +46,8 @@ static bool count(struct control *c, uint32_t node, uint64_t id, uint32_t bucket
 
 void sizes_ask_workers(struct control *c)
 {
-    struct letter *letter = c->sizes.is_reaching || c->stopping ? NULL : tour_new(c->loop.index, 0);
+    struct letter *letter =
+        c->sizes.is_reaching || c->stopping ? NULL : tour_new(c->loop.index, NULL, 0);
 
     if (!letter)
         return;
@@ -53,24 +55,36 @@ void sizes_ask_workers(struct control *c)
     send_round(c, letter);
 }
 
+static void answer(struct control *c, const struct tour *t, uint64_t id)
+{
+    struct wire_peer reply = {.type = PEER_SIZES_REPLY,
+                              .id = id,
+                              .u.sizes_reply = {.sizes = t->report->sizes,
+                                                .n_sizes = report_end(t->report),
+                                                .tidy_epoch = t->is_untidy ? 0 : t->workers.epoch}};
+
+    if (t->node != 0) {
+        control_links_send(&c->links, t->node, &reply);
+        return;
+    }
+    for (struct sizes *s = c->sizes.asked; s; s = s->next)
+        if (s->id == id) {
+            s->agreed_ms = t->agreed_ms;
+            s->is_steady = t->is_steady;
+        }
+    sizes_recv(c, 0, &reply);
+}
+
 void sizes_toured(struct control *c, struct letter *letter)
 {
     const struct tour *t = tour_of(letter);
-    struct wire_peer reply = {.type = PEER_SIZES_REPLY,
-                              .id = letter->u.question.id,
-                              .u.sizes_reply = {.sizes = t->sizes,
-                                                .n_sizes = t->n_sizes,
-                                                .tidy_epoch = t->is_untidy ? 0 : t->workers.epoch}};
 
-    if (!t->counts) {
+    if (t->report) {
+        c->sizes.n_tours--;
+        answer(c, t, letter->u.question.id);
+    } else {
         c->sizes.is_reaching = false;
         c->sizes.on_reached(&c->rebalancer, &t->workers);
-    } else {
-        c->sizes.n_tours--;
-        if (t->node == 0)
-            sizes_recv(c, 0, &reply);
-        else
-            control_links_send(&c->links, t->node, &reply);
     }
     letter_free(letter);
 }
@@ -78,6 +92,12 @@ void sizes_toured(struct control *c, struct letter *letter)
 /* ---- asking -------------------------------------------------------------------------------- */
 
 static void on_sizes_timer(uv_timer_t *timer);
+
+static void sizes_free(struct sizes *s)
+{
+    arena_deinit(&s->arena);
+    free(s);
+}
 
 static void set_timer(struct control *c)
 {
@@ -99,8 +119,11 @@ static void on_sizes_timer(uv_timer_t *timer)
         at = &(*at)->next;
     if ((s = *at)) {
         *at = s->next;
-        c->sizes.on_sized(c, s);
-        free(s);
+        if (s->letter)
+            c->sizes.on_sized(c, s);
+        else
+            c->sizes.on_round(&c->rebalancer, s);
+        sizes_free(s);
     }
     set_timer(c);
 }
@@ -110,7 +133,7 @@ static bool ask_node(struct control *c, uint32_t node, const struct wire_peer *m
     struct membership_view view;
 
     if (node == 0)
-        return count(c, 0, msg->id, msg->u.sizes.bucket);
+        return count(c, 0, msg);
     if (node >= LIMIT_NODES_MAX || !membership_driver_view(&c->membership, node, &view) ||
         !verdict_is_up(view.state))
         return false;
@@ -118,12 +141,12 @@ static bool ask_node(struct control *c, uint32_t node, const struct wire_peer *m
     return true;
 }
 
-bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64_t until_ms,
-               uint64_t newcomer_ms)
+bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
+               uint64_t until_ms, uint64_t newcomer_ms)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     struct sizes *s = calloc(1, sizeof(*s) + ring->n_rows * sizeof(s->rows[0]));
-    struct wire_peer msg = {.type = PEER_SIZES, .id = ++c->sizes.last_id, .u.sizes.bucket = bucket};
+    struct wire_peer msg = {.type = PEER_SIZES, .id = ++c->sizes.last_id, .u.sizes = *question};
     uint64_t now_ms = loop_now_ms(&c->loop);
 
     if (!s)
@@ -137,6 +160,11 @@ bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64
                         .newcomer_ms = newcomer_ms,
                         .n_shared = wire_ring_n_shared(ring),
                         .n_rows = (uint32_t)ring->n_rows};
+    arena_init(&s->arena, SIZES_BOUNDS_BYTES);
+    s->named = (struct cut){question->named_bucket, slice_of(s->low, question->low.len),
+                            slice_of(s->high, question->high.len)};
+    slice_put(s->low, question->low);
+    slice_put(s->high, question->high);
     c->sizes.asked = s;
     for (uint32_t i = 0; i < ring->n_members; i++) {
         uint32_t node = ring_member_node(c->decided, i);
@@ -154,6 +182,15 @@ bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64
     return true;
 }
 
+void sizes_ask_round(struct control *c)
+{
+    for (const struct sizes *s = c->sizes.asked; s; s = s->next)
+        if (!s->letter)
+            return;
+    if (c->serving && !c->stopping)
+        (void)sizes_ask(c, NULL, &(struct wire_sizes){.is_round = true}, UINT64_MAX, 0);
+}
+
 static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_reply *reply)
 {
     s->nodes[node] = reply->tidy_epoch >= s->epoch ? SIZES_TIDY : SIZES_UNTIDY;
@@ -161,16 +198,15 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
     for (const struct wire_size *z = reply->sizes; z < reply->sizes + reply->n_sizes; z++) {
         uint32_t i = z->partition - s->n_shared;
 
-        if (i < s->n_rows && (z->fence > s->rows[i].fence || (z->fence == s->rows[i].fence &&
-                                                              z->n_records > s->rows[i].n_records)))
-            s->rows[i] = *z;
+        if (i < s->n_rows)
+            report_merge(&s->rows[i], z, &s->arena);
     }
 }
 
 void sizes_recv(struct control *c, uint32_t node, const struct wire_peer *msg)
 {
     if (msg->type == PEER_SIZES) {
-        count(c, node, msg->id, msg->u.sizes.bucket);
+        count(c, node, msg);
         return;
     }
     for (struct sizes *s = c->sizes.asked; s; s = s->next)
@@ -198,8 +234,10 @@ void sizes_deinit(struct control *c)
         struct sizes *s = c->sizes.asked;
 
         c->sizes.asked = s->next;
-        change_audit_unanswered(c, s->letter);
-        letter_free(s->letter);
-        free(s);
+        if (s->letter) {
+            change_audit_unanswered(c, s->letter);
+            letter_free(s->letter);
+        }
+        sizes_free(s);
     }
 }

@@ -1,8 +1,9 @@
-/* sizes: how large the partitions of buckets are, as their holders tell. Control thread. See
+/* sizes: how large and how busy the partitions of buckets are, as their holders tell. Control thread. See
  * sizes.c. */
 #ifndef QUOIT_EDGE_SIZES_H
 #define QUOIT_EDGE_SIZES_H
 
+#include "server/core/placement/cuts.h"
 #include "server/core/value/ring.h"
 #include "server/edge/worker/counts.h"
 
@@ -14,6 +15,8 @@ struct rebalancer_driver;
 #define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
 /* Tours that count at one time; further requests get no answer. */
 #define SIZES_TOURS_MAX 16u
+/* Room for the bounds in all answers to one question: those of three holders, of the fullest ring. */
+#define SIZES_BOUNDS_BYTES (4u * LIMIT_BOUNDS_BYTES)
 
 enum sizes_node {
     SIZES_UNHEARD = 0,
@@ -26,8 +29,13 @@ enum sizes_node {
 struct sizes {
     struct sizes *next;
     uint64_t id, epoch, wait_ms;
-    struct letter *letter;          /* the client's question that waits for them */
+    struct letter *letter; /* the client's question that waits; NULL in a steward's round */
     uint64_t until_ms, newcomer_ms; /* of that question (admin.c) */
+    struct cut named;               /* the keys that it names; bucket 0: none */
+    uint8_t low[LIMIT_KEY_BYTES], high[LIMIT_KEY_BYTES]; /* their bytes */
+    uint64_t agreed_ms;                                  /* as in this node's tour */
+    bool is_steady;
+    struct arena arena; /* of the bounds in `rows` */
     uint32_t n_awaited;
     uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
     uint32_t n_shared, n_rows;
@@ -37,6 +45,8 @@ struct sizes {
 struct sizes_driver {
     /* Called when the members have answered sizes_ask, or its time is over. Takes the letter. */
     void (*on_sized)(struct control *c, const struct sizes *sizes);
+    /* The same for sizes_ask_round. */
+    void (*on_round)(struct rebalancer_driver *j, const struct sizes *sizes);
     /* Called with the result of sizes_ask_workers. */
     void (*on_reached)(struct rebalancer_driver *j, const struct wire_reached *workers);
     struct sizes *asked;
@@ -47,10 +57,12 @@ struct sizes_driver {
     uv_timer_t timer;
 };
 
-/* Asks the members that are up about a bucket, or with 0 about all. Takes the letter, and gives it
- * back by on_sized. False: no memory, and the letter is not taken. */
-bool sizes_ask(struct control *c, struct letter *letter, uint32_t bucket, uint64_t until_ms,
-               uint64_t newcomer_ms);
+/* Asks the members that are up. Takes the letter, and gives it back by on_sized. False: no memory,
+ * and the letter is not taken. */
+bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
+               uint64_t until_ms, uint64_t newcomer_ms);
+/* Carries out REBALANCER_ASK_SIZES, unless the last round is still under way. */
+void sizes_ask_round(struct control *c);
 /* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
 const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ring *ring,
                                  uint32_t partition);

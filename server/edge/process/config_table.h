@@ -106,6 +106,10 @@
            "Time for which this node's clock must run without a jump, and agree with the other "   \
            "nodes, before it lets expired records be removed from disk",                           \
            .preset = "1h")                                                                         \
+    OPTION("steward-every", duration, steward_every_ms, "TIME",                                    \
+           "Time between two looks at the partitions of buckets, after which the cluster may "     \
+           "split, merge, move, open or drop some. Use the same value on all nodes",               \
+           .preset = "10s")                                                                        \
     OPTION("scrub-rate", size, scrub_rate, "SIZE",                                                 \
            "Bytes per second at which stored records are reread and checked: 4KiB or more, or 0 "  \
            "for off [all records once a day, at most 1MiB]",                                       \

@@ -14,6 +14,7 @@
  */
 #include "server/edge/worker/counts.h"
 
+#include "proto/number.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/tree.h"
@@ -127,15 +128,14 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
     t->vnodes[2 * n + partition] = tree_digest(leaves, ring_n_leaves(wl->ring));
 }
 
-/* A new ring does no harm here: a row keeps its number, and each size names its area. */
-static bool count_rows(struct worker_loop *wl, struct tour *tour, uint64_t until_ns)
+static bool weigh_rows(struct worker_loop *wl, struct report *report, uint64_t until_ns)
 {
-    const struct wire_ring *ring = ring_wire(wl->ring);
-    struct counts *c = &wl->counts;
-
-    while (c->at < ring->n_rows && uv_hrtime() < until_ns)
-        tour_count(wl, tour, wire_ring_n_shared(ring) + c->at++);
-    return c->at >= ring->n_rows || loop_now_ms(&wl->loop) >= c->until_ms;
+    wl->read = true;
+    do {
+        if (!report_weigh(report, wl->core, wl->node->store, loop_now_ms(&wl->loop)))
+            return true;
+    } while (uv_hrtime() < until_ns);
+    return loop_now_ms(&wl->loop) >= wl->counts.until_ms;
 }
 
 /* Counts for one slice. Returns true when this worker is finished with the first question. */
@@ -145,8 +145,8 @@ static bool count_slice(struct worker_loop *wl)
     const struct letter *letter = list_entry(c->letters.next, struct letter, link);
     uint64_t until_ns = uv_hrtime() + COUNTS_SLICE_US * 1000ull, *leaves;
 
-    if (wl->ring && tour_of(letter))
-        return count_rows(wl, tour_of(letter), until_ns);
+    if (tour_of(letter))
+        return weigh_rows(wl, tour_of(letter)->report, until_ns);
     if (!wl->ring || ring_epoch(wl->ring) != letter->u.question.epoch)
         return true;
     leaves = malloc(ring_n_leaves(wl->ring) * sizeof(*leaves));
@@ -165,6 +165,8 @@ static void pass_on(struct worker_loop *wl, struct letter *letter)
 {
     struct node *n = wl->node;
 
+    if (tour_of(letter))
+        tour_visit(wl, tour_of(letter));
     if (wl->index + 1 < n->n_workers)
         loop_post_one(&n->workers[wl->index + 1]->loop, letter);
     else
@@ -188,12 +190,21 @@ static void on_count_timer(uv_timer_t *timer)
         begin(wl);
 }
 
+/* The rows of one area have one owner, so a tour may spend most of its time at one worker. It leaves
+ * each later one half of an equal share. */
 static void begin(struct worker_loop *wl)
 {
     struct counts *c = &wl->counts;
+    const struct tour *tour = tour_of(list_entry(c->letters.next, struct letter, link));
+    uint64_t share_ms = COUNTS_MS_MAX / wl->node->n_workers;
+    uint64_t later_ms = (wl->node->n_workers - 1 - wl->index) * share_ms / 2;
 
     c->at = 0;
-    c->until_ms = loop_now_ms(&wl->loop) + COUNTS_MS_MAX / wl->node->n_workers;
+    c->until_ms = loop_now_ms(&wl->loop) + share_ms;
+    if (tour) {
+        c->until_ms = max_u64(c->until_ms - share_ms / 2, minus_u64(tour->until_ms, later_ms));
+        report_begin(tour->report, wl->core);
+    }
     uv_timer_start(&c->timer, on_count_timer, 0, 0);
 }
 
@@ -214,9 +225,7 @@ void counts_take(struct worker_loop *wl, struct letter *letter)
     struct counts *c = &wl->counts;
     struct tour *tour = tour_of(letter);
 
-    if (tour)
-        tour_visit(wl, tour);
-    if (wl->closing || c->n_letters == COUNTS_WAITING_MAX || (tour && !tour->counts)) {
+    if (wl->closing || c->n_letters == COUNTS_WAITING_MAX || (tour && !tour->report)) {
         pass_on(wl, letter);
         return;
     }

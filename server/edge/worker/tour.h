@@ -4,29 +4,29 @@
 #ifndef QUOIT_EDGE_TOUR_H
 #define QUOIT_EDGE_TOUR_H
 
+#include "server/core/report/report.h"
 #include "server/edge/loop/mailbox.h"
 
 struct worker_loop;
 
 struct tour {
-    bool counts;     /* sizes are wanted */
-    uint32_t bucket; /* of this one; 0: of all */
-    uint32_t node;   /* the node that has asked for them */
+    struct report *report; /* lies in the letter; NULL: no sizes are wanted */
+    uint32_t node;         /* the node that has asked for them */
+    uint64_t until_ms;     /* the last worker stops weighing then */
 
     struct wire_reached workers; /* their lowest epoch, and their highest times */
     bool is_untidy;              /* one may have records that its ring does not give it */
-    uint32_t n_sizes, n_sizes_max;
-    struct wire_size sizes[];
+    uint64_t agreed_ms;          /* worker_agreed_ms of the last one */
+    bool is_steady;
 };
 
-/* A LETTER_QUESTION for worker 0, with room for n_sizes_max sizes. NULL: no memory. */
-struct letter *tour_new(uint32_t from, uint32_t n_sizes_max);
+/* A LETTER_QUESTION for worker 0, with a report about n_rows unless `question` is NULL. NULL: no
+ * memory. */
+struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32_t n_rows);
 /* NULL if the letter is a client's question. */
 struct tour *tour_of(const struct letter *letter);
 
-/* Adds the worker's epoch and times, and whether it is tidy. */
+/* Adds the worker's epoch and times, whether it is tidy, and what it knows of its rows. */
 void tour_visit(struct worker_loop *wl, struct tour *t);
-/* Adds the size of a partition, if this worker owns it and has a READY slot of it. */
-void tour_count(struct worker_loop *wl, struct tour *t, uint32_t partition);
 
 #endif
