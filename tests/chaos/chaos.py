@@ -25,6 +25,7 @@ import network
 import partitions
 import rights
 import schemes
+import splits
 import storm
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
@@ -36,7 +37,8 @@ DIRECTORY = ROOT / "build/chaos"
 LOGS = ROOT / "build/chaos-logs"
 # In `strong`, purges come soon: they end terms, and forget deleted and expired keys.
 PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
-PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes"]
+PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
+         "splits"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -68,6 +70,9 @@ locks exclude, and keys be linearizable.
                              schemes    the same as strong, in range, list and
                                         hash buckets on 3 and 5 nodes, with
                                         pins, drops and opens
+                             splits     those buckets under kills, stops, cuts
+                                        and moves, while their partitions are
+                                        split, merged, and listed page by page
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -257,14 +262,20 @@ class Chaos:
                       lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
         self.skipped += [("rights", f"the fault {name}: {why}") for name, why in t.lacks.items()]
 
-    def schemes(self):
-        with schemes.OwnStorm(self.tools, DIRECTORY / "schemes", 6, f"{self.options.seed}/schemes",
-                              strong_rate=self.options.rate / 6, rate=self.options.rate / 3,
-                              clients=32, tell=self.tell, no_network=self.options.no_namespace,
-                              options=PURGES) as t:
-            self._run(schemes.OwnStorms([3, 5], 3, self._keep_history), t,
+    def _own_storm(self, kind, part):
+        with kind(self.tools, DIRECTORY / part.name, 6, f"{self.options.seed}/{part.name}",
+                  strong_rate=self.options.rate / 6, rate=self.options.rate / 3, clients=32,
+                  tell=self.tell, no_network=self.options.no_namespace, options=PURGES) as t:
+            self._run(part, t,
                       lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
-        self.skipped += [("schemes", f"the fault {name}: {why}") for name, why in t.lacks.items()]
+        self.skipped += [(part.name, f"the fault {name}: {why}") for name, why in t.lacks.items()
+                         if name in t.faults]
+
+    def schemes(self):
+        self._own_storm(schemes.OwnStorm, schemes.OwnStorms([3, 5], 3, self._keep_history))
+
+    def splits(self):
+        self._own_storm(splits.SplitStorm, splits.SplitStorms([3, 5], 3, self._keep_history))
 
     # ---- all of it
 
@@ -346,7 +357,7 @@ def main():
         return 0
     options = parse(arguments)
     options.no_namespace = None
-    if {"partition", "strong", "rights", "schemes"} & set(options.only):
+    if {"partition", "strong", "rights", "schemes", "splits"} & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]

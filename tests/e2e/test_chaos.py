@@ -24,6 +24,7 @@ import network  # noqa: E402
 import partitions  # noqa: E402
 import rights  # noqa: E402
 import schemes  # noqa: E402
+import splits  # noqa: E402
 import storm  # noqa: E402
 from client import load_schemas  # noqa: E402
 from harness import check, main  # noqa: E402
@@ -190,6 +191,19 @@ def partitions_of_buckets_are_pinned_replaced_and_reopened():
         t.end()
 
 
+def partitions_are_split_merged_and_listed_while_nodes_are_killed():
+    with splits.SplitStorm(TOOLS, Path(SCRATCH.name) / "splits", 3, f"{SEED}/splits",
+                           strong_rate=MOVE_RATE / 6, rate=MOVE_RATE / 3, keys=300, clients=8,
+                           tell=say, no_network="not in the short form",
+                           no_clocks="not in the short form") as t:
+        t.begin()
+        t.begin_stage(3)
+        t.strike("kill", random.Random(SEED), 1.0)
+        t.end_stage(converge=False)
+        say(t.figures())
+        t.end()
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -224,7 +238,8 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          nodes_come_and_go_under_load, ten_keys_of_forty_clients_outlive_joins_and_a_drain,
          the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults,
          strong_keys_hold_with_tls_and_rights_that_come_and_go,
-         partitions_of_buckets_are_pinned_replaced_and_reopened]
+         partitions_of_buckets_are_pinned_replaced_and_reopened,
+         partitions_are_split_merged_and_listed_while_nodes_are_killed]
 
 
 if QUICK:  # the case before it moves slots as well
